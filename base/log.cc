@@ -89,4 +89,8 @@ void LogLine(LogLevel level, std::string_view message) {
   }
 }
 
+void FormatLogLine(LogLevel level, fmt::string_view format, fmt::format_args args) {
+  LogLine(level, fmt::vformat(format, args));
+}
+
 }  // namespace carillon

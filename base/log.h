@@ -24,18 +24,20 @@ StatusOr<LogLevel> ParseLogLevel(std::string_view text);
 
 // Control characters in `message` are escaped: nobody outside can write a line of their own.
 void LogLine(LogLevel level, std::string_view message);
+// What the functions below call.
+void FormatLogLine(LogLevel level, fmt::string_view format, fmt::format_args args);
 
 template <typename... Args>
 void LogInfo(fmt::format_string<Args...> format, Args&&... args) {
-  LogLine(LogLevel::kInfo, fmt::format(format, std::forward<Args>(args)...));
+  FormatLogLine(LogLevel::kInfo, format, fmt::make_format_args(args...));
 }
 template <typename... Args>
 void LogWarning(fmt::format_string<Args...> format, Args&&... args) {
-  LogLine(LogLevel::kWarning, fmt::format(format, std::forward<Args>(args)...));
+  FormatLogLine(LogLevel::kWarning, format, fmt::make_format_args(args...));
 }
 template <typename... Args>
 void LogError(fmt::format_string<Args...> format, Args&&... args) {
-  LogLine(LogLevel::kError, fmt::format(format, std::forward<Args>(args)...));
+  FormatLogLine(LogLevel::kError, format, fmt::make_format_args(args...));
 }
 
 }  // namespace carillon

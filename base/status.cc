@@ -31,6 +31,10 @@ std::string ToString(const Status& status) {
   return fmt::format("{}: {}", CodeName(status.code()), Message(status));
 }
 
+Status FormatStatus(StatusCode code, fmt::string_view format, fmt::format_args args) {
+  return MakeStatus(code, fmt::vformat(format, args));
+}
+
 Status Annotate(const Status& status, std::string_view context) {
   if (status.ok()) return status;
   return MakeStatus(status.code(), fmt::format("{}: {}", context, Message(status)));

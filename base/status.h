@@ -42,10 +42,14 @@ std::string_view CodeName(StatusCode code);
 // The same code with "`context`: " before the message. OK stays OK.
 Status Annotate(const Status& status, std::string_view context);
 
-#define CARILLON_STATUS_MAKER(Name, code)                                      \
-  template <typename... Args>                                                  \
-  Status Name(fmt::format_string<Args...> format, Args&&... args) {            \
-    return MakeStatus(code, fmt::format(format, std::forward<Args>(args)...)); \
+// What the makers below call. It is not inline: thousands of places make an error, and few do so
+// often.
+[[gnu::cold]] Status FormatStatus(StatusCode code, fmt::string_view format, fmt::format_args args);
+
+#define CARILLON_STATUS_MAKER(Name, code)                              \
+  template <typename... Args>                                          \
+  Status Name(fmt::format_string<Args...> format, Args&&... args) {    \
+    return FormatStatus(code, format, fmt::make_format_args(args...)); \
   }
 CARILLON_STATUS_MAKER(Aborted, StatusCode::kAborted)
 CARILLON_STATUS_MAKER(AlreadyExists, StatusCode::kAlreadyExists)
@@ -79,4 +83,4 @@ CARILLON_STATUS_MAKER(Unimplemented, StatusCode::kUnimplemented)
 #define ASSIGN_OR_RETURN_INNER(result, declaration, expression) \
   auto result = (expression);                                   \
   if (!result.ok()) return std::move(result).status();          \
-  declaration = std::move(result).value()
+  declaration = *std::move(result)
