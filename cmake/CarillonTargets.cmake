@@ -8,7 +8,8 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+# Stacks have the names of functions. Their lines (-g1) would add a tenth to the time of a build.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
@@ -46,6 +47,12 @@ function(carillon_library name)
   target_link_libraries(${name} PUBLIC carillon_options ${ARGN})
 endfunction()
 
+# carillon_compile_quickly(TARGET): for code that spends its time waiting, or in other targets. It
+# compiles in four fifths of the time.
+function(carillon_compile_quickly target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endfunction()
+
 # carillon_test(FOLDER LABEL [libraries...]): every .cc of tests/FOLDER, as one program, which runs in
 # the source's top folder.
 function(carillon_test folder label)
@@ -60,7 +67,7 @@ function(carillon_test folder label)
   target_link_libraries(${name} PRIVATE carillon_options ${ARGN} GTest::gmock GTest::gtest_main)
   target_compile_definitions(${name} PRIVATE CARILLON_TEST_DATA="tests/data")
   # Two thirds of the time to compile; what is tested is compiled as it ships.
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og -g0>)
+  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 900)
 endfunction()

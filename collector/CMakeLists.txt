@@ -12,6 +12,7 @@ if(NOT CARILLON_CORE_ONLY)
   carillon_join(sources collector_config config.cc agent_config.cc peer_config.cc toml_table.cc
     command_line.cc)
   add_library(collector_config STATIC ${sources})
+  carillon_compile_quickly(collector_config)
   target_link_libraries(collector_config PUBLIC tail tenant CLI11::CLI11 tomlplusplus::tomlplusplus)
   target_compile_definitions(collector_config PRIVATE CARILLON_VERSION="${PROJECT_VERSION}")
   carillon_join(sources collector_parts tenant_follower.cc quota_keeper.cc status_page.cc peer_turn.cc

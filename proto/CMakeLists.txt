@@ -14,3 +14,10 @@ protobuf_generate(TARGET proto LANGUAGE cpp IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_D
 protobuf_generate(TARGET proto LANGUAGE grpc IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR}
   GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
   PLUGIN "protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>")
+# The services are compiled as one file: most of what they cost is gRPC's templates, which they
+# share. The messages cannot be, as their local names are equal.
+get_target_property(sources proto SOURCES)
+set(services ${sources})
+list(FILTER services INCLUDE REGEX "\\.grpc\\.pb\\.cc$")
+set_target_properties(proto PROPERTIES UNITY_BUILD ${CARILLON_JOIN} UNITY_BUILD_MODE GROUP)
+set_source_files_properties(${services} PROPERTIES UNITY_GROUP services)
