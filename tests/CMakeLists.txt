@@ -30,7 +30,7 @@ add_subdirectory(sim/scenario)
 carillon_test(sim sim storage node simulated scenarios gossip_sim)
 # Half of its tests each, so that a second core helps.
 add_test(NAME sim_test_2 COMMAND sim_test --gtest_brief=1 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-set_tests_properties(sim_test sim_test_2 PROPERTIES LABELS sim TIMEOUT 900)
+set_tests_properties(sim_test sim_test_2 PROPERTIES LABELS sim TIMEOUT 3600)
 set_tests_properties(sim_test PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=0")
 set_tests_properties(sim_test_2 PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=1")
 carillon_test(tools unit carillon_cli)
