@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Runs clang-tidy over the C++ files that .ci/old-files does not name.
 
-    tools/dev/tidy.py [--minutes N] [FILE.cc...]     these only, whatever their age
+    tools/dev/tidy.py [--joined] [FILE.cc...]     these only, whatever their age
 
 A source that was found clean is left out until it, a header that it includes, or the configuration
-changes. What was clean is kept in the compiler cache's folder, as names of empty files. The sources
-that changed last come first; when the minutes are over, the others are left for another time.
+changes. What was clean is kept in the compiler cache's folder, as names of empty files.
+
+--joined reads the sources of a target together, as the build does, in a third of the time. The few
+checks that look only at a main file, such as that for unused `using`, see nothing then.
 """
 
 import argparse
@@ -39,16 +41,6 @@ def new_files() -> list[str]:
     return run("tools/dev/new_files", "*.h", "*.cc", ":!tests/data").split()
 
 
-def newest_first(files: list[str]) -> list[str]:
-    """By the last commit of x.h or x.cc; before them, what differs from it."""
-    changed = run("git", "diff", "--name-only", "HEAD").split()
-    committed = run("git", "log", "--format=", "--name-only").split()
-    places: dict[str, int] = {}
-    for place, name in enumerate(changed + committed):
-        places.setdefault(os.path.splitext(name)[0], place)
-    return sorted(files, key=lambda name: places.get(os.path.splitext(name)[0], -1))
-
-
 def prepare() -> dict[str, list[str]]:
     """The command of each source, with what is generated in place."""
     if not (BUILD / "build.ninja").exists():
@@ -62,6 +54,19 @@ def prepare() -> dict[str, list[str]]:
         flags = [word for word in words[1:words.index("-o")] if word != "-Werror"] + FOR_CLANG
         commands[os.path.relpath(entry["file"], ROOT)] = flags
     return commands
+
+
+def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
+    """Few files that include all `sources`, with their flags."""
+    groups: dict[tuple[str, ...], list[str]] = {}
+    for name, flags in sources.items():
+        groups.setdefault((os.path.dirname(name), *flags), []).append(name)
+    joined = {}
+    for (_, *flags), names in groups.items():
+        out = os.path.relpath(BUILD / "tidy" / names[0], ROOT)
+        for name in run(sys.executable, "cmake/join_sources.py", out, ".", *names).split():
+            joined[name] = flags
+    return joined
 
 
 @cache
@@ -80,7 +85,7 @@ def included(source: str, flags: list[str]) -> list[str]:
 
 
 class Tidy:
-    def __init__(self, wanted: list[str], commands: dict[str, list[str]], end: float) -> None:
+    def __init__(self, wanted: list[str], commands: dict[str, list[str]]) -> None:
         self.commands = commands
         self.wanted = set(wanted)
         # Findings elsewhere are not told.
@@ -89,15 +94,13 @@ class Tidy:
         folder = run("ccache", "--get-config", "cache_dir").strip()
         self.folder = Path(folder) / "tidy"
         self.folder.mkdir(parents=True, exist_ok=True)
-        self.end = end  # as of time.monotonic
         self.looked_at = 0
-        self.left = 0
 
     def key(self, *parts: str) -> Path:
         return self.folder / hashlib.sha256("\n".join(parts).encode()).hexdigest()
 
     def look(self, source: str) -> bool:
-        """Whether it is clean, or left for another time; prints what is wrong."""
+        """Whether it is clean; prints what is wrong."""
         flags = self.commands[source]
         options = " ".join(flags).replace(str(ROOT), ".")
         headers = self.key(source, options)  # names what the source included when it was last clean
@@ -112,9 +115,6 @@ class Tidy:
                 os.utime(headers)
                 os.utime(known)
                 return True
-        if time.monotonic() > self.end:
-            self.left += 1
-            return True
         files = included(source, flags)
         if not clean(files).exists():
             self.looked_at += 1
@@ -135,20 +135,20 @@ class Tidy:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    parser.add_argument("--minutes", type=float, default=float("inf"), help="look no longer")
+    parser.add_argument("--joined", action="store_true", help="many sources at once")
     parser.add_argument("files", nargs="*", metavar="FILE.cc", help="only these, of any age")
     options = parser.parse_args()
-    end = time.monotonic() + options.minutes * 60
     wanted = sorted({*new_files(), *options.files})
     commands = prepare()
-    sources = [name for name in newest_first(options.files or wanted) if name in commands]
-    tidy = Tidy(wanted, commands, end)
+    sources = {name: commands[name] for name in options.files or wanted if name in commands}
+    if options.joined:
+        sources = join(sources)
+    tidy = Tidy(wanted, sources)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         wrong = list(pool.map(tidy.look, sources)).count(False)
     tidy.forget_old()
-    left = f", {tidy.left} left for another time" if tidy.left else ""
     print(f"tidy: {len(sources)} sources and their headers, {tidy.looked_at} of them changed, "
-          f"{wrong} with findings{left}")
+          f"{wrong} with findings")
     return 1 if wrong else 0
 
 
