@@ -7,6 +7,7 @@
 #include "base/checksum.h"
 #include "base/random.h"
 #include "crunch/chunk_codec.h"
+#include "tools/carillon/second_list.h"
 
 namespace carillon {
 
@@ -17,22 +18,19 @@ StatusOr<std::vector<Definition>> ReadDefinitions(Client* client, const std::str
   const bool has_any = std::any_of(buckets.begin(), buckets.end(),
                                    [&](const NamedBucket& one) { return one.name == bucket; });
   if (!has_any) return all;
-  ListQuery query{.bucket = bucket, .range = range};
-  while (true) {
-    ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
-    for (const Second& second : page.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) {
-        if (chunk.key.type != type) continue;
-        const StatusOr<Bytes> value = client->GetChunk(bucket, chunk.key);
-        if (value.status().code() == StatusCode::kNotFound) continue;  // removed meanwhile
-        RETURN_IF_ERROR(value.status());
-        ASSIGN_OR_RETURN(Bytes line, DecodeChunkValue(*value));
-        all.push_back({chunk.key, std::move(line)});
-      }
+  const auto read = [&](const Second& second) -> Status {
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (chunk.key.type != type) continue;
+      const StatusOr<Bytes> value = client->GetChunk(bucket, chunk.key);
+      if (value.status().code() == StatusCode::kNotFound) continue;  // removed meanwhile
+      RETURN_IF_ERROR(value.status());
+      ASSIGN_OR_RETURN(Bytes line, DecodeChunkValue(*value));
+      all.push_back({chunk.key, std::move(line)});
     }
-    if (!page.next_from || *page.next_from <= query.range.first) return all;
-    query.range.first = *page.next_from;
-  }
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachSecond(client, {.bucket = bucket, .range = range}, read));
+  return all;
 }
 
 Status Define(Client* client, const std::string& bucket, const std::string& type,
@@ -58,6 +56,27 @@ Status Define(Client* client, const std::string& bucket, const std::string& type
 Status Undefine(Client* client, const std::string& bucket, const ChunkKey& key) {
   return client->CommitSecond(
       {.bucket = bucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}});
+}
+
+StatusOr<std::vector<DefinedView>> ReadDefinedViews(Client* client) {
+  ASSIGN_OR_RETURN(const std::vector<Definition> lines,
+                   ReadDefinitions(client, kViewDefinitions, kFirstSecond, kViewDefinitionType));
+  std::vector<DefinedView> all;
+  for (const Definition& one : lines) {
+    auto view = sql::DecodeView(one.line);  // one that is unreadable hinders no other
+    if (view.ok()) all.push_back({std::move(view->first), std::move(view->second), one.key});
+  }
+  std::sort(all.begin(), all.end(),
+            [](const DefinedView& a, const DefinedView& b) { return a.name < b.name; });
+  return all;
+}
+
+StatusOr<DefinedView> FindView(Client* client, const std::string& name) {
+  ASSIGN_OR_RETURN(const std::vector<DefinedView> all, ReadDefinedViews(client));
+  for (const DefinedView& one : all) {
+    if (one.name == name) return one;
+  }
+  return NotFound("no view '{}': see carillon view list", name);
 }
 
 }  // namespace carillon

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "query/view.h"
 
 // What nodes are told by data: views and hooks, a line of JSON each, in second 0 of a bucket.
 namespace carillon {
@@ -23,5 +24,18 @@ inline constexpr EpochRange kFirstSecond{.first = Epoch(0), .limit = Epoch(1)};
 Status Define(Client* client, const std::string& bucket, const std::string& type,
               const std::string& subtype, const std::string& line);
 Status Undefine(Client* client, const std::string& bucket, const ChunkKey& key);
+
+inline constexpr char kViewDefinitions[] = "views";  // the bucket; nodes read it, too
+inline constexpr char kViewDefinitionType[] = "view";
+
+struct DefinedView {
+  std::string name;
+  sql::View view;
+  ChunkKey key;  // of the definition
+};
+// By name. A definition that cannot be read is left out.
+StatusOr<std::vector<DefinedView>> ReadDefinedViews(Client* client);
+// NOT_FOUND: there is none of this name.
+StatusOr<DefinedView> FindView(Client* client, const std::string& name);
 
 }  // namespace carillon

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "base/random.h"
+#include "tools/carillon/second_list.h"
 #include "tools/carillon/session.h"
 #include "tools/carillon/verbs/type_hint.h"
 
@@ -71,21 +72,16 @@ Status RemoveGroup(Client* client, const DefinedGroup& group, const Group* but) 
   // Until then the node that shares out its batches may not know, and would write new records.
   constexpr auto kKnownAfter = std::chrono::seconds(3);
   std::this_thread::sleep_for(kKnownAfter);
-  ListQuery query{.bucket = kGroupsBucket, .range = {.first = Epoch(0), .limit = Epoch(kMaxEpoch)}};
-  while (true) {
-    ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
-    for (const Second& second : page.seconds) {
-      Commit commit{.bucket = kGroupsBucket, .epoch = second.epoch, .dc = second.dc};
-      for (const ChunkInfo& chunk : second.chunks) {
-        const bool is_its = chunk.key.subtype == group.group.name && chunk.key.type != kGroupType &&
-                            (but == nullptr || chunk.key.cell != but->RecordCell());
-        if (is_its) commit.chunks.push_back(RemovalLine(chunk.key));
-      }
-      if (!commit.chunks.empty()) RETURN_IF_ERROR(client->CommitSecond(commit));
+  const auto remove = [&](const Second& second) {
+    Commit commit{.bucket = kGroupsBucket, .epoch = second.epoch, .dc = second.dc};
+    for (const ChunkInfo& chunk : second.chunks) {
+      const bool is_its = chunk.key.subtype == group.group.name && chunk.key.type != kGroupType &&
+                          (but == nullptr || chunk.key.cell != but->RecordCell());
+      if (is_its) commit.chunks.push_back(RemovalLine(chunk.key));
     }
-    if (!page.next_from || *page.next_from <= query.range.first) return OkStatus();
-    query.range.first = *page.next_from;
-  }
+    return commit.chunks.empty() ? OkStatus() : client->CommitSecond(commit);
+  };
+  return ForEachSecond(client, {.bucket = kGroupsBucket, .range = kAllTime}, remove);
 }
 
 std::string MemberName() {

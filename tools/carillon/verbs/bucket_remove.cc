@@ -10,13 +10,13 @@
 #include "hooks/hook.h"
 #include "query/sql.h"
 #include "tools/carillon/definitions.h"
+#include "tools/carillon/second_list.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 
 namespace carillon {
 namespace {
 
-constexpr EpochRange kAllTime{.first = Epoch(0), .limit = Epoch(kMaxEpoch + 1)};
 // Nodes that hear late that a bucket is closed have heard it by then.
 constexpr Duration kPause = std::chrono::seconds(1);
 
@@ -50,15 +50,14 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
 
 // Views of its events would say nothing any more, and hooks would wait for ever.
 Status CheckUnread(Client* client, const std::string& bucket) {
-  ASSIGN_OR_RETURN(const auto views, ReadDefinitions(client, "views", kFirstSecond, "view"));
+  ASSIGN_OR_RETURN(const std::vector<DefinedView> views, ReadDefinedViews(client));
   std::vector<std::string> readers;
-  for (const Definition& one : views) {
-    ASSIGN_OR_RETURN(const auto view, sql::DecodeView(one.line));
-    if (view.first == bucket) {
+  for (const DefinedView& one : views) {
+    if (one.name == bucket) {
       return FailedPrecondition("{0} is a view: carillon view remove {0}", bucket);
     }
-    const auto query = sql::ParseSql(view.second.sql, {});
-    if (query.ok() && (*query)->bucket == bucket) readers.push_back("view " + view.first);
+    const auto query = sql::ParseSql(one.view.sql, {});
+    if (query.ok() && (*query)->bucket == bucket) readers.push_back("view " + one.name);
   }
   ASSIGN_OR_RETURN(const auto hooks,
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
@@ -72,16 +71,13 @@ Status CheckUnread(Client* client, const std::string& bucket) {
 }
 
 StatusOr<std::uint64_t> CountEvents(Client* client, const std::string& bucket) {
-  ListQuery query{.bucket = bucket, .range = kAllTime};
   std::uint64_t events = 0;
-  while (true) {
-    ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
-    for (const Second& second : page.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) events += chunk.events;
-    }
-    if (!page.next_from || *page.next_from <= query.range.first) return events;
-    query.range.first = *page.next_from;
-  }
+  const auto count = [&](const Second& second) {
+    for (const ChunkInfo& chunk : second.chunks) events += chunk.events;
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachSecond(client, {.bucket = bucket, .range = kAllTime}, count));
+  return events;
 }
 
 // Until nothing is found any more: what was on its way when the bucket was closed, too.

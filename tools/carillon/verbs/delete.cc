@@ -7,6 +7,7 @@
 #include "follow/event_filter.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -45,19 +46,16 @@ struct OfType {
 };
 using Content = std::map<std::string, OfType>;  // by type
 
-StatusOr<Content> Look(Client* client, ListQuery query, TypeHint* hint) {
+StatusOr<Content> Look(Client* client, const ListQuery& query, TypeHint* hint) {
   Content content;
-  while (true) {
-    ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
-    for (const Second& second : page.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) {
-        content[chunk.key.type].Add({1, chunk.events, chunk.value_bytes});
-        hint->Saw(chunk.key.type);
-      }
+  RETURN_IF_ERROR(ForEachSecond(client, query, [&](const Second& second) {
+    for (const ChunkInfo& chunk : second.chunks) {
+      content[chunk.key.type].Add({1, chunk.events, chunk.value_bytes});
+      hint->Saw(chunk.key.type);
     }
-    if (!page.next_from || *page.next_from <= query.range.first) return content;
-    query.range.first = *page.next_from;
-  }
+    return OkStatus();
+  }));
+  return content;
 }
 
 // Of single events it is not known which chunks they are in.

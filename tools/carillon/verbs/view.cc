@@ -1,19 +1,21 @@
 #include <algorithm>
 #include <memory>
 
+#include <fmt/ranges.h>
+
+#include "base/json_writer.h"
 #include "base/moment.h"
 #include "base/units.h"
 #include "query/sql.h"
 #include "tools/carillon/definitions.h"
+#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
 namespace {
-
-constexpr char kDefinitions[] = "views";  // the bucket; nodes read it, too
-constexpr char kViewType[] = "view";
 
 const VerbText kViewText = {
     .name = "view",
@@ -27,35 +29,9 @@ const VerbText kViewText = {
         "    FROM events GROUP BY t, page\"\n"
         "  carillon sql \"SELECT page, sum(n) FROM pages WHERE t > '-30d' GROUP BY page\"\n"
         "  carillon view list\n"
+        "  carillon view show pages\n"
         "  carillon view remove pages",
 };
-
-struct Defined {
-  std::string name;
-  sql::View view;
-  ChunkKey key;  // of the definition
-};
-
-StatusOr<std::vector<Defined>> Definitions(Client* client) {
-  ASSIGN_OR_RETURN(const std::vector<Definition> lines,
-                   ReadDefinitions(client, kDefinitions, kFirstSecond, kViewType));
-  std::vector<Defined> all;
-  for (const Definition& one : lines) {
-    auto view = sql::DecodeView(one.line);  // one that is unreadable hinders no other
-    if (view.ok()) all.push_back({std::move(view->first), std::move(view->second), one.key});
-  }
-  std::sort(all.begin(), all.end(),
-            [](const Defined& a, const Defined& b) { return a.name < b.name; });
-  return all;
-}
-
-StatusOr<Defined> FindView(Client* client, const std::string& name) {
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
-  for (const Defined& one : all) {
-    if (one.name == name) return one;
-  }
-  return NotFound("no view '{}': see carillon view list", name);
-}
 
 struct CreateOptions {
   std::string name;
@@ -84,43 +60,107 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
       client
           ->CreateBucket(options.name, {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit})
           .status());
-  RETURN_IF_ERROR(
-      Define(client, kDefinitions, kViewType, options.name, sql::EncodeView(options.name, view)));
+  RETURN_IF_ERROR(Define(client, kViewDefinitions, kViewDefinitionType, options.name,
+                         sql::EncodeView(options.name, view)));
   if (session->json()) return session->out().Write(sql::EncodeView(options.name, view));
   return session->out().Write(fmt::format(
       "view {0} is there: carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name));
 }
 
+std::string OnOneLine(std::string text) {
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  return text;
+}
+
 Outcome RunList(Session* session) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
+  ASSIGN_OR_RETURN(const std::vector<DefinedView> all, ReadDefinedViews(client));
   if (session->json()) {
-    for (const Defined& one : all) {
+    for (const DefinedView& one : all) {
       RETURN_IF_ERROR(session->out().Write(sql::EncodeView(one.name, one.view)));
     }
     return ExitCode::kDone;
   }
   if (all.empty()) return session->out().Write("no views: see carillon view create --help\n");
   Table table({{"view"}, {"ttl"}, {"select"}});
-  for (const Defined& one : all) {
+  for (const DefinedView& one : all) {
     ASSIGN_OR_RETURN(const NamedBucket bucket, session->FindBucket(one.name));
-    std::string text = one.view.sql;
-    std::replace(text.begin(), text.end(), '\n', ' ');
-    table.Add({one.name, FormatTtl(bucket.properties.ttl_seconds), std::move(text)});
+    table.Add({one.name, FormatTtl(bucket.properties.ttl_seconds), OnOneLine(one.view.sql)});
   }
   return session->out().Write(table.Render());
 }
 
+// What the nodes have stored of a view.
+struct Kept {
+  std::uint64_t hours = 0;
+  std::uint64_t days = 0;
+  std::uint64_t bytes = 0;  // of one copy
+  EpochRange range = {};    // from the first hour to the end of the last
+};
+
+StatusOr<Kept> ReadKept(Client* client, const std::string& view) {
+  constexpr std::uint64_t kHour = 3600;
+  Kept kept;
+  const auto count = [&](const Second& second) {
+    bool has_hour = false;  // in one version or more
+    bool has_day = false;
+    for (const ChunkInfo& chunk : second.chunks) {
+      has_hour = has_hour || chunk.key.type == "hour";
+      has_day = has_day || chunk.key.type == "day";
+      kept.bytes += chunk.value_bytes;
+    }
+    if (has_day) ++kept.days;
+    if (has_hour && kept.hours++ == 0) kept.range.first = second.epoch;
+    if (has_hour) kept.range.limit = Epoch(second.epoch.value() + kHour);
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachSecond(client, {.bucket = view, .range = kAllTime}, count));
+  return kept;
+}
+
+std::string KeptText(const Kept& kept) {
+  if (kept.hours == 0) return "nothing yet: questions read the events";
+  return fmt::format("{} and {} from {} to {}, {}", Counted(kept.hours, "hour"),
+                     Counted(kept.days, "day"), FormatTime(kept.range.first),
+                     FormatTime(kept.range.limit), FormatBytes(kept.bytes));
+}
+
+Outcome RunShow(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  ASSIGN_OR_RETURN(const DefinedView one, FindView(client, name));
+  ASSIGN_OR_RETURN(const NamedBucket bucket, session->FindBucket(name));
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(one.view.sql, {}));
+  ASSIGN_OR_RETURN(const Kept kept, ReadKept(client, name));
+  std::vector<std::string> columns;
+  for (const sql::Output& output : query->outputs) columns.push_back(output.name);
+  if (session->json()) {
+    JsonWriter json;
+    json.BeginObject().Field("name", name).Field("sql", one.view.sql);
+    json.Field("since", one.view.since).Field("bucket", query->bucket);
+    json.Field("ttl_seconds", bucket.properties.ttl_seconds).Key("columns").BeginArray();
+    for (const std::string& column : columns) json.Text(column);
+    json.EndArray().Key("kept").BeginObject().Field("hours", kept.hours).Field("days", kept.days);
+    json.Field("bytes", kept.bytes).Field("from", kept.range.first.value());
+    json.Field("to", kept.range.limit.value()).EndObject();
+    return session->out().Write(json.EndObject().Take() + "\n");
+  }
+  const std::string since =
+      one.view.since == 0 ? "the oldest event" : FormatTime(Epoch(one.view.since));
+  return session->out().Write(fmt::format(
+      "select   {}\ncolumns  {}\nsince    {}\nttl      {}\nkept     {}\n", OnOneLine(one.view.sql),
+      fmt::join(columns, ", "), since, FormatTtl(bucket.properties.ttl_seconds), KeptText(kept)));
+}
+
 Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const Defined view, FindView(client, name));
+  ASSIGN_OR_RETURN(const DefinedView view, FindView(client, name));
   if (!yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was removed: add --yes");
     if (!Confirm(fmt::format("Remove view {}, and what it has kept?", name))) {
       return Cancelled("nothing was removed");
     }
   }
-  RETURN_IF_ERROR(Undefine(client, kDefinitions, view.key));
+  RETURN_IF_ERROR(Undefine(client, kViewDefinitions, view.key));
   return RemoveBucket(session, name, true);
 }
 
@@ -131,6 +171,12 @@ void AddView(CommandParser* parser, Session* session) {
   view.RequireVerb();
   Command list = view.AddVerb({"list", "", "List all views", "  carillon view list"});
   list.OnRun([=] { return RunList(session); });
+
+  auto shown = std::make_shared<std::string>();
+  Command show = view.AddVerb({"show", "", "Show a view's SELECT, and how much of it is kept",
+                               "  carillon view show pages"});
+  show.Positional("NAME", shown.get(), "the view", Names::kBuckets);
+  show.OnRun([=] { return RunShow(session, *shown); });
 
   auto created = std::make_shared<CreateOptions>();
   Command create = view.AddVerb(
