@@ -5,8 +5,15 @@
 #include <map>
 #include <memory>
 
+#include <absl/strings/str_replace.h>
+#include <fmt/ranges.h>
+
+#include "base/event_time.h"
+#include "base/moment.h"
 #include "base/units.h"
 #include "client/sql.h"
+#include "query/sql.h"
+#include "tools/carillon/definitions.h"
 #include "tools/carillon/output/graphite.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -14,7 +21,6 @@
 namespace carillon {
 namespace {
 
-constexpr std::int64_t kSecondUs = 1'000'000;
 constexpr int kPatienceMs = 30'000;
 
 const VerbText kGraphiteText = {
@@ -24,7 +30,9 @@ const VerbText kGraphiteText = {
     .examples =
         "Each number of a group becomes a path. {column} stands for its name, {page} for the\n"
         "group's page, and so on. Groups whose numbers have changed are sent again: carbon keeps\n"
-        "the last. Runs until Ctrl-C, and goes on when carbon or the nodes were away.\n\n"
+        "the last. Runs until Ctrl-C, and goes on when carbon or the nodes were away. A user "
+        "needs\n"
+        "the right to read the view, and the bucket views.\n\n"
         "  carillon graphite pages 127.0.0.1:2003 --names 'shop.{page}.{column}'\n"
         "  carillon graphite pages 127.0.0.1:2004 --pickle --last 1h",
 };
@@ -43,13 +51,21 @@ class Carbon {
  public:
   explicit Carbon(std::string address) : address_(std::move(address)) {}
 
+  // Whether it has what was sent so far. A carbon that has closed the connection may have lost it,
+  // and the first bytes that are sent there would vanish without an error.
+  bool IsConnected() {
+    if (easy_ != nullptr && Await(POLLIN, 0)) easy_.reset();
+    return easy_ != nullptr;
+  }
+
   Status Send(std::string_view bytes) {
     if (bytes.empty()) return OkStatus();
     if (easy_ == nullptr) RETURN_IF_ERROR(Connect());
     while (!bytes.empty()) {
       std::size_t sent = 0;
       const CURLcode code = curl_easy_send(easy_.get(), bytes.data(), bytes.size(), &sent);
-      if (code != CURLE_OK && (code != CURLE_AGAIN || !AwaitRoom())) {
+      // A carbon whose cache is full takes nothing for a while.
+      if (code != CURLE_OK && (code != CURLE_AGAIN || !Await(POLLOUT, kPatienceMs))) {
         easy_.reset();
         return Unavailable("carbon at {}: {}", address_, curl_easy_strerror(code));
       }
@@ -59,12 +75,11 @@ class Carbon {
   }
 
  private:
-  // A carbon whose cache is full takes nothing for a while.
-  bool AwaitRoom() {
+  bool Await(short events, int milliseconds) {
     curl_socket_t socket = CURL_SOCKET_BAD;
     curl_easy_getinfo(easy_.get(), CURLINFO_ACTIVESOCKET, &socket);
-    pollfd wanted{.fd = socket, .events = POLLOUT, .revents = 0};
-    return ::poll(&wanted, 1, kPatienceMs) == 1;
+    pollfd wanted{.fd = socket, .events = events, .revents = 0};
+    return socket == CURL_SOCKET_BAD || ::poll(&wanted, 1, milliseconds) == 1;
   }
 
   Status Connect() {
@@ -83,89 +98,140 @@ class Carbon {
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy_{nullptr, &curl_easy_cleanup};
 };
 
-// `names` with the groups' texts in the place of {their names}.
-std::string PathOf(std::string_view names, const std::map<std::string, std::string>& texts) {
-  std::string path;
-  while (!names.empty()) {
-    const std::size_t open = std::min(names.find('{'), names.size());
-    path += names.substr(0, open);
-    names.remove_prefix(open);
-    const std::size_t close = names.find('}');
-    if (close == std::string_view::npos) break;
-    const auto found = texts.find(std::string(names.substr(1, close - 1)));
-    path += found == texts.end() ? "_" : GraphiteName(found->second);
-    names.remove_prefix(close + 1);
-  }
-  return path + std::string(names);
+// What the columns of a view are to Graphite.
+struct Series {
+  std::string question;          // for the groups after the second $1
+  std::size_t time = 0;          // the column
+  std::int64_t bin_seconds = 1;  // of the time
+  std::vector<std::string> names;
+  std::vector<std::size_t> keys;    // columns that tell groups apart: parts of the paths
+  std::vector<std::size_t> values;  // aggregates
+  std::string paths;                // with {names}
+};
+
+std::string QuotedName(const std::string& name) {
+  return '"' + absl::StrReplaceAll(name, {{"\"", "\"\""}}) + '"';
 }
 
-StatusOr<std::vector<GraphitePoint>> PointsOf(const SqlAnswer& answer, const std::string& view,
-                                              std::string names) {
-  using Kind = SqlValue::Kind;
+// Groups that share a path would overwrite each other's numbers.
+Status CheckPaths(const Series& series) {
+  std::vector<std::string> parts;
+  for (const std::size_t key : series.keys) parts.push_back("{" + series.names[key] + "}");
+  parts.emplace_back("{column}");
+  std::string rest = series.paths;
+  for (const std::string& part : parts) {
+    const bool is_needed = part != "{column}" || series.values.size() > 1;
+    if (is_needed && rest.find(part) == std::string::npos) {
+      return InvalidArgument("--names lacks {}: different numbers would get one path", part);
+    }
+    absl::StrReplaceAll({{part, ""}}, &rest);
+  }
+  if (rest.find_first_of("{} \t\r\n") == std::string::npos) return OkStatus();
+  return InvalidArgument("--names may have {}, and no other braces or spaces",
+                         fmt::join(parts, ", "));
+}
+
+StatusOr<Series> SeriesOf(Client* client, const GraphiteOptions& options) {
+  ASSIGN_OR_RETURN(const DefinedView defined, FindView(client, options.view));
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(defined.view.sql, {}));
+  Series series{.paths = GraphiteName(options.view)};
+  for (const sql::Output& output : query->outputs) {
+    const std::size_t column = series.names.size();
+    series.names.push_back(output.name);
+    bool is_aggregate = false;
+    sql::ForEachSlot(output.value, [&](std::uint32_t slot) {
+      is_aggregate = is_aggregate || slot >= query->keys.size();
+    });
+    const bool is_key = !is_aggregate && output.value.op == sql::Op::kSlot;
+    const auto bin = is_key ? sql::BinOfKey(*query, query->keys[output.value.slot]) : std::nullopt;
+    if (is_aggregate) {
+      series.values.push_back(column);
+    } else if (bin && series.question.empty()) {
+      series.time = column;
+      series.bin_seconds = std::max<std::int64_t>(*bin / kSecondUs, 1);
+      series.question = fmt::format("SELECT * FROM {} WHERE {} > $1", QuotedName(options.view),
+                                    QuotedName(output.name));
+    } else {
+      series.keys.push_back(column);
+      series.paths += ".{" + output.name + "}";
+    }
+  }
+  series.paths = options.names.empty() ? series.paths + ".{column}" : options.names;
+  RETURN_IF_ERROR(CheckPaths(series));
+  return series;
+}
+
+std::string TextOf(const SqlValue& value) {
+  switch (value.kind) {
+    case SqlValue::Kind::kNull:
+      return "none";
+    case SqlValue::Kind::kBool:
+      return value.integer != 0 ? "true" : "false";
+    case SqlValue::Kind::kInteger:
+      return fmt::to_string(value.integer);
+    case SqlValue::Kind::kTime:
+      return fmt::to_string(value.integer / kSecondUs);
+    case SqlValue::Kind::kDouble:
+      return fmt::to_string(value.number);
+    case SqlValue::Kind::kText:
+    case SqlValue::Kind::kJson:
+    case SqlValue::Kind::kInterval:
+      break;
+  }
+  return value.text;
+}
+
+// Times count in seconds since 1970. nullopt: a text, or null.
+std::optional<double> NumberOf(const SqlValue& value) {
+  using enum SqlValue::Kind;
+  if (value.kind == kDouble) return value.number;
+  const auto integer = static_cast<double>(value.integer);
+  if (value.kind == kTime) return integer / kSecondUs;
+  return value.kind == kInteger || value.kind == kBool ? std::optional(integer) : std::nullopt;
+}
+
+std::vector<GraphitePoint> PointsOf(const SqlAnswer& answer, const Series& series) {
   std::vector<GraphitePoint> points;
   for (const std::vector<SqlValue>& row : answer.rows) {
-    std::map<std::string, std::string> texts;
-    std::string usual = GraphiteName(view);
-    std::optional<std::uint64_t> epoch;
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      if (row[i].kind == Kind::kTime) {
-        if (!epoch) epoch = static_cast<std::uint64_t>(row[i].integer / kSecondUs);
-      } else if (row[i].kind != Kind::kInteger && row[i].kind != Kind::kDouble) {
-        texts[answer.columns[i]] = row[i].kind == Kind::kNull ? "none" : row[i].text;
-        usual += fmt::format(".{{{}}}", answer.columns[i]);
-      }
+    std::string path = series.paths;
+    for (const std::size_t key : series.keys) {
+      absl::StrReplaceAll({{"{" + series.names[key] + "}", GraphiteName(TextOf(row[key]))}}, &path);
     }
-    if (!epoch) return InvalidArgument("view {} shows no time as a timestamp", view);
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      if (row[i].kind != Kind::kInteger && row[i].kind != Kind::kDouble) continue;
-      texts["column"] = answer.columns[i];
-      const double value =
-          row[i].kind == Kind::kDouble ? row[i].number : static_cast<double>(row[i].integer);
-      points.push_back({PathOf(names.empty() ? usual + ".{column}" : names, texts), *epoch, value});
+    const auto epoch = static_cast<std::uint64_t>(NumberOf(row[series.time]).value_or(0));
+    for (const std::size_t column : series.values) {
+      const std::optional<double> value = NumberOf(row[column]);
+      if (!value) continue;
+      const std::string name = GraphiteName(series.names[column]);
+      points.push_back({absl::StrReplaceAll(path, {{"{column}", name}}), epoch, *value});
     }
   }
   return points;
 }
 
-// The first column that is a time: what is recent is asked by it.
-StatusOr<std::string> TimeColumn(Client* client, const std::string& view) {
-  ASSIGN_OR_RETURN(const SqlAnswer answer,
-                   client->Query({.sql = fmt::format("SELECT * FROM \"{}\" LIMIT 1", view)}));
-  if (answer.rows.empty()) return Unavailable("view {} has no groups yet", view);
-  for (std::size_t i = 0; i < answer.columns.size(); ++i) {
-    if (answer.rows[0][i].kind == SqlValue::Kind::kTime) return answer.columns[i];
-  }
-  return InvalidArgument("view {} shows no time as a timestamp", view);
-}
+// What a view's numbers were when they were sent last: by path and second.
+using Sent = std::map<std::pair<std::string, std::uint64_t>, double>;
 
-// What a view's numbers were when they were sent last.
-struct Sent {
-  std::string time;  // the view's column; empty: not known yet
-  std::map<std::pair<std::string, std::uint64_t>, double> values;
-};
-
-// Sends what has changed since the last time.
+// Sends what has changed since the last time. The view may have been made anew meanwhile.
 StatusOr<std::size_t> SendChanges(Client* client, const GraphiteOptions& options, Carbon* carbon,
                                   Sent* sent) {
-  if (sent->time.empty()) {
-    ASSIGN_OR_RETURN(sent->time, TimeColumn(client, options.view));
-  }
-  ASSIGN_OR_RETURN(
-      const SqlAnswer answer,
-      client->Query(
-          {.sql = fmt::format("SELECT * FROM \"{}\" WHERE \"{}\" >= $1", options.view, sent->time),
-           .parameters = {{.kind = SqlValue::Kind::kText, .text = "-" + options.last}}}));
-  ASSIGN_OR_RETURN(std::vector<GraphitePoint> points,
-                   PointsOf(answer, options.view, options.names));
-  decltype(sent->values) now;
+  ASSIGN_OR_RETURN(const Epoch first, ParseMoment("--last", options.last, Now()));
+  ASSIGN_OR_RETURN(const Series series, SeriesOf(client, options));
+  const SqlValue after{.kind = SqlValue::Kind::kInteger,
+                       .integer = static_cast<std::int64_t>(first.value()) - series.bin_seconds};
+  ASSIGN_OR_RETURN(const SqlAnswer answer,
+                   client->Query({.sql = series.question, .parameters = {after}}));
+  if (answer.columns != series.names) return Aborted("view {} has changed", options.view);
+  std::vector<GraphitePoint> points = PointsOf(answer, series);
+  if (!carbon->IsConnected()) sent->clear();
+  Sent now;
   std::erase_if(points, [&](const GraphitePoint& point) {
     const std::pair key(point.path, point.epoch);
     now[key] = point.value;
-    const auto before = sent->values.find(key);
-    return before != sent->values.end() && before->second == point.value;
+    const auto before = sent->find(key);
+    return before != sent->end() && before->second == point.value;
   });
   RETURN_IF_ERROR(carbon->Send(options.pickle ? GraphitePickle(points) : GraphitePlain(points)));
-  sent->values = std::move(now);
+  *sent = std::move(now);
   return points.size();
 }
 
@@ -196,7 +262,7 @@ void AddGraphite(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kGraphiteText);
   verb.Positional("VIEW", &options->view, "whose numbers", Names::kBuckets);
   verb.Positional("HOST:PORT", &options->carbon, "carbon's, for lines or pickle", Names::kOther);
-  verb.Value("--names", &options->names, "of the paths (VIEW, its texts, and the column)");
+  verb.Value("--names", &options->names, "of the paths (VIEW, what it groups by, and the column)");
   verb.Value("--last", &options->last, "look at groups so far back, for late events: 2m, 1h");
   verb.Flag("--pickle", &options->pickle, "as pickle, not as lines");
   verb.Flag("--once", &options->once, "send once, and end");
