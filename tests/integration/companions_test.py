@@ -1,4 +1,4 @@
-"""The programs of examples/hooks beside a real node, and a view's numbers in Graphite's carbon."""
+"""The examples of docs/HOOKS.md beside a real node, and a view's numbers in Graphite's carbon."""
 
 import http.server
 import json
@@ -6,6 +6,7 @@ import os
 import pickle
 import shutil
 import socket
+import statistics
 import struct
 import subprocess
 import sys
@@ -18,6 +19,12 @@ import support
 EXAMPLES = os.path.join(support.REPOSITORY, "examples", "hooks")
 CARBON = shutil.which("carbon-cache")
 VIEW = "SELECT date_bin('1 s', time) AS t, page, count(*) AS n FROM events GROUP BY t, page"
+
+
+def experiment_sql(name):
+    path = os.path.join(support.REPOSITORY, "examples", "experiment", f"{name}.sql")
+    with open(path, encoding="utf-8") as file:
+        return file.read()
 
 
 class CompanionsTest(support.NodeTest):
@@ -90,6 +97,47 @@ class CompanionsTest(support.NodeTest):
         self.await_true(lambda: len(got) >= 2, "it comes again after a 503")
         self.assertIn("home/1", got[1]["text"])
 
+    def test_an_experiment_over_days(self):
+        """The report says what Python's statistics say of the same orders."""
+        now = int(time.time())
+        means = {("colour", "A"): 100, ("colour", "B"): 110, ("font", "A"): 50}
+        prices = {group: [round(self.random.gauss(mean, 20), 2) for _ in range(500)]
+                  for group, mean in means.items()}
+        prices["font", "B"] = [price + 0.5 for price in prices["font", "A"]]
+        self.cli("load", "-", stdin="".join(
+            json.dumps({"timestamp": now - 3600 * (at % 100), "type": "ORDER", "price": price,
+                        "experiment": experiment, "variant": variant}) + "\n"
+            for (experiment, variant), some in prices.items()
+            for at, price in enumerate(some)).encode())
+        self.cli("view", "create", "orders", experiment_sql("view"))
+        report = self.cli("sql", "--as", "ndjson", experiment_sql("report"))
+        rows = [json.loads(line) for line in report.splitlines()]
+        self.assertEqual([(row["experiment"], row["significant"]) for row in rows],
+                         [("colour", True), ("font", False)])
+        for row in rows:
+            a, b = (prices[row["experiment"], variant] for variant in "AB")
+            error = (statistics.variance(a) / len(a) + statistics.variance(b) / len(b)) ** 0.5
+            self.assertAlmostEqual(row["difference"], statistics.mean(b) - statistics.mean(a))
+            self.assertAlmostEqual(row["margin"], 1.96 * error)
+
+    def test_a_view_shows_what_is_kept(self):
+        hour = int(time.time()) // 3600 * 3600 - 3 * 3600
+        self.load([(hour, "WEB", 3)])
+        self.cli("view", "create", "pages", VIEW, "--since", hour, "--ttl", "30d")
+
+        def shown():
+            return json.loads(self.cli("--format", "json", "view", "show", "pages"))
+
+        self.await_true(lambda: shown()["kept"]["from"] == hour, "the oldest hour is kept")
+        view = shown()
+        kept = view.pop("kept")
+        self.assertEqual(view, {"name": "pages", "sql": VIEW, "since": hour, "bucket": "events",
+                                "ttl_seconds": 30 * 86400, "columns": ["t", "page", "n"]})
+        self.assertEqual(kept["to"], hour + 3600 * kept["hours"])
+        self.assertGreater(kept["bytes"], 0)
+        self.assertRegex(self.cli("view", "show", "pages"), r"(?m)^kept +[2-4] hours and 0 days")
+        self.assertIn(b"carillon view list", self.node.cli("view", "show", "page").stderr)
+
     def test_numbers_go_to_graphite(self):
         """Lines and pickle say the same, each once."""
         first = int(time.time()) - 30
@@ -111,6 +159,44 @@ class CompanionsTest(support.NodeTest):
                 points = [(path, (int(epoch), float(value))) for path, value, epoch in
                           (line.split() for line in data.decode().splitlines())]
             self.assertEqual(sorted(points), wanted)
+
+    def sent_once(self, view, *options):
+        with socket.create_server(("127.0.0.1", 0)) as carbon:
+            self.cli("graphite", view, f"127.0.0.1:{carbon.getsockname()[1]}", "--once", *options)
+            with carbon.accept()[0] as connection, connection.makefile() as file:
+                return sorted(file.read().splitlines())
+
+    def test_each_group_has_a_path_of_its_own(self):
+        """Also by numbers and truths, with a null among its values, in a bin of a day."""
+        now = int(time.time())
+        day = now // 86400 * 86400
+        events = [{"status": 200, "bot": True, "ms": 4}, {"status": 200, "bot": False},
+                  {"status": 500, "bot": False, "ms": 6}]
+        self.cli("load", "-", stdin="".join(
+            json.dumps({"timestamp": now, "type": "WEB", **one}) + "\n" for one in events).encode())
+        self.cli("view", "create", "days", "SELECT date_trunc('day', time) AS t, status, bot, "
+                 "count(*) AS n, avg(ms) AS ms FROM events GROUP BY 1, 2, 3")
+        self.assertEqual(self.sent_once("days"), [f"days.{one} {day}" for one in (
+            "200.false.n 1", "200.true.ms 4", "200.true.n 1", "500.false.ms 6", "500.false.n 1")])
+        self.cli("view", "create", "epochs", "SELECT epoch, count(*) FROM events GROUP BY 1")
+        self.assertEqual(self.sent_once("epochs", "--names", "all"), [f"all 3 {now}"])
+        for names, said in (("a.{status}.{column}", "lacks {bot}"),
+                            ("{status}.{bot}", "lacks {column}"),
+                            ("{status}.{bot}.{colum}.{column}", "no other braces")):
+            refused = self.node.cli("graphite", "days", "127.0.0.1:1", "--names", names)
+            self.assertIn(said, refused.stderr.decode())
+
+    def test_a_carbon_that_comes_back_gets_all_again(self):
+        first = int(time.time()) - 30
+        self.load([(first, "WEB", 3)])
+        self.cli("view", "create", "pages", VIEW)
+        with socket.create_server(("127.0.0.1", 0)) as carbon:
+            carbon.settimeout(30)
+            self.run_beside(support.CLI, "--endpoint", self.node.grpc, "graphite", "pages",
+                            f"127.0.0.1:{carbon.getsockname()[1]}")
+            for _ in range(2):
+                with carbon.accept()[0] as connection, connection.makefile() as file:
+                    self.assertEqual(file.readline(), f"pages.home_1.n 3 {first}\n")
 
     @unittest.skipUnless(CARBON, "no carbon-cache")
     def test_a_real_carbon_keeps_them(self):
