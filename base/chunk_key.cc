@@ -3,6 +3,8 @@
 #include <array>
 #include <charconv>
 
+#include <fmt/compile.h>
+
 #include "base/event_name.h"
 
 namespace carillon {
@@ -99,8 +101,8 @@ Status Validate(const ChunkKey& key) {
 }
 
 std::string ToString(const ChunkKey& key) {
-  return fmt::format("{}:{}:{}:{}:{}:chunk{}", key.epoch, key.dc, key.cell, key.type, key.subtype,
-                     key.number);
+  return fmt::format(FMT_COMPILE("{}:{}:{}:{}:{}:chunk{}"), key.epoch.value(), key.dc, key.cell,
+                     key.type, key.subtype, key.number);
 }
 
 StatusOr<std::uint64_t> ParseDecimal(std::string_view field, std::string_view text,

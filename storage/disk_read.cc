@@ -166,7 +166,8 @@ struct LaterFirst {
 };
 
 // Adds an entry, in order, to the seconds found so far.
-void AddEntry(const ChunkKey& key, ChunkInfo info, std::vector<Second>* seconds) {
+void AddEntry(ChunkInfo info, std::vector<Second>* seconds) {
+  const ChunkKey& key = info.key;
   if (seconds->empty() || seconds->back().epoch != key.epoch || seconds->back().dc != key.dc) {
     seconds->push_back(Second{.epoch = key.epoch, .dc = key.dc, .chunks = {}});
   }
@@ -177,12 +178,18 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
                                       std::uint64_t now, const SegmentTable& segments) {
   std::vector<PartitionCursor> cursors(scan.partitions.size());
   std::priority_queue<PartitionCursor*, std::vector<PartitionCursor*>, LaterFirst> queue;
+  std::unique_ptr<KeyValueCursor> spare;  // of a partition that has nothing in the range
   for (std::size_t i = 0; i < cursors.size(); ++i) {
-    cursors[i].cursor = index.entries().NewCursor(Family::kManifests);
+    cursors[i].cursor =
+        spare ? std::exchange(spare, nullptr) : index.entries().NewCursor(Family::kManifests);
     cursors[i].limit = EpochPrefix(scan.partitions[i], scan.bucket, scan.range.limit);
     cursors[i].cursor->Seek(EpochPrefix(scan.partitions[i], scan.bucket, scan.range.first));
     ASSIGN_OR_RETURN(const bool more, cursors[i].Load());
-    if (more) queue.push(&cursors[i]);
+    if (more) {
+      queue.push(&cursors[i]);
+    } else {
+      spare = std::move(cursors[i].cursor);
+    }
   }
   ManifestPage page;
   std::size_t chunks = 0;
@@ -190,7 +197,7 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
   std::optional<Epoch> last;
   while (!queue.empty()) {
     PartitionCursor* const first = queue.top();
-    const ChunkKey key = first->next.key;
+    ChunkKey& key = first->next.key;
     const bool enough = chunks >= scan.max_chunks || looked_at >= kMaxLookedAt;
     if (enough && last && key.epoch != *last) {
       page.next_from = key.epoch;
@@ -200,10 +207,11 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
     ++looked_at;
     last = key.epoch;
     if (scan.dc.empty() || key.dc == scan.dc) {
-      ASSIGN_OR_RETURN(ManifestEntry entry, DecodeManifestEntry(key, first->cursor->value()));
+      ASSIGN_OR_RETURN(ManifestEntry entry, DecodeManifestEntry({}, first->cursor->value()));
       const bool live = entry.expire_at == 0 || entry.expire_at > now;
       if (live && segments.IsHere(entry.segment)) {
-        AddEntry(key, std::move(entry.info), &page.seconds);
+        entry.info.key = std::move(key);  // Load replaces it
+        AddEntry(std::move(entry.info), &page.seconds);
         ++chunks;
       }
     }

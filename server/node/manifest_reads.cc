@@ -1,6 +1,7 @@
 #include "server/node/manifest_reads.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace carillon {
 namespace {
@@ -18,6 +19,16 @@ std::size_t HomesAmong(const std::vector<MemberIndex>& members, const Quorum& qu
   return static_cast<std::size_t>(
       std::count_if(members.begin(), members.end(),
                     [&](MemberIndex member) { return Has(quorum.homes, member); }));
+}
+
+// Sorts by key. Of several lines with one key the first stays.
+void KeepEachOnce(std::vector<ChunkInfo>* chunks) {
+  const auto is_before = [](const ChunkInfo& a, const ChunkInfo& b) { return a.key < b.key; };
+  const auto is_same = [](const ChunkInfo& a, const ChunkInfo& b) { return a.key == b.key; };
+  if (!std::is_sorted(chunks->begin(), chunks->end(), is_before)) {
+    std::stable_sort(chunks->begin(), chunks->end(), is_before);
+  }
+  chunks->erase(std::unique(chunks->begin(), chunks->end(), is_same), chunks->end());
 }
 
 // Whether a member may stand in for homes that are away. One that is being removed and is dead has
@@ -258,10 +269,11 @@ void ManifestReads::Merge(ScanDone done) {
     next_from_ = done.next_from;
   }
   for (Second& second : done.seconds) {
-    auto& chunks = found_[{second.epoch, second.dc}];
-    for (ChunkInfo& chunk : second.chunks) {
-      ChunkKey key = chunk.key;
-      chunks.try_emplace(std::move(key), std::move(chunk));
+    std::vector<ChunkInfo>& chunks = found_[{second.epoch, second.dc}];
+    if (chunks.empty()) {
+      chunks = std::move(second.chunks);
+    } else {
+      std::move(second.chunks.begin(), second.chunks.end(), std::back_inserter(chunks));
     }
   }
   seals_.insert(seals_.end(), std::make_move_iterator(done.seals.begin()),
@@ -356,9 +368,9 @@ std::vector<Second> ManifestReads::TakeSeconds() {
       next_from_ = key.first;
       break;
     }
+    KeepEachOnce(&chunks);
     taken += chunks.size();
-    Second second{.epoch = key.first, .dc = key.second, .chunks = {}};
-    for (auto& [chunk_key, chunk] : chunks) second.chunks.push_back(std::move(chunk));
+    Second second{.epoch = key.first, .dc = key.second, .chunks = std::move(chunks)};
     second.revision = RevisionOf(second.chunks);
     seconds.push_back(std::move(second));
   }

@@ -110,8 +110,8 @@ class ManifestReads {
   std::size_t untold_ = 0;           // members that may hold lines of others and have not told them
   std::size_t doubtful_untold_ = 0;  // those of them that may never do
   std::map<OperationId, Asked> asked_;
-  bool asks_dead_ = false;  // the others are not enough
-  std::map<SecondKey, std::map<ChunkKey, ChunkInfo>> found_;
+  bool asks_dead_ = false;                             // the others are not enough
+  std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some
   std::optional<Epoch> next_from_;
   std::vector<HeardSealLine> seals_;
   std::optional<Instant> look_at_;       // for those that are late, or dead
