@@ -25,14 +25,14 @@ const Query& SourceOf(const Query& query) {
 }
 
 StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits,
-                        const std::vector<Result>& closed) {
+                        const std::vector<ByteSpan>& closed) {
   if (query.inner == nullptr) return source.Finish();
   const bool is_next = query.inner->inner == nullptr;
   ASSIGN_OR_RETURN(const Result inner, is_next ? source.Finish(ReadOf(*query.inner, query))
                                                : Finish(*query.inner, source, limits, closed));
   Partial outer(&query, limits);
   for (std::size_t part = 0; is_next && part < closed.size(); ++part) {
-    RETURN_IF_ERROR(AddRows(query, closed[part], &outer, part));
+    RETURN_IF_ERROR(AddEncodedRows(query, closed[part], &outer, part));
   }
   RETURN_IF_ERROR(AddRows(query, inner, &outer, closed.size()));
   return outer.Finish();

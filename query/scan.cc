@@ -21,6 +21,15 @@ std::vector<FieldPath> PathsOf(const Query& query, bool with_time) {
   return paths;
 }
 
+// The columns of a query over the row `from` of its inner query.
+void FillFromResult(const std::vector<Column>& columns, const std::vector<Value>& from,
+                    const Place& place, std::vector<Value>* row) {
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const bool is_random = columns[i].source == Column::Source::kRandom;
+    (*row)[i] = is_random ? RandomOf(place) : from[columns[i].number];
+  }
+}
+
 }  // namespace
 
 Value RandomOf(const Place& place) {
@@ -112,10 +121,28 @@ Status AddRows(const Query& query, const Result& inner, Partial* partial, std::u
   Place place{.epoch = part};
   for (const std::vector<Value>& from : inner.rows) {
     ++place.line;
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      const Column& column = query.columns[i];
-      row[i] = column.source == Column::Source::kRandom ? RandomOf(place) : from[column.number];
-    }
+    FillFromResult(query.columns, from, place, &row);
+    RETURN_IF_ERROR(partial->Add(row, place));
+  }
+  return OkStatus();
+}
+
+Bytes EncodeRows(const Result& result) {
+  Bytes bytes;
+  for (const std::vector<Value>& row : result.rows) {
+    for (const Value& value : row) Encode(value, &bytes);
+  }
+  return bytes;
+}
+
+Status AddEncodedRows(const Query& query, ByteSpan inner, Partial* partial, std::uint64_t part) {
+  std::vector<Value> from(query.inner->outputs.size());
+  std::vector<Value> row(query.columns.size());
+  Place place{.epoch = part};
+  for (Decoder decoder(inner); decoder.remaining() > 0;) {
+    for (Value& value : from) value = Decode(&decoder);
+    ++place.line;
+    FillFromResult(query.columns, from, place, &row);
     RETURN_IF_ERROR(partial->Add(row, place));
   }
   return OkStatus();

@@ -58,4 +58,8 @@ class Scan {
 // Of the rows of an inner query. `part`: which of several results they are; it orders them.
 Status AddRows(const Query& query, const Result& inner, Partial* partial, std::uint64_t part = 0);
 
+// Rows as bytes, to be kept in memory; and AddRows of these, which takes no memory for a row.
+Bytes EncodeRows(const Result& result);
+Status AddEncodedRows(const Query& query, ByteSpan inner, Partial* partial, std::uint64_t part);
+
 }  // namespace carillon::sql

@@ -4,7 +4,6 @@
 #include <future>
 #include <map>
 
-#include "base/coding.h"
 #include "base/event_time.h"
 #include "base/hash.h"
 #include "crunch/chunk_codec.h"
@@ -29,25 +28,6 @@ constexpr std::uint64_t kManyChunks = 50'000;          // of a window: the next 
 
 bool IsDay(const ChunkKey& key) {
   return key.type == KeyOf({.start = 0, .seconds = ViewPiece::kDay}, 0, 0).type;
-}
-
-Bytes EncodeRows(const sql::Result& result) {
-  Bytes bytes;
-  for (const std::vector<sql::Value>& row : result.rows) {
-    for (const sql::Value& value : row) sql::Encode(value, &bytes);
-  }
-  return bytes;
-}
-
-// Texts point into `bytes`.
-sql::Result DecodeRows(ByteSpan bytes, std::size_t columns) {
-  sql::Result result;
-  Decoder decoder(bytes);
-  while (decoder.remaining() > 0) {
-    std::vector<sql::Value>& row = result.rows.emplace_back();
-    for (std::size_t i = 0; i < columns; ++i) row.push_back(sql::Decode(&decoder));
-  }
-  return result;
 }
 
 // Takes the chunks out that are of `epoch` or later. Chunks are by epoch.
@@ -192,9 +172,9 @@ Status QueryRun::ReadView(EpochRange range) {
   KeptPieces pieces(Hash64(shared_sql_));
   std::optional<Epoch> from = Epoch(range.first.value() / ViewPiece::kDay * ViewPiece::kDay);
   while (from && *from < range.limit) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page, ListFor(order_, parts_, source_->view,
-                                                       {.first = *from, .limit = range.limit}));
-    for (const Second& second : page.seconds) pieces.Add(second);
+    ASSIGN_OR_RETURN(SecondsAnswer page, ListFor(order_, parts_, source_->view,
+                                                 {.first = *from, .limit = range.limit}));
+    for (Second& second : page.seconds) pieces.Add(std::move(second));
     from = page.next_from;
   }
   const bool has_days = sql::GroupsWithinDays(*source_);
@@ -249,16 +229,15 @@ Status QueryRun::ReadDays(const std::string& view, const std::vector<ChunkInfo>&
       RETURN_IF_ERROR(partial.Merge(ByteSpan(groups)));
       ASSIGN_OR_RETURN(const sql::Result rows, partial.Finish());
       parts[i] = std::make_shared<const PartialCache::Part>(
-          PartialCache::Part{.partial = EncodeRows(rows), .counts = {}});
+          PartialCache::Part{.partial = sql::EncodeRows(rows), .counts = {}});
       parts_.days->Keep(key_of(days[i]), *parts[i]);
     }
-    closed_.push_back(DecodeRows(parts[i]->partial, source_->outputs.size()));
-    memory += closed_.back().rows.size() * source_->outputs.size() * sizeof(sql::Value);
+    memory += parts[i]->partial.size();
     if (memory > parts_.limits.memory) {
       return InvalidArgument("the groups of {} take more than {} MB: ask for a shorter time", view,
                              parts_.limits.memory >> 20);
     }
-    closed_bytes_.push_back(std::move(parts[i]));
+    closed_.push_back(std::move(parts[i]));
   }
   explanation_.kept += days.size();
   return OkStatus();
@@ -314,7 +293,6 @@ StatusOr<QueryAnswer> QueryRun::Answer() {
     answer_ = {};
     explanation_ = {};
     closed_.clear();
-    closed_bytes_.clear();
     StatusOr<QueryAnswer> answer = AnswerOnce();
     if (answer.ok() || !met_removal_ || attempt == kMostAttempts) return answer;
   }
@@ -331,7 +309,9 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     answer_.result = explanation_.Tell(*source_);
     return std::move(answer_);
   }
-  ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, closed_));
+  std::vector<ByteSpan> closed;
+  for (const auto& day : closed_) closed.emplace_back(day->partial);
+  ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, closed));
   return std::move(answer_);
 }
 

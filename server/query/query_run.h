@@ -68,8 +68,8 @@ class QueryRun {
   std::shared_ptr<const sql::Query> shared_query_;
   const sql::Query* source_ = nullptr;
   std::unique_ptr<sql::Partial> partial_;
-  std::vector<sql::Result> closed_;  // of days of a view: nothing else adds to their groups
-  std::vector<std::shared_ptr<const PartialCache::Part>> closed_bytes_;  // with their texts
+  // Finished rows of a view's days: nothing else adds to their groups.
+  std::vector<std::shared_ptr<const PartialCache::Part>> closed_;
   bool newest_first_ = false;  // the first rows are wanted, the newest first
   std::unique_ptr<ChunkPlaces> places_;
   ChunkOpener opener_;

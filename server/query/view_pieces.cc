@@ -41,15 +41,15 @@ bool KeptPieces::IsForeign(const ChunkKey& key) const {
   return !key.subtype.empty() && key.subtype != subtype_;
 }
 
-void KeptPieces::Add(const Second& second) {
-  for (const ChunkInfo& chunk : second.chunks) {
+void KeptPieces::Add(Second second) {
+  for (ChunkInfo& chunk : second.chunks) {
     if (IsForeign(chunk.key)) continue;
     const bool is_day = chunk.key.type == kDayType;
     if (!is_day && chunk.key.type != kHourType) continue;
     const ViewPiece piece{.start = second.epoch.value(),
                           .seconds = is_day ? ViewPiece::kDay : ViewPiece::kHour};
     std::vector<ChunkInfo>& versions = pieces_[piece];
-    versions.push_back(chunk);
+    versions.push_back(std::move(chunk));
     std::sort(versions.begin(), versions.end(),
               [](const ChunkInfo& a, const ChunkInfo& b) { return a.key.number < b.key.number; });
   }
@@ -71,11 +71,13 @@ std::vector<ChunkInfo> KeptPieces::HoursOf(const ViewPiece& day) const {
 }
 
 std::optional<std::uint64_t> KeptPieces::DigestOfHours(const ViewPiece& day) const {
-  const std::vector<ChunkInfo> hours = HoursOf(day);
-  if (hours.size() < ViewPiece::kDay / ViewPiece::kHour) return std::nullopt;
   std::uint64_t digest = of_sql_;
-  for (const ChunkInfo& hour : hours) {
-    digest = Hash64(fmt::format("{} {}", digest, ToString(hour.key)));
+  std::string text;
+  for (std::uint64_t start = day.start; start < day.end(); start += ViewPiece::kHour) {
+    const std::vector<ChunkInfo>& hour = Of({.start = start});
+    if (hour.empty()) return std::nullopt;
+    text.assign(fmt::format_int(digest).c_str()).append(" ").append(ToString(hour.back().key));
+    digest = Hash64(text);
   }
   return digest;
 }

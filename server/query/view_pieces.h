@@ -45,7 +45,7 @@ class KeptPieces {
  public:
   explicit KeptPieces(std::uint64_t of_sql);
 
-  void Add(const Second& second);
+  void Add(Second second);
   // Whether it has groups of another SELECT, which Add leaves out.
   bool IsForeign(const ChunkKey& key) const;
 

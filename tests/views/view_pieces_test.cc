@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "base/hash.h"
+
 namespace carillon {
 namespace {
 
@@ -40,6 +42,16 @@ class ViewPiecesTest : public testing::Test {
 
   KeptPieces pieces_{kSql};
 };
+
+// Days that are stored have it in their keys.
+TEST_F(ViewPiecesTest, TheDigestOfADayStaysAsItIs) {
+  KeepHoursAndTheirDay(24);
+  std::uint64_t digest = kSql;
+  for (std::uint64_t hour = kFirst; hour < kFirst + kDay; hour += kHour) {
+    digest = Hash64(fmt::format("{} {}:1:view:hour::chunk1099511630524", digest, hour));
+  }
+  EXPECT_EQ(pieces_.DigestOfHours({.start = kFirst, .seconds = kDay}), digest);
+}
 
 TEST_F(ViewPiecesTest, TakesDaysWhereTheyAreWholeAndNothingTwice) {
   KeepHoursAndTheirDay(26);
