@@ -118,8 +118,10 @@ bool ColumnKeeper::KeepNext() {
   const StatusOr<ColumnUpkeep::Looked> looked = LookAt(step->hour, state);
   if (!looked.ok() && !stopping_) {
     files_->Remove(step->hour);  // it may have what was removed
-    LogInfo("columns of {}, hour {}: {}; questions read the events", step->hour.bucket,
-            step->hour.hour, Message(looked.status()));
+    if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {
+      LogInfo("columns of {}, hour {}: {}; questions read the events", step->hour.bucket,
+              step->hour.hour, Message(looked.status()));
+    }
   }
   upkeep_.HandleLooked(step->hour, state, looked.value_or(ColumnUpkeep::Looked::kFailed), Now());
   return true;

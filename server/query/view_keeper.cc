@@ -102,8 +102,8 @@ void ViewKeeper::FollowRing() {
   places_ = std::move(places);
 }
 
-// What was written here, and what others tell. Whoever makes the pieces is told: a word that gets
-// lost is made good when it is the pieces' turn.
+// What was written here, and what others tell. Whoever makes the pieces is told, until it answers.
+// A word that dies with a node is made good when it is the pieces' turn.
 void ViewKeeper::HearChanges() {
   for (const HourName& hour : told_->Take()) upkeep_.HandleChange(hour);
   std::map<std::size_t, std::set<HourName>> to_tell;
@@ -121,7 +121,11 @@ void ViewKeeper::HearChanges() {
     const Member& to = places_->MemberOf(member);
     parts_.links->Ask(
         to.address, 0, FrameKind::kCall, EncodeCall(CallMethod::kHoursChanged, Rope(Encode(hours))),
-        kTellTimeout, [](const StatusOr<SharedBytes>&) {}, MarkOf(to.node));
+        kTellTimeout,
+        [node = parts_.node, untold = hours](const StatusOr<SharedBytes>& answer) {
+          if (!answer.ok()) node->changed_hours()->Add(untold);
+        },
+        MarkOf(to.node));
   }
 }
 

@@ -8,6 +8,8 @@ namespace {
 constexpr std::uint64_t kPatience = 5;    // seconds after a piece, for what is on its way
 constexpr std::uint64_t kRetryAfter = 5;  // seconds
 constexpr std::uint64_t kRests = 9;       // times as long as a look took
+// Seconds. A look also takes long when it waits for a member, or when this node is paused.
+constexpr std::uint64_t kLongestRest = 30;
 
 // Another try soon can do better: a member was away, or events were deleted meanwhile.
 bool IsWorthRetrying(const Status& status) {
@@ -113,7 +115,7 @@ void ViewUpkeep::HandleLooked(const Piece& piece, const Status& status, std::uin
   const bool again_soon = !status.ok() && IsWorthRetrying(status);
   const std::uint64_t age = now - std::min(now, piece.piece.end());
   turn.again = now + (again_soon ? kRetryAfter : LookAgainAfter(age));
-  turn.rests_until = now + took * kRests;
+  turn.rests_until = now + std::min(took * kRests, kLongestRest);
 }
 
 }  // namespace carillon

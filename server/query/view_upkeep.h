@@ -59,7 +59,8 @@ class ViewUpkeep {
   // What to look at now: what has changed first, then the newest. nullopt: nothing. Each piece that
   // it returns must come back by HandleLooked.
   std::optional<Piece> Next(std::uint64_t now, const IsOurs& is_ours);
-  // `took`: seconds. A piece that changes all the time is looked at a tenth of the time at most.
+  // `took`: seconds. A piece that changes all the time rests nine times as long as a look
+  // took, up to half a minute.
   void HandleLooked(const Piece& piece, const Status& status, std::uint64_t now,
                     std::uint64_t took);
 

@@ -63,6 +63,13 @@ TEST_F(ViewUpkeepTest, LeavesAPieceAloneThatTakesLong) {
   EXPECT_EQ(LookAtAll(), "hour 0, hour 1, ");
 }
 
+TEST_F(ViewUpkeepTest, ALookThatWasHeldUpDelaysChangesByHalfAMinute) {
+  LookAtAll(OkStatus(), 600);
+  upkeep_.HandleChange(HourOf("events", kFirst));
+  now_ += 30;
+  EXPECT_EQ(LookAtAll(), "hour 0, ");
+}
+
 TEST_F(ViewUpkeepTest, TriesAgainSoonIfThatCanHelp) {
   LookAtAll(Unavailable("away"));
   now_ += 5;
