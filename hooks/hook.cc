@@ -2,7 +2,6 @@
 
 #include <simdjson.h>
 
-#include "base/chunk_key.h"
 #include "base/json_writer.h"
 #include "base/loopback.h"
 
@@ -34,6 +33,15 @@ bool Hook::Wants(std::string_view type) const {
   return types.empty();
 }
 
+bool Hook::Wants(const ChunkKey& key) const {
+  const bool is_answer = key.cell == kAnswerCell && key.subtype == name;
+  return !is_answer && Wants(key.type);
+}
+
+std::string Hook::RecordCell() const {
+  return id == 0 ? "hook" : fmt::format("hook-{:x}", id);
+}
+
 Status Validate(const Hook& hook) {
   RETURN_IF_ERROR(CheckName("hook", hook.name));
   RETURN_IF_ERROR(CheckName("bucket", hook.bucket));
@@ -43,6 +51,9 @@ Status Validate(const Hook& hook) {
     return InvalidArgument(
         "'{}' is not on the node's own machine: a hook's URL begins with http://127.0.0.1:PORT",
         hook.url);
+  }
+  if (hook.url.find('#') != std::string::npos) {
+    return InvalidArgument("'{}' has a '#': the program would not get ?epoch=", hook.url);
   }
   if (hook.store.empty()) return OkStatus();
   const std::size_t colon = hook.store.find(':');
@@ -55,7 +66,7 @@ std::string EncodeHook(const Hook& hook) {
   JsonWriter json;
   json.BeginObject().Field("name", hook.name).Field("url", hook.url).Field("bucket", hook.bucket);
   json.Field("types", hook.types).Key("events").Bool(hook.events);
-  json.Field("store", hook.store).Field("since", hook.since);
+  json.Field("store", hook.store).Field("since", hook.since).Field("id", hook.id);
   return json.EndObject().Take() + "\n";
 }
 
@@ -75,7 +86,26 @@ StatusOr<Hook> DecodeHook(std::string_view line) {
                        object["events"].get(hook.events) == simdjson::SUCCESS &&
                        object["since"].get(hook.since) == simdjson::SUCCESS;
   if (!is_hook) return DataLoss("no definition of a hook: {}", line.substr(0, 100));
+  if (object["id"].get(hook.id) != simdjson::SUCCESS) hook.id = 0;
   return hook;
+}
+
+StatusOr<std::string> EventsOfAnswer(std::string_view answer) {
+  constexpr std::string_view kOrderMark = "\xef\xbb\xbf";
+  if (answer.starts_with(kOrderMark)) answer.remove_prefix(kOrderMark.size());
+  simdjson::dom::parser parser;
+  std::string events;
+  for (std::size_t number = 1; !answer.empty(); ++number) {
+    std::string_view line = answer.substr(0, answer.find('\n'));
+    answer.remove_prefix(std::min(line.size() + 1, answer.size()));
+    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+    if (line.empty()) continue;
+    if (parser.parse(line).get_object().error() != simdjson::SUCCESS) {
+      return InvalidArgument("line {} of its answer is no JSON object", number);
+    }
+    events.append(line).push_back('\n');
+  }
+  return events;
 }
 
 std::string EncodeReplay(const Replay& replay) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/chunk_key.h"
 #include "base/status.h"
 
 // A hook hands each second of a bucket to a program that listens beside the node.
@@ -16,6 +17,11 @@ inline constexpr char kHookType[] = "hook";
 inline constexpr char kReplayType[] = "replay";
 inline constexpr char kDeliveredType[] = "delivered";
 
+// Of the chunks with the answers of a hook, whose name is their subtype.
+inline constexpr char kAnswerCell[] = "hook";
+
+inline constexpr std::size_t kMostHooks = 32;  // of a ring
+
 struct Hook {
   std::string name;
   std::string url;  // http://127.0.0.1:PORT/PATH, on whichever node delivers
@@ -24,9 +30,14 @@ struct Hook {
   bool events = false;      // the body has the events, not the keys of their chunks
   std::string store;        // BUCKET:TYPE for the events in answers; empty: none are stored
   std::uint64_t since = 0;  // the first second
+  std::uint64_t id = 0;     // tells it from earlier hooks of its name; any number
   friend bool operator==(const Hook&, const Hook&) = default;
 
   bool Wants(std::string_view type) const;
+  // Not what it has answered itself: that would come back to it for ever.
+  bool Wants(const ChunkKey& key) const;
+  // The cell in the keys of what it has had.
+  std::string RecordCell() const;
 };
 
 // INVALID_ARGUMENT: a name, or a URL that is not on this machine.
@@ -35,6 +46,10 @@ Status Validate(const Hook& hook);
 // A line of JSON, and back. DATA_LOSS: no hook.
 std::string EncodeHook(const Hook& hook);
 StatusOr<Hook> DecodeHook(std::string_view line);
+
+// The events in a program's answer, a line each: without a byte order mark, carriage returns, and
+// empty lines. INVALID_ARGUMENT names the first line that is no JSON object.
+StatusOr<std::string> EventsOfAnswer(std::string_view answer);
 
 // Seconds that are to be delivered once more.
 struct Replay {

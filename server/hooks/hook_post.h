@@ -12,12 +12,12 @@ namespace carillon {
 struct HookAnswer {
   enum class Kind {
     kDone,     // 2xx
-    kRefused,  // it does not take this second, or broke off
+    kRefused,  // it does not take this second, broke off, or answered no events
     kFailed,   // it takes too long, or says that it cannot now
     kAway,     // nobody listens
   } kind = Kind::kDone;
   std::string trouble;  // of the others
-  Bytes body;           // of kDone
+  Bytes body;           // of kDone: the events to store, if the hook stores any
 };
 
 // Posts to a program on this machine, and waits for its answer, 30 s at most. `query` comes behind

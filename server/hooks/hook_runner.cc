@@ -14,7 +14,6 @@
 namespace carillon {
 namespace {
 
-constexpr char kAnswerCell[] = "hook";
 constexpr std::uint64_t kDelay = 2;      // seconds, for what is on its way
 constexpr std::uint64_t kSaveEvery = 5;  // seconds
 constexpr std::uint64_t kRecent = 60;    // seconds that are listed each time, for late events
@@ -31,6 +30,27 @@ HookBackoff::Failure FailureOf(const HookAnswer& answer) {
       break;
   }
   return HookBackoff::Failure::kFailed;
+}
+
+// Of a write: too large, too old for its bucket, or the bucket is gone. Trying again does not help.
+bool IsRefusal(const Status& status) {
+  return status.code() == StatusCode::kInvalidArgument ||
+         status.code() == StatusCode::kOutOfRange || status.code() == StatusCode::kNotFound;
+}
+
+// The chunks whose keys are `key` but for their numbers.
+StatusOr<std::vector<ChunkKey>> VersionsOf(NodeLoop* node, const std::string& bucket,
+                                           ChunkKey key) {
+  const EpochRange second{.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)};
+  ASSIGN_OR_RETURN(const SecondsAnswer listed, ListSeconds(node, bucket, second));
+  std::vector<ChunkKey> versions;
+  for (const Second& of_dc : listed.seconds) {
+    for (const ChunkInfo& chunk : of_dc.chunks) {
+      key.number = chunk.key.number;
+      if (chunk.key == key) versions.push_back(key);
+    }
+  }
+  return versions;
 }
 
 }  // namespace
@@ -91,7 +111,11 @@ Status HookRunner::Load() {
                              kDeliveredType, hook_.name));
   hours_.clear();
   end_ = hook_.since;
-  for (const StoredLine& one : lines) {  // of one hour the last counts
+  for (const StoredLine& one : lines) {        // of one hour the last counts
+    if (one.key.cell != hook_.RecordCell()) {  // of an earlier hook of this name
+      RETURN_IF_ERROR(Remove(one.key));
+      continue;
+    }
     ASSIGN_OR_RETURN(Delivered delivered, Delivered::Decode(one.line));
     end_ = std::max(end_, delivered.end());
     Hour& hour = hours_[delivered.hour()];
@@ -100,6 +124,12 @@ Status HookRunner::Load() {
   }
   is_loaded_ = true;
   return OkStatus();
+}
+
+Status HookRunner::Remove(const ChunkKey& key) {
+  return CommitSecond(
+      parts_.node,
+      {.bucket = kHooksBucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}});
 }
 
 HookRunner::Hour* HookRunner::HourOf(std::uint64_t epoch) {
@@ -177,10 +207,8 @@ Status HookRunner::DoReplays() {
                      DeliverRange({.first = Epoch(replay.first), .limit = Epoch(replay.limit)},
                                   "&replay=1", true));
     if (!goes_on) return OkStatus();
-    RETURN_IF_ERROR(CommitSecond(parts_.node, {.bucket = kHooksBucket,
-                                               .epoch = one.key.epoch,
-                                               .dc = one.key.dc,
-                                               .chunks = {RemovalLine(one.key)}}));
+    RETURN_IF_ERROR(Remove(one.key));
+    RETURN_IF_ERROR(lines_->Read().status());  // what was listed before still has it
   }
   return OkStatus();
 }
@@ -195,7 +223,7 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
       for (; i < page.seconds.size() && page.seconds[i].epoch.value() == epoch; ++i) {
         const std::vector<ChunkInfo>& listed = page.seconds[i].chunks;
         std::copy_if(listed.begin(), listed.end(), std::back_inserter(chunks),
-                     [this](const ChunkInfo& chunk) { return Wants(chunk.key); });
+                     [this](const ChunkInfo& chunk) { return hook_.Wants(chunk.key); });
       }
       if (chunks.empty()) continue;
       const std::uint64_t revision = RevisionOf(chunks);
@@ -221,10 +249,15 @@ StatusOr<HookRunner::Next> HookRunner::DeliverSecond(const std::vector<ChunkInfo
   hour->is_changed = true;
   while (true) {
     HookAnswer answer = PostToHook(hook_, fmt::format("epoch={}{}", epoch, why), body);
+    const Status stored =
+        answer.body.empty() ? OkStatus() : StoreAnswer(epoch, revision, answer.body);
+    if (IsRefusal(stored)) {
+      answer.kind = HookAnswer::Kind::kRefused;
+      answer.trouble = fmt::format("its answer cannot be stored: {}", Message(stored));
+    } else {
+      RETURN_IF_ERROR(stored);
+    }
     if (answer.kind == HookAnswer::Kind::kDone) {
-      if (!answer.body.empty() && !hook_.store.empty()) {
-        RETURN_IF_ERROR(StoreAnswer(epoch, revision, answer.body));
-      }
       hour->delivered.Add(epoch, revision);
       hour->delivered.trouble.clear();
       if (backoff_.HandleSuccess()) has_recovered_ = true;
@@ -240,12 +273,6 @@ StatusOr<HookRunner::Next> HookRunner::DeliverSecond(const std::vector<ChunkInfo
     if (!Pause(backoff_.pause()) || !IsOurs()) return Next::kWait;
     if (is_enough) return Next::kGoOn;
   }
-}
-
-// Not what it has said itself: that would come back to it for ever.
-bool HookRunner::Wants(const ChunkKey& key) const {
-  const bool is_answer = key.cell == kAnswerCell && key.subtype == hook_.name;
-  return !is_answer && hook_.Wants(key.type);
 }
 
 StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
@@ -266,9 +293,9 @@ StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
   return body;
 }
 
-// Its number follows from what was asked: a second that is delivered twice is answered once. A node
-// that died before it had committed an answer has left a number that is taken: the next one is
-// used.
+// Its number follows from what was asked: a second that is delivered twice is answered once. The
+// answer to a second that has changed takes the place of the one before. A node that died before it
+// had committed an answer has left a number that is taken: the next one is used.
 Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, ByteSpan lines) {
   constexpr int kMostTries = 10;
   const std::size_t colon = hook_.store.find(':');
@@ -276,22 +303,14 @@ Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, Byte
   ChunkKey key{Epoch(epoch), "1",
                kAnswerCell,  hook_.store.substr(colon + 1),
                hook_.name,   Hash64(fmt::format("{} {} {}", hook_.name, epoch, revision)) >> 2};
-  Bytes whole(lines);
-  if (whole.back() != '\n') whole += '\n';
   Status status;
-  for (int i = 0; i < kMostTries; ++i) {
-    status = StoreLine(parts_.node, bucket, key, whole);
-    if (status.code() == StatusCode::kNotFound) return OkStatus();  // somebody has deleted it
-    if (status.code() != StatusCode::kAlreadyExists) return status;
-    ASSIGN_OR_RETURN(
-        const SecondsAnswer listed,
-        ListSeconds(parts_.node, bucket, {.first = Epoch(epoch), .limit = Epoch(epoch + 1)}));
-    for (const Second& second : listed.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) {
-        if (chunk.key == key) return OkStatus();
-      }
-    }
-    key.number = NextChunkNumber(key.number);
+  for (int i = 0; i < kMostTries; ++i, key.number = NextChunkNumber(key.number)) {
+    ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, VersionsOf(parts_.node, bucket, key));
+    if (std::find(before.begin(), before.end(), key) != before.end()) return OkStatus();
+    status = StoreLine(parts_.node, bucket, key, lines, before);
+    const bool was_removed = status.code() == StatusCode::kNotFound;
+    if (was_removed && before.empty()) return OkStatus();  // somebody has deleted it
+    if (!was_removed && status.code() != StatusCode::kAlreadyExists) return status;
   }
   return status;
 }
@@ -302,9 +321,9 @@ Status HookRunner::Save(bool all) {
   saved_at_ = now;
   for (auto& [first, hour] : hours_) {
     if (!hour.is_changed) continue;
-    ASSIGN_OR_RETURN(const ChunkKey key,
-                     versions_.Store({Epoch(first), "1", "hook", kDeliveredType, hook_.name, 0},
-                                     hour.delivered.Encode(), hour.stored));
+    ASSIGN_OR_RETURN(const ChunkKey key, versions_.Store({Epoch(first), "1", hook_.RecordCell(),
+                                                          kDeliveredType, hook_.name, 0},
+                                                         hour.delivered.Encode(), hour.stored));
     hour.stored = {key};
     hour.is_changed = false;
   }

@@ -45,6 +45,7 @@ class HookRunner {
   void Run();
   bool IsOurs() const;
   Status Load();
+  Status Remove(const ChunkKey& key);  // of kHooksBucket
   Status DeliverNew(std::uint64_t now);
   Status LookBack(std::uint64_t now);
   Status Forget(std::uint64_t oldest);
@@ -54,7 +55,6 @@ class HookRunner {
   StatusOr<bool> DeliverRange(const EpochRange& range, std::string_view why, bool again);
   StatusOr<Next> DeliverSecond(const std::vector<ChunkInfo>& chunks, std::string_view why,
                                Hour* hour, std::uint64_t revision);
-  bool Wants(const ChunkKey& key) const;
   StatusOr<Bytes> BodyOf(const std::vector<ChunkInfo>& chunks);
   Status StoreAnswer(std::uint64_t epoch, std::uint64_t revision, ByteSpan lines);
   Hour* HourOf(std::uint64_t epoch);

@@ -15,8 +15,6 @@ namespace carillon {
 // Runs the hooks that are defined in kHooksBucket. What changes there is in force within seconds.
 class HookService {
  public:
-  static constexpr std::size_t kMostHooks = 32;
-
   // All of `parts` outlives it. Requires: the node has started.
   explicit HookService(const QueryParts& parts);
   ~HookService();  // waits for requests under way, 30 s at most

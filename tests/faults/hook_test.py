@@ -123,8 +123,83 @@ class HookTest(cluster.ClusterTest):
         self.await_true(lambda: counted() == 50, 30, "answers are stored")
         self.assert_done(first.cli("hook", "replay", "counts", "--from", "-2m"))
         self.await_true(lambda: len(program.events) >= 2 * len(wanted), 30, "they come again")
-        self.assertEqual(counted(), 50)
+        # Seconds come in their order, so a second replay would come before these.
+        later = self.load(10, ago=-5)
+        self.await_true(lambda: later <= program.numbers(), 30, "new ones come")
+        replayed = [one["epoch"] for one in program.seconds if "replay" in one]
+        self.assertEqual(len(replayed), len(set(replayed)))
+        self.await_true(lambda: counted() == 60, 30, "each answer is stored once")
         self.assert_done(first.cli("hook", "remove", "counts"))
+
+    def test_a_new_hook_of_an_old_name_begins_anew(self):
+        first = self.members[0]
+        before, after = self.program(), self.program()
+        wanted = self.load(50)
+        self.create("all", before)
+        self.await_true(lambda: wanted <= before.numbers(), 30, "the first hook has them")
+        self.assert_done(first.cli("hook", "remove", "all"))
+        self.create("all", after)
+        self.await_true(lambda: wanted <= after.numbers(), 30, "the second one has them, too")
+
+    def test_an_answer_that_has_no_events_is_a_trouble(self):
+        chatty = self.program(answer=lambda epoch, events: (200, b"OK"))
+        rude = self.program(answer=lambda epoch, events: (500, b"no\n\x1b\xff"))
+        self.create("stores", chatty, "--store", "events:SEEN")
+        self.create("ignores", chatty)
+        self.create("rude", rude)
+        self.create("idle", chatty, "--type", "RARE")
+        self.load(10)
+
+        def status(field):
+            text = self.assert_done(self.members[0].cli("--format", "json", "hook", "status"))
+            return {one["name"]: one[field] for one in json.loads(text.stdout)}
+
+        self.await_true(lambda: status("trouble") == {
+            "stores": "line 1 of its answer is no JSON object", "ignores": "", "idle": "",
+            "rude": "HTTP 500: no  \ufffd"}, 30, "each says its trouble")
+        behind = status("behind_seconds")
+        self.assertEqual((behind["idle"], behind["rude"] > 0), (0, True))
+        self.assertEqual(self.members[0].cli("read", "--from", "-2m", "--type", "SEEN").stdout, b"")
+
+    def test_the_answer_to_a_changed_second_replaces_the_one_before(self):
+        first = self.members[0]
+        program = self.program(answer=lambda epoch, events: (
+            200, json.dumps({"count": len(events)}).encode()))
+        self.create("counts", program, "--store", "events:COUNT", "--type", "WEB")
+        second = int(time.time()) - 5
+
+        def await_counts(wanted):
+            self.await_true(lambda: [json.loads(line)["count"] for line in first.cli(
+                "read", "--from", "-2m", "--type", "COUNT").stdout.splitlines()] == wanted,
+                30, f"the answers are {wanted}")
+
+        for number, subtype in enumerate("ab"):
+            event = {"timestamp": second, "type": "WEB", "subtype": subtype, "n": number}
+            self.assert_done(first.cli("load", "-", stdin=json.dumps(event).encode()))
+            await_counts([number + 1])
+        self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--subtype", "b",
+                                   "--yes"))
+        await_counts([1])
+
+    def test_an_answer_that_its_bucket_refuses_is_put_off(self):
+        first = self.members[0]
+        large = json.dumps({"noise": self.random.randbytes(5000).hex()}).encode()
+        program = self.program(answer=lambda epoch, events: (
+            200, large if events[0]["n"] == 0 else b"{}"))
+        self.assert_done(first.cli("bucket", "create", "small", "--max-chunk-bytes", 1024))
+        self.create("scores", program, "--store", "small:SCORE")
+        wanted = self.load(30)
+        self.await_true(lambda: wanted <= program.numbers(), 30, "the other seconds come")
+        self.await_true(lambda: b"cannot be stored" in first.cli("hook", "status").stdout, 30,
+                        "it says why")
+        self.assertIn(b"hook scores", first.cli("bucket", "remove", "small", "--yes").stderr)
+
+    def test_a_hook_too_many_is_refused(self):
+        program = self.program()
+        for number in range(32):
+            self.create(f"hook{number}", program)
+        refused = self.members[0].cli("hook", "create", "more", program.url)
+        self.assertIn(b"at most 32 hooks", self.assert_done(refused, 1).stderr)
 
 
 if __name__ == "__main__":

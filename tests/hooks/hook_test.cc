@@ -41,6 +41,21 @@ TEST(HookTest, CallsNobodyElse) {
   }
 }
 
+TEST(HookTest, RefusesAnAddressThatHidesTheSecond) {
+  Hook hook = SomeHook();
+  hook.url += "#part";
+  EXPECT_EQ(Validate(hook).code(), StatusCode::kInvalidArgument);
+}
+
+TEST(HookTest, TakesOnlyEventsOfAnAnswer) {
+  EXPECT_EQ(*EventsOfAnswer("\xef\xbb\xbf{\"a\": 1}\r\n\r\n{}"), "{\"a\": 1}\n{}\n");
+  EXPECT_EQ(*EventsOfAnswer(" \n"), "");
+  for (const char* line : {"OK", "[{}]", "{\"a\":NaN}", "{\"a\":\"\xe9\"}", "{\n}"}) {
+    EXPECT_EQ(Message(EventsOfAnswer(std::string("{}\n") + line).status()),
+              "line 2 of its answer is no JSON object");
+  }
+}
+
 TEST(DeliveredTest, KnowsWhatHasChanged) {
   Delivered delivered(7200);
   delivered.Add(7201, 5);

@@ -1,6 +1,7 @@
 #include "tools/carillon/definitions.h"
 
 #include <algorithm>
+#include <map>
 
 #include <simdjson.h>
 
@@ -10,6 +11,41 @@
 #include "tools/carillon/second_list.h"
 
 namespace carillon {
+namespace {
+
+// A chunk that is gone since the list may have a successor: the second is then listed again.
+Status ReadSecond(Client* client, const std::string& bucket, Second second, std::string_view type,
+                  std::vector<Definition>* all) {
+  constexpr int kMostLists = 10;
+  std::map<ChunkKey, Bytes> lines;  // that were read, of any list
+  for (int lists = 1;; ++lists) {
+    bool is_whole = true;
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (chunk.key.type != type || lines.contains(chunk.key)) continue;
+      const StatusOr<Bytes> value = client->GetChunk(bucket, chunk.key);
+      if (value.status().code() == StatusCode::kNotFound) {
+        is_whole = false;
+        continue;
+      }
+      RETURN_IF_ERROR(value.status());
+      ASSIGN_OR_RETURN(lines[chunk.key], DecodeChunkValue(*value));
+    }
+    if (is_whole || lists == kMostLists) break;
+    ASSIGN_OR_RETURN(SecondsPage page,
+                     client->ListSeconds({.bucket = bucket,
+                                          .range = {.first = second.epoch,
+                                                    .limit = Epoch(second.epoch.value() + 1)},
+                                          .filter = {.dc = second.dc}}));
+    if (page.seconds.empty()) return OkStatus();
+    second = std::move(page.seconds.front());
+  }
+  for (const ChunkInfo& chunk : second.chunks) {
+    if (auto line = lines.extract(chunk.key)) all->push_back({chunk.key, std::move(line.mapped())});
+  }
+  return OkStatus();
+}
+
+}  // namespace
 
 StatusOr<std::vector<Definition>> ReadDefinitions(Client* client, const std::string& bucket,
                                                   const EpochRange& range, std::string_view type) {
@@ -18,16 +54,8 @@ StatusOr<std::vector<Definition>> ReadDefinitions(Client* client, const std::str
   const bool has_any = std::any_of(buckets.begin(), buckets.end(),
                                    [&](const NamedBucket& one) { return one.name == bucket; });
   if (!has_any) return all;
-  const auto read = [&](const Second& second) -> Status {
-    for (const ChunkInfo& chunk : second.chunks) {
-      if (chunk.key.type != type) continue;
-      const StatusOr<Bytes> value = client->GetChunk(bucket, chunk.key);
-      if (value.status().code() == StatusCode::kNotFound) continue;  // removed meanwhile
-      RETURN_IF_ERROR(value.status());
-      ASSIGN_OR_RETURN(Bytes line, DecodeChunkValue(*value));
-      all.push_back({chunk.key, std::move(line)});
-    }
-    return OkStatus();
+  const auto read = [&](const Second& second) {
+    return ReadSecond(client, bucket, second, type, &all);
   };
   RETURN_IF_ERROR(ForEachSecond(client, {.bucket = bucket, .range = range}, read));
   return all;

@@ -63,10 +63,11 @@ Status CheckUnread(Client* client, const std::string& bucket) {
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
   for (const Definition& one : hooks) {
     ASSIGN_OR_RETURN(const Hook hook, DecodeHook(one.line));
-    if (hook.bucket == bucket) readers.push_back("hook " + hook.name);
+    if (hook.bucket == bucket || hook.store.starts_with(bucket + ":"))
+      readers.push_back("hook " + hook.name);
   }
   if (readers.empty()) return OkStatus();
-  return FailedPrecondition("bucket {} is read by {}: remove that first", bucket,
+  return FailedPrecondition("bucket {} is used by {}: remove that first", bucket,
                             fmt::join(readers, ", "));
 }
 
@@ -94,9 +95,7 @@ Status RemoveChunks(Client* client, const std::string& bucket) {
   }
 }
 
-}  // namespace
-
-Outcome RemoveBucket(Session* session, const std::string& name, bool yes) {
+Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   RETURN_IF_ERROR(session->FindBucket(name).status());
@@ -112,16 +111,24 @@ Outcome RemoveBucket(Session* session, const std::string& name, bool yes) {
       return Cancelled("nothing was removed");
     }
   }
-  const Status closed = admin->CloseBucket(name).status();
-  if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
-  RETURN_IF_ERROR(RemoveChunks(client, name));
-  const Status removed = admin->RemoveClosedBucket(name).status();
-  if (removed.code() != StatusCode::kNotFound) RETURN_IF_ERROR(removed);
+  RETURN_IF_ERROR(RemoveBucket(session, name));
   if (session->json()) {
     return session->out().Write(
         fmt::format("{{\"removed\":\"{}\",\"events\":{}}}\n", name, events));
   }
   return session->out().Write(fmt::format("removed {}\n", what));
+}
+
+}  // namespace
+
+Status RemoveBucket(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  const Status closed = admin->CloseBucket(name).status();
+  if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
+  RETURN_IF_ERROR(RemoveChunks(client, name));
+  const Status removed = admin->RemoveClosedBucket(name).status();
+  return removed.code() == StatusCode::kNotFound ? OkStatus() : removed;
 }
 
 void AddBucketRemove(Command* bucket, Session* session) {
@@ -138,7 +145,7 @@ void AddBucketRemove(Command* bucket, Session* session) {
        "  carillon bucket remove archive"});
   verb.Positional("NAME", &options->name, "the bucket", Names::kBuckets);
   verb.Flag("--yes", &options->yes, "do not ask");
-  verb.OnRun([=] { return RemoveBucket(session, options->name, options->yes); });
+  verb.OnRun([=] { return RunRemove(session, options->name, options->yes); });
 }
 
 }  // namespace carillon

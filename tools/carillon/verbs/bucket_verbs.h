@@ -6,8 +6,8 @@
 // Verbs below `carillon bucket` that have a file of their own.
 namespace carillon {
 
-// Removes a bucket and all that is in it; asks first, unless `yes`.
-Outcome RemoveBucket(Session* session, const std::string& name, bool yes);
+// Removes a bucket and all that is in it, without a question.
+Status RemoveBucket(Session* session, const std::string& name);
 
 // remove.
 void AddBucketRemove(Command* bucket, Session* session);

@@ -4,6 +4,7 @@
 #include "base/event_name.h"
 #include "base/json_writer.h"
 #include "base/moment.h"
+#include "base/random.h"
 #include "base/units.h"
 #include "hooks/delivered.h"
 #include "hooks/hook.h"
@@ -76,7 +77,15 @@ Outcome RunCreate(Session* session, const HookOptions& options) {
   if (!hook.store.empty()) {
     RETURN_IF_ERROR(session->FindBucket(hook.store.substr(0, hook.store.find(':'))).status());
   }
-  if (FindHook(client, hook.name).ok()) return AlreadyExists("there is a hook '{}'", hook.name);
+  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
+  for (const Defined& one : all) {
+    if (one.hook.name == hook.name) return AlreadyExists("there is a hook '{}'", hook.name);
+  }
+  if (all.size() >= kMostHooks) {
+    return FailedPrecondition("a ring has at most {} hooks: carillon hook remove", kMostHooks);
+  }
+  constexpr std::uint64_t kIds = std::uint64_t{1} << 53;  // any reader of JSON keeps them whole
+  hook.id = RandomSeed() % kIds;
   RETURN_IF_ERROR(Define(client, kHooksBucket, kHookType, hook.name, EncodeHook(hook)));
   if (session->json()) return session->out().Write(EncodeHook(hook));
   return session->out().Write(fmt::format("hook {0} is there: carillon hook status\n", hook.name));
@@ -90,10 +99,12 @@ Outcome RunList(Session* session) {
     return ExitCode::kDone;
   }
   if (all.empty()) return session->out().Write("no hooks: see carillon hook create --help\n");
-  Table table({{"hook"}, {"bucket"}, {"types"}, {"gets"}, {"url"}});
+  Table table({{"hook"}, {"bucket"}, {"types"}, {"gets"}, {"stores"}, {"since"}, {"url"}});
   for (const Defined& one : all) {
     table.Add({one.hook.name, one.hook.bucket, one.hook.types.empty() ? "all" : one.hook.types,
-               one.hook.events ? "events" : "keys", one.hook.url});
+               one.hook.events ? "events" : "keys",
+               one.hook.store.empty() ? "nothing" : one.hook.store,
+               FormatTime(Epoch(one.hook.since)), one.hook.url});
   }
   return session->out().Write(table.Render());
 }
@@ -102,25 +113,46 @@ struct Progress {
   std::uint64_t end = 0;
   std::uint64_t put_off = 0;
   std::string trouble;
+  std::string why_put_off;  // of the newest such second
 };
 
-StatusOr<std::map<std::string, Progress>> ReadProgress(Client* client) {
+// By name and RecordCell of the hooks.
+using ProgressOfAll = std::map<std::pair<std::string, std::string>, Progress>;
+
+StatusOr<ProgressOfAll> ReadProgress(Client* client) {
   const std::uint64_t now = Now().value();
   ASSIGN_OR_RETURN(
       const std::vector<Definition> lines,
       ReadDefinitions(client, kHooksBucket,
                       {.first = Epoch(now - std::min(now, kLooksBack)), .limit = Epoch(now + 1)},
                       kDeliveredType));
-  std::map<std::string, Progress> all;
+  ProgressOfAll all;
   for (const Definition& one : lines) {
     ASSIGN_OR_RETURN(const Delivered delivered, Delivered::Decode(one.line));
-    Progress& progress = all[one.key.subtype];
+    Progress& progress = all[{one.key.subtype, one.key.cell}];
     progress.put_off += delivered.put_off().size();
+    if (!delivered.put_off().empty()) progress.why_put_off = delivered.put_off().rbegin()->second;
     if (delivered.end() < progress.end) continue;
     progress.end = delivered.end();
     progress.trouble = delivered.trouble;
   }
   return all;
+}
+
+// The first second from `end` on that the hook is to get; `now` if there is none. Nodes write down
+// seldom how far they are while nothing comes.
+StatusOr<std::uint64_t> NextOf(Client* client, const Hook& hook, std::uint64_t end,
+                               std::uint64_t now) {
+  if (end >= now) return now;
+  ASSIGN_OR_RETURN(const SecondsPage page,
+                   client->ListSeconds({.bucket = hook.bucket,
+                                        .range = {.first = Epoch(end), .limit = Epoch(now)}}));
+  for (const Second& second : page.seconds) {
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (hook.Wants(chunk.key)) return second.epoch.value();
+    }
+  }
+  return page.next_from.value_or(Epoch(now)).value();
 }
 
 Outcome RunStatus(Session* session) {
@@ -136,14 +168,15 @@ Outcome RunStatus(Session* session) {
                {"put off", Table::Align::kRight},
                {"trouble"}});
   for (const Defined& one : all) {
-    const Progress& of = progress[one.hook.name];
+    const Progress& of = progress[{one.hook.name, one.hook.RecordCell()}];
     const std::uint64_t end = std::max(of.end, one.hook.since);
-    const std::uint64_t behind = now - std::min(now, end);
+    const std::uint64_t behind = now - NextOf(client, one.hook, end, now).value_or(end);
+    const std::string& trouble = of.trouble.empty() ? of.why_put_off : of.trouble;
     json.BeginObject().Field("name", one.hook.name).Field("delivered_to", end);
     json.Field("behind_seconds", behind).Field("put_off", of.put_off);
-    json.Field("trouble", of.trouble).EndObject();
+    json.Field("trouble", trouble).EndObject();
     table.Add({one.hook.name, FormatTime(Epoch(end)), FormatSeconds(static_cast<double>(behind)),
-               FormatCount(of.put_off), of.trouble});
+               FormatCount(of.put_off), trouble});
   }
   if (session->json()) return session->out().Write(json.EndArray().Take() + "\n");
   return session->out().Write(all.empty() ? "no hooks\n" : table.Render());
@@ -172,6 +205,11 @@ Outcome RunReplay(Session* session, const ReplayOptions& options) {
 Outcome RunRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const Defined one, FindHook(client, name));
+  ASSIGN_OR_RETURN(const std::vector<Definition> replays,
+                   ReadDefinitions(client, kHooksBucket, kFirstSecond, kReplayType));
+  for (const Definition& replay : replays) {
+    if (replay.key.subtype == name) RETURN_IF_ERROR(Undefine(client, kHooksBucket, replay.key));
+  }
   RETURN_IF_ERROR(Undefine(client, kHooksBucket, one.key));
   return session->out().Write(fmt::format("removed hook {}\n", name));
 }

@@ -56,6 +56,9 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   RETURN_IF_ERROR(session->CheckUpgraded("there can be no views"));
   if (const Status status = CheckSql(session, options.sql); !status.ok()) return UsageError(status);
+  if (FindView(client, options.name).ok()) {
+    return AlreadyExists("there is a view '{0}': carillon view show {0}", options.name);
+  }
   RETURN_IF_ERROR(
       client
           ->CreateBucket(options.name, {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit})
@@ -84,8 +87,10 @@ Outcome RunList(Session* session) {
   if (all.empty()) return session->out().Write("no views: see carillon view create --help\n");
   Table table({{"view"}, {"ttl"}, {"select"}});
   for (const DefinedView& one : all) {
-    ASSIGN_OR_RETURN(const NamedBucket bucket, session->FindBucket(one.name));
-    table.Add({one.name, FormatTtl(bucket.properties.ttl_seconds), OnOneLine(one.view.sql)});
+    const StatusOr<NamedBucket> bucket = session->FindBucket(one.name);
+    if (bucket.status().code() != StatusCode::kNotFound) RETURN_IF_ERROR(bucket.status());
+    table.Add({one.name, bucket.ok() ? FormatTtl(bucket->properties.ttl_seconds) : "half removed",
+               OnOneLine(one.view.sql)});
   }
   return session->out().Write(table.Render());
 }
@@ -120,9 +125,9 @@ StatusOr<Kept> ReadKept(Client* client, const std::string& view) {
 
 std::string KeptText(const Kept& kept) {
   if (kept.hours == 0) return "nothing yet: questions read the events";
-  return fmt::format("{} and {} from {} to {}, {}", Counted(kept.hours, "hour"),
-                     Counted(kept.days, "day"), FormatTime(kept.range.first),
-                     FormatTime(kept.range.limit), FormatBytes(kept.bytes));
+  return fmt::format("{} from {} to {}, with {} merged of them: {}", Counted(kept.hours, "hour"),
+                     FormatTime(kept.range.first), FormatTime(kept.range.limit),
+                     Counted(kept.days, "day"), FormatBytes(kept.bytes));
 }
 
 Outcome RunShow(Session* session, const std::string& name) {
@@ -160,8 +165,12 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
       return Cancelled("nothing was removed");
     }
   }
+  // The definition goes last, so that the command can be repeated when it was interrupted.
+  const Status removed = RemoveBucket(session, name);
+  if (removed.code() != StatusCode::kNotFound) RETURN_IF_ERROR(removed);
   RETURN_IF_ERROR(Undefine(client, kViewDefinitions, view.key));
-  return RemoveBucket(session, name, true);
+  if (session->json()) return session->out().Write(fmt::format("{{\"removed\":\"{}\"}}\n", name));
+  return session->out().Write(fmt::format("removed view {}; its events stay\n", name));
 }
 
 }  // namespace
