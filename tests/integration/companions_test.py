@@ -135,7 +135,7 @@ class CompanionsTest(support.NodeTest):
                                 "ttl_seconds": 30 * 86400, "columns": ["t", "page", "n"]})
         self.assertEqual(kept["to"], hour + 3600 * kept["hours"])
         self.assertGreater(kept["bytes"], 0)
-        self.assertRegex(self.cli("view", "show", "pages"), r"(?m)^kept +[2-4] hours and 0 days")
+        self.assertRegex(self.cli("view", "show", "pages"), r"(?m)^kept +[2-4] hours from .* 0 days")
         self.assertIn(b"carillon view list", self.node.cli("view", "show", "page").stderr)
 
     def test_numbers_go_to_graphite(self):
@@ -185,6 +185,20 @@ class CompanionsTest(support.NodeTest):
                             ("{status}.{bot}.{colum}.{column}", "no other braces")):
             refused = self.node.cli("graphite", "days", "127.0.0.1:1", "--names", names)
             self.assertIn(said, refused.stderr.decode())
+
+    def test_numbers_that_share_a_path_are_told_of(self):
+        now = int(time.time())
+        self.cli("load", "-", stdin="".join(
+            json.dumps({"timestamp": now, "type": "WEB", "page": page, "v": 2**63 - 1}) + "\n"
+            for page in ("a.b", "a/b", "c", "c")).encode())
+        self.cli("view", "create", "sums", "SELECT epoch, page, sum(v) FROM events GROUP BY 1, 2")
+        with socket.create_server(("127.0.0.1", 0)) as carbon:
+            done = self.node.cli("graphite", "sums", f"127.0.0.1:{carbon.getsockname()[1]}",
+                                 "--once")
+            self.assertIn(b"the path sums.a_b.sum", self.assert_done(done, 3).stderr)
+            with carbon.accept()[0] as connection, connection.makefile() as file:
+                self.assertEqual([(line.split()[0], float(line.split()[1])) for line in file],
+                                 [("sums.a_b.sum", 2.0**63), ("sums.c.sum", 2.0**64)])
 
     def test_a_carbon_that_comes_back_gets_all_again(self):
         first = int(time.time()) - 30

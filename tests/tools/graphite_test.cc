@@ -15,6 +15,16 @@ TEST(GraphiteTest, NamesHoldNoSigns) {
   EXPECT_EQ(GraphiteName("a.b c/d*{e}\n"), "a_b_c_d__e__");
   EXPECT_EQ(GraphiteName("grün-1_x"), "grün-1_x");
   EXPECT_EQ(GraphiteName(""), "_");
+  EXPECT_EQ(GraphiteName("山田\u3000太郎\u00a01\u202fAM"), "山田_太郎_1_AM");
+}
+
+TEST(GraphiteTest, LongNamesAreCutAndStayApart) {
+  std::string text;
+  for (int i = 0; i < 9000; ++i) text += "ü";
+  const std::string name = GraphiteName(text);
+  EXPECT_EQ(name.size(), kMostNameBytes - 1);
+  EXPECT_TRUE(name.starts_with(text.substr(0, 182) + "-"));
+  EXPECT_NE(name, GraphiteName(text + "x"));
 }
 
 // What pickle.dumps([("shop.home.n", (1766544000, 1.5))], 2) is read from, without its memos.

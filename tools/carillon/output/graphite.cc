@@ -1,8 +1,12 @@
 #include "tools/carillon/output/graphite.h"
 
+#include <algorithm>
+#include <array>
 #include <bit>
 
 #include <fmt/format.h>
+
+#include "base/hash.h"
 
 namespace carillon {
 namespace {
@@ -20,17 +24,36 @@ void PutLittleEndian(std::uint32_t number, std::string* out) {
   }
 }
 
+// Bytes of the space beyond ASCII that `text` begins with, or 0. Carbon splits lines at these too.
+std::size_t WideSpaceAt(std::string_view text) {
+  constexpr std::array<std::string_view, 19> kSpaces = {
+      "\u0085", "\u00a0", "\u1680", "\u2000", "\u2001", "\u2002", "\u2003",
+      "\u2004", "\u2005", "\u2006", "\u2007", "\u2008", "\u2009", "\u200a",
+      "\u2028", "\u2029", "\u202f", "\u205f", "\u3000"};
+  const auto* const found =
+      std::find_if(kSpaces.begin(), kSpaces.end(),
+                   [&](std::string_view space) { return text.starts_with(space); });
+  return found == kSpaces.end() ? 0 : found->size();
+}
+
 }  // namespace
 
 std::string GraphiteName(std::string_view text) {
   std::string name;
-  for (const char c : text) {
+  for (std::size_t at = 0; at < text.size();) {
+    const char c = text[at];
+    const bool is_wide = static_cast<unsigned char>(c) >= 0x80;
+    const std::size_t space = is_wide ? WideSpaceAt(text.substr(at)) : 0;
     const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                          (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-                          static_cast<unsigned char>(c) >= 0x80;
+                          (c >= '0' && c <= '9') || c == '-' || (is_wide && space == 0);
     name.push_back(is_plain ? c : '_');
+    at += std::max<std::size_t>(space, 1);
   }
-  return name.empty() ? "_" : name;
+  if (name.size() <= kMostNameBytes) return name.empty() ? "_" : name;
+  const std::string hash = fmt::format("-{:016x}", Hash64(text));
+  std::size_t kept = kMostNameBytes - hash.size();
+  while (kept > 0 && (name[kept] & 0xc0) == 0x80) --kept;  // within a character
+  return name.substr(0, kept) + hash;
 }
 
 std::string GraphitePlain(const std::vector<GraphitePoint>& points) {

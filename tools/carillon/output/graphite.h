@@ -9,6 +9,7 @@
 namespace carillon {
 
 inline constexpr std::size_t kMostPickleBytes = std::size_t{1} << 20;  // of a message
+inline constexpr std::size_t kMostNameBytes = 200;  // carbon makes a file or folder of each
 
 struct GraphitePoint {
   std::string path;
@@ -17,7 +18,8 @@ struct GraphitePoint {
   friend bool operator==(const GraphitePoint&, const GraphitePoint&) = default;
 };
 
-// One part of a path: whatever would end it, or be taken for a pattern, becomes '_'.
+// One part of a path: whatever would end it, or be taken for a pattern, becomes '_'. A long one
+// is cut, and ends with a hash of `text`.
 std::string GraphiteName(std::string_view text);
 
 // "path value epoch" lines, for port 2003.

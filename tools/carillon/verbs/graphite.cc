@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <tuple>
+#include <utility>
 
 #include <absl/strings/str_replace.h>
 #include <fmt/ranges.h>
@@ -126,8 +128,10 @@ Status CheckPaths(const Series& series) {
     }
     absl::StrReplaceAll({{part, ""}}, &rest);
   }
-  if (rest.find_first_of("{} \t\r\n") == std::string::npos) return OkStatus();
-  return InvalidArgument("--names may have {}, and no other braces or spaces",
+  if (rest.find_first_of("{} \t\r\n") == std::string::npos && sql::WholeText(rest) == rest) {
+    return OkStatus();
+  }
+  return InvalidArgument("--names is UTF-8. It may have {}, and no other braces or spaces",
                          fmt::join(parts, ", "));
 }
 
@@ -185,6 +189,10 @@ std::string TextOf(const SqlValue& value) {
 std::optional<double> NumberOf(const SqlValue& value) {
   using enum SqlValue::Kind;
   if (value.kind == kDouble) return value.number;
+  if (value.kind == kJson) {  // an integer beyond 64 bits
+    const std::optional<sql::Value> number = sql::NumberOf(value.text);
+    return number ? sql::ToDouble(*number) : std::nullopt;
+  }
   const auto integer = static_cast<double>(value.integer);
   if (value.kind == kTime) return integer / kSecondUs;
   return value.kind == kInteger || value.kind == kBool ? std::optional(integer) : std::nullopt;
@@ -208,8 +216,27 @@ std::vector<GraphitePoint> PointsOf(const SqlAnswer& answer, const Series& serie
   return points;
 }
 
-// What a view's numbers were when they were sent last: by path and second.
-using Sent = std::map<std::pair<std::string, std::uint64_t>, double>;
+struct Sent {
+  std::map<std::pair<std::string, std::uint64_t>, double> values;  // by path and second
+  bool has_shared_path = false;                                    // and has said so
+};
+
+// Of several numbers with one path and second carbon keeps the last: only that one stays.
+void KeepLastOfEach(std::vector<GraphitePoint>* points, Sent* sent) {
+  const auto key_of = [](const GraphitePoint& point) { return std::tie(point.epoch, point.path); };
+  std::stable_sort(points->begin(), points->end(),
+                   [&](const auto& a, const auto& b) { return key_of(a) < key_of(b); });
+  const auto is_same = [&](const auto& a, const auto& b) { return key_of(a) == key_of(b); };
+  const auto shared = std::adjacent_find(points->begin(), points->end(), is_same);
+  if (shared == points->end()) return;
+  if (!std::exchange(sent->has_shared_path, true)) {
+    PrintError(fmt::format(
+        "several numbers get the path {} in one second, and Graphite keeps one: the view must show "
+        "all that it groups by, in bins of 1 s or more, with texts that differ in more than signs",
+        shared->path));
+  }
+  points->erase(points->begin(), std::unique(points->rbegin(), points->rend(), is_same).base());
+}
 
 // Sends what has changed since the last time. The view may have been made anew meanwhile.
 StatusOr<std::size_t> SendChanges(Client* client, const GraphiteOptions& options, Carbon* carbon,
@@ -222,20 +249,24 @@ StatusOr<std::size_t> SendChanges(Client* client, const GraphiteOptions& options
                    client->Query({.sql = series.question, .parameters = {after}}));
   if (answer.columns != series.names) return Aborted("view {} has changed", options.view);
   std::vector<GraphitePoint> points = PointsOf(answer, series);
-  if (!carbon->IsConnected()) sent->clear();
-  Sent now;
+  KeepLastOfEach(&points, sent);
+  if (!carbon->IsConnected()) sent->values.clear();
+  decltype(sent->values) now;
   std::erase_if(points, [&](const GraphitePoint& point) {
     const std::pair key(point.path, point.epoch);
     now[key] = point.value;
-    const auto before = sent->find(key);
-    return before != sent->end() && before->second == point.value;
+    const auto before = sent->values.find(key);
+    return before != sent->values.end() && before->second == point.value;
   });
   RETURN_IF_ERROR(carbon->Send(options.pickle ? GraphitePickle(points) : GraphitePlain(points)));
-  *sent = std::move(now);
+  sent->values = std::move(now);
   return points.size();
 }
 
 Outcome RunGraphite(Session* session, const GraphiteOptions& options) {
+  if (options.last.find_first_not_of("0123456789") == std::string::npos) {
+    return UsageError(InvalidArgument("--last needs a unit: 90s, 2m, 1h"));
+  }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   Carbon carbon(options.carbon);
   Sent sent;
@@ -245,7 +276,8 @@ Outcome RunGraphite(Session* session, const GraphiteOptions& options) {
     const auto points = SendChanges(client, options, &carbon, &sent);
     if (options.once) {
       RETURN_IF_ERROR(points.status());
-      return session->out().Write(fmt::format("sent {}\n", Counted(*points, "number")));
+      RETURN_IF_ERROR(session->out().Write(fmt::format("sent {}\n", Counted(*points, "number"))));
+      return sent.has_shared_path ? ExitCode::kPartial : ExitCode::kDone;
     }
     if (points.status().code() == StatusCode::kInvalidArgument) return points.status();
     const std::string trouble(points.ok() ? "" : Message(points.status()));
