@@ -132,6 +132,19 @@ test('Data says what buckets hold, how collectors fare, and what is used of a qu
   await reads('#tenants tbody', /^shop\s+none\s+[1-9][\d,]* events of 1,000,000 events/);
 });
 
+test('a view is listed under Data, and read by Query', async () => {
+  const select = "SELECT date_bin('10 s', time) AS t, type, count(*) AS n FROM events GROUP BY 1, 2";
+  await ring.carillon('view', 'create', 'kinds', select, '--since', '-1h');
+  await open('#/data');
+  await reads('#views tbody', /^kinds\s.*400 days\s+SELECT date_bin/);
+  await reads('.headline', /events a second come in/);
+  await open('#/now');
+  await page.selectOption('.bucket', 'kinds');
+  await reads('.answer thead', /t\s+type\s+n/);
+  await reads('.plot .names', /checkout/);
+  assert.deepEqual(await page.locator('.bucket option').allTextContents(), ['events', 'rollups', 'kinds']);
+});
+
 test('text of events is text, whatever is in it', async () => {
   const now = Math.floor(Date.now() / 1000);
   const markup = '<img src=x onerror="document.title=1"><script>document.title=2</script>';

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { questionTo } from '../../web/lib/buckets.js';
 import { busiest } from '../../web/lib/busy.js';
 import { courseOf } from '../../web/lib/change.js';
 import { having, tests } from '../../web/lib/filter.js';
@@ -120,6 +121,27 @@ test('what comes in bursts does as usual', () => {
   assert.deepEqual(courseOf(mail).changes, []);
 });
 
+test('a row that fell silent stays news while its events are on the screen', () => {
+  for (const end of [20, 60, 100]) {
+    const { usual, changes } = courseOf(counts(180, (at) => (at < end ? 20 : 0)));
+    assert.deepEqual(changes, [{ first: end, last: 179, factor: 0 }]);
+    assert.ok(Math.abs(usual - 20) < 3, String(usual));
+  }
+});
+
+test('in a young store a row is judged by the time since events came', () => {
+  const row = counts(180, (at) => (at >= 140 && at < 170 ? 40 : 0));
+  assert.deepEqual(courseOf(row, 140).changes, [{ first: 170, last: 179, factor: 0 }]);
+});
+
+test('the first question to a view fits its bins', () => {
+  const asked = (time) => questionTo('a"b', `SELECT ${time}, count(*) FROM events GROUP BY 1`).split('\n')[0];
+  assert.equal(asked("date_bin('1 s', time) AS t"), 'SELECT * FROM "a""b" WHERE t >= $1');
+  assert.equal(asked("date_trunc('hour', time) as h"), `SELECT * FROM "a""b" WHERE h >= '-2d'`);
+  assert.equal(asked(`date_trunc('day', time) AS "Day"`), `SELECT * FROM "a""b" WHERE "Day" >= '-90d'`);
+  assert.equal(asked('epoch'), 'SELECT * FROM "a""b" LIMIT 1000');
+});
+
 const member = (called, health = 'alive') => ({ name: called, health, health_seconds: 42, role: 'normal' });
 const clusterOf = (...members) => ({
   members,
@@ -142,6 +164,20 @@ test('the worst trouble of a ring comes first', () => {
   const two = healthOf(clusterOf(member('a'), member('b', 'dead'), member('c', 'dead')), [], []);
   assert.equal(two.level, 'wrong');
   assert.match(two.headline, /The ring cannot change: 1 of 3 voters/);
+});
+
+test('a ring with too few copies says so under what is at risk', () => {
+  const ringOf = (...homes) => ({
+    ...clusterOf(...homes.map((one) => member(one))),
+    partitions: [{ phase: 'stable', homes }],
+    voters: homes,
+  });
+  const alone = healthOf(ringOf('a'), [], []);
+  assert.deepEqual([alone.level, alone.risk], ['well', ['Events have one copy: they are lost with its disk.']]);
+  const two = healthOf(ringOf('a', 'b'), [], ['64 partitions have fewer homes; next: carillond --join a']);
+  assert.equal(two.headline, '64 partitions have fewer homes.');
+  assert.deepEqual(two.other, ['Next: carillond --join a']);
+  assert.deepEqual(two.risk, ['Events have 2 copies, fewer than their bucket wants.']);
 });
 
 test('the command of a new node fits the ring', () => {
