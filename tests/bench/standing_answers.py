@@ -6,14 +6,15 @@
 delay   From the arrival of an event at a collector until a question to a view finds it, until
         carbon has its number, and until a hook gets it, while --rate events a second come in.
         Needs carbon-cache (Debian: graphite-carbon).
-write   CPU time of a node that is loaded with chunks of 100 KB, with a view of them and without, by
-        turns.
+write   CPU time of two nodes that get the same events each second, in chunks of 100 KB. One has a
+        view of them. Threads that group events give way to all others, and are counted apart.
 report  A question over 30 days by customer, from a view, asked again and again.
 
 Everything runs on loopback, under a temporary directory of --dir, and is stopped in the end.
 """
 
 import argparse
+import glob
 import http.client
 import http.server
 import json
@@ -32,7 +33,6 @@ import threading
 import time
 
 BIN = os.path.abspath(os.environ.get("CARILLON_BIN", "build/release/bin"))
-TICKS = os.sysconf("SC_CLK_TCK")
 DAY = 86_400
 PATIENCE = 30
 VIEW = ("SELECT date_bin('1 s', time) AS t, page, count(*) AS n, avg(ms) AS ms FROM events "
@@ -343,9 +343,14 @@ def measure_delay(programs, options):
 
 
 def cpu_seconds(process):
-    with open(f"/proc/{process.pid}/stat", encoding="utf-8") as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    """Of its threads that serve, and of those that give way to them."""
+    seconds = [0, 0]
+    for task in glob.glob(f"/proc/{process.pid}/task/*"):
+        with open(f"{task}/stat", encoding="utf-8") as file:
+            gives_way = int(file.read().rpartition(")")[2].split()[16]) > os.nice(0)
+        with open(f"{task}/schedstat", encoding="utf-8") as file:
+            seconds[gives_way] += int(file.read().split()[0]) / 1e9
+    return seconds
 
 
 def write_events(path, first, count, seconds, step=1):
@@ -371,30 +376,28 @@ def write_events(path, first, count, seconds, step=1):
 
 
 def measure_write(programs, options):
-    """A minute of events at a time, loaded as they come: each into nodes of its own."""
-    events, seconds = options.events, 20
-    figures = {False: [], True: []}
-    for turn in range(2 * options.runs):
-        has_view = turn % 4 in (1, 2)
-        process, grpc, web = programs.node()
+    a_second = 50_000
+    path = f"{programs.root}/events"
+    write_events(path, int(time.time()), a_second, 1)
+    with open(path, "rb") as file:
+        events = file.read()
+    nodes = [programs.node() for _ in range(2)]
+    for _, grpc, _ in nodes:
         cli(grpc, "bucket", "set", "events", "--max-chunk-bytes", 100_000)
-        if has_view:
-            cli(grpc, "view", "create", "pages", VIEW)
-        path = f"{programs.root}/events"
-        write_events(path, int(time.time()) - seconds, events, seconds)
-        before = cpu_seconds(process)
-        cli(grpc, "load", path)
-        loaded = cpu_seconds(process)
-        time.sleep(10)  # the view looks at what has come each 5 s
-        ended = cpu_seconds(process)
-        figures[has_view].append([(end - before) / events * 1e6 for end in (loaded, ended)])
-        programs.stop()
-    for has_view, runs in figures.items():
-        print(
-            f"write    {'with' if has_view else 'without':7} a view: CPU s a million events: while "
-            f"they are written {statistics.median(run[0] for run in runs):.2f}, with the 10 s "
-            f"behind them {statistics.median(run[1] for run in runs):.2f}"
-        )
+    cli(nodes[1][1], "view", "create", "pages", VIEW)
+    time.sleep(10)  # the view has its empty past
+    before = [cpu_seconds(process) for process, _, _ in nodes]
+    for turn in range(options.seconds):
+        for _, grpc, _ in nodes if turn % 2 else reversed(nodes):
+            cli(grpc, "load", "--time", "now", "-", input=events)
+        time.sleep(1 - time.time() % 1)
+    time.sleep(10)  # the view has grouped them all
+    millions = options.seconds * a_second / 1e6
+    (plain, _), (serving, grouping) = (
+        [(end - start) / millions for start, end in zip(was, cpu_seconds(process))]
+        for was, (process, _, _) in zip(before, nodes))
+    print(f"write    CPU s a million events: {plain:.3f} without a view, {serving:.3f} with one "
+          f"({serving / plain:.2f} times); {grouping:.3f} to group them, when a core is free")
 
 
 # --- report
@@ -450,8 +453,7 @@ def main():
     parser.add_argument("parts", nargs="*", metavar="PART")
     parser.add_argument("--seconds", type=int, default=60)
     parser.add_argument("--rate", type=int, default=15_000)
-    parser.add_argument("--runs", type=int, default=4)
-    parser.add_argument("--events", type=int, default=1_000_000, help="of write and report")
+    parser.add_argument("--events", type=int, default=1_000_000, help="of report")
     parser.add_argument("--dir", default=None)
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)

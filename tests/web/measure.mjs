@@ -2,6 +2,8 @@
 //   tests/web/run measure
 //   tests/web/run measure --minutes 15    memory of pages that are left open, each minute
 
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { launch } from './browser.mjs';
@@ -77,12 +79,30 @@ export async function frames(browser, address) {
   return rate;
 }
 
+/** The least page that asks a question and shows its answer: what the browser takes by itself. */
+async function leastPage() {
+  const page = `<!doctype html><h1 class="headline">Reading</h1><script type="module">
+    const answer = await fetch('v1/query', { method: 'POST', body: '{}' });
+    document.querySelector('h1').textContent = await answer.text();</script>`;
+  const server = createServer((request, answer) =>
+    answer.writeHead(200, { 'content-type': 'text/html' }).end(request.url === '/' ? page : 'All as usual'),
+  );
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  return `http://127.0.0.1:${server.address().port}/`;
+}
+
 async function paints(browser, address) {
-  const all = [];
-  for (let at = 0; at < times; ++at) all.push(await firstPaint(browser, address));
-  const { requests, bytes } = all.at(-1);
-  const [ms, cpuMs] = ['ms', 'cpuMs'].map((name) => median(all.map((one) => one[name])).toFixed(0));
-  console.log(`first useful paint: ${ms} ms, ${cpuMs} ms of CPU (medians of ${times})`);
+  const least = await leastPage();
+  const [ours, theirs] = [[], []];
+  for (let at = 0; at < times; ++at) {
+    ours.push(await firstPaint(browser, address));
+    theirs.push(await firstPaint(browser, least));
+  }
+  const middle = (all, name) => Math.round(median(all.map((one) => one[name])));
+  const told = (all) => `${middle(all, 'ms')} ms, ${middle(all, 'cpuMs')} ms of CPU`;
+  const { requests, bytes } = ours.at(-1);
+  console.log(`first useful paint: ${told(ours)} (medians of ${times})`);
+  console.log(`of a page with one line and one question, by turns: ${told(theirs)}`);
   console.log(`until then: ${requests} requests, ${bytes} bytes`);
   console.log(`frames a second: ${(await frames(browser, address)).toFixed(1)}`);
 }
