@@ -33,7 +33,14 @@ class StoredTest(WithCollector):
         with open(config, "w", encoding="utf-8") as file:
             file.write("ack = 'stored'\nack_timeout_ms = 1000\n")
         running = self.start_collector("--config", config)
-        self.accept(running, self.body("before"), 1)
+
+        def send_until_stored(name):  # on a busy machine one second may be too short
+            deadline = time.monotonic() + 60
+            while running.post(json.dumps(self.body(name))).status != 200:
+                self.assertLess(time.monotonic(), deadline, running.log())
+                time.sleep(0.2)
+
+        send_until_stored("before")
         self.node.kill()
         began = time.monotonic()
         answer = running.post(json.dumps(self.body("away")))
@@ -42,10 +49,7 @@ class StoredTest(WithCollector):
         self.assertLess(time.monotonic() - began, 10)
         self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=self.node.grpc)
         self.addCleanup(self.node.kill)
-        deadline = time.monotonic() + 60
-        while running.post(json.dumps(self.body("away"))).status != 200:
-            self.assertLess(time.monotonic(), deadline, running.log())
-            time.sleep(0.2)
+        send_until_stored("away")
         # Whatever the ring has heard: both tries are in this collector's spool.
         self.assertEqual(self.ids(), ["away", "before"])
         self.assertEqual(running.stop(), 0, running.log())

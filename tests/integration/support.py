@@ -5,6 +5,7 @@ are removed, and every wait has an end.
 """
 
 import ctypes
+import functools
 import http.client
 import json
 import os
@@ -61,6 +62,7 @@ def make_crc_table():
 CRC_TABLE = make_crc_table()
 
 
+@functools.lru_cache(maxsize=1024)  # tests ask again and again, and Python takes 0.3 s a MB
 def crc32c(data):
     """As 8 hexadecimal digits, as HTTP carries it."""
     crc = 0xFFFFFFFF
