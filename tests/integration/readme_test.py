@@ -102,6 +102,12 @@ class ReadmeTest(support.NodeTest):
         for program in re.search(r"--target (.*)", build).group(1).split():
             self.assertTrue(os.access(os.path.join(support.BINARIES, program), os.X_OK), program)
 
+    def test_the_reference_is_what_the_programs_say(self):
+        script = os.path.join(support.REPOSITORY, "tools", "dev", "reference.py")
+        said = self.assert_done(subprocess.run([script, "--print"], capture_output=True))
+        with open(os.path.join(support.REPOSITORY, "docs", "REFERENCE.md"), "rb") as file:
+            self.assertEqual(file.read().splitlines(), said.stdout.splitlines(), f"run {script}")
+
     def build_go(self, program):
         """The command that runs it. The first build compiles Go's library, which takes longer."""
         source = os.path.join(self.root, "order.go")
