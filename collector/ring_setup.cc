@@ -35,8 +35,8 @@ StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& c
   for (const std::string& endpoint : config.endpoint) {
     options.endpoints = {endpoint};
     ASSIGN_OR_RETURN(auto connected, ClusterAdmin::Connect(options));
-    asks.push_back([admin = std::shared_ptr<ClusterAdmin>(std::move(connected))](
-                       const RingTenants& known, const std::string& status) {
+    asks.emplace_back([admin = std::shared_ptr<ClusterAdmin>(std::move(connected))](
+                          const RingTenants& known, const std::string& status) {
       return admin->Tenants(known, status);
     });
   }

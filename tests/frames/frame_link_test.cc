@@ -31,8 +31,7 @@ class FrameLinkTest : public testing::Test {
     acceptor_.non_blocking(true);
     RunUntil([&] {
       boost::system::error_code error;
-      (void)acceptor_.accept(socket, error);
-      return !error;
+      return !acceptor_.accept(socket, error);
     });
     return socket;
   }

@@ -33,7 +33,7 @@ KEPT_DAYS = 30
 def run(*command: str) -> str:
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     if done.returncode != 0:
-        sys.exit(f"tidy: {shlex.join(command)} failed:\n{done.stdout}{done.stderr}")
+        sys.exit(f"tidy: {shlex.join(command)} failed:\n{done.stderr or done.stdout}")
     return done.stdout
 
 
@@ -60,7 +60,9 @@ def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
     """Few files that include all `sources`, with their flags."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for name, flags in sources.items():
-        groups.setdefault((os.path.dirname(name), *flags), []).append(name)
+        # PostgreSQL's macros break what is included after them.
+        with_whom = name if os.path.dirname(name) == "postgres" else os.path.dirname(name)
+        groups.setdefault((with_whom, *flags), []).append(name)
     joined = {}
     for (_, *flags), names in groups.items():
         out = os.path.relpath(BUILD / "tidy" / names[0], ROOT)
