@@ -1,6 +1,7 @@
 #include "server/query/view_keeper.h"
 
 #include <map>
+#include <utility>
 
 #include "base/log.h"
 #include "frames/call.h"
@@ -168,12 +169,15 @@ StatusOr<PieceLook::Made> ViewKeeper::Make(const KeptView& view, const EpochRang
   return PieceLook::Made{.partial = std::move(part.partial), .digest = part.digest};
 }
 
-// The minutes before are still in memory from the last times.
+// The seconds since the last time. Once a minute also those before, for events that came late: the
+// rest of them is in memory.
 void ViewKeeper::WarmUp(std::uint64_t now) {
-  if (now % kWarmEvery != 0) return;
+  const std::uint64_t limit = (now - kWarmDelay) / kWarmEvery * kWarmEvery;
+  const std::uint64_t warmed = std::exchange(warmed_, limit);
   const ViewPiece begun{.start = now / ViewPiece::kHour * ViewPiece::kHour};
-  const std::uint64_t first = std::max(begun.start, (now - kWarmSeconds) / 60 * 60);
-  const std::uint64_t limit = now - kWarmDelay;
+  const bool is_new_minute = warmed / 60 != limit / 60;
+  const std::uint64_t first =
+      std::max(begun.start, is_new_minute ? (now - kWarmSeconds) / 60 * 60 : warmed);
   if (limit <= first) return;
   for (const KeptView& view : views_) {
     const std::size_t owner = places_->Of(view.name, KeyOf(begun, 0, 0));

@@ -44,6 +44,7 @@ class ViewKeeper {
   std::vector<KeptView> views_;
   std::optional<ChunkPlaces> places_;
   std::set<std::string> warned_;  // of whose trouble the log has told
+  std::uint64_t warmed_ = 0;      // the second until which WarmUp has asked
   std::mutex mutex_;
   std::condition_variable wake_;
   std::thread thread_;

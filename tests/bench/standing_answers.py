@@ -353,6 +353,14 @@ def cpu_seconds(process):
     return seconds
 
 
+def await_idle(process):
+    for _ in range(10 * PATIENCE):
+        before = sum(cpu_seconds(process))
+        time.sleep(1)
+        if sum(cpu_seconds(process)) - before < 0.02:
+            return
+
+
 def write_events(path, first, count, seconds, step=1):
     """In every step-th of the seconds from `first` on."""
     source = random.Random(first)
@@ -385,11 +393,12 @@ def measure_write(programs, options):
     for _, grpc, _ in nodes:
         cli(grpc, "bucket", "set", "events", "--max-chunk-bytes", 100_000)
     cli(nodes[1][1], "view", "create", "pages", VIEW)
-    time.sleep(10)  # the view has its empty past
+    time.sleep(5)  # the node hears of the view
+    await_idle(nodes[1][0])  # and keeps its empty past
     before = [cpu_seconds(process) for process, _, _ in nodes]
     for turn in range(options.seconds):
         for _, grpc, _ in nodes if turn % 2 else reversed(nodes):
-            cli(grpc, "load", "--time", "now", "-", input=events)
+            cli(grpc, "load", "--time", "now", "-", input=events, stderr=subprocess.DEVNULL)
         time.sleep(1 - time.time() % 1)
     time.sleep(10)  # the view has grouped them all
     millions = options.seconds * a_second / 1e6
@@ -432,6 +441,7 @@ def measure_report(programs, options):
         f"report   {options.events:,} events of {days} days: {kept} hours and days are kept "
         f"after {time.monotonic() - began:.0f} s"
     )
+    await_idle(process)  # it also keeps the empty hours before
     sql = ("SELECT customer, sum(n) AS n FROM customers WHERE day > '-30d' GROUP BY customer "
            "ORDER BY n DESC")
     for name, question in (("sums", sql), ("all", "SELECT * FROM customers WHERE day > '-30d'")):
