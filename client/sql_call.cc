@@ -66,7 +66,7 @@ SqlProgress FromMessage(const v1::QueryProgress& message) {
           .kept_events = message.kept_events()};
 }
 
-void Take(v1::QueryResponse* response, SqlAnswer* answer) {
+void TakeRows(v1::QueryResponse* response, SqlAnswer* answer) {
   for (std::string& name : *response->mutable_columns()) answer->columns.push_back(std::move(name));
   for (v1::QueryRow& row : *response->mutable_rows()) {
     std::vector<SqlValue>& values = answer->rows.emplace_back();
@@ -100,7 +100,7 @@ StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
     if (!message) break;
     if (attempts > kMaxAttempts) return Unavailable("the answer broke off {} times", kMaxAttempts);
     ASSIGN_OR_RETURN(auto response, Parse<v1::QueryResponse>(*message));
-    Take(&response, &answer);
+    TakeRows(&response, &answer);
     is_whole = response.has_summary();
     if (progress && !is_whole && !progress(answer.read)) return Cancelled("given up");
   }

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 MOST_LINES = 2200  # of one joined file: about half a minute of compiling
+LEAST_LINES = 800  # fewer are not worth reading the headers once more
 
 # A definition that begins a line: of a type, a macro, a variable, or a function.
 LOCAL = re.compile(
@@ -98,11 +99,12 @@ class Group:
     sources: list[Source] = field(default_factory=list)
     lines: int = 0
 
+    def allows(self, new: Source) -> bool:
+        return not any(new.clashes(one) & new.fixed or one.clashes(new) & one.fixed
+                       for one in self.sources)
+
     def takes(self, new: Source) -> bool:
-        return not self.sources or (
-            self.lines + new.lines <= MOST_LINES
-            and not any(new.clashes(one) & new.fixed or one.clashes(new) & one.fixed
-                        for one in self.sources))
+        return self.lines + new.lines <= MOST_LINES and self.allows(new)
 
     def add(self, new: Source) -> None:
         self.sources.append(new)
@@ -134,6 +136,12 @@ def group(root: Path, files: list[str]) -> list[Group]:
             chosen = Group()
             groups.append(chosen)
         chosen.add(source)
+    for small in [one for one in groups if one.lines < LEAST_LINES]:
+        others = (one for one in groups if one is not small and all(map(one.allows, small.sources)))
+        if host := min(others, key=lambda one: one.lines, default=None):
+            for source in small.sources:
+                host.add(source)
+            groups.remove(small)
     return groups
 
 

@@ -28,7 +28,7 @@ decltype(ArchiverOptions::decode) DecoderOf(Client* ring) {
   };
 }
 
-void AddNumbers(const Archiver* archiver, CollectorMetrics* metrics) {
+void AddArchiveNumbers(const Archiver* archiver, CollectorMetrics* metrics) {
   const auto add = [&](const char* name, const char* help, auto read) {
     metrics->AddNumber(name, help,
                        [archiver, read] { return static_cast<double>(read(archiver->stats())); });
@@ -62,7 +62,7 @@ StatusOr<std::unique_ptr<Archiver>> OpenArchive(const CollectorConfig& config,
   };
   if (!IsAlone(config)) options.spare_bytes = config.spool_mib * kMiB / kSpoolShare;
   ASSIGN_OR_RETURN(auto archiver, Archiver::Open(std::move(options), std::move(destination)));
-  AddNumbers(archiver.get(), metrics);
+  AddArchiveNumbers(archiver.get(), metrics);
   return archiver;
 }
 

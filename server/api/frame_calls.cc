@@ -15,7 +15,7 @@ namespace {
 constexpr char kApi[] = "frames";
 
 template <typename Message>
-StatusOr<Message> Parse(const SharedBytes& bytes) {
+StatusOr<Message> ParseMessage(const SharedBytes& bytes) {
   Message message;
   if (message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()))) return message;
   return InvalidArgument("not a {}", Message::descriptor()->name());
@@ -162,7 +162,7 @@ void FrameCalls::PutChunk(SharedBytes message, const Shown& shown, Done done) {
 
 void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Done done) {
   const Pending pending("CommitSecond", metrics_, std::move(done));
-  const auto request = Parse<v1::CommitSecondRequest>(message);
+  const auto request = ParseMessage<v1::CommitSecondRequest>(message);
   auto visit = gate_->Enter(shown, "CommitSecond", request.ok() ? ObjectOfCommit(*request) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
   if (!request.ok()) return pending.Answer(request.status());
@@ -189,7 +189,7 @@ void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Do
 
 void FrameCalls::GetChunk(const SharedBytes& message, const Shown& shown, Done done) {
   const Pending pending("GetChunk", metrics_, std::move(done));
-  auto request = Parse<v1::GetChunkRequest>(message);
+  auto request = ParseMessage<v1::GetChunkRequest>(message);
   const auto visit = gate_->Enter(shown, "GetChunk",
                                   request.ok() ? ObjectOf(request->bucket(), request->key()) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
@@ -208,7 +208,7 @@ void FrameCalls::PutChunks(const SharedBytes& message, const Shown& shown, Done 
   };
   const auto visit = gate_->Enter(shown, "PutChunks", {});
   if (!visit.ok()) return refuse(visit.status());
-  auto request = Parse<v1::PutChunksRequest>(message);
+  auto request = ParseMessage<v1::PutChunksRequest>(message);
   if (!request.ok()) return refuse(request.status());
   const Status may = CheckBatch(*gate_, *visit, *request);
   if (!may.ok()) return refuse(may);

@@ -28,7 +28,7 @@ v1::PutChunksResponse RefusalOf(int chunks, std::uint64_t number) {
   return response;
 }
 
-PutChunkInput InputOf(RequestId id, const v1::PutChunksRequest& request, v1::ChunkToPut* chunk) {
+PutChunkInput PutInputOf(RequestId id, const v1::PutChunksRequest& request, v1::ChunkToPut* chunk) {
   PutChunkInput input;
   input.request = id;
   input.route = {.version = StateVersion(request.state_version()),
@@ -69,7 +69,7 @@ void PutBatch(NodeLoop* node, Metrics* metrics, const char* api, v1::PutChunksRe
   const RequestId first = node->NewRequests(static_cast<std::uint64_t>(chunks));
   for (int i = 0; i < chunks; ++i) {
     const RequestId id(first.value() + static_cast<std::uint64_t>(i));
-    PutChunkInput input = InputOf(id, request, request.mutable_chunks(i));
+    PutChunkInput input = PutInputOf(id, request, request.mutable_chunks(i));
     metrics->CountValueBytesIn(input.value.size());
     node->Ask(
         id, std::move(input),

@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint64_t kUsualHistory = 20;
 constexpr std::uint64_t kMaxHistory = 1000;
 
-ClusterView Look(const RouteContext& context, std::size_t history) {
+ClusterView ViewNow(const RouteContext& context, std::size_t history) {
   ClusterView view;
   context.core->node()->Look(
       [&](const Node& node) { view = ViewOf(node, context.clock->Now(), history); });
@@ -98,7 +98,7 @@ StatusOr<std::string> ParseCommitOrder(ByteSpan body) {
 void HandleRing(const RouteContext& context, HttpRequest request, Reply reply) {
   const auto query = QueryString::Parse(request.query, {});
   if (!query.ok()) return reply(Problem(query.status()));
-  reply(TextResponse(kJsonType, StatusJson(Look(context, 0))));
+  reply(TextResponse(kJsonType, StatusJson(ViewNow(context, 0))));
 }
 
 void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -107,7 +107,7 @@ void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply r
   const auto text = query->Find("count");
   const auto count = text ? ParseDecimal("count", *text, kMaxHistory) : kUsualHistory;
   if (!count.ok()) return reply(Problem(count.status()));
-  reply(TextResponse(kJsonType, HistoryJson(Look(context, *count))));
+  reply(TextResponse(kJsonType, HistoryJson(ViewNow(context, *count))));
 }
 
 void HandleRingStage(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -115,7 +115,7 @@ void HandleRingStage(const RouteContext& context, HttpRequest request, Reply rep
   if (!order.ok()) return reply(Problem(order.status()));
   Change(
       context,
-      [order = *std::move(order), dead = DeadMembersOf(Look(context, 0))](
+      [order = *std::move(order), dead = DeadMembersOf(ViewNow(context, 0))](
           const ClusterState& state) -> StatusOr<ClusterState> {
         ASSIGN_OR_RETURN(const StagedChange change, ParseChange(state, order.verb, order.words));
         return WithOrder(state, change, dead);
