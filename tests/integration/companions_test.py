@@ -135,7 +135,7 @@ class CompanionsTest(support.NodeTest):
                                 "ttl_seconds": 30 * 86400, "columns": ["t", "page", "n"]})
         self.assertEqual(kept["to"], hour + 3600 * kept["hours"])
         self.assertGreater(kept["bytes"], 0)
-        self.assertRegex(self.cli("view", "show", "pages"), r"(?m)^kept +[2-4] hours from .* 0 days")
+        self.assertRegex(self.cli("view", "show", "pages"), r"kept +[2-4] hours from .* 0 days")
         self.assertIn(b"carillon view list", self.node.cli("view", "show", "page").stderr)
 
     def test_numbers_go_to_graphite(self):

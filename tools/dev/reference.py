@@ -30,8 +30,7 @@ Row = tuple[str, ...]
 
 
 def say(program: str, *words: str) -> str:
-    return subprocess.run([BIN / program, *words], check=True, capture_output=True, text=True,
-                          env={}).stdout
+    return subprocess.check_output([BIN / program, *words]).decode()
 
 
 def commands(program: str, *verbs: str) -> Iterator[Row]:
