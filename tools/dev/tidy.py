@@ -6,7 +6,7 @@
 A source that was found clean is left out until it, a header that it includes, or the configuration
 changes. What was clean is kept in the compiler cache's folder, as names of empty files.
 
---joined reads the sources of a target together, as the build does, in a third of the time. The few
+--joined reads the sources of a target together, as the build does, which is quicker. The few
 checks that look only at a main file, such as that for unused `using`, see nothing then.
 """
 
