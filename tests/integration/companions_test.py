@@ -138,6 +138,15 @@ class CompanionsTest(support.NodeTest):
         self.assertRegex(self.cli("view", "show", "pages"), r"kept +[2-4] hours from .* 0 days")
         self.assertIn(b"carillon view list", self.node.cli("view", "show", "page").stderr)
 
+    def test_a_view_whose_bucket_a_hook_uses_is_not_removed(self):
+        self.cli("view", "create", "pages", VIEW)
+        self.cli("hook", "create", "mine", f"http://127.0.0.1:{support.free_port()}/",
+                 "--store", "pages:SEEN")
+        self.assertIn(b"hook mine", self.node.cli("view", "remove", "pages", "--yes").stderr)
+        self.cli("hook", "remove", "mine")
+        self.assertIn(b"is a view", self.node.cli("bucket", "remove", "pages", "--yes").stderr)
+        self.assertIn("removed view pages", self.cli("view", "remove", "pages", "--yes"))
+
     def test_numbers_go_to_graphite(self):
         """Lines and pickle say the same, each once."""
         first = int(time.time()) - 30

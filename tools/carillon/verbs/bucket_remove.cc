@@ -50,21 +50,21 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
 
 // Views of its events would say nothing any more, and hooks would wait for ever.
 Status CheckUnread(Client* client, const std::string& bucket) {
-  ASSIGN_OR_RETURN(const std::vector<DefinedView> views, ReadDefinedViews(client));
+  ASSIGN_OR_RETURN(const auto views,
+                   ReadDefinitions(client, kViewDefinitions, kFirstSecond, kViewDefinitionType));
   std::vector<std::string> readers;
-  for (const DefinedView& one : views) {
-    if (one.name == bucket) {
-      return FailedPrecondition("{0} is a view: carillon view remove {0}", bucket);
-    }
-    const auto query = sql::ParseSql(one.view.sql, {});
-    if (query.ok() && (*query)->bucket == bucket) readers.push_back("view " + one.name);
+  for (const Definition& one : views) {
+    ASSIGN_OR_RETURN(const auto view, sql::DecodeView(one.line));
+    const auto query = sql::ParseSql(view.second.sql, {});
+    if (query.ok() && (*query)->bucket == bucket) readers.push_back("view " + view.first);
   }
   ASSIGN_OR_RETURN(const auto hooks,
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
   for (const Definition& one : hooks) {
     ASSIGN_OR_RETURN(const Hook hook, DecodeHook(one.line));
-    if (hook.bucket == bucket || hook.store.starts_with(bucket + ":"))
+    if (hook.bucket == bucket || hook.store.starts_with(bucket + ":")) {
       readers.push_back("hook " + hook.name);
+    }
   }
   if (readers.empty()) return OkStatus();
   return FailedPrecondition("bucket {} is used by {}: remove that first", bucket,
@@ -99,6 +99,10 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   RETURN_IF_ERROR(session->FindBucket(name).status());
+  const Status as_view = FindView(client, name).status();
+  if (as_view.ok()) return FailedPrecondition("{0} is a view: carillon view remove {0}", name);
+  if (as_view.code() != StatusCode::kNotFound) return as_view;
+  // Before the question. RemoveBucket looks again after it.
   RETURN_IF_ERROR(CheckUnused(admin, name));
   RETURN_IF_ERROR(CheckUnread(client, name));
   ASSIGN_OR_RETURN(const std::uint64_t events, CountEvents(client, name));
@@ -124,6 +128,8 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
 Status RemoveBucket(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  RETURN_IF_ERROR(CheckUnused(admin, name));
+  RETURN_IF_ERROR(CheckUnread(client, name));
   const Status closed = admin->CloseBucket(name).status();
   if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
   RETURN_IF_ERROR(RemoveChunks(client, name));
