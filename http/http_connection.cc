@@ -408,6 +408,7 @@ void HttpConnection::Drain() {
 void HttpConnection::Close() {
   if (std::exchange(closed_, true)) return;
   const auto self = shared_from_this();
+  loop_->Remove(this);
   socket_.Close();
   if (current_ != nullptr) service_->GiveExchange(std::exchange(current_, nullptr));
   for (HttpExchange* exchange : std::exchange(queue_, {})) {
@@ -415,7 +416,6 @@ void HttpConnection::Close() {
     service_->End(exchange, Cancelled("the connection has ended"));
     service_->GiveExchange(exchange);
   }
-  loop_->Remove(this);
 }
 
 }  // namespace carillon

@@ -93,8 +93,8 @@ void Listener::Drain() {
 
 void Listener::Close() {
   const auto self = shared_from_this();
-  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
   loop_->Remove(this);
+  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
 }
 
 bool Listener::AcceptSome() {

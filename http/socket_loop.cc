@@ -5,7 +5,7 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
+#include <utility>
 
 #include "base/check.h"
 
@@ -33,13 +33,14 @@ SocketLoop::~SocketLoop() {
 
 void SocketLoop::Add(std::shared_ptr<LoopMember> member) {
   LoopMember* key = member.get();
-  members_.emplace(key, std::move(member));
+  members_.emplace(key, Kept{.member = std::move(member)});
 }
 
 void SocketLoop::Remove(LoopMember* member) {
   const auto found = members_.find(member);
   if (found == members_.end()) return;
-  removed_.push_back(std::move(found->second));
+  Unwatch(member);
+  removed_.push_back(std::move(found->second.member));
   members_.erase(found);
 }
 
@@ -47,9 +48,15 @@ void SocketLoop::Watch(LoopMember* member, int descriptor, bool readable, bool w
   epoll_event event{.events = 0, .data = {.ptr = member}};
   if (readable) event.events |= EPOLLIN;
   if (writable) event.events |= EPOLLOUT;
-  if (::epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &event) == 0) return;
-  CHECK(errno == ENOENT);
-  CHECK(::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) == 0);
+  const bool is_new = std::exchange(members_.at(member).watched, descriptor) < 0;
+  CHECK(::epoll_ctl(epoll_, is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, descriptor, &event) == 0);
+}
+
+void SocketLoop::Unwatch(LoopMember* member) {
+  const auto found = members_.find(member);
+  if (found == members_.end() || found->second.watched < 0) return;
+  const int descriptor = std::exchange(found->second.watched, -1);
+  CHECK(::epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr) == 0);
 }
 
 bool SocketLoop::MayLog() {
@@ -106,7 +113,7 @@ void SocketLoop::Run() {
 std::vector<std::shared_ptr<LoopMember>> SocketLoop::Members() const {
   std::vector<std::shared_ptr<LoopMember>> members;
   members.reserve(members_.size());
-  for (const auto& [key, member] : members_) members.push_back(member);
+  for (const auto& [key, kept] : members_) members.push_back(kept.member);
   return members;
 }
 

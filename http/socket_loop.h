@@ -44,12 +44,15 @@ class SocketLoop {
   // Shared by all connections: what a connection leaves unread it keeps for itself.
   char* read_buffer() { return read_buffer_.data(); }
 
-  // Keeps the member until Remove.
+  // Keeps the member until Remove, which also does Unwatch.
   void Add(std::shared_ptr<LoopMember> member);
   void Remove(LoopMember* member);
-  // From now on the member hears when its descriptor can be read or written. Requires: Add.
-  // Closing the descriptor ends it.
+  // From now on the member hears when its descriptor can be read or written. Requires: Add;
+  // one descriptor a member.
   void Watch(LoopMember* member, int descriptor, bool readable, bool writable);
+  // The member hears nothing of later waits. Requires: its descriptor is still open. To close it
+  // would not do: epoll tells of a socket as long as any thread or process has a hold on it.
+  void Unwatch(LoopMember* member);
 
   // Runs `work`, which may take milliseconds, when all that is ready has had its turn; one such
   // work at a time, so that the next request waits for no more than one.
@@ -69,6 +72,11 @@ class SocketLoop {
   void Stop();
 
  private:
+  struct Kept {
+    std::shared_ptr<LoopMember> member;
+    int watched = -1;  // its descriptor, once epoll has it
+  };
+
   void Run();
   void HandleReady(Instant until);
   void Sweep(Instant now);
@@ -76,7 +84,7 @@ class SocketLoop {
 
   const std::shared_ptr<LoopPoster> poster_;
   std::vector<char> read_buffer_;
-  std::unordered_map<LoopMember*, std::shared_ptr<LoopMember>> members_;
+  std::unordered_map<LoopMember*, Kept> members_;
   std::vector<std::shared_ptr<LoopMember>> removed_;  // until what is ready has been handed out
   std::vector<std::function<void()>> due_;
   std::deque<std::function<void()>> deferred_;

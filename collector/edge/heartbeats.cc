@@ -43,8 +43,8 @@ void Heartbeats::OnReady(bool /*readable*/, bool /*writable*/) {
 
 void Heartbeats::Close() {
   const auto self = shared_from_this();
-  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
   loop_->Remove(this);
+  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
 }
 
 }  // namespace carillon

@@ -266,6 +266,7 @@ void StreamConnection::Fail() {
   if (held_back_ == 0) return Close();
   failed_ = last_ = true;
   reading_ = writing_ = false;
+  loop_->Unwatch(this);
   socket_.Close();
 }
 
@@ -279,9 +280,9 @@ void StreamConnection::Close() {
                options_->dialect, lost, socket_.address());
   }
   held_.clear();
+  loop_->Remove(this);
   socket_.Close();
   batches_.clear();
-  loop_->Remove(this);
 }
 
 }  // namespace carillon

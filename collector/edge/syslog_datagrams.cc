@@ -123,8 +123,8 @@ void SyslogDatagrams::Drain() {
 
 void SyslogDatagrams::Close() {
   if (descriptor_ < 0) return;
-  ::close(std::exchange(descriptor_, -1));
   context_.loop->Remove(this);
+  ::close(std::exchange(descriptor_, -1));
   context_.host->under_way().fetch_sub(1);
 }
 

@@ -1,8 +1,11 @@
 #include "http/socket_server.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 
 #include <gmock/gmock.h>
@@ -120,6 +123,47 @@ class GreetingService final : public LoopService {
   ServerHost* const host_;
   const char name_;
 };
+
+// Reads nothing, and so is told again and again; leaves when it is told first.
+class Leaver final : public LoopMember {
+ public:
+  Leaver(int descriptor, SocketLoop* loop) : descriptor_(descriptor), loop_(loop) {}
+  void OnReady(bool /*readable*/, bool /*writable*/) override {
+    if (told++ == 0) Close();
+  }
+  void Tick(Instant /*now*/) override {}
+  void Drain() override {}
+  void Close() override {
+    loop_->Remove(this);
+    ::close(descriptor_);
+  }
+  std::atomic<int> told = 0;
+
+ private:
+  const int descriptor_;
+  SocketLoop* const loop_;
+};
+
+// Another thread holds a socket for a moment when it looks at a number that was another's before.
+TEST(SocketServerTest, AMemberThatHasLeftHearsNothingThoughItsSocketIsHeld) {
+  int ends[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  ASSERT_EQ(::write(ends[1], "x", 1), 1);
+  SocketLoop loop;
+  const int descriptor = ::dup(ends[0]);
+  const auto member = std::make_shared<Leaver>(descriptor, &loop);
+  loop.Add(member);
+  loop.Watch(member.get(), descriptor, true, false);
+  loop.Start();
+  for (int turn = 0; turn < 3; ++turn) {
+    std::promise<void> turned;
+    loop.Post([&] { turned.set_value(); });
+    turned.get_future().wait();
+  }
+  loop.Stop();
+  EXPECT_EQ(member->told, 1);
+  for (const int end : ends) ::close(end);
+}
 
 // By chance alone, eight would go to one thread now and then.
 TEST(SocketServerTest, GivesEachThreadItsShareOfAFewConnections) {
