@@ -260,7 +260,14 @@ class NodeTest(unittest.TestCase):
     def start(self, directory=None, config=SMALL_SEGMENTS, wait=True):
         node = Node(directory or self.directory, config, wait)
         self.addCleanup(node.kill)
+        self.addCleanup(self._check_no_crash, node)
         return node
+
+    def _check_no_crash(self, node):
+        """A test that only sees its connection break would not say why."""
+        crashes = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL)
+        if -(node.process.poll() or 0) in crashes:
+            self.fail(f"the node crashed, signal {-node.process.returncode}: {node.log()[-3000:]}")
 
     def stop(self, node):
         self.assertEqual(node.stop(), 0, node.log())
