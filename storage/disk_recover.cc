@@ -250,6 +250,22 @@ Status Disk::LoadLost(const SegmentEntry& entry) {
   return index_->Apply(&update);
 }
 
+namespace {
+
+// Only when all is replayed: a record of deleted events has a hole, which a later record explains.
+void LogDamage(const std::vector<QuarantineEntry>& damage) {
+  constexpr std::size_t kMostLines = 100;
+  for (std::size_t i = 0; i < std::min(damage.size(), kMostLines); ++i) {
+    const QuarantineEntry& entry = damage[i];
+    LogWarning("segment {} at {}: {} bytes are damaged: {}", entry.segment, entry.offset,
+               entry.limit - entry.offset, entry.reason);
+  }
+  if (damage.size() > kMostLines)
+    LogWarning("{} more places are damaged", damage.size() - kMostLines);
+}
+
+}  // namespace
+
 Status Disk::Recover() {
   RETURN_IF_ERROR(LoadSegments());
   ASSIGN_OR_RETURN(const auto positions, index_->Positions());
@@ -266,7 +282,10 @@ Status Disk::Recover() {
         ttl_class, segments,
         position == positions.end() ? std::nullopt : std::optional(position->second)));
   }
-  return LoadQuarantine();
+  RETURN_IF_ERROR(LoadQuarantine());
+  ASSIGN_OR_RETURN(const auto damage, index_->Quarantine());
+  LogDamage(damage);
+  return OkStatus();
 }
 
 Status Disk::RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEntry>& segments,

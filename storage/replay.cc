@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/log.h"
-
 namespace carillon {
 namespace {
 
@@ -141,8 +139,6 @@ Status Replayer::Quarantine(const ScanItem& item, std::uint64_t limit, SegmentId
   if (!head_is_good || item.header.type == RecordType::kManifest) {
     entry.reason.insert(0, kNotIndexed);
   }
-  LogWarning("segment {} at {}: {} bytes are damaged: {}", segment, entry.offset,
-             limit - entry.offset, entry.reason);
   update->PutQuarantine(entry);
   if (!head_is_good || item.header.type != RecordType::kChunk) return OkStatus();
   // With an entry a read says that it is damaged, and whoever has it can repair it.

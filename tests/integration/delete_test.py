@@ -121,6 +121,15 @@ class DeleteTest(support.NodeTest):
         self.cli("--bucket", "shop", "load", self.path)
         self.assertEqual(self.events("--bucket", "shop"), 100)
 
+    def test_after_a_crash_what_was_deleted_is_no_damage(self):
+        event = {"timestamp": self.first, "type": "WEB", "noise": os.urandom(20_000).hex()}
+        self.assert_done(self.node.cli("load", "-", stdin=json.dumps(event).encode()))
+        self.cli("delete", *self.range, "--yes")
+        self.node.kill()
+        self.node = self.start()
+        self.assertEqual(self.events(), 0)
+        self.assertNotIn("damaged", self.node.log())
+
     def test_what_others_need_stays(self):
         self.cli("bucket", "create", "dictionaries", "--ttl", "forever")
         self.cli("bucket", "remove", "dictionaries", "--yes", code=1)
