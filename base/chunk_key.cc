@@ -101,8 +101,10 @@ Status Validate(const ChunkKey& key) {
 }
 
 std::string ToString(const ChunkKey& key) {
-  return fmt::format(FMT_COMPILE("{}:{}:{}:{}:{}:chunk{}"), key.epoch.value(), key.dc, key.cell,
-                     key.type, key.subtype, key.number);
+  fmt::memory_buffer text;  // the string is made once, with its size
+  fmt::format_to(fmt::appender(text), FMT_COMPILE("{}:{}:{}:{}:{}:chunk{}"), key.epoch.value(),
+                 key.dc, key.cell, key.type, key.subtype, key.number);
+  return fmt::to_string(text);
 }
 
 StatusOr<std::uint64_t> ParseDecimal(std::string_view field, std::string_view text,

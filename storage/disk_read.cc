@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <charconv>
+#include <deque>
 #include <queue>
+#include <utility>
 
 #include "base/coding.h"
 #include "base/log.h"
@@ -139,34 +141,65 @@ StatusOr<std::vector<std::optional<ChunkStat>>> Disk::StatChunks(
 
 namespace {
 
-// One partition's share of a scan: a cursor on its next manifest entry in the range.
-struct PartitionCursor {
-  std::unique_ptr<KeyValueCursor> cursor;
-  Bytes limit;
-  ParsedIndexKey next;
-
-  // Reads the entry under the cursor. False: nothing more in the range.
-  StatusOr<bool> Load() {
-    if (!cursor->Valid() || cursor->key() >= limit) {
-      RETURN_IF_ERROR(cursor->status());
-      return false;
-    }
-    ASSIGN_OR_RETURN(next, ParseChunkIndexKey(cursor->key()));
-    return true;
-  }
-};
-
 // Lines of one scan, wanted or not: one that finds little does not hold a thread for long.
 constexpr std::size_t kMaxLookedAt = 200'000;
+// Lines that are read of a partition at once.
+constexpr std::size_t kLeastAhead = 4;
+constexpr std::size_t kUsualLines = 16;
+constexpr std::size_t kMostAhead = 256;
+
+// One partition's share of a scan: its next manifest entries in the range. All partitions read
+// through one cursor, as to make one costs as much as to read dozens of lines.
+class PartitionLines {
+ public:
+  PartitionLines(PartitionId partition, const ManifestScan& scan)
+      : partition_(partition),
+        rest_(EpochPrefix(partition, scan.bucket, scan.range.first)),
+        limit_(EpochPrefix(partition, scan.bucket, scan.range.limit)) {}
+
+  // Goes to the next entry, at first to the first. False: there is none.
+  StatusOr<bool> Next(KeyValueCursor* cursor, std::size_t ahead) {
+    if (++at_ < entries_.size()) return true;
+    at_ = 0;
+    entries_.clear();
+    if (rest_.empty()) return false;
+    for (cursor->Seek(std::exchange(rest_, {})); cursor->Valid(); cursor->Next()) {
+      const std::string_view key = cursor->key();
+      if (key >= limit_) break;
+      if (entries_.size() == ahead) {
+        rest_ = key;
+        break;
+      }
+      StatusOr<ManifestEntry> entry = DecodeManifestEntry({}, cursor->value());
+      RETURN_IF_ERROR(entry.status());
+      if (entries_.empty()) entries_.reserve(std::min(ahead, kUsualLines));
+      entries_.push_back(*std::move(entry));
+      RETURN_IF_ERROR(ParseChunkIndexKey(key, &entries_.back().info.key));
+    }
+    RETURN_IF_ERROR(cursor->status());
+    return !entries_.empty();
+  }
+  ManifestEntry* entry() { return &entries_[at_]; }
+
+  bool IsAfter(const PartitionLines& other) const {
+    return std::tie(entries_[at_].info.key, partition_) >
+           std::tie(other.entries_[other.at_].info.key, other.partition_);
+  }
+
+ private:
+  PartitionId partition_;
+  Bytes rest_;  // the key of the first entry that is not read; empty: there is none
+  Bytes limit_;
+  std::vector<ManifestEntry> entries_;
+  std::size_t at_ = 0;
+};
 
 struct LaterFirst {
-  bool operator()(const PartitionCursor* a, const PartitionCursor* b) const {
-    return std::tie(a->next.key, a->next.partition) > std::tie(b->next.key, b->next.partition);
-  }
+  bool operator()(const PartitionLines* a, const PartitionLines* b) const { return a->IsAfter(*b); }
 };
 
 // Adds an entry, in order, to the seconds found so far.
-void AddEntry(ChunkInfo info, std::vector<Second>* seconds) {
+void AddEntry(ChunkInfo&& info, std::vector<Second>* seconds) {
   const ChunkKey& key = info.key;
   if (seconds->empty() || seconds->back().epoch != key.epoch || seconds->back().dc != key.dc) {
     seconds->push_back(Second{.epoch = key.epoch, .dc = key.dc, .chunks = {}});
@@ -176,28 +209,24 @@ void AddEntry(ChunkInfo info, std::vector<Second>* seconds) {
 
 StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& scan,
                                       std::uint64_t now, const SegmentTable& segments) {
-  std::vector<PartitionCursor> cursors(scan.partitions.size());
-  std::priority_queue<PartitionCursor*, std::vector<PartitionCursor*>, LaterFirst> queue;
-  std::unique_ptr<KeyValueCursor> spare;  // of a partition that has nothing in the range
-  for (std::size_t i = 0; i < cursors.size(); ++i) {
-    cursors[i].cursor =
-        spare ? std::exchange(spare, nullptr) : index.entries().NewCursor(Family::kManifests);
-    cursors[i].limit = EpochPrefix(scan.partitions[i], scan.bucket, scan.range.limit);
-    cursors[i].cursor->Seek(EpochPrefix(scan.partitions[i], scan.bucket, scan.range.first));
-    ASSIGN_OR_RETURN(const bool more, cursors[i].Load());
-    if (more) {
-      queue.push(&cursors[i]);
-    } else {
-      spare = std::move(cursors[i].cursor);
-    }
+  const std::unique_ptr<KeyValueCursor> cursor = index.entries().NewCursor(Family::kManifests);
+  const std::size_t ahead =
+      std::clamp(scan.max_chunks / (scan.partitions.size() + 1) / 4, kLeastAhead, kMostAhead);
+  std::deque<PartitionLines> partitions;
+  std::priority_queue<PartitionLines*, std::vector<PartitionLines*>, LaterFirst> queue;
+  for (const PartitionId partition : scan.partitions) {
+    PartitionLines* const lines = &partitions.emplace_back(partition, scan);
+    ASSIGN_OR_RETURN(const bool more, lines->Next(cursor.get(), ahead));
+    if (more) queue.push(lines);
   }
   ManifestPage page;
   std::size_t chunks = 0;
   std::size_t looked_at = 0;
   std::optional<Epoch> last;
   while (!queue.empty()) {
-    PartitionCursor* const first = queue.top();
-    ChunkKey& key = first->next.key;
+    PartitionLines* const first = queue.top();
+    ManifestEntry* const entry = first->entry();
+    const ChunkKey& key = entry->info.key;
     const bool enough = chunks >= scan.max_chunks || looked_at >= kMaxLookedAt;
     if (enough && last && key.epoch != *last) {
       page.next_from = key.epoch;
@@ -206,17 +235,12 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
     queue.pop();
     ++looked_at;
     last = key.epoch;
-    if (scan.dc.empty() || key.dc == scan.dc) {
-      ASSIGN_OR_RETURN(ManifestEntry entry, DecodeManifestEntry({}, first->cursor->value()));
-      const bool live = entry.expire_at == 0 || entry.expire_at > now;
-      if (live && segments.IsHere(entry.segment)) {
-        entry.info.key = std::move(key);  // Load replaces it
-        AddEntry(std::move(entry.info), &page.seconds);
-        ++chunks;
-      }
+    const bool live = entry->expire_at == 0 || entry->expire_at > now;
+    if ((scan.dc.empty() || key.dc == scan.dc) && live && segments.IsHere(entry->segment)) {
+      AddEntry(std::move(entry->info), &page.seconds);
+      ++chunks;
     }
-    first->cursor->Next();
-    ASSIGN_OR_RETURN(const bool more, first->Load());
+    ASSIGN_OR_RETURN(const bool more, first->Next(cursor.get(), ahead));
     if (more) queue.push(first);
   }
   return page;
@@ -229,6 +253,12 @@ StatusOr<ManifestPage> Disk::ScanManifests(const ManifestScan& scan) const {
     ManifestScan complete = scan;
     for (std::uint32_t p = 0; scan.partitions.empty() && p < 1u << partition_bits_; ++p) {
       complete.partitions.emplace_back(static_cast<std::uint16_t>(p));
+    }
+    // One second of one dc is in one partition: definitions are asked for like that, all the time.
+    if (!scan.dc.empty() && scan.range.limit.value() == scan.range.first.value() + 1) {
+      const PartitionId its =
+          PartitionAt(ManifestPosition(scan.bucket, scan.range.first, scan.dc), partition_bits_);
+      std::erase_if(complete.partitions, [&](PartitionId one) { return one != its; });
     }
     return MergeManifests(index, complete, NowSeconds(), segments_);
   });

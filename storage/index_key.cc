@@ -14,13 +14,13 @@ void PutName(Bytes* out, std::string_view name) {
   out->push_back('\0');
 }
 
-std::string TakeName(std::string_view* bytes, bool* failed) {
+std::string_view TakeName(std::string_view* bytes, bool* failed) {
   const std::size_t nul = bytes->find('\0');
   if (nul == std::string_view::npos) {
     *failed = true;
     return {};
   }
-  std::string name(bytes->substr(0, nul));
+  const std::string_view name = bytes->substr(0, nul);
   bytes->remove_prefix(nul + 1);
   return name;
 }
@@ -76,23 +76,29 @@ Bytes DigestKey(PartitionId partition, std::string_view bucket, std::uint64_t ho
 
 StatusOr<ParsedIndexKey> ParseChunkIndexKey(std::string_view bytes) {
   ParsedIndexKey parsed;
+  RETURN_IF_ERROR(ParseChunkIndexKey(bytes, &parsed.key));
+  parsed.partition = PartitionId(Decoder(bytes).Ordered<std::uint16_t>());
+  parsed.bucket = bytes.substr(2, bytes.find('\0', 2) - 2);
+  return parsed;
+}
+
+Status ParseChunkIndexKey(std::string_view bytes, ChunkKey* key) {
   bool failed = bytes.size() < 2;
   if (!failed) {
-    parsed.partition = PartitionId(Decoder(bytes).Ordered<std::uint16_t>());
     bytes.remove_prefix(2);
-    parsed.bucket = TakeName(&bytes, &failed);
+    TakeName(&bytes, &failed);
   }
-  if (!failed && bytes.size() >= 8) {
-    parsed.key.epoch = Epoch(Decoder(bytes).Ordered<std::uint64_t>());
+  failed = failed || bytes.size() < 8;
+  if (!failed) {
+    key->epoch = Epoch(Decoder(bytes).Ordered<std::uint64_t>());
     bytes.remove_prefix(8);
-    parsed.key.dc = TakeName(&bytes, &failed);
-    parsed.key.cell = TakeName(&bytes, &failed);
-    parsed.key.type = TakeName(&bytes, &failed);
-    parsed.key.subtype = TakeName(&bytes, &failed);
+    for (std::string* name : {&key->dc, &key->cell, &key->type, &key->subtype}) {
+      *name = TakeName(&bytes, &failed);
+    }
   }
   if (failed || bytes.size() != 8) return DataLoss("index key is malformed");
-  parsed.key.number = Decoder(bytes).Ordered<std::uint64_t>();
-  return parsed;
+  key->number = Decoder(bytes).Ordered<std::uint64_t>();
+  return OkStatus();
 }
 
 Bytes ClaimIdKey(PartitionId partition, std::string_view bucket, const ClaimId& id) {

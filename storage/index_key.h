@@ -43,6 +43,8 @@ struct ParsedIndexKey {
 };
 // DATA_LOSS: not what ChunkIndexKey makes.
 StatusOr<ParsedIndexKey> ParseChunkIndexKey(std::string_view bytes);
+// The same without partition and bucket, for whoever reads many: nothing is copied twice.
+Status ParseChunkIndexKey(std::string_view bytes, ChunkKey* key);
 
 // Of a claim there are two keys: one to find it by its id, one to list claims in the order of time.
 //   partition | bucket | 'i' | id        partition | bucket | 't' | claimed_at | id

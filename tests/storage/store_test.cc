@@ -263,6 +263,33 @@ TEST_P(StoreTest, APageEndsAfterTheEpochThatFillsItAndTheNextGoesOnThere) {
   EXPECT_EQ(page.next_from, std::nullopt);
 }
 
+// More lines than are read of a partition at once, in seconds that share partitions.
+TEST_P(StoreTest, PagesOfAnySizeHaveEachLineOnce) {
+  std::vector<ChunkKey> wanted;
+  for (std::uint64_t epoch = 100; epoch < 130; ++epoch) {
+    std::vector<ChunkWrite> chunks;
+    for (std::uint64_t n = 0; n < (epoch == 110 ? 600 : epoch % 10 + 1); ++n) {
+      chunks.push_back(TestChunk(n, "v", Epoch(epoch), 0));
+      wanted.push_back(chunks.back().key);
+    }
+    ASSERT_TRUE(Commit(TestCommit(chunks)).status.ok());
+    const ManifestPage alone = Scan({Epoch(epoch), Epoch(epoch + 1)}, 1, "ams");
+    ASSERT_EQ(alone.seconds.size(), 1u);
+    EXPECT_EQ(alone.seconds[0].chunks.size(), chunks.size());
+  }
+  for (const std::size_t max_chunks : {1, 7, 300, 10'000}) {
+    std::vector<ChunkKey> listed;
+    for (std::optional<Epoch> from = Epoch(0); from;) {
+      const ManifestPage page = Scan({*from, Epoch(1000)}, max_chunks);
+      for (const Second& second : page.seconds) {
+        for (const ChunkInfo& chunk : second.chunks) listed.push_back(chunk.key);
+      }
+      from = page.next_from;
+    }
+    EXPECT_TRUE(listed == wanted) << max_chunks;
+  }
+}
+
 TEST_P(StoreTest, TheGreatestSealOfAWriterIsKept) {
   for (const std::uint64_t epoch : {100, 300, 200}) {
     CommitWrite write;
