@@ -15,12 +15,21 @@ namespace carillon::sql {
 // The SELECT that reads events: `query`, or the innermost in its FROM.
 const Query& SourceOf(const Query& query);
 
-// The answer to `query` from all parts of SourceOf(query). `closed`: rows of it that are finished
-// (EncodeRows), with groups of their own; only if `query` has an inner one. Errors as of Partial.
-StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits = {},
-                        const std::vector<ByteSpan>& closed = {});
+// The SELECT that reads the rows of SourceOf(query). Requires: `query` has an inner one.
+const Query& ReaderOf(const Query& query);
 
-// Whether no group of `source` has events of two days (UTC).
-bool GroupsWithinDays(const Query& source);
+// Which outputs of its inner query `reader` looks at.
+std::vector<bool> OutputsReadBy(const Query& reader);
+
+// Groups of the source that nothing adds to any more, as far as they were computed before.
+struct Finished {
+  std::vector<ByteSpan> rows;  // EncodeRows
+  ByteSpan grouped;            // what the reader has made of more such rows: Partial::Encode
+};
+
+// The answer to `query` from all parts of SourceOf(query). `finished`: only if `query` has an inner
+// one. Errors as of Partial.
+StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits = {},
+                        const Finished& finished = {});
 
 }  // namespace carillon::sql

@@ -25,6 +25,7 @@ void Put(const std::optional<Expression>& expression, Bytes* out) {
 void Put(const Column& column, Bytes* out) {
   out->push_back(static_cast<char>(column.source));
   out->push_back(column.path.folds ? '\1' : '\0');
+  PutVarint(out, column.number);
   PutVarint(out, column.path.parts.size());
   for (const std::string& part : column.path.parts) PutString(out, part);
 }

@@ -253,7 +253,10 @@ Status Partial::Merge(const Partial& other) {
   return OkStatus();
 }
 
-Bytes Partial::Encode() const {
+Bytes Partial::Encode(const std::vector<bool>& wanted) const {
+  const bool has_all = wanted.empty() || !query_->groups;
+  const std::vector<bool> looked_at = has_all ? std::vector<bool>() : AggregatesFor(wanted);
+  const AggregateState nothing;
   Bytes out;
   PutFixed(&out, kFormat);
   PutVarint(&out, keys_.size());
@@ -261,7 +264,8 @@ Bytes Partial::Encode() const {
   for (std::size_t group = 0; group < keys_.size(); ++group) {
     PutString(&out, keys_[group]);
     for (std::size_t i = 0; i < width; ++i) {
-      states_[group * width + i].Encode(query_->aggregates[i].kind, &out);
+      const AggregateState& state = has_all || looked_at[i] ? states_[group * width + i] : nothing;
+      state.Encode(query_->aggregates[i].kind, &out);
     }
   }
   PutVarint(&out, rows_.size());

@@ -79,7 +79,8 @@ class Partial {
   Status Merge(const Partial& other);
   // DATA_LOSS: not what Encode of a partial result of this query wrote.
   Status Merge(ByteSpan encoded);
-  Bytes Encode() const;
+  // `wanted`: as of Finish; aggregates that only other outputs need are written as of no rows.
+  Bytes Encode(const std::vector<bool>& wanted = {}) const;
 
   // Computes what follows the grouping: HAVING, ORDER BY, LIMIT, and the output. `wanted`: a bit an
   // output, or nothing for all; others may be NULL.

@@ -8,6 +8,7 @@
 
 #include "base/event_time.h"
 #include "base/json_writer.h"
+#include "query/fingerprint.h"
 #include "query/functions.h"
 
 namespace carillon::sql {
@@ -129,24 +130,72 @@ TimeRange Narrowed(TimeRange times, const std::vector<Expression>& conditions, c
   return times;
 }
 
+// As BinOfKey, of a column that `reader` takes from `inner`.
+std::optional<std::int64_t> BinOfColumn(const Query& reader, const Query& inner,
+                                        const Expression& column) {
+  if (column.op != Op::kSlot || reader.columns[column.slot].source != Column::Source::kResult) {
+    return std::nullopt;
+  }
+  const Expression& value = inner.outputs[reader.columns[column.slot].number].value;
+  if (!inner.groups) return BinOfKey(inner, value);
+  const bool is_key = value.op == Op::kSlot && value.slot < inner.keys.size();
+  return is_key ? BinOfKey(inner, inner.keys[value.slot]) : std::nullopt;
+}
+
+// The times that `condition` lets through, if it compares a moment with a column that is a time
+// within the day of its events.
+std::optional<TimeRange> BoundOf(const Query& reader, const Expression& condition) {
+  if (condition.op != Op::kLess && condition.op != Op::kLessOrEqual) return std::nullopt;
+  const bool is_lower = condition.arguments[0].is_constant();
+  const Expression& moment = condition.arguments[is_lower ? 0 : 1];
+  const Expression& column = condition.arguments[is_lower ? 1 : 0];
+  const std::optional<std::int64_t> bin = BinOfColumn(reader, *reader.inner, column);
+  if (!bin || kDayUs % *bin != 0 || column.kind != Kind::kTime || !moment.is_constant() ||
+      moment.constant.kind != Kind::kTime || moment.constant.integer == TimeRange().limit) {
+    return std::nullopt;
+  }
+  const std::int64_t at = moment.constant.integer;
+  const bool has_it = condition.op == Op::kLessOrEqual;
+  return is_lower ? TimeRange{.first = has_it ? at : at + 1}
+                  : TimeRange{.limit = has_it ? at + 1 : at};
+}
+
 }  // namespace
 
 TimeRange TimesAskedOf(const Query& query, const Query& inner) {
-  return Narrowed(
-      inner.times, query.conditions, [&](const Expression& left) -> std::optional<std::int64_t> {
-        if (left.op != Op::kSlot || query.columns[left.slot].source != Column::Source::kResult) {
-          return std::nullopt;
-        }
-        const Expression& value = inner.outputs[query.columns[left.slot].number].value;
-        if (!inner.groups) return BinOfKey(inner, value);
-        const bool is_key = value.op == Op::kSlot && value.slot < inner.keys.size();
-        return is_key ? BinOfKey(inner, inner.keys[value.slot]) : std::nullopt;
-      });
+  return Narrowed(inner.times, query.conditions,
+                  [&](const Expression& left) { return BinOfColumn(query, inner, left); });
 }
 
 TimeRange TimesOf(const Query& query) {
   return Narrowed(query.times, query.conditions,
                   [&](const Expression& left) { return BinOfKey(query, left); });
+}
+
+bool GroupsWithinDays(const Query& source) {
+  return source.groups &&
+         std::any_of(source.keys.begin(), source.keys.end(), [&](const Expression& key) {
+           const std::optional<std::int64_t> bin = BinOfKey(source, key);
+           return bin && kDayUs % *bin == 0;
+         });
+}
+
+bool GroupsWholeDay(const Query& reader, std::int64_t start_us) {
+  // What is random depends on a row's place among all.
+  const auto is_random = [](const Column& one) { return one.source == Column::Source::kRandom; };
+  const auto cuts_day = [&](const Expression& condition) {
+    const std::optional<TimeRange> bound = BoundOf(reader, condition);
+    return bound && (start_us < bound->first || start_us + kDayUs > bound->limit);
+  };
+  return reader.groups && std::none_of(reader.columns.begin(), reader.columns.end(), is_random) &&
+         std::none_of(reader.conditions.begin(), reader.conditions.end(), cuts_day);
+}
+
+Bytes FingerprintOfWholeDays(const Query& reader) {
+  Query unbounded = reader;
+  std::erase_if(unbounded.conditions,
+                [&](const Expression& one) { return BoundOf(reader, one).has_value(); });
+  return FingerprintOf(unbounded);
 }
 
 }  // namespace carillon::sql

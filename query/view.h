@@ -4,8 +4,20 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "query/query.h"
+
+namespace carillon {
+
+// The bucket in whose second 0 the views are defined, a line of JSON each (sql::EncodeView).
+inline constexpr char kViewsBucket[] = "views";
+inline constexpr char kViewType[] = "view";  // of their chunks
+// Of the chunks in a view's own bucket, which have its groups.
+inline constexpr std::string_view kHourType = "hour";
+inline constexpr std::string_view kDayType = "day";
+
+}  // namespace carillon
 
 // Views: SELECTs whose groups are kept, so that questions about them cost little. Pure.
 //
@@ -36,5 +48,15 @@ StatusOr<std::pair<std::string, View>> DecodeView(std::string_view line);
 TimeRange TimesAskedOf(const Query& query, const Query& inner);
 // `query.times`, and what its conditions say of bins of time. For a query over events.
 TimeRange TimesOf(const Query& query);
+
+// Whether no group of `source` has events of two days (UTC).
+bool GroupsWithinDays(const Query& source);
+
+// A report over weeks groups the same days again and again, between bounds that move with the
+// clock. Whether `reader` groups the rows that its inner query makes of the day that begins at
+// `start_us`, and its bounds of time leave out none of them.
+bool GroupsWholeDay(const Query& reader, std::int64_t start_us);
+// Bytes that two readers of one inner query share only if they make the same groups of such days.
+Bytes FingerprintOfWholeDays(const Query& reader);
 
 }  // namespace carillon::sql

@@ -25,11 +25,12 @@ Answer AskAndWait(NodeLoop* node, Input input) {
 }  // namespace
 
 StatusOr<SecondsAnswer> ListSeconds(NodeLoop* node, const std::string& bucket,
-                                    const EpochRange& range, bool allow_partial) {
+                                    const EpochRange& range, bool allow_partial,
+                                    const std::string& dc) {
   Answer answer = AskAndWait(node, ListSecondsInput{.request = {},
                                                     .bucket = bucket,
                                                     .range = range,
-                                                    .filter = {},
+                                                    .filter = {.dc = dc},
                                                     .max_chunks = 0,
                                                     .allow_partial = allow_partial});
   RETURN_IF_ERROR(answer.status);
@@ -49,6 +50,13 @@ Status PutChunk(NodeLoop* node, const std::string& bucket, const ChunkKey& key, 
 Status CommitSecond(NodeLoop* node, Commit commit) {
   return AskAndWait(node, CommitInput{.request = {}, .route = {}, .commit = std::move(commit)})
       .status;
+}
+
+Status RemoveChunks(NodeLoop* node, const std::string& bucket, const std::vector<ChunkKey>& keys) {
+  if (keys.empty()) return OkStatus();
+  Commit commit{.bucket = bucket, .epoch = keys[0].epoch, .dc = keys[0].dc};
+  for (const ChunkKey& key : keys) commit.chunks.push_back(RemovalLine(key));
+  return CommitSecond(node, std::move(commit));
 }
 
 StatusOr<std::vector<StoredLine>> ReadLines(NodeLoop* node, const std::string& bucket,
@@ -123,7 +131,8 @@ StatusOr<LineCache::Lines> LineCache::Read(Duration max_age) {
   if (lines_ != nullptr && now - listed_at_ < max_age) return lines_;
   std::uint64_t revision = 0;
   if (node_->state()->FindBucket(bucket_) != nullptr) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(node_, bucket_, kFirstSecond));
+    ASSIGN_OR_RETURN(const SecondsAnswer page,
+                     ListSeconds(node_, bucket_, kFirstSecond, false, "1"));
     for (const Second& second : page.seconds) revision = DigestWith(revision, second);
   }
   if (lines_ == nullptr || revision != revision_) {
@@ -135,15 +144,19 @@ StatusOr<LineCache::Lines> LineCache::Read(Duration max_age) {
   return lines_;
 }
 
-StatusOr<sql::Views> ReadViews(LineCache* lines, Duration max_age) {
+sql::Views ViewsOf(const std::vector<StoredLine>& lines) {
   sql::Views views;
-  ASSIGN_OR_RETURN(const LineCache::Lines all, lines->Read(max_age));
-  for (const StoredLine& one : *all) {
+  for (const StoredLine& one : lines) {
     if (one.key.type != kViewType) continue;
     auto view = sql::DecodeView(one.line);  // one that is unreadable hinders no other
     if (view.ok()) views.insert_or_assign(std::move(view->first), std::move(view->second));
   }
   return views;
+}
+
+StatusOr<sql::Views> ReadViews(LineCache* lines, Duration max_age) {
+  ASSIGN_OR_RETURN(const LineCache::Lines all, lines->Read(max_age));
+  return ViewsOf(*all);
 }
 
 }  // namespace carillon

@@ -13,10 +13,14 @@
 // Calls of this node by threads that may wait for the answer: its clients' calls, without a client.
 namespace carillon {
 
+// `dc`: empty for all.
 StatusOr<SecondsAnswer> ListSeconds(NodeLoop* node, const std::string& bucket,
-                                    const EpochRange& range, bool allow_partial = false);
+                                    const EpochRange& range, bool allow_partial = false,
+                                    const std::string& dc = {});
 Status PutChunk(NodeLoop* node, const std::string& bucket, const ChunkKey& key, Bytes value);
 Status CommitSecond(NodeLoop* node, Commit commit);
+// In one commit. Requires: `keys` are of one second and dc.
+Status RemoveChunks(NodeLoop* node, const std::string& bucket, const std::vector<ChunkKey>& keys);
 
 // What a bucket holds of small documents, a chunk each: definitions, positions.
 struct StoredLine {
@@ -50,8 +54,8 @@ class LineVersions {
   std::map<ChunkKey, std::uint64_t> taken_;  // versions that somebody has put; by keys of number 0
 };
 
-// The small documents of a bucket's second 0, where definitions are. They are read again when the
-// second has changed; else a list is all that a look costs. Threads: any, at once.
+// The small documents of a bucket's second 0 in dc 1, where definitions are. They are read again
+// when the second has changed; else a list is all that a look costs. Threads: any, at once.
 class LineCache {
  public:
   using Lines = std::shared_ptr<const std::vector<StoredLine>>;
@@ -72,6 +76,7 @@ class LineCache {
 };
 
 // All that are defined in kViewsBucket.
+sql::Views ViewsOf(const std::vector<StoredLine>& lines);
 StatusOr<sql::Views> ReadViews(LineCache* lines, Duration max_age = {});
 
 }  // namespace carillon

@@ -6,9 +6,7 @@
 
 #include "base/event_time.h"
 #include "base/hash.h"
-#include "crunch/chunk_codec.h"
 #include "frames/call.h"
-#include "query/fingerprint.h"
 #include "server/node/node_view.h"
 #include "server/query/node_calls.h"
 #include "server/query/view_pieces.h"
@@ -25,10 +23,6 @@ constexpr std::size_t kFirstChunks = 64;
 constexpr std::uint64_t kFirstBytes = 1 << 20;         // of values, where any rows will do
 constexpr std::uint64_t kMostBytesAtOnce = 128 << 20;  // of values
 constexpr std::uint64_t kManyChunks = 50'000;          // of a window: the next is no longer
-
-bool IsDay(const ChunkKey& key) {
-  return key.type == KeyOf({.start = 0, .seconds = ViewPiece::kDay}, 0, 0).type;
-}
 
 // Takes the chunks out that are of `epoch` or later. Chunks are by epoch.
 std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chunks) {
@@ -103,7 +97,6 @@ Status QueryRun::CheckCancelled() const {
 }
 
 Status QueryRun::Plan() {
-  ASSIGN_OR_RETURN(views_, ReadViews(parts_.views));
   ASSIGN_OR_RETURN(query_, sql::ParseSql(order_.sql, {.now_us = now_us_,
                                                       .parameters = order_.parameters,
                                                       .views = &views_}));
@@ -177,98 +170,20 @@ Status QueryRun::ReadView(EpochRange range) {
     for (Second& second : page.seconds) pieces.Add(std::move(second));
     from = page.next_from;
   }
-  const bool has_days = sql::GroupsWithinDays(*source_);
   // A whole first day costs less than its last hours. What is too old is left out by the question.
   const Epoch day(range.first.value() / ViewPiece::kDay * ViewPiece::kDay);
   const EpochRange first_day = {.first = day, .limit = Epoch(day.value() + ViewPiece::kDay)};
-  if (has_days && first_day.limit <= range.limit) {
+  if (sql::GroupsWithinDays(*source_) && first_day.limit <= range.limit) {
     const std::vector<ChunkInfo> kept = pieces.CoverOf(first_day).kept;
     if (kept.size() == 1 && IsDay(kept[0].key)) range.first = day;
   }
   const KeptPieces::Cover cover = pieces.CoverOf(range);
-  std::vector<ChunkInfo> days;
-  std::vector<ChunkInfo> others;
-  for (const ChunkInfo& chunk : cover.kept) {
-    (has_days && IsDay(chunk.key) ? days : others).push_back(chunk);
-  }
-  RETURN_IF_ERROR(ReadDays(source_->view, days));
-  RETURN_IF_ERROR(has_days ? ReadHours(source_->view, others) : ReadKept(source_->view, others));
+  kept_ = std::make_unique<KeptGroups>(parts_, source_->view, query_.get(), cancelled_);
+  const Status status = kept_->Read(cover.kept, partial_.get());
+  met_removal_ = status.code() == StatusCode::kNotFound;
+  RETURN_IF_ERROR(status);
+  explanation_.kept += cover.kept.size();
   for (const EpochRange& missing : cover.missing) RETURN_IF_ERROR(Read(missing));
-  return OkStatus();
-}
-
-// What members keep of a view is made anew at any time, in the place of the old.
-StatusOr<SharedBytes> QueryRun::NextOf(ChunkValues* values) {
-  StatusOr<SharedBytes> value = values->Next();
-  met_removal_ = met_removal_ || value.status().code() == StatusCode::kNotFound;
-  return value;
-}
-
-// Rows of a day are finished once: to merge and finish all groups of months takes long.
-Status QueryRun::ReadDays(const std::string& view, const std::vector<ChunkInfo>& days) {
-  const Bytes fingerprint = sql::FingerprintOfRows(*source_);
-  const auto key_of = [&](const ChunkInfo& day) {
-    const Hash128Value hash =
-        Hash128(fmt::format("{} {} {}", view, ToString(day.key), fingerprint));
-    return PartialCache::Key(hash.low, hash.high);
-  };
-  std::vector<ChunkInfo> unknown;
-  std::vector<std::shared_ptr<const PartialCache::Part>> parts;
-  for (const ChunkInfo& day : days) {
-    parts.push_back(parts_.days->Find(key_of(day)));
-    if (parts.back() == nullptr) unknown.push_back(day);
-  }
-  ChunkValues values(parts_.node, view, unknown);
-  std::size_t memory = 0;
-  for (std::size_t i = 0; i < days.size(); ++i) {
-    RETURN_IF_ERROR(CheckCancelled());
-    if (parts[i] == nullptr) {
-      ASSIGN_OR_RETURN(const SharedBytes value, NextOf(&values));
-      ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
-      sql::Partial partial(source_, parts_.limits);
-      RETURN_IF_ERROR(partial.Merge(ByteSpan(groups)));
-      ASSIGN_OR_RETURN(const sql::Result rows, partial.Finish());
-      parts[i] = std::make_shared<const PartialCache::Part>(
-          PartialCache::Part{.partial = sql::EncodeRows(rows), .counts = {}});
-      parts_.days->Keep(key_of(days[i]), *parts[i]);
-    }
-    memory += parts[i]->partial.size();
-    if (memory > parts_.limits.memory) {
-      return InvalidArgument("the groups of {} take more than {} MB: ask for a shorter time", view,
-                             parts_.limits.memory >> 20);
-    }
-    closed_.push_back(std::move(parts[i]));
-  }
-  explanation_.kept += days.size();
-  return OkStatus();
-}
-
-// Hours of a day that is not over are asked for again and again, with one more each hour.
-Status QueryRun::ReadHours(const std::string& view, const std::vector<ChunkInfo>& hours) {
-  if (hours.size() < 2) return ReadKept(view, hours);
-  Bytes read = sql::FingerprintOf(*source_);
-  for (const ChunkInfo& hour : hours) read += fmt::format("\n{} {}", view, ToString(hour.key));
-  const Hash128Value hash = Hash128(read);
-  const PartialCache::Key key(hash.low, hash.high);
-  if (const auto part = parts_.days->Find(key)) {
-    explanation_.kept += hours.size();
-    return partial_->Merge(ByteSpan(part->partial));
-  }
-  // Nothing else was read before.
-  RETURN_IF_ERROR(ReadKept(view, hours));
-  parts_.days->Keep(key, {.partial = partial_->Encode(), .counts = {}});
-  return OkStatus();
-}
-
-Status QueryRun::ReadKept(const std::string& view, const std::vector<ChunkInfo>& kept) {
-  ChunkValues values(parts_.node, view, kept);
-  for (std::size_t i = 0; i < kept.size(); ++i) {
-    RETURN_IF_ERROR(CheckCancelled());
-    ASSIGN_OR_RETURN(const SharedBytes value, NextOf(&values));
-    ASSIGN_OR_RETURN(const Bytes part, DecodeChunkValue(value.view()));
-    RETURN_IF_ERROR(partial_->Merge(ByteSpan(part)));
-  }
-  explanation_.kept += kept.size();
   return OkStatus();
 }
 
@@ -280,7 +195,7 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
   RETURN_IF_ERROR(Plan());
-  RETURN_IF_ERROR(ReadKept(view, kept));
+  RETURN_IF_ERROR(KeptGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
   return partial_->Encode();
 }
 
@@ -292,13 +207,14 @@ StatusOr<QueryAnswer> QueryRun::Answer() {
     met_removal_ = false;
     answer_ = {};
     explanation_ = {};
-    closed_.clear();
+    kept_.reset();
     StatusOr<QueryAnswer> answer = AnswerOnce();
     if (answer.ok() || !met_removal_ || attempt == kMostAttempts) return answer;
   }
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
+  ASSIGN_OR_RETURN(views_, ReadViews(parts_.views));
   RETURN_IF_ERROR(Plan());
   if (source_->bucket.empty()) {  // SELECT 1
     RETURN_IF_ERROR(partial_->Add({}, {}));
@@ -309,9 +225,8 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     answer_.result = explanation_.Tell(*source_);
     return std::move(answer_);
   }
-  std::vector<ByteSpan> closed;
-  for (const auto& day : closed_) closed.emplace_back(day->partial);
-  ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, closed));
+  const sql::Finished finished = kept_ ? kept_->finished() : sql::Finished();
+  ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, finished));
   return std::move(answer_);
 }
 

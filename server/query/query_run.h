@@ -2,6 +2,7 @@
 
 #include "server/query/chunk_places.h"
 #include "server/query/explanation.h"
+#include "server/query/kept_groups.h"
 #include "server/query/query_service.h"
 
 namespace carillon {
@@ -43,10 +44,6 @@ class QueryRun {
   bool HasEnough() const;
   Status Read(const EpochRange& range);
   Status ReadView(EpochRange range);
-  StatusOr<SharedBytes> NextOf(ChunkValues* values);
-  Status ReadDays(const std::string& view, const std::vector<ChunkInfo>& days);
-  Status ReadHours(const std::string& view, const std::vector<ChunkInfo>& hours);
-  Status ReadKept(const std::string& view, const std::vector<ChunkInfo>& kept);
   Status Count(const std::vector<Second>& seconds, Chunks* to_read);
   Status ComputeInOrder(const Chunks& chunks);
   Status Compute(Chunks chunks);
@@ -68,9 +65,8 @@ class QueryRun {
   std::shared_ptr<const sql::Query> shared_query_;
   const sql::Query* source_ = nullptr;
   std::unique_ptr<sql::Partial> partial_;
-  // Finished rows of a view's days: nothing else adds to their groups.
-  std::vector<std::shared_ptr<const PartialCache::Part>> closed_;
-  bool newest_first_ = false;  // the first rows are wanted, the newest first
+  std::unique_ptr<KeptGroups> kept_;  // of the view that is asked
+  bool newest_first_ = false;         // the first rows are wanted, the newest first
   std::unique_ptr<ChunkPlaces> places_;
   ChunkOpener opener_;
   QueryAnswer answer_;

@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "frames/call.h"
 #include "query/sql.h"
-#include "server/query/node_calls.h"
 
 namespace carillon {
 namespace {
@@ -20,22 +19,30 @@ constexpr std::uint64_t kWarmDelay = 5;  // for what is on its way: it would be 
 constexpr std::uint64_t kLongestPast = 400 * ViewPiece::kDay;
 constexpr std::uint64_t kMargin = 10;  // seconds before events expire
 
-// nullopt: of a later version, whose members keep it, or without its buckets.
-std::optional<KeptView> KeptViewOf(const std::string& name, const sql::View& view,
-                                   const ClusterState& state, std::uint64_t now) {
-  const auto query = sql::ParseSql(view.sql, {});
-  if (!query.ok()) return std::nullopt;
-  const BucketProperties* const events = state.FindBucket((*query)->bucket);
-  const BucketProperties* const own = state.FindBucket(name);
+// From `since` on. Those that cannot be read are of a later version, whose members keep them.
+std::vector<KeptView> ParseViews(const sql::Views& defined) {
+  std::vector<KeptView> views;
+  for (const auto& [name, view] : defined) {
+    const auto query = sql::ParseSql(view.sql, {});
+    if (!query.ok()) continue;
+    views.push_back(
+        {.name = name, .sql = view.sql, .bucket = (*query)->bucket, .first = view.since});
+  }
+  return views;
+}
+
+// nullopt: one of its buckets is not there.
+std::optional<KeptView> WithoutExpired(KeptView view, const ClusterState& state,
+                                       std::uint64_t now) {
+  const BucketProperties* const events = state.FindBucket(view.bucket);
+  const BucketProperties* const own = state.FindBucket(view.name);
   if (events == nullptr || own == nullptr) return std::nullopt;
   const auto oldest = [&](const BucketProperties& bucket) {
     const std::uint64_t ttl = bucket.ttl_seconds == 0 ? kLongestPast : bucket.ttl_seconds;
     return now - std::min(now, ttl) + kMargin;
   };
-  return KeptView{.name = name,
-                  .sql = view.sql,
-                  .bucket = (*query)->bucket,
-                  .first = std::max({oldest(*events), oldest(*own), view.since})};
+  view.first = std::max({oldest(*events), oldest(*own), view.first});
+  return view;
 }
 
 }  // namespace
@@ -69,13 +76,7 @@ void ViewKeeper::Loop() {
 
 StatusOr<bool> ViewKeeper::KeepAll() {
   const Instant began = parts_.clock->Now();
-  ASSIGN_OR_RETURN(const sql::Views defined, ReadViews(parts_.views, kDefinitionsAge));
-  const SharedState state = parts_.node->state();
-  views_.clear();
-  for (const auto& [name, view] : defined) {
-    if (auto kept = KeptViewOf(name, view, *state, Now())) views_.push_back(*std::move(kept));
-  }
-  upkeep_.SetViews(views_);
+  RETURN_IF_ERROR(FollowDefinitions());
   if (views_.empty()) {
     (void)parts_.node->changed_hours()->Take();
     return false;
@@ -95,6 +96,19 @@ StatusOr<bool> ViewKeeper::KeepAll() {
     LookAt(*piece);
   }
   return false;
+}
+
+Status ViewKeeper::FollowDefinitions() {
+  ASSIGN_OR_RETURN(LineCache::Lines lines, parts_.views->Read(kDefinitionsAge));
+  if (lines != definitions_) defined_ = ParseViews(ViewsOf(*lines));
+  definitions_ = std::move(lines);
+  const SharedState state = parts_.node->state();
+  views_.clear();
+  for (const KeptView& view : defined_) {
+    if (auto kept = WithoutExpired(view, *state, Now())) views_.push_back(*std::move(kept));
+  }
+  upkeep_.SetViews(views_);
+  return OkStatus();
 }
 
 void ViewKeeper::FollowRing() {

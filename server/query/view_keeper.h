@@ -7,6 +7,7 @@
 #include <string>
 #include <thread>
 
+#include "server/query/node_calls.h"
 #include "server/query/piece_look.h"
 #include "server/query/query_run.h"
 #include "server/query/view_upkeep.h"
@@ -29,6 +30,7 @@ class ViewKeeper {
   void Loop();
   // Whether there is more to do at once.
   StatusOr<bool> KeepAll();
+  Status FollowDefinitions();
   void FollowRing();
   void HearChanges();
   void LookAt(const ViewUpkeep::Piece& piece);
@@ -41,7 +43,9 @@ class ViewKeeper {
   ChangedHours* const told_;
   const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);
   ViewUpkeep upkeep_;
-  std::vector<KeptView> views_;
+  LineCache::Lines definitions_;
+  std::vector<KeptView> defined_;  // of them
+  std::vector<KeptView> views_;    // those that can be kept now
   std::optional<ChunkPlaces> places_;
   std::set<std::string> warned_;  // of whose trouble the log has told
   std::uint64_t warmed_ = 0;      // the second until which WarmUp has asked

@@ -10,8 +10,6 @@ namespace {
 
 constexpr int kDigestBits = 40;
 constexpr std::uint64_t kDigestMask = (std::uint64_t{1} << kDigestBits) - 1;
-constexpr char kHourType[] = "hour";
-constexpr char kDayType[] = "day";
 
 }  // namespace
 
@@ -20,9 +18,13 @@ ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t dige
   return {.epoch = Epoch(piece.start),
           .dc = "1",
           .cell = "view",
-          .type = piece.seconds == ViewPiece::kDay ? kDayType : kHourType,
+          .type = std::string(piece.seconds == ViewPiece::kDay ? kDayType : kHourType),
           .subtype = of_sql == 0 ? "" : fmt::format("{:016x}", of_sql),
           .number = version << kDigestBits | (digest & kDigestMask)};
+}
+
+bool IsDay(const ChunkKey& key) {
+  return key.type == kDayType;
 }
 
 std::uint64_t VersionOf(const ChunkKey& key) {
@@ -43,21 +45,20 @@ bool KeptPieces::IsForeign(const ChunkKey& key) const {
 
 void KeptPieces::Add(Second second) {
   for (ChunkInfo& chunk : second.chunks) {
-    if (IsForeign(chunk.key)) continue;
-    const bool is_day = chunk.key.type == kDayType;
-    if (!is_day && chunk.key.type != kHourType) continue;
-    const ViewPiece piece{.start = second.epoch.value(),
-                          .seconds = is_day ? ViewPiece::kDay : ViewPiece::kHour};
-    std::vector<ChunkInfo>& versions = pieces_[piece];
-    versions.push_back(std::move(chunk));
-    std::sort(versions.begin(), versions.end(),
-              [](const ChunkInfo& a, const ChunkInfo& b) { return a.key.number < b.key.number; });
+    const bool is_day = IsDay(chunk.key);
+    if (IsForeign(chunk.key) || (!is_day && chunk.key.type != kHourType)) continue;
+    std::vector<ChunkInfo>& versions =
+        pieces_[{second.epoch.value(), is_day ? ViewPiece::kDay : ViewPiece::kHour}];
+    const auto later = std::find_if(versions.begin(), versions.end(), [&](const ChunkInfo& one) {
+      return one.key.number > chunk.key.number;
+    });
+    versions.insert(later, std::move(chunk));
   }
 }
 
 const std::vector<ChunkInfo>& KeptPieces::Of(const ViewPiece& piece) const {
   static const std::vector<ChunkInfo> kNone;
-  const auto found = pieces_.find(piece);
+  const auto found = pieces_.find({piece.start, piece.seconds});
   return found == pieces_.end() ? kNone : found->second;
 }
 

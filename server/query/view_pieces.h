@@ -1,13 +1,16 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include <absl/container/flat_hash_map.h>
+
 #include "base/chunk_info.h"
+#include "query/view.h"
 
 // The pieces of time for which a view's groups are kept, as chunks of the view's own bucket. Pure.
 //
@@ -16,10 +19,6 @@
 // still right (docs/design/0017-views.md). Its subtype tells the SELECT: a view may be removed, and
 // another get its name, while groups of the first are still being stored.
 namespace carillon {
-
-// The bucket in whose second 0 the views are defined, a line of JSON each (sql::EncodeView).
-inline constexpr char kViewsBucket[] = "views";
-inline constexpr char kViewType[] = "view";  // of their chunks
 
 struct ViewPiece {
   static constexpr std::uint64_t kHour = 3600;
@@ -37,6 +36,7 @@ struct ViewPiece {
 // `of_sql`: Hash64 of the SELECT; 0: of any.
 ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
                std::uint64_t of_sql = 0);
+bool IsDay(const ChunkKey& key);
 std::uint64_t VersionOf(const ChunkKey& key);
 bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest);
 
@@ -66,7 +66,8 @@ class KeptPieces {
  private:
   const std::uint64_t of_sql_;
   const std::string subtype_;
-  std::map<ViewPiece, std::vector<ChunkInfo>> pieces_;
+  absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::vector<ChunkInfo>>
+      pieces_;  // by start and seconds
 };
 
 // `digest` of the seconds before, with one more.

@@ -1,6 +1,7 @@
 #include "server/query/view_upkeep.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace carillon {
 namespace {
@@ -17,11 +18,24 @@ bool IsWorthRetrying(const Status& status) {
          status.code() != StatusCode::kResourceExhausted && status.code() != StatusCode::kDataLoss;
 }
 
+// Where its first piece of so many seconds begins.
+std::uint64_t FirstOf(const KeptView& view, std::uint64_t seconds) {
+  return (view.first + seconds - 1) / seconds * seconds;
+}
+
 }  // namespace
 
 void ViewUpkeep::SetViews(const std::vector<KeptView>& views) {
-  views_.clear();
-  for (const KeptView& view : views) views_[view.name] = view;
+  std::map<std::string, KeptView> before = std::exchange(views_, {});
+  bool has_same_pieces = before.size() == views.size();
+  for (const KeptView& view : views) {
+    const auto old = before.find(view.name);
+    has_same_pieces = has_same_pieces && old != before.end() &&
+                      FirstOf(old->second, ViewPiece::kHour) == FirstOf(view, ViewPiece::kHour);
+    views_[view.name] = view;
+  }
+  if (has_same_pieces) return;
+  next_round_ = 0;
   const auto is_gone = [this](const Piece& piece) {
     const KeptView* const view = Find(piece.view);
     return view == nullptr || piece.piece.start < view->first;
@@ -57,6 +71,7 @@ void ViewUpkeep::HandleChange(const HourName& changed) {
 }
 
 void ViewUpkeep::HandleNewHomes() {
+  next_round_ = 0;
   for (auto& [piece, turn] : turns_) {
     if (!turn.ours) turn.again = 0;
   }
@@ -77,7 +92,7 @@ std::optional<ViewUpkeep::Piece> ViewUpkeep::Next(std::uint64_t now, const IsOur
     // What is not over has its first look when it is. What is somebody else's he was told of.
     if (IsOver(piece, now) && is_ours(piece)) return piece;
   }
-  if (round_.empty() && round_at_ != now) FillRound(now);
+  if (round_.empty() && next_round_ <= now) FillRound(now);
   while (!round_.empty()) {
     Piece piece = std::move(round_.back());
     round_.pop_back();
@@ -86,19 +101,27 @@ std::optional<ViewUpkeep::Piece> ViewUpkeep::Next(std::uint64_t now, const IsOur
     turn->second.ours = is_ours(piece);
     if (turn->second.ours) return piece;
     turn->second.again = now + LookAgainAfter(now - piece.piece.end());
+    next_round_ = std::min(next_round_, turn->second.again);
   }
   return std::nullopt;
 }
 
 // The newest of all views last: they are asked for most.
 void ViewUpkeep::FillRound(std::uint64_t now) {
-  round_at_ = now;
+  // When the hour ends that is not over.
+  next_round_ =
+      ((now - std::min(now, kPatience)) / ViewPiece::kHour + 1) * ViewPiece::kHour + kPatience;
   for (const auto& [name, view] : views_) {
     for (const std::uint64_t size : {ViewPiece::kHour, ViewPiece::kDay}) {
-      std::uint64_t start = (view.first + size - 1) / size * size;
+      std::uint64_t start = FirstOf(view, size);
       for (; start + size + kPatience <= now; start += size) {
         Piece piece{name, {.start = start, .seconds = size}};
-        if (turns_[piece].again <= now) round_.push_back(std::move(piece));
+        const std::uint64_t again = turns_[piece].again;
+        if (again <= now) {
+          round_.push_back(std::move(piece));
+        } else {
+          next_round_ = std::min(next_round_, again);
+        }
       }
     }
   }
@@ -115,6 +138,7 @@ void ViewUpkeep::HandleLooked(const Piece& piece, const Status& status, std::uin
   const bool again_soon = !status.ok() && IsWorthRetrying(status);
   const std::uint64_t age = now - std::min(now, piece.piece.end());
   turn.again = now + (again_soon ? kRetryAfter : LookAgainAfter(age));
+  next_round_ = std::min(next_round_, turn.again);
   turn.rests_until = now + std::min(took * kRests, kLongestRest);
 }
 

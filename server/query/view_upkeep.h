@@ -32,7 +32,8 @@ struct ViewMutations {
 
 // Which pieces of views a node looks at, and when: those of which it is the first home. Each of
 // them is looked at now and then; at once when members say that its events have changed, when its
-// last look failed, and when it became this node's. Pure. One caller at a time.
+// last look failed, and when it became this node's. Pure. One caller at a time. Cost: O(views) for
+// each call while nothing is due; O(pieces) in a second in which something is.
 class ViewUpkeep {
  public:
   struct Piece {
@@ -77,8 +78,8 @@ class ViewUpkeep {
   std::map<std::string, KeptView> views_;
   std::map<Piece, Turn> turns_;
   std::set<Piece> changed_;
-  std::vector<Piece> round_;  // the next one last
-  std::uint64_t round_at_ = 0;
+  std::vector<Piece> round_;      // the next one last
+  std::uint64_t next_round_ = 0;  // no piece has its turn before
 };
 
 }  // namespace carillon

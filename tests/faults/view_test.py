@@ -47,6 +47,24 @@ class ViewTest(cluster.ClusterTest):
         member.start()
         self.await_well()
 
+    def await_same(self, seconds=30):
+        bounds = "WHERE t >= '-5h'"
+        self.await_true(lambda: self.ask(f"SELECT * FROM pages {bounds}") == self.ask(
+            f"SELECT * FROM ({VIEW}) AS plain {bounds}"), seconds, "the view says what events say")
+
+    def test_a_node_that_was_paused_catches_up(self):
+        self.assert_done(self.members[0].cli("view", "create", "pages", VIEW))
+        self.await_true(lambda: self.kept_hours() >= 3, 30, "hours that have ended are kept")
+        self.load(500)
+        paused = self.members[1]
+        paused.signal(signal.SIGSTOP)
+        self.load(500)
+        cluster.pause(12)
+        paused.signal(signal.SIGCONT)
+        self.await_well()
+        self.load(500)
+        self.await_same(45)
+
     def test_it_follows_the_events(self):
         self.load(2000)
         self.assert_done(self.members[0].cli("view", "create", "pages", VIEW))
@@ -60,9 +78,7 @@ class ViewTest(cluster.ClusterTest):
             if turn % 2 == 1:
                 for member in self.members:
                     self.restart(member)
-            bounds = "WHERE t >= '-5h'"
-            self.await_true(lambda: self.ask(f"SELECT * FROM pages {bounds}") == self.ask(
-                f"SELECT * FROM ({VIEW}) AS plain {bounds}"), 30, "the view says what events say")
+            self.await_same()
         plan = "".join(row[0] for row in self.ask("EXPLAIN SELECT * FROM pages"))
         self.assertIn("of pages are kept", plan)
         self.assert_done(self.members[0].cli("view", "remove", "pages", "--yes"))

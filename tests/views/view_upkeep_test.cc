@@ -43,6 +43,21 @@ TEST_F(ViewUpkeepTest, LooksAtWhatIsOverTheNewestFirst) {
   EXPECT_EQ(LookAtAll(), "hour 1, ");
 }
 
+TEST_F(ViewUpkeepTest, LooksAtAnHourAndAtANewViewWithoutWaitingForOtherTurns) {
+  now_ = kFirst + kHour + 4;
+  EXPECT_EQ(LookAtAll(), "");
+  ++now_;
+  EXPECT_EQ(LookAtAll(), "hour 0, ");
+  KeptView other = kPages;
+  other.name = "other";
+  upkeep_.SetViews({kPages, other});
+  EXPECT_EQ(LookAtAll(), "hour 0, ");
+  now_ = kFirst + 2 * kHour;
+  LookAtAll();
+  now_ += 5;
+  EXPECT_EQ(LookAtAll(), "hour 1, hour 1, ");
+}
+
 TEST_F(ViewUpkeepTest, LooksAtOnceAtWhatHasChanged) {
   LookAtAll();
   upkeep_.HandleChange(HourOf("events", kFirst + 7));

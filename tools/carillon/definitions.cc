@@ -88,7 +88,7 @@ Status Undefine(Client* client, const std::string& bucket, const ChunkKey& key) 
 
 StatusOr<std::vector<DefinedView>> ReadDefinedViews(Client* client) {
   ASSIGN_OR_RETURN(const std::vector<Definition> lines,
-                   ReadDefinitions(client, kViewDefinitions, kFirstSecond, kViewDefinitionType));
+                   ReadDefinitions(client, kViewsBucket, kFirstSecond, kViewType));
   std::vector<DefinedView> all;
   for (const Definition& one : lines) {
     auto view = sql::DecodeView(one.line);  // one that is unreadable hinders no other

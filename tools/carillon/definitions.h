@@ -25,9 +25,6 @@ Status Define(Client* client, const std::string& bucket, const std::string& type
               const std::string& subtype, const std::string& line);
 Status Undefine(Client* client, const std::string& bucket, const ChunkKey& key);
 
-inline constexpr char kViewDefinitions[] = "views";  // the bucket; nodes read it, too
-inline constexpr char kViewDefinitionType[] = "view";
-
 struct DefinedView {
   std::string name;
   sql::View view;

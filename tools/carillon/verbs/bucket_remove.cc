@@ -51,7 +51,7 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
 // Views of its events would say nothing any more, and hooks would wait for ever.
 Status CheckUnread(Client* client, const std::string& bucket) {
   ASSIGN_OR_RETURN(const auto views,
-                   ReadDefinitions(client, kViewDefinitions, kFirstSecond, kViewDefinitionType));
+                   ReadDefinitions(client, kViewsBucket, kFirstSecond, kViewType));
   std::vector<std::string> readers;
   for (const Definition& one : views) {
     ASSIGN_OR_RETURN(const auto view, sql::DecodeView(one.line));

@@ -63,8 +63,8 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
       client
           ->CreateBucket(options.name, {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit})
           .status());
-  RETURN_IF_ERROR(Define(client, kViewDefinitions, kViewDefinitionType, options.name,
-                         sql::EncodeView(options.name, view)));
+  RETURN_IF_ERROR(
+      Define(client, kViewsBucket, kViewType, options.name, sql::EncodeView(options.name, view)));
   if (session->json()) return session->out().Write(sql::EncodeView(options.name, view));
   return session->out().Write(fmt::format(
       "view {0} is there: carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name));
@@ -110,8 +110,8 @@ StatusOr<Kept> ReadKept(Client* client, const std::string& view) {
     bool has_hour = false;  // in one version or more
     bool has_day = false;
     for (const ChunkInfo& chunk : second.chunks) {
-      has_hour = has_hour || chunk.key.type == "hour";
-      has_day = has_day || chunk.key.type == "day";
+      has_hour = has_hour || chunk.key.type == kHourType;
+      has_day = has_day || chunk.key.type == kDayType;
       kept.bytes += chunk.value_bytes;
     }
     if (has_day) ++kept.days;
@@ -168,7 +168,7 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   // The definition goes last, so that the command can be repeated when it was interrupted.
   const Status removed = RemoveBucket(session, name);
   if (removed.code() != StatusCode::kNotFound) RETURN_IF_ERROR(removed);
-  RETURN_IF_ERROR(Undefine(client, kViewDefinitions, view.key));
+  RETURN_IF_ERROR(Undefine(client, kViewsBucket, view.key));
   if (session->json()) return session->out().Write(fmt::format("{{\"removed\":\"{}\"}}\n", name));
   return session->out().Write(fmt::format("removed view {}; its events stay\n", name));
 }

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "query/compute.h"
+#include "server/query/chunk_values.h"
+#include "server/query/query_service.h"
+
+namespace carillon {
+
+// Reads the stored hours and days of a view for one question. To merge and finish all groups of
+// months takes long, so what was made of them stays in the node's memory for the next question:
+//
+//   a day               its finished rows, where no group has events of two days
+//   all whole days      what the question's GROUP BY makes of those rows
+//   the hours together  their merged groups, with the aggregates that are asked for
+//
+// Each is named by the keys that it was made from, and a stored piece never changes under its key.
+// Errors: NOT_FOUND, a piece was made anew since it was listed; INVALID_ARGUMENT, too many groups;
+// CANCELLED. Threads: one caller at a time, which waits for the members.
+class KeptGroups {
+ public:
+  // `parts` and `query` outlive it. The source of `query` is the view's SELECT.
+  KeptGroups(const QueryParts& parts, std::string view, const sql::Query* query,
+             CancelFlag cancelled);
+
+  // Adds all groups of `pieces` to `source`, and remembers nothing.
+  Status Merge(const std::vector<ChunkInfo>& pieces, sql::Partial* source) const;
+
+  // Once, for a question FROM the view: the groups of `pieces`, which do not overlap, go to
+  // `source`, which is still empty, or to `finished()`.
+  Status Read(const std::vector<ChunkInfo>& pieces, sql::Partial* source);
+  // Valid as long as this is.
+  sql::Finished finished() const;
+
+ private:
+  using Pieces = std::vector<ChunkInfo>;
+  using SharedPart = std::shared_ptr<const PartialCache::Part>;
+  using RowsVisitor = std::function<Status(SharedPart rows)>;
+
+  Status ReadHours(const Pieces& hours, sql::Partial* source) const;
+  Status GroupDays(const Pieces& days);
+  Status ReadRows(const Pieces& days);
+  Status ForEachDay(const Pieces& days, const RowsVisitor& visit) const;
+  Status MergeNext(ChunkValues* values, sql::Partial* source) const;
+  PartialCache::Key KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const;
+  SharedPart Keep(const PartialCache::Key& key, Bytes bytes) const;
+
+  const QueryParts& parts_;
+  const std::string view_;
+  const sql::Query* const query_;
+  const sql::Query& source_;
+  const CancelFlag cancelled_;
+  std::vector<SharedPart> rows_;
+  SharedPart grouped_;
+};
+
+}  // namespace carillon

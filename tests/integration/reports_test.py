@@ -1,0 +1,87 @@
+"""Reports over the kept days of a view say what the events say, also when they come from memory."""
+
+import json
+import time
+
+import support
+
+HOUR = 3600
+DAY = 24 * HOUR
+VIEW = ("SELECT date_bin('6 h', time) AS t, customer, count(*) AS n, sum(ms) AS ms, "
+        "count(DISTINCT visitor) AS visitors FROM events GROUP BY 1, 2")
+
+
+class ReportsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.first = int(time.time()) // DAY * DAY - 4 * DAY
+
+    def cli(self, *arguments, **options):
+        return self.assert_done(self.node.cli(*arguments, **options)).stdout.decode()
+
+    def load(self, seconds):
+        self.cli("load", "-", stdin="".join(json.dumps({
+            "timestamp": second, "type": "WEB", "customer": self.random.randrange(3),
+            "ms": self.random.randrange(100), "visitor": self.random.randrange(9)}) + "\n"
+            for second in seconds for _ in range(5)).encode())
+
+    def ask(self, sql):
+        with self.node.client() as client:
+            answer = client.request("POST", "/v1/query", json.dumps({"sql": sql, "all": True}))
+        self.assertEqual(answer.status, 200, answer)
+        return sorted(answer.json()["rows"])
+
+    def await_true(self, condition, what):
+        deadline = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), deadline, what)
+            time.sleep(0.2)
+
+    def await_days(self):
+        self.await_true(lambda: json.loads(self.cli(
+            "--format", "json", "view", "show", "usage"))["kept"]["days"] >= 4, "days are kept")
+
+    def questions(self):
+        """Each shares with the one before all but one thing: what is in memory must not fit."""
+        def at(seconds):
+            return time.strftime("'%Y-%m-%d %H:%M:%S'", time.gmtime(self.first + seconds))
+
+        for bounds in ("true", f"t >= {at(DAY)}", f"t > {at(DAY)}", f"t > {at(DAY + 7 * HOUR)}",
+                       f"t <= {at(3 * DAY)}", f"t < {at(3 * DAY)}", f"t = {at(2 * DAY)}",
+                       f"t BETWEEN {at(HOUR)} AND {at(3 * DAY + 13 * HOUR)}", "t > '-50h'",
+                       f"t < {at(DAY)} OR customer = 1", "customer = 2"):
+            for select in ("customer, sum(n)", "customer, sum(ms)", "customer, max(visitors)",
+                           "t, max(visitors)"):
+                yield f"SELECT {select} FROM {{}} WHERE {bounds} GROUP BY 1"
+            yield f"SELECT * FROM {{}} WHERE {bounds}"
+            yield (f"SELECT max(s) FROM (SELECT customer, sum(n) AS s FROM {{}} WHERE {bounds} "
+                   "GROUP BY 1) AS sums")
+
+    def check(self):
+        for question in self.questions():
+            wanted = self.ask(question.format(f"({VIEW}) AS plain"))
+            for _ in range(2):
+                self.assertEqual(self.ask(question.format("usage")), wanted, question)
+
+    def test_reports_follow_late_and_deleted_events(self):
+        self.load(range(self.first, int(time.time()), 2 * HOUR + 7))
+        self.cli("view", "create", "usage", VIEW, "--since", self.first)
+        self.await_days()
+        self.check()
+        self.load([self.first + DAY + 5, self.first + 2 * DAY + 9 * HOUR])
+        self.cli("delete", "--from", self.first, "--to", self.first + 3 * HOUR, "--yes")
+        self.await_true(lambda: self.ask("SELECT t, n FROM usage") == self.ask(
+            f"SELECT t, n FROM ({VIEW}) AS plain"), "the view has the changes")
+        self.check()
+
+    def test_a_removal_that_was_interrupted_can_be_repeated(self):
+        self.cli("view", "create", "usage", VIEW, "--since", "now")
+        with self.node.client() as client:  # how far the first one came
+            self.assertEqual(client.request("DELETE", "/v1/buckets/usage").status // 100, 2)
+        self.assertIn("removed view usage", self.cli("view", "remove", "usage", "--yes"))
+        self.cli("view", "create", "usage", VIEW)
+
+
+if __name__ == "__main__":
+    support.main()
