@@ -18,6 +18,10 @@ bool Delivered::Has(std::uint64_t epoch, std::uint64_t revision) const {
   return !revisions_.empty() && revisions_[epoch - hour_] == MarkOf(revision);
 }
 
+bool Delivered::Knows(std::uint64_t epoch) const {
+  return put_off_.contains(epoch) || (!revisions_.empty() && revisions_[epoch - hour_] != 0);
+}
+
 void Delivered::Add(std::uint64_t epoch, std::uint64_t revision) {
   revisions_.resize(kHour);
   revisions_[epoch - hour_] = MarkOf(revision);

@@ -25,6 +25,8 @@ class Delivered {
   void AdvanceTo(std::uint64_t end) { end_ = std::max(end_, end); }
 
   bool Has(std::uint64_t epoch, std::uint64_t revision) const;
+  // Whether it was delivered or put off, in whichever revision.
+  bool Knows(std::uint64_t epoch) const;
   void Add(std::uint64_t epoch, std::uint64_t revision);
   // The program refused a second: it is tried again later, with the late events.
   void PutOff(std::uint64_t epoch, std::string why);

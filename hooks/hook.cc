@@ -38,6 +38,14 @@ bool Hook::Wants(const ChunkKey& key) const {
   return !is_answer && Wants(key.type);
 }
 
+std::string Hook::StoreBucket() const {
+  return store.substr(0, store.find(':'));
+}
+
+std::string Hook::StoreType() const {
+  return store.substr(std::min(StoreBucket().size() + 1, store.size()));
+}
+
 std::string Hook::RecordCell() const {
   return id == 0 ? "hook" : fmt::format("hook-{:x}", id);
 }
@@ -56,10 +64,9 @@ Status Validate(const Hook& hook) {
     return InvalidArgument("'{}' has a '#': the program would not get ?epoch=", hook.url);
   }
   if (hook.store.empty()) return OkStatus();
-  const std::size_t colon = hook.store.find(':');
-  if (colon == std::string::npos) return InvalidArgument("'{}' is no BUCKET:TYPE", hook.store);
-  RETURN_IF_ERROR(CheckName("bucket", hook.store.substr(0, colon)));
-  return CheckName("type", hook.store.substr(colon + 1));
+  if (hook.StoreType().empty()) return InvalidArgument("'{}' is no BUCKET:TYPE", hook.store);
+  RETURN_IF_ERROR(CheckName("bucket", hook.StoreBucket()));
+  return CheckName("type", hook.StoreType());
 }
 
 std::string EncodeHook(const Hook& hook) {

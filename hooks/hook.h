@@ -36,6 +36,9 @@ struct Hook {
   bool Wants(std::string_view type) const;
   // Not what it has answered itself: that would come back to it for ever.
   bool Wants(const ChunkKey& key) const;
+  // The parts of `store`.
+  std::string StoreBucket() const;
+  std::string StoreType() const;
   // The cell in the keys of what it has had.
   std::string RecordCell() const;
 };

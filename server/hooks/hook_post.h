@@ -12,7 +12,7 @@ namespace carillon {
 struct HookAnswer {
   enum class Kind {
     kDone,     // 2xx
-    kRefused,  // it does not take this second, broke off, or answered no events
+    kRefused,  // it does not take this second, broke off, or answered lines that are no events
     kFailed,   // it takes too long, or says that it cannot now
     kAway,     // nobody listens
   } kind = Kind::kDone;

@@ -38,6 +38,11 @@ bool IsRefusal(const Status& status) {
          status.code() == StatusCode::kOutOfRange || status.code() == StatusCode::kNotFound;
 }
 
+// Without its number.
+ChunkKey AnswerKeyOf(const Hook& hook, std::uint64_t epoch) {
+  return {Epoch(epoch), "1", kAnswerCell, hook.StoreType(), hook.name, 0};
+}
+
 // The chunks whose keys are `key` but for their numbers.
 StatusOr<std::vector<ChunkKey>> VersionsOf(NodeLoop* node, const std::string& bucket,
                                            ChunkKey key) {
@@ -113,7 +118,7 @@ Status HookRunner::Load() {
   end_ = hook_.since;
   for (const StoredLine& one : lines) {        // of one hour the last counts
     if (one.key.cell != hook_.RecordCell()) {  // of an earlier hook of this name
-      RETURN_IF_ERROR(Remove(one.key));
+      RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, {one.key}));
       continue;
     }
     ASSIGN_OR_RETURN(Delivered delivered, Delivered::Decode(one.line));
@@ -126,10 +131,9 @@ Status HookRunner::Load() {
   return OkStatus();
 }
 
-Status HookRunner::Remove(const ChunkKey& key) {
-  return CommitSecond(
-      parts_.node,
-      {.bucket = kHooksBucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}});
+bool HookRunner::Knows(std::uint64_t epoch) const {
+  const auto hour = hours_.find(epoch / Delivered::kHour * Delivered::kHour);
+  return hour != hours_.end() && hour->second.delivered.Knows(epoch);
 }
 
 HookRunner::Hour* HookRunner::HourOf(std::uint64_t epoch) {
@@ -172,11 +176,7 @@ Status HookRunner::LookBack(std::uint64_t now) {
 // What hours before `oldest` had.
 Status HookRunner::Forget(std::uint64_t oldest) {
   while (!hours_.empty() && hours_.begin()->first < oldest) {
-    Commit commit{.bucket = kHooksBucket, .epoch = Epoch(hours_.begin()->first), .dc = "1"};
-    for (const ChunkKey& key : hours_.begin()->second.stored) {
-      commit.chunks.push_back(RemovalLine(key));
-    }
-    if (!commit.chunks.empty()) RETURN_IF_ERROR(CommitSecond(parts_.node, std::move(commit)));
+    RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, hours_.begin()->second.stored));
     hours_.erase(hours_.begin());
   }
   return OkStatus();
@@ -207,7 +207,7 @@ Status HookRunner::DoReplays() {
                      DeliverRange({.first = Epoch(replay.first), .limit = Epoch(replay.limit)},
                                   "&replay=1", true));
     if (!goes_on) return OkStatus();
-    RETURN_IF_ERROR(Remove(one.key));
+    RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, {one.key}));
     RETURN_IF_ERROR(lines_->Read().status());  // what was listed before still has it
   }
   return OkStatus();
@@ -225,15 +225,14 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
         std::copy_if(listed.begin(), listed.end(), std::back_inserter(chunks),
                      [this](const ChunkInfo& chunk) { return hook_.Wants(chunk.key); });
       }
-      if (chunks.empty()) continue;
-      const std::uint64_t revision = RevisionOf(chunks);
-      Hour* const hour = HourOf(epoch);
-      if (!again && hour->delivered.Has(epoch, revision)) continue;
+      // A program that has had events hears that all of them are deleted.
+      if (chunks.empty() && !Knows(epoch)) continue;
+      const Hour* const hour = HourOf(epoch);
+      if (!again && hour->delivered.Has(epoch, RevisionOf(chunks))) continue;
       // Put off until its hour is looked at again.
       if (why.empty() && epoch < end_ && hour->delivered.put_off().contains(epoch)) continue;
       const bool is_late = epoch < end_ && why.empty();
-      ASSIGN_OR_RETURN(const Next next,
-                       DeliverSecond(chunks, is_late ? "&late=1" : why, hour, revision));
+      ASSIGN_OR_RETURN(const Next next, DeliverSecond(epoch, chunks, is_late ? "&late=1" : why));
       if (next == Next::kWait) return false;
     }
     from = page.next_from;
@@ -241,11 +240,13 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
   return true;
 }
 
-StatusOr<HookRunner::Next> HookRunner::DeliverSecond(const std::vector<ChunkInfo>& chunks,
-                                                     std::string_view why, Hour* hour,
-                                                     std::uint64_t revision) {
-  const std::uint64_t epoch = chunks[0].key.epoch.value();
+StatusOr<HookRunner::Next> HookRunner::DeliverSecond(std::uint64_t epoch,
+                                                     const std::vector<ChunkInfo>& chunks,
+                                                     std::string_view why) {
+  const std::uint64_t revision = RevisionOf(chunks);
+  Hour* const hour = HourOf(epoch);
   ASSIGN_OR_RETURN(const Bytes body, BodyOf(chunks));
+  if (chunks.empty() && !hour->delivered.Has(epoch, revision)) RETURN_IF_ERROR(RemoveAnswer(epoch));
   hour->is_changed = true;
   while (true) {
     HookAnswer answer = PostToHook(hook_, fmt::format("epoch={}{}", epoch, why), body);
@@ -279,9 +280,9 @@ StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
   Bytes body;
   if (!hook_.events) {
     for (const ChunkInfo& chunk : chunks) {
-      body += fmt::format("{}\"{}\"", body.empty() ? "[" : ",", ToString(chunk.key));
+      body += fmt::format("{}\"{}\"", body.empty() ? "" : ",", ToString(chunk.key));
     }
-    return body + "]";
+    return "[" + body + "]";
   }
   ChunkValues values(parts_.node, hook_.bucket, chunks);
   for (const ChunkInfo& chunk : chunks) {
@@ -298,11 +299,9 @@ StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
 // had committed an answer has left a number that is taken: the next one is used.
 Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, ByteSpan lines) {
   constexpr int kMostTries = 10;
-  const std::size_t colon = hook_.store.find(':');
-  const std::string bucket = hook_.store.substr(0, colon);
-  ChunkKey key{Epoch(epoch), "1",
-               kAnswerCell,  hook_.store.substr(colon + 1),
-               hook_.name,   Hash64(fmt::format("{} {} {}", hook_.name, epoch, revision)) >> 2};
+  const std::string bucket = hook_.StoreBucket();
+  ChunkKey key = AnswerKeyOf(hook_, epoch);
+  key.number = Hash64(fmt::format("{} {} {}", hook_.name, epoch, revision)) >> 2;
   Status status;
   for (int i = 0; i < kMostTries; ++i, key.number = NextChunkNumber(key.number)) {
     ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, VersionsOf(parts_.node, bucket, key));
@@ -313,6 +312,16 @@ Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, Byte
     if (!was_removed && status.code() != StatusCode::kAlreadyExists) return status;
   }
   return status;
+}
+
+// Whether the program works or not: the answer may hold what was to be deleted.
+Status HookRunner::RemoveAnswer(std::uint64_t epoch) {
+  if (hook_.store.empty()) return OkStatus();
+  const std::string bucket = hook_.StoreBucket();
+  const auto versions = VersionsOf(parts_.node, bucket, AnswerKeyOf(hook_, epoch));
+  const Status status =
+      versions.ok() ? RemoveChunks(parts_.node, bucket, *versions) : versions.status();
+  return IsRefusal(status) ? OkStatus() : status;
 }
 
 Status HookRunner::Save(bool all) {

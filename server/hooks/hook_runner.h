@@ -45,7 +45,6 @@ class HookRunner {
   void Run();
   bool IsOurs() const;
   Status Load();
-  Status Remove(const ChunkKey& key);  // of kHooksBucket
   Status DeliverNew(std::uint64_t now);
   Status LookBack(std::uint64_t now);
   Status Forget(std::uint64_t oldest);
@@ -53,10 +52,12 @@ class HookRunner {
   Status RetryPutOff();
   // Delivers what of `range` was not; all of it if `again`. False: the program is away.
   StatusOr<bool> DeliverRange(const EpochRange& range, std::string_view why, bool again);
-  StatusOr<Next> DeliverSecond(const std::vector<ChunkInfo>& chunks, std::string_view why,
-                               Hour* hour, std::uint64_t revision);
+  StatusOr<Next> DeliverSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
+                               std::string_view why);
   StatusOr<Bytes> BodyOf(const std::vector<ChunkInfo>& chunks);
   Status StoreAnswer(std::uint64_t epoch, std::uint64_t revision, ByteSpan lines);
+  Status RemoveAnswer(std::uint64_t epoch);
+  bool Knows(std::uint64_t epoch) const;
   Hour* HourOf(std::uint64_t epoch);
   Status Save(bool all);
   bool Pause(Duration time);

@@ -1,9 +1,16 @@
 #include "server/hooks/hook_service.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "server/query/query_run.h"
+
 namespace carillon {
 namespace {
 
 constexpr auto kLookEvery = std::chrono::seconds(1);
+// The runner of a removed hook writes once more when it ends.
+constexpr auto kTidyAfter = 3 * kHookLinesAge;
 
 }  // namespace
 
@@ -48,6 +55,39 @@ Status HookService::Follow() {
     if (!runners_.contains(name)) {
       runners_.emplace(name, std::make_unique<HookRunner>(parts_, &lines_, hook));
     }
+  }
+  const Instant now = parts_.clock->Now();
+  if (std::exchange(followed_, lines) != lines) tidy_at_ = now + kTidyAfter;
+  if (!tidy_at_ || now < *tidy_at_) return OkStatus();
+  const Status tidied = RemoveLeftRecords();
+  tidy_at_ = tidied.ok() ? std::nullopt : std::optional(now + kTidyAfter);
+  return tidied;
+}
+
+// The definitions are read after the list: so they have the hook of each record that is new.
+Status HookService::RemoveLeftRecords() {
+  if (!IsFirstHome(parts_, kHooksBucket, {Epoch(0), "1", "hook", kDeliveredType, "", 0})) {
+    return OkStatus();
+  }
+  const Epoch limit(WallSeconds(parts_.clock->WallNow()) + 1);
+  for (std::optional<Epoch> from = Epoch(1); from;) {
+    ASSIGN_OR_RETURN(const SecondsAnswer page,
+                     ListSeconds(parts_.node, kHooksBucket, {.first = *from, .limit = limit}));
+    ASSIGN_OR_RETURN(const LineCache::Lines lines, lines_.Read());
+    const auto is_defined = [&](const std::string& name) {
+      return std::any_of(lines->begin(), lines->end(), [&](const StoredLine& one) {
+        return one.key.type == kHookType && one.key.subtype == name;
+      });
+    };
+    for (const Second& second : page.seconds) {
+      std::vector<ChunkKey> left;
+      for (const ChunkInfo& chunk : second.chunks) {
+        const bool is_left = chunk.key.type == kDeliveredType && !is_defined(chunk.key.subtype);
+        if (is_left) left.push_back(chunk.key);
+      }
+      RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, left));
+    }
+    from = page.next_from;
   }
   return OkStatus();
 }

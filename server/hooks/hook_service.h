@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -13,6 +14,7 @@
 namespace carillon {
 
 // Runs the hooks that are defined in kHooksBucket. What changes there is in force within seconds.
+// One node of the ring also removes what was written down for hooks that are no more.
 class HookService {
  public:
   // All of `parts` outlives it. Requires: the node has started.
@@ -22,10 +24,13 @@ class HookService {
  private:
   void Loop();
   Status Follow();
+  Status RemoveLeftRecords();
 
   const QueryParts parts_;
   LineCache lines_;  // definitions and replays
   std::map<std::string, std::unique_ptr<HookRunner>> runners_;
+  LineCache::Lines followed_;
+  std::optional<Instant> tidy_at_;  // when RemoveLeftRecords is due
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false;

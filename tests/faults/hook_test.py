@@ -141,6 +141,21 @@ class HookTest(cluster.ClusterTest):
         self.create("all", after)
         self.await_true(lambda: wanted <= after.numbers(), 30, "the second one has them, too")
 
+    def test_nothing_stays_of_a_removed_hook(self):
+        first = self.members[0]
+        self.load(10)
+        for name in ("goes", "stays"):
+            self.create(name, self.program())
+
+        def recorded():
+            said = first.cli("sql", "--all", "--as", "ndjson", "SELECT DISTINCT subtype FROM hooks "
+                             "WHERE type = 'delivered' ORDER BY 1")
+            return [json.loads(line)["subtype"] for line in said.stdout.splitlines()]
+
+        self.await_true(lambda: recorded() == ["goes", "stays"], 30, "both keep records")
+        self.assert_done(first.cli("hook", "remove", "goes"))
+        self.await_true(lambda: recorded() == ["stays"], 60, "its records are removed")
+
     def test_an_answer_that_has_no_events_is_a_trouble(self):
         chatty = self.program(answer=lambda epoch, events: (200, b"OK"))
         rude = self.program(answer=lambda epoch, events: (500, b"no\n\x1b\xff"))
@@ -180,6 +195,13 @@ class HookTest(cluster.ClusterTest):
         self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--subtype", "b",
                                    "--yes"))
         await_counts([1])
+        program.answer = lambda epoch, events: (200, b"")
+        had = len(program.seconds)
+        self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--type", "WEB",
+                                   "--yes"))
+        await_counts([])
+        self.await_true(lambda: program.seconds[had:] == [{"epoch": str(second), "late": "1"}], 30,
+                        "the program hears that nothing is left")
 
     def test_an_answer_that_its_bucket_refuses_is_put_off(self):
         first = self.members[0]

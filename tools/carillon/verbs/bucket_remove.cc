@@ -62,7 +62,7 @@ Status CheckUnread(Client* client, const std::string& bucket) {
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
   for (const Definition& one : hooks) {
     ASSIGN_OR_RETURN(const Hook hook, DecodeHook(one.line));
-    if (hook.bucket == bucket || hook.store.starts_with(bucket + ":")) {
+    if (hook.bucket == bucket || hook.StoreBucket() == bucket) {
       readers.push_back("hook " + hook.name);
     }
   }

@@ -75,7 +75,7 @@ Outcome RunCreate(Session* session, const HookOptions& options) {
   RETURN_IF_ERROR(session->CheckUpgraded("there can be no hooks"));
   RETURN_IF_ERROR(session->FindBucket(hook.bucket).status());
   if (!hook.store.empty()) {
-    RETURN_IF_ERROR(session->FindBucket(hook.store.substr(0, hook.store.find(':'))).status());
+    RETURN_IF_ERROR(session->FindBucket(hook.StoreBucket()).status());
   }
   ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
   for (const Defined& one : all) {
