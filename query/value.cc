@@ -1,5 +1,6 @@
 #include "query/value.h"
 
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <cmath>
@@ -72,10 +73,19 @@ void AppendTime(std::int64_t micros, std::string* out) {
   const std::chrono::year_month_day date(day);
   const std::int64_t of_day = (time - day).count();
   const std::int64_t seconds = of_day / kSecondUs;
-  fmt::format_to(std::back_inserter(*out), "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}",
-                 static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                 static_cast<unsigned>(date.day()), seconds / 3600, seconds / 60 % 60,
-                 seconds % 60);
+  // By hand: with a format, the times are a third of what an answer of many rows costs.
+  const auto append = [out](char before, std::int64_t below_100) {
+    const std::array text = {before, static_cast<char>('0' + below_100 / 10),
+                             static_cast<char>('0' + below_100 % 10)};
+    out->append(text.data(), text.size());
+  };
+  const int year = static_cast<int>(date.year());
+  *out += year >= 1000 ? fmt::format_int(year).str() : fmt::format("{:04}", year);
+  append('-', static_cast<unsigned>(date.month()));
+  append('-', static_cast<unsigned>(date.day()));
+  append('T', seconds / 3600);
+  append(':', seconds / 60 % 60);
+  append(':', seconds % 60);
   if (const std::int64_t fraction = of_day % kSecondUs; fraction != 0) {
     fmt::format_to(std::back_inserter(*out), ".{:06}", fraction);
     while (out->back() == '0') out->pop_back();
