@@ -8,7 +8,7 @@ delay   From the arrival of an event at a collector until a question to a view f
         Needs carbon-cache (Debian: graphite-carbon).
 write   CPU time of two nodes that get the same events each second, in chunks of 100 KB. One has a
         view of them. Threads that group events give way to all others, and are counted apart.
-report  A question over 30 days by customer, from a view, asked again and again.
+report  Questions over 30 days by customer, from a view, each asked twice.
 
 Everything runs on loopback, under a temporary directory of --dir, and is stopped in the end.
 """
@@ -442,17 +442,23 @@ def measure_report(programs, options):
         f"after {time.monotonic() - began:.0f} s"
     )
     await_idle(process)  # it also keeps the empty hours before
-    sql = ("SELECT customer, sum(n) AS n FROM customers WHERE day > '-30d' GROUP BY customer "
-           "ORDER BY n DESC")
-    for name, question in (("sums", sql), ("all", "SELECT * FROM customers WHERE day > '-30d'")):
-        times = []
-        for _ in range(20):
-            asked = time.monotonic()
-            rows = questions.ask(question)
-            times.append((time.monotonic() - asked) * 1000)
+    recent = "FROM customers WHERE day > '-30d'"
+    for name, sql in (
+        ("nothing", "SELECT {}"),  # what any question takes
+        ("sums", f"SELECT customer, sum(n + {{}}) AS n {recent} GROUP BY customer ORDER BY n DESC"),
+        ("all", f"SELECT *, {{}} AS other {recent}"),
+    ):
+        times = ([], [])
+        for number in range(20):  # other questions, each asked twice
+            for of_call in times:
+                asked = time.monotonic()
+                rows = questions.ask(sql.format(number))
+                of_call.append((time.monotonic() - asked) * 1000)
+        first, second = times
         print(
-            f"report   {name}: {len(rows)} rows: first {times[0]:.1f} ms, second "
-            f"{times[1]:.1f} ms, median of the later {statistics.median(times[1:]):.1f} ms"
+            f"report   {name}: {len(rows)} rows: the very first call {first[0]:.1f} ms; of 20 "
+            f"questions the first call {statistics.median(first):.1f} ms, the second "
+            f"{statistics.median(second):.1f} ms ({min(second):.1f} to {max(second):.1f})"
         )
 
 
