@@ -307,6 +307,12 @@ void ClusterWorld::ReplayRequests() {
   const auto digests = [this] {
     return ReplicaChecker(shared_.ring.newest().state.get(), &nodes_).Digests();
   };
+  removals_->RepeatGivenUp();
+  if (!removals_->is_idle()) {
+    RunFor(kOpenRemovals);
+    ComeToRest();
+    if (IsOver()) return;
+  }
   const auto before = digests();
   for (const ClusterPeers::Recorded& one : peers_.recorded()) {
     // Of a life that is not said: one of an older life is a copy's, and refused.

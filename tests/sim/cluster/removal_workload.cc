@@ -96,9 +96,16 @@ void RemovalWorkload::TryUntilDone(std::function<Input(RequestId)> input, std::u
         TryUntilDone(input, tries + 1, then);
       });
     }
+    if (IsWorthAnotherTry(answer.status)) given_up_.push_back(input);
     then(answer.status);
     --under_way_;
   });
+}
+
+void RemovalWorkload::RepeatGivenUp() {
+  for (auto& input : std::exchange(given_up_, {})) {
+    TryUntilDone(std::move(input), 0, [](const Status&) {});
+  }
 }
 
 void RemovalWorkload::Put(const std::string& key, Then then) {

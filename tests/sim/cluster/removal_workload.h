@@ -23,6 +23,8 @@ class RemovalWorkload {
 
   void Start();
   void Stop() { stopped_ = true; }
+  // What it gave up on may still reach a home at any time. After this it has.
+  void RepeatGivenUp();
   bool is_idle() const { return under_way_ == 0; }
   // What is wrong with the stores, once all is at rest.
   void CheckAll(const ClusterState& state) const;
@@ -55,6 +57,7 @@ class RemovalWorkload {
   ClusterShared* const shared_;
   const Nodes* const nodes_;
   std::map<std::string, Chunk> chunks_;
+  std::vector<std::function<Input(RequestId)>> given_up_;
   std::uint64_t last_ = 0;
   std::uint64_t under_way_ = 0;
   std::uint64_t committed_ = 0;
