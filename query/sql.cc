@@ -103,6 +103,10 @@ void DropUnused(Query* query) {
   for (Expression* root : roots) renumber(renumber, root);
 }
 
+Status NoListOfNames() {
+  return InvalidArgument("a list of column names is not supported: name them by AS in the SELECT");
+}
+
 using Queries = std::vector<std::pair<std::string, Node>>;  // of WITH
 
 class SelectReader {
@@ -151,6 +155,7 @@ class SelectReader {
  private:
   // What a chunk's key tells comes last.
   void SortConditions() {
+    if (query_->bucket.empty()) return;  // its rows are of no chunk
     const auto first = std::stable_partition(
         query_->conditions.begin(), query_->conditions.end(), [this](const Expression& condition) {
           bool is_known = true;
@@ -167,6 +172,10 @@ class SelectReader {
     if (select.Text("op") != "SETOP_NONE")
       return InvalidArgument("UNION and its like are not supported");
     if (select.Has("valuesLists")) return InvalidArgument("VALUES is not supported");
+    if (select.Has("intoClause")) return InvalidArgument("SELECT INTO is not supported");
+    if (select.Text("limitOption") == "LIMIT_OPTION_WITH_TIES") {
+      return InvalidArgument("WITH TIES is not supported");
+    }
     if (depth_ > kMaxInner) return InvalidArgument("SELECTs are nested too deeply");
     return OkStatus();
   }
@@ -176,6 +185,7 @@ class SelectReader {
     const Node with = select.Part("withClause");
     if (with.Flag("recursive")) return InvalidArgument("WITH RECURSIVE is not supported");
     for (const Node& one : with.List("ctes")) {
+      if (one.Has("aliascolnames")) return NoListOfNames();
       named_.emplace_back(one.Text("ctename"), one.Get("ctequery"));
     }
     return OkStatus();
@@ -228,6 +238,7 @@ class SelectReader {
       return InvalidArgument("joins are not supported: FROM takes one bucket, or one SELECT");
     }
     const Node alias = from[0].Part("alias");
+    if (alias.Has("colnames")) return NoListOfNames();
     if (from[0].Has("alias")) table_.emplace_back(alias.Text("aliasname"));
     if (from[0].type == "RangeSubselect") return ReadInner(from[0].Get("subquery"), named_.size());
     if (from[0].type != "RangeVar") return InvalidArgument("FROM takes a bucket, or a SELECT");
@@ -286,6 +297,17 @@ class SelectReader {
     return std::optional<Expression>();
   }
 
+  // Of a view or a SELECT: in GROUP BY it counts before an output of its name. What fields events
+  // have is not known.
+  bool IsColumnOfFrom(const Node& node) const {
+    if (node.type != "ColumnRef") return false;
+    const std::vector<std::string> names = NamesOf(node, "fields");
+    const std::vector<Output>& columns = query_->inner == nullptr ? given_ : query_->inner->outputs;
+    return names.size() == 1 && std::any_of(columns.begin(), columns.end(), [&](const Output& one) {
+             return one.name == names[0];
+           });
+  }
+
   static bool HasAggregate(const Expression& expression) {
     return expression.op == Op::kAggregate ||
            std::any_of(expression.arguments.begin(), expression.arguments.end(), HasAggregate);
@@ -294,7 +316,10 @@ class SelectReader {
   Status ReadGroups(const Node& select) {
     for (const Node& node : select.List("groupClause")) {
       if (node.type == "GroupingSet") return InvalidArgument("grouping sets are not supported");
-      ASSIGN_OR_RETURN(std::optional<Expression> key, FindOutput(node, true));
+      std::optional<Expression> key;
+      if (!IsColumnOfFrom(node)) {
+        ASSIGN_OR_RETURN(key, FindOutput(node, true));
+      }
       if (!key) {
         ASSIGN_OR_RETURN(key, reader_->Read(node));
       }
@@ -318,6 +343,7 @@ class SelectReader {
 
   Status ReadOrder(const Node& select) {
     for (const Node& sort : select.List("sortClause")) {
+      if (sort.Has("useOp")) return InvalidArgument("ORDER BY USING is not supported: ASC or DESC");
       const Node node = sort.Get("node");
       SortKey key;
       ASSIGN_OR_RETURN(std::optional<Expression> output, FindOutput(node, false));

@@ -387,6 +387,9 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   const std::string sign = names.empty() ? "" : names.back();
   const int location = node.location();
   if (kind == "AEXPR_IN") return ReadIn(node);
+  if (kind.ends_with("BETWEEN_SYM")) {
+    return Refuse(node.location(), "BETWEEN SYMMETRIC is not supported");
+  }
   if (kind == "AEXPR_BETWEEN" || kind == "AEXPR_NOT_BETWEEN") {
     return ReadBetween(node, kind == "AEXPR_NOT_BETWEEN");
   }

@@ -33,6 +33,37 @@ TEST(SqlTest, AnswersForNoRows) {
   EXPECT_EQ(Answer("SELECT page, count(*) FROM events WHERE ms > 99 GROUP BY page", kPages), "");
 }
 
+const std::string kByPage = "(SELECT page, count(*) AS n FROM events GROUP BY page) AS x";
+
+TEST(SqlTest, AConditionWithoutAColumnCountsForAnyRows) {
+  EXPECT_EQ(Answer("SELECT 1 WHERE false", kPages), "");
+  for (const std::string& from : {std::string("events"), kByPage}) {
+    for (const char* condition : {"false", "null", "page > '' AND 1 = 0", "now() < '2020-01-01'"}) {
+      EXPECT_EQ(Answer("SELECT count(*) FROM " + from + " WHERE " + condition, kPages), "0");
+    }
+  }
+  EXPECT_EQ(Answer("SELECT count(*) FROM " + kByPage + " WHERE 1 = 1", kPages), "2");
+}
+
+TEST(SqlTest, GroupByTakesAKnownColumnBeforeAnOutput) {
+  const std::string select = "SELECT length(page) > 0 AS page, count(*) FROM ";
+  EXPECT_EQ(Answer(select + kByPage + " GROUP BY page", kPages), "true|1\ntrue|1");
+  EXPECT_EQ(Answer(select + "(SELECT page FROM events) AS x GROUP BY page", kPages),
+            "true|2\ntrue|2");
+  EXPECT_EQ(Answer(select + "events GROUP BY page", kPages), "true|4");
+}
+
+TEST(SqlTest, RefusesClausesThatItWouldPassOver) {
+  for (const char* sql :
+       {"SELECT a FROM (SELECT page AS b, ms AS a FROM events) AS x(a, b)",
+        "WITH x(a, b) AS (SELECT page AS b, ms AS a FROM events) SELECT a FROM x",
+        "SELECT page FROM events ORDER BY page FETCH FIRST 1 ROW WITH TIES",
+        "SELECT page FROM events ORDER BY page USING >", "SELECT page INTO other FROM events",
+        "SELECT page FROM events WHERE ms BETWEEN SYMMETRIC 30 AND 10"}) {
+    EXPECT_THAT(Answer(sql, kPages), HasSubstr("is not supported")) << sql;
+  }
+}
+
 TEST(SqlTest, FindsFieldsInEachOther) {
   EXPECT_EQ(Answer("SELECT avg(tuning.wallclock), avg(tuning_wallclock) FROM events", kPages),
             "2|2");
