@@ -55,6 +55,9 @@ Status Validate(const Hook& hook) {
   RETURN_IF_ERROR(CheckName("bucket", hook.bucket));
   if (!hook.types.empty()) RETURN_IF_ERROR(CheckNameList("type", hook.types));
   const std::string address = AddressOf(hook.url);
+  if (!hook.url.starts_with("http://")) {
+    return InvalidArgument("'{}': a hook's URL begins with http://127.0.0.1:PORT", hook.url);
+  }
   if (address.empty() || !IsLoopback(address)) {
     return InvalidArgument(
         "'{}' is not on the node's own machine: a hook's URL begins with http://127.0.0.1:PORT",

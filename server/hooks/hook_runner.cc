@@ -47,7 +47,7 @@ ChunkKey AnswerKeyOf(const Hook& hook, std::uint64_t epoch) {
 StatusOr<std::vector<ChunkKey>> VersionsOf(NodeLoop* node, const std::string& bucket,
                                            ChunkKey key) {
   const EpochRange second{.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)};
-  ASSIGN_OR_RETURN(const SecondsAnswer listed, ListSeconds(node, bucket, second));
+  ASSIGN_OR_RETURN(const SecondsAnswer listed, ListSeconds(node, bucket, second, false, key.dc));
   std::vector<ChunkKey> versions;
   for (const Second& of_dc : listed.seconds) {
     for (const ChunkInfo& chunk : of_dc.chunks) {
@@ -80,6 +80,7 @@ HookRunner::~HookRunner() {
 // False: it is over.
 bool HookRunner::Pause(Duration time) {
   std::unique_lock lock(mutex_);
+  if (time == Duration::zero()) return !stopping_;
   return !wake_.wait_for(lock, time, [this] { return stopping_; });
 }
 
@@ -162,8 +163,9 @@ Status HookRunner::DeliverNew(std::uint64_t now) {
 Status HookRunner::LookBack(std::uint64_t now) {
   RETURN_IF_ERROR(Forget(now - std::min(now, kMostBack)));
   for (auto& [first, hour] : hours_) {
-    const std::uint64_t limit = first + Delivered::kHour;
-    if (limit > end_ || hour.look_again > now) continue;
+    // The rest of the hour that has begun is listed each second.
+    const std::uint64_t limit = std::min(first + Delivered::kHour, end_ - std::min(end_, kRecent));
+    if (limit <= first || hour.look_again > now) continue;
     hour.look_again = now + LookAgainAfter(now - std::min(now, limit));
     ASSIGN_OR_RETURN(const bool goes_on, DeliverRange({.first = Epoch(std::max(first, hook_.since)),
                                                        .limit = Epoch(limit)},
@@ -218,6 +220,7 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
     ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, hook_.bucket,
                                                            {.first = *from, .limit = range.limit}));
     for (std::size_t i = 0; i < page.seconds.size();) {
+      if (!Pause(Duration::zero())) return false;
       const std::uint64_t epoch = page.seconds[i].epoch.value();
       std::vector<ChunkInfo> chunks;  // of all dcs
       for (; i < page.seconds.size() && page.seconds[i].epoch.value() == epoch; ++i) {
@@ -226,7 +229,11 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
                      [this](const ChunkInfo& chunk) { return hook_.Wants(chunk.key); });
       }
       // A program that has had events hears that all of them are deleted.
-      if (chunks.empty() && !Knows(epoch)) continue;
+      if (chunks.empty() && !Knows(epoch)) {
+        // Of an earlier hook of this name, or older than what is written down.
+        if (again || epoch >= end_) RETURN_IF_ERROR(RemoveAnswer(epoch));
+        continue;
+      }
       const Hour* const hour = HourOf(epoch);
       if (!again && hour->delivered.Has(epoch, RevisionOf(chunks))) continue;
       // Put off until its hour is looked at again.

@@ -28,7 +28,7 @@ class HookRunner {
  public:
   // All of `parts`, and `lines`, outlive it. `lines`: of kHooksBucket.
   HookRunner(const QueryParts& parts, LineCache* lines, Hook hook);
-  ~HookRunner();  // writes down how far it came
+  ~HookRunner();  // waits for the request under way, and writes down how far it came
 
   const Hook& hook() const { return hook_; }
 
@@ -50,7 +50,8 @@ class HookRunner {
   Status Forget(std::uint64_t oldest);
   Status DoReplays();
   Status RetryPutOff();
-  // Delivers what of `range` was not; all of it if `again`. False: the program is away.
+  // Delivers what of `range` was not; all of it if `again`. False: it is to stop, or the
+  // hook is another node's now.
   StatusOr<bool> DeliverRange(const EpochRange& range, std::string_view why, bool again);
   StatusOr<Next> DeliverSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
                                std::string_view why);

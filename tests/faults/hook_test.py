@@ -141,6 +141,35 @@ class HookTest(cluster.ClusterTest):
         self.create("all", after)
         self.await_true(lambda: wanted <= after.numbers(), 30, "the second one has them, too")
 
+    def test_a_hook_that_is_behind_ends_when_it_is_removed(self):
+        def answer_slowly(epoch, events):
+            time.sleep(0.5)
+            return 200, b""
+
+        program = self.program(answer=answer_slowly)
+        self.load(500)
+        self.create("slow", program)
+        self.await_true(lambda: program.seconds, 30, "it begins")
+        self.assert_done(self.members[0].cli("hook", "remove", "slow"))
+        cluster.pause(8)  # nodes hear of it within 4 s
+        had = len(program.seconds)
+        cluster.pause(2)
+        self.assertEqual(len(program.seconds), had)
+
+    def test_a_new_hook_removes_old_answers_to_deleted_seconds(self):
+        first = self.members[0]
+        program = self.program(answer=lambda epoch, events: (200, b"{}" if events else b""))
+        answers = ("read", "--from", "-2m", "--type", "SEEN")
+        self.load(10)
+        self.create("seen", program, "--store", "events:SEEN")
+        self.await_true(lambda: first.cli(*answers).stdout, 30, "the answer is stored")
+        self.assert_done(first.cli("hook", "remove", "seen"))
+        cluster.pause(5)  # nodes hear of it
+        self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--type", "WEB",
+                                   "--yes"))
+        self.create("seen", program, "--store", "events:SEEN")
+        self.await_true(lambda: not first.cli(*answers).stdout, 30, "the answer goes")
+
     def test_nothing_stays_of_a_removed_hook(self):
         first = self.members[0]
         self.load(10)
