@@ -80,7 +80,9 @@ Status CheckView(const Query& query) {
       });
   if (has_time) return OkStatus();
   return InvalidArgument(
-      "a view groups by time, and shows it: SELECT date_bin('1 min', time) AS t, ... GROUP BY t");
+      "a view groups by date_bin or date_trunc of the time in UTC, and shows it: SELECT "
+      "date_trunc('day', time) AS t, ... GROUP BY t. For another zone keep hours, and group them "
+      "in the question");
 }
 
 std::string EncodeView(const std::string& name, const View& view) {

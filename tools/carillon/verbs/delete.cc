@@ -4,8 +4,12 @@
 #include "base/json_writer.h"
 #include "base/units.h"
 #include "client/range_removal.h"
+#include "crunch/dictionary.h"
 #include "follow/event_filter.h"
+#include "query/sql.h"
+#include "tools/carillon/definitions.h"
 #include "tools/carillon/event_question.h"
+#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/range_options.h"
@@ -109,6 +113,33 @@ StatusOr<std::size_t> MaxChunkBytes(Session* session) {
   return bucket->second.max_chunk_bytes;
 }
 
+// Whoever erases a person's data must know where some of it stays. Who may not look is not told.
+void TellWhatStays(Session* session, Client* client, const EpochRange& range,
+                   const Content& content) {
+  const std::string& bucket = session->options.bucket;
+  const StatusOr<NamedBucket> found = session->FindBucket();
+  const std::uint64_t ttl = found.ok() ? found->properties.ttl_seconds : 0;
+  const bool has_expired = ttl != 0 && range.first.value() + ttl < Now().value() + 3600;
+  const auto views = has_expired ? ReadDefinedViews(client) : std::vector<DefinedView>();
+  for (const DefinedView& one : views.value_or(std::vector<DefinedView>())) {
+    const auto query = sql::ParseSql(one.view.sql, {});
+    if (!query.ok() || (*query)->bucket != bucket) continue;
+    fmt::print(stderr, "carillon: view {} keeps its groups of hours whose events have expired\n",
+               one.name);
+  }
+  bool has_dictionary = false;
+  const ListQuery dictionaries{
+      .bucket = kDictionaryBucket, .range = kFirstSecond, .filter = {.subtype = bucket}};
+  (void)ForEachSecond(client, dictionaries, [&](const Second& second) {
+    for (const ChunkInfo& chunk : second.chunks) has_dictionary |= content.contains(chunk.key.type);
+    return OkStatus();
+  });
+  if (!has_dictionary) return;
+  fmt::print(stderr,
+             "carillon: the bucket dictionaries keeps samples of the first events of these types: "
+             "other chunks need them\n");
+}
+
 Outcome RunDelete(Session* session, const DeleteOptions& options) {
   if (options.from.empty() || options.to.empty()) {
     return UsageError(InvalidArgument("give --from and --to: what is deleted does not come back"));
@@ -122,6 +153,10 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   TypeHint hint(filter.type);
   const RangeQuery events{query.bucket, range, filter};
   std::unique_ptr<EventFilter> others;  // what stays
+  if (!options.where.empty() && FindView(client, query.bucket).ok()) {
+    return FailedPrecondition(
+        "{} is a view: it follows its events, and single groups cannot be deleted", query.bucket);
+  }
   if (!options.where.empty()) {
     ASSIGN_OR_USAGE(others, EventFilter::Make(options.where));
     ASSIGN_OR_USAGE(others, EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", options.where)));
@@ -137,6 +172,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
     RETURN_IF_ERROR(session->out().Flush());
   }
   hint.Give(client, session->options.bucket, range);
+  TellWhatStays(session, client, range, content);
   if (!content.empty() && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
     const std::string question =
@@ -170,7 +206,8 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
 void AddDelete(CommandParser* parser, Session* session) {
   auto options = std::make_shared<DeleteOptions>();
   Command verb = parser->root().AddVerb(kDeleteText);
-  AddRange(&verb, options.get());
+  verb.Value("--from", &options->from, "first second; required");
+  verb.Value("--to", &options->to, "second to stop before; required");
   AddFilter(&verb, options.get());
   verb.Value("--where", &options->where, kWhereHelp);
   verb.Flag("--yes", &options->yes, "do not ask");

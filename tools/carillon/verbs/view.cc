@@ -6,6 +6,7 @@
 #include "base/json_writer.h"
 #include "base/moment.h"
 #include "base/units.h"
+#include "query/fingerprint.h"
 #include "query/sql.h"
 #include "tools/carillon/definitions.h"
 #include "tools/carillon/input/time_text.h"
@@ -43,6 +44,12 @@ struct CreateOptions {
 Status CheckSql(Session* session, const std::string& text) {
   ASSIGN_OR_RETURN(const auto query, sql::ParseSql(text, {}));
   RETURN_IF_ERROR(sql::CheckView(*query));
+  constexpr std::int64_t kLaterUs = 1'234'567'890'123'456;  // any other day and time of day
+  ASSIGN_OR_RETURN(const auto later, sql::ParseSql(text, {.now_us = kLaterUs}));
+  if (sql::FingerprintOf(*later) != sql::FingerprintOf(*query)) {
+    return InvalidArgument(
+        "the groups of a view are kept, and cannot depend on now(): use it in questions to it");
+  }
   return session->FindBucket(query->bucket).status();
 }
 
@@ -160,8 +167,9 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedView view, FindView(client, name));
   if (!yes) {
-    if (!IsTerminal(0)) return FailedPrecondition("nothing was removed: add --yes");
-    if (!Confirm(fmt::format("Remove view {}, and what it has kept?", name))) {
+    constexpr char kLoss[] = "What it has kept of events that have expired cannot be made again";
+    if (!IsTerminal(0)) return FailedPrecondition("nothing was removed: add --yes. {}", kLoss);
+    if (!Confirm(fmt::format("{}. Remove view {}?", kLoss, name))) {
       return Cancelled("nothing was removed");
     }
   }
