@@ -30,7 +30,7 @@ PieceLook::Step PieceLook::HandleListed(const StatusOr<SecondsAnswer>& page) {
   if (!page.ok()) return page.status();
   for (const Second& second : page->seconds) {
     if (knows_kept_) {
-      listed_ = DigestWith(listed_, second);
+      listed_.Add(second);
     } else {
       kept_.Add(second);
       NoteForeign(second);
@@ -38,7 +38,7 @@ PieceLook::Step PieceLook::HandleListed(const StatusOr<SecondsAnswer>& page) {
   }
   if (page->next_from && *page->next_from < piece_.range().limit) return ListFrom(*page->next_from);
   if (!knows_kept_) return HandleKept();
-  if (IsRight(of_sql_ ^ listed_)) return OkStatus();
+  if (IsRight(of_sql_ ^ listed_.digest) || HasOutlivedEvents()) return OkStatus();
   return Make{.range = piece_.range()};
 }
 
@@ -65,10 +65,17 @@ bool PieceLook::IsRight(std::uint64_t digest) const {
   return versions.size() == 1 && foreign_.empty() && IsMadeFrom(versions[0].key, digest);
 }
 
+bool PieceLook::HasOutlivedEvents() const {
+  const std::vector<ChunkInfo>& versions = kept_.Of(piece_);
+  return !versions.empty() && listed_.LacksSomeOf(versions.back().key);
+}
+
 PieceLook::Step PieceLook::HandleMade(StatusOr<Made> made) {
   if (!made.ok()) return made.status();
-  // What was committed since the list is in it.
-  digest_ = of_day_ ? *of_day_ : of_sql_ ^ made->digest;
+  // What was committed since the list is in it, and what has expired since is not.
+  listed_ = made->listed;
+  if (HasOutlivedEvents()) return OkStatus();
+  digest_ = of_day_ ? *of_day_ : of_sql_ ^ listed_.digest;
   partial_ = SharedBytes(std::move(made->partial));
   const std::vector<ChunkInfo>& before = kept_.Of(piece_);
   version_ = before.empty() ? 0 : VersionOf(before.back().key);
@@ -79,6 +86,7 @@ PieceLook::Step PieceLook::StoreNext() {
   ++version_;
   Store store{
       .key = KeyOf(piece_, version_, digest_, of_sql_), .partial = partial_, .replaced = foreign_};
+  store.key.cell = listed_.Cell();
   if (mutations_.replaces_nothing) return store;
   for (const ChunkInfo& old : kept_.Of(piece_)) store.replaced.push_back(old.key);
   return store;

@@ -17,7 +17,8 @@ namespace carillon {
 //
 // Each step says the one thing that is to be done next; how that went is told by the call behind
 // it. What is kept is a function of the lists, so that any number of nodes may look at once, and
-// any of them may stop anywhere. Pure. One caller at a time.
+// any of them may stop anywhere. An hour of which events have expired stays as it is, whatever the
+// ttl of their bucket says now. Pure. One caller at a time.
 class PieceLook {
  public:
   struct List {  // -> HandleListed
@@ -27,7 +28,7 @@ class PieceLook {
   struct Make {  // the groups of the events of a range -> HandleMade
     EpochRange range;
   };
-  struct Merge {  // the groups of what is kept -> HandleMade; `digest` does not matter
+  struct Merge {  // the groups of what is kept -> HandleMade; `listed` does not matter
     std::vector<ChunkInfo> kept;
   };
   struct Store {  // a chunk in the place of others, in one commit -> HandleStored
@@ -38,8 +39,8 @@ class PieceLook {
   using Step = std::variant<List, Make, Merge, Store, Status>;  // Status: it has ended
 
   struct Made {
-    Bytes partial;             // sql::Partial::Encode
-    std::uint64_t digest = 0;  // DigestWith all seconds that were listed for it
+    Bytes partial;              // sql::Partial::Encode
+    ListedSeconds listed = {};  // for it
   };
 
   PieceLook(KeptView view, const ViewPiece& piece, const ViewMutations& mutations = {});
@@ -51,6 +52,7 @@ class PieceLook {
 
  private:
   bool IsRight(std::uint64_t digest) const;
+  bool HasOutlivedEvents() const;
   Step ListFrom(Epoch first) const;
   void NoteForeign(const Second& second);
   Step HandleKept();
@@ -63,7 +65,7 @@ class PieceLook {
   KeptPieces kept_;
   std::vector<ChunkKey> foreign_;  // in this piece's place, of another SELECT
   bool knows_kept_ = false;
-  std::uint64_t listed_ = 0;             // a digest of the events' seconds
+  ListedSeconds listed_;                 // of the events
   std::optional<std::uint64_t> of_day_;  // a digest of its hours
   std::uint64_t digest_ = 0;             // of what is stored
   std::uint64_t version_ = 0;

@@ -190,7 +190,7 @@ Status QueryRun::ReadView(EpochRange range) {
 StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
   RETURN_IF_ERROR(Plan());
   RETURN_IF_ERROR(Read(range));
-  return Part{.partial = partial_->Encode(), .digest = digest_};
+  return Part{.partial = partial_->Encode(), .listed = listed_};
 }
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
@@ -297,7 +297,7 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
     const bool is_whole =
         begin >= source_->times.first && begin + kSecondUs <= source_->times.limit;
     ++explanation_.seconds;
-    digest_ = DigestWith(digest_, second);
+    listed_.Add(second);
     explanation_.chunks += second.chunks.size();
     for (const ChunkInfo& chunk : second.chunks) {
       answer_.progress.listed_events += chunk.events;

@@ -4,6 +4,7 @@
 #include "server/query/explanation.h"
 #include "server/query/kept_groups.h"
 #include "server/query/query_service.h"
+#include "server/query/view_pieces.h"
 
 namespace carillon {
 
@@ -25,10 +26,10 @@ class QueryRun {
   StatusOr<QueryAnswer> Answer();
 
   // Instead of Answer, for whoever keeps the groups of a view: what the events of `range` make of
-  // them (sql::Partial::Encode), and a digest of what was listed there.
+  // them (sql::Partial::Encode), and what was listed there.
   struct Part {
     Bytes partial;
-    std::uint64_t digest = 0;
+    ListedSeconds listed;
   };
   StatusOr<Part> MakePart(const EpochRange& range);
   // What kept parts are together.
@@ -72,7 +73,7 @@ class QueryRun {
   QueryAnswer answer_;
   Explanation explanation_;
   bool met_removal_ = false;  // a chunk that was listed is gone
-  std::uint64_t digest_ = 0;  // of all seconds that were listed
+  ListedSeconds listed_;
 };
 
 }  // namespace carillon

@@ -180,7 +180,7 @@ Status ViewKeeper::CarryOut(const KeptView& view, const ViewPiece& piece) {
 StatusOr<PieceLook::Made> ViewKeeper::Make(const KeptView& view, const EpochRange& range) {
   QueryRun run(parts_, {.sql = view.sql, .all = true}, stopping_, {});
   ASSIGN_OR_RETURN(QueryRun::Part part, run.MakePart(range));
-  return PieceLook::Made{.partial = std::move(part.partial), .digest = part.digest};
+  return PieceLook::Made{.partial = std::move(part.partial), .listed = part.listed};
 }
 
 // The seconds since the last time. Once a minute also those before, for events that came late: the

@@ -8,6 +8,7 @@
 namespace carillon {
 namespace {
 
+constexpr char kCell[] = "view";
 constexpr int kDigestBits = 40;
 constexpr std::uint64_t kDigestMask = (std::uint64_t{1} << kDigestBits) - 1;
 
@@ -17,7 +18,7 @@ ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t dige
                std::uint64_t of_sql) {
   return {.epoch = Epoch(piece.start),
           .dc = "1",
-          .cell = "view",
+          .cell = kCell,
           .type = std::string(piece.seconds == ViewPiece::kDay ? kDayType : kHourType),
           .subtype = of_sql == 0 ? "" : fmt::format("{:016x}", of_sql),
           .number = version << kDigestBits | (digest & kDigestMask)};
@@ -114,6 +115,26 @@ std::uint64_t DigestWith(std::uint64_t digest, const Second& second) {
   PutFixed(&bytes, second.revision);
   bytes += second.dc;
   return Hash64(bytes);
+}
+
+void ListedSeconds::Add(const Second& second) {
+  digest = DigestWith(digest, second);
+  if (count++ == 0) first = second.epoch.value();
+}
+
+std::string ListedSeconds::Cell() const {
+  return count == 0 ? kCell : fmt::format("{}-{}-{}", kCell, first % ViewPiece::kHour, count);
+}
+
+bool ListedSeconds::LacksSomeOf(const ChunkKey& hour) const {
+  const std::string_view cell = hour.cell;
+  const std::size_t one = cell.find('-');
+  const std::size_t two = cell.rfind('-');
+  if (one == two) return false;
+  const auto its_first = ParseDecimal("cell", cell.substr(one + 1, two - one - 1), kMaxEpoch);
+  const auto its_count = ParseDecimal("cell", cell.substr(two + 1), kMaxEpoch);
+  return its_first.ok() && its_count.ok() &&
+         (count < *its_count || first > hour.epoch.value() + *its_first);
 }
 
 std::uint64_t LookAgainAfter(std::uint64_t age) {

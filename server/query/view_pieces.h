@@ -17,7 +17,8 @@
 // A chunk lies under the piece's first second, with the type "hour" or "day". Its number has a
 // count of its versions, and a digest of what it was made from: so a list alone tells whether it is
 // still right (docs/design/0017-views.md). Its subtype tells the SELECT: a view may be removed, and
-// another get its name, while groups of the first are still being stored.
+// another get its name, while groups of the first are still being stored. An hour's cell tells how
+// many seconds it had: a list also tells whether some have expired.
 namespace carillon {
 
 struct ViewPiece {
@@ -72,6 +73,20 @@ class KeptPieces {
 
 // `digest` of the seconds before, with one more.
 std::uint64_t DigestWith(std::uint64_t digest, const Second& second);
+
+// What is listed of an hour's events. A second whose events are deleted is still listed.
+struct ListedSeconds {
+  std::uint64_t digest = 0;  // DigestWith all of them
+  std::uint64_t count = 0;
+  std::uint64_t first = 0;  // if there are any
+
+  void Add(const Second& second);  // in their order
+  // The cell in the key of the hour that is made of them.
+  std::string Cell() const;
+  // Whether seconds are gone of which the hour with this key was made. They have expired, or were
+  // lost: no deletion does that. The hour then knows more than its events.
+  bool LacksSomeOf(const ChunkKey& hour) const;
+};
 
 // When a piece is to be looked at again, in seconds, so long after its end: late events come within
 // minutes, or when a phone is back after days.

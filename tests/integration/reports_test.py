@@ -38,9 +38,8 @@ class ReportsTest(support.NodeTest):
             self.assertLess(time.monotonic(), deadline, what)
             time.sleep(0.2)
 
-    def await_days(self):
-        self.await_true(lambda: json.loads(self.cli(
-            "--format", "json", "view", "show", "usage"))["kept"]["days"] >= 4, "days are kept")
+    def kept(self):
+        return json.loads(self.cli("--format", "json", "view", "show", "usage"))["kept"]
 
     def questions(self):
         """Each shares with the one before all but one thing: what is in memory must not fit."""
@@ -67,13 +66,38 @@ class ReportsTest(support.NodeTest):
     def test_reports_follow_late_and_deleted_events(self):
         self.load(range(self.first, int(time.time()), 2 * HOUR + 7))
         self.cli("view", "create", "usage", VIEW, "--since", self.first)
-        self.await_days()
+        self.await_true(lambda: self.kept()["days"] >= 4, "days are kept")
         self.check()
         self.load([self.first + DAY + 5, self.first + 2 * DAY + 9 * HOUR])
         self.cli("delete", "--from", self.first, "--to", self.first + 3 * HOUR, "--yes")
         self.await_true(lambda: self.ask("SELECT t, n FROM usage") == self.ask(
             f"SELECT t, n FROM ({VIEW}) AS plain"), "the view has the changes")
         self.check()
+
+    def test_a_view_outlives_its_events_whatever_becomes_of_their_ttl(self):
+        """Events keep the ttl that they were written with."""
+        self.cli("bucket", "set", "events", "--ttl", "4h", "--yes")
+        first = (int(time.time()) - 4 * HOUR + 38) // 2 * 2  # the next second is of its hour
+        self.load([first, first])
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.cli("view", "create", "usage", VIEW, "--since", first - HOUR)
+        self.await_true(lambda: 0 < self.kept()["from"] <= first, "their hour is kept")
+        if self.ask("SELECT count(*) FROM events") != [[10]]:
+            self.skipTest("the events have expired too early")
+        self.await_true(lambda: self.ask("SELECT count(*) FROM events") == [[0]], "they expire")
+        self.load([first + 1])  # their hour is looked at
+        self.load([first + HOUR])  # and then this one
+        self.await_true(lambda: self.ask("SELECT sum(n) FROM usage") == [[15]], "both hours count")
+        said = self.assert_done(self.node.cli("delete", "--from", 0, "--to", "now", "--yes"))
+        self.assertIn(b"view usage", said.stderr)
+        said = self.node.cli("--bucket", "usage", "delete", "--from", 0, "--to", "now", "--where",
+                             "customer = 1")
+        self.assertIn(b"is a view", said.stderr)
+
+    def test_groups_that_depend_on_the_present_are_refused(self):
+        for view in (VIEW.replace("GROUP BY", "WHERE time + interval '1 day' > now() GROUP BY"),
+                     VIEW.replace("sum(ms)", "count(*) FILTER (WHERE time > '-1h')")):
+            self.assertIn(b"now()", self.node.cli("view", "create", "usage", view).stderr)
 
     def test_a_removal_that_was_interrupted_can_be_repeated(self):
         self.cli("view", "create", "usage", VIEW, "--since", "now")

@@ -110,9 +110,33 @@ class PieceLookTest : public testing::Test {
   }
   PieceLook::Store MakeFrom(PieceLook* look, std::uint64_t revision) {
     EXPECT_TRUE(std::holds_alternative<PieceLook::Make>(look->HandleListed(Listed(revision))));
-    const std::uint64_t digest = DigestWith(0, Listed(revision).seconds[0]);
-    return std::get<PieceLook::Store>(
-        look->HandleMade(PieceLook::Made{.partial = "groups", .digest = digest}));
+    return std::get<PieceLook::Store>(look->HandleMade(MadeOf(Listed(revision))));
+  }
+  static PieceLook::Made MadeOf(const SecondsAnswer& page) {
+    PieceLook::Made made{.partial = "groups"};
+    for (const Second& second : page.seconds) made.listed.Add(second);
+    return made;
+  }
+  static SecondsAnswer Seconds(std::initializer_list<std::uint64_t> of_hour) {
+    SecondsAnswer page;
+    for (const std::uint64_t second : of_hour) {
+      page.seconds.push_back({.epoch = Epoch(kFirst + second), .dc = "1"});
+    }
+    return page;
+  }
+  // Whether an hour of the seconds 10 and 20 is replaced when `listed` are there, and `made` a
+  // moment later.
+  bool IsReplaced(const SecondsAnswer& listed, const SecondsAnswer& made) {
+    PieceLook first(kPages, hour_);
+    (void)first.HandleListed(SecondsAnswer{});
+    (void)first.HandleListed(Seconds({10, 20}));
+    const ChunkKey kept =
+        std::get<PieceLook::Store>(first.HandleMade(MadeOf(Seconds({10, 20})))).key;
+    PieceLook look(kPages, hour_);
+    (void)look.HandleListed(
+        SecondsAnswer{.seconds = {{.epoch = Epoch(kFirst), .dc = "1", .chunks = {{.key = kept}}}}});
+    return std::holds_alternative<PieceLook::Make>(look.HandleListed(listed)) &&
+           std::holds_alternative<PieceLook::Store>(look.HandleMade(MadeOf(made)));
   }
   const ViewPiece hour_{.start = kFirst};
 };
@@ -135,6 +159,15 @@ TEST_F(PieceLookTest, MakesAnHourOnceForEachRevision) {
   const PieceLook::Store replacing = MakeFrom(&third, 2);
   EXPECT_EQ(replacing.replaced, std::vector{stored.key});
   EXPECT_EQ(VersionOf(replacing.key), VersionOf(stored.key) + 1);
+}
+
+TEST_F(PieceLookTest, AnHourOutlivesItsEvents) {
+  const SecondsAnswer more = Seconds({5, 10, 20});
+  EXPECT_TRUE(IsReplaced(more, more));
+  for (const SecondsAnswer& left : {Seconds({}), Seconds({10}), Seconds({20, 30, 40})}) {
+    EXPECT_FALSE(IsReplaced(left, more));
+    EXPECT_FALSE(IsReplaced(more, left));
+  }
 }
 
 TEST_F(PieceLookTest, ReplacesGroupsOfAnotherSelect) {

@@ -120,9 +120,10 @@ void ViewWorld::CarryOut(ClusterNode* node, const SharedKeeper& keeper, PieceLoo
   const auto partial = std::make_shared<sql::Partial>(query_.get());
   if (const auto* make = std::get_if<PieceLook::Make>(&step)) {
     return AddEvents(
-        node, {make->range}, 0, partial, 0, [partial, handle_made](StatusOr<std::uint64_t> digest) {
-          if (!digest.ok()) return handle_made(digest.status());
-          handle_made(PieceLook::Made{.partial = partial->Encode(), .digest = *digest});
+        node, {make->range}, 0, partial, {},
+        [partial, handle_made](StatusOr<ListedSeconds> listed) {
+          if (!listed.ok()) return handle_made(listed.status());
+          handle_made(PieceLook::Made{.partial = partial->Encode(), .listed = *listed});
         });
   }
   if (const auto* merge = std::get_if<PieceLook::Merge>(&step)) {
@@ -232,15 +233,15 @@ void ViewWorld::StoreChunk(ClusterNode* node, const PieceLook::Store& store,
 
 // Chunks come in any order, as they do from members that compute at once.
 void ViewWorld::AddEvents(ClusterNode* node, const std::vector<EpochRange>& ranges,
-                          std::size_t next, std::shared_ptr<sql::Partial> to, std::uint64_t digest,
-                          Then<std::uint64_t> then) {
-  if (next == ranges.size()) return then(digest);
+                          std::size_t next, std::shared_ptr<sql::Partial> to, ListedSeconds listed,
+                          Then<ListedSeconds> then) {
+  if (next == ranges.size()) return then(listed);
   ListAll(node, view_.bucket, ranges[next], {},
           [=, this](StatusOr<std::vector<Second>> seconds) mutable {
             if (!seconds.ok()) return then(seconds.status());
             std::vector<ChunkInfo> chunks;
             for (const Second& second : *seconds) {
-              digest = DigestWith(digest, second);
+              listed.Add(second);
               chunks.insert(chunks.end(), second.chunks.begin(), second.chunks.end());
             }
             for (std::size_t i = chunks.size(); i > 1; --i) {
@@ -254,7 +255,7 @@ void ViewWorld::AddEvents(ClusterNode* node, const std::vector<EpochRange>& rang
                   return then(status);
                 }
               }
-              AddEvents(node, ranges, next + 1, to, digest, then);
+              AddEvents(node, ranges, next + 1, to, listed, then);
             });
           });
 }
@@ -284,9 +285,9 @@ void ViewWorld::AskView(ClusterNode* node, const EpochRange& range, Then<std::st
     const auto partial = std::make_shared<sql::Partial>(query_.get());
     AddKept(node, cover.kept, partial, [=, this](const Status& status) {
       if (!status.ok()) return then(status);
-      AddEvents(node, cover.missing, 0, partial, 0,
-                [this, partial, then](const StatusOr<std::uint64_t>& digest) {
-                  if (!digest.ok()) return then(digest.status());
+      AddEvents(node, cover.missing, 0, partial, {},
+                [this, partial, then](const StatusOr<ListedSeconds>& listed) {
+                  if (!listed.ok()) return then(listed.status());
                   then(TextOf(*partial));
                 });
     });
@@ -320,9 +321,9 @@ void ViewWorld::Compare() {
   AskView(node, range, [this, node, range](const StatusOr<std::string>& kept) {
     if (!kept.ok()) return void(wrong_ = ToString(kept.status()));
     const auto partial = std::make_shared<sql::Partial>(query_.get());
-    AddEvents(node, {range}, 0, partial, 0,
-              [this, partial, kept = *kept](const StatusOr<std::uint64_t>& digest) {
-                if (!digest.ok()) return void(wrong_ = ToString(digest.status()));
+    AddEvents(node, {range}, 0, partial, {},
+              [this, partial, kept = *kept](const StatusOr<ListedSeconds>& listed) {
+                if (!listed.ok()) return void(wrong_ = ToString(listed.status()));
                 const std::string plain = TextOf(*partial);
                 if (kept != plain) {
                   wrong_ = fmt::format("I25: the view says\n{}the events say\n{}", kept, plain);

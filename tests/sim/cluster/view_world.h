@@ -71,7 +71,7 @@ class ViewWorld {
   static void StoreChunk(ClusterNode* node, const PieceLook::Store& store,
                          std::function<void(const Status&)> then);
   void AddEvents(ClusterNode* node, const std::vector<EpochRange>& ranges, std::size_t next,
-                 std::shared_ptr<sql::Partial> to, std::uint64_t digest, Then<std::uint64_t> then);
+                 std::shared_ptr<sql::Partial> to, ListedSeconds listed, Then<ListedSeconds> then);
   void AddKept(ClusterNode* node, const std::vector<ChunkInfo>& kept,
                std::shared_ptr<sql::Partial> to, std::function<void(const Status&)> then);
   void AskView(ClusterNode* node, const EpochRange& range, Then<std::string> then);
