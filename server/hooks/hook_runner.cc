@@ -80,8 +80,12 @@ HookRunner::~HookRunner() {
 // False: it is over.
 bool HookRunner::Pause(Duration time) {
   std::unique_lock lock(mutex_);
-  if (time == Duration::zero()) return !stopping_;
   return !wake_.wait_for(lock, time, [this] { return stopping_; });
+}
+
+bool HookRunner::IsStopping() {
+  const std::lock_guard lock(mutex_);
+  return stopping_;
 }
 
 void HookRunner::Loop() {
@@ -220,14 +224,18 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
     ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, hook_.bucket,
                                                            {.first = *from, .limit = range.limit}));
     for (std::size_t i = 0; i < page.seconds.size();) {
-      if (!Pause(Duration::zero())) return false;
+      if (IsStopping()) return false;
       const std::uint64_t epoch = page.seconds[i].epoch.value();
       std::vector<ChunkInfo> chunks;  // of all dcs
+      bool has_removals = false;
       for (; i < page.seconds.size() && page.seconds[i].epoch.value() == epoch; ++i) {
         const std::vector<ChunkInfo>& listed = page.seconds[i].chunks;
+        // The revision is also of the lines that say what was removed, which are not listed.
+        has_removals = has_removals || page.seconds[i].revision != RevisionOf(listed);
         std::copy_if(listed.begin(), listed.end(), std::back_inserter(chunks),
                      [this](const ChunkInfo& chunk) { return hook_.Wants(chunk.key); });
       }
+      if (chunks.empty() && !has_removals) continue;  // there were none, or they have expired
       // A program that has had events hears that all of them are deleted.
       if (chunks.empty() && !Knows(epoch)) {
         // Of an earlier hook of this name, or older than what is written down.

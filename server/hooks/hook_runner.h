@@ -62,6 +62,7 @@ class HookRunner {
   Hour* HourOf(std::uint64_t epoch);
   Status Save(bool all);
   bool Pause(Duration time);
+  bool IsStopping();
 
   const QueryParts parts_;
   LineCache* const lines_;

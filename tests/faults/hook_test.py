@@ -170,6 +170,28 @@ class HookTest(cluster.ClusterTest):
         self.create("seen", program, "--store", "events:SEEN")
         self.await_true(lambda: not first.cli(*answers).stdout, 30, "the answer goes")
 
+    def test_an_answer_outlives_events_that_expire(self):
+        first = self.members[0]
+        program = self.program(answer=lambda epoch, events: (200, b"{}" if events else b""))
+
+        def read(kind):
+            return self.assert_done(first.cli("read", "--from", "-2h", "--type", kind)).stdout
+
+        self.assert_done(first.cli("bucket", "set", "events", "--ttl", "1h", "--yes"))
+        self.await_well()
+        self.load(1, ago=3600 - 38)
+        self.assert_done(first.cli("bucket", "set", "events", "--ttl", "8d"))
+        self.await_well()
+        self.assert_done(first.cli("hook", "create", "seen", program.url, "--events", "--since",
+                                   "-2h", "--store", "events:SEEN"))
+        self.await_true(lambda: read("SEEN"), 30, "the answer is stored")
+        self.await_true(lambda: not read("WEB"), 60, "the event expires")
+        self.load(1)
+        self.await_true(lambda: len(program.events) == 2, 30, "a later one comes")
+        self.assert_done(first.cli("hook", "replay", "seen", "--from", "-2h"))
+        self.await_true(lambda: any("replay" in one for one in program.seconds), 30, "it is done")
+        self.assertEqual(len(read("SEEN").splitlines()), 2)
+
     def test_nothing_stays_of_a_removed_hook(self):
         first = self.members[0]
         self.load(10)
