@@ -168,7 +168,8 @@ class HookTest(cluster.ClusterTest):
         self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--type", "WEB",
                                    "--yes"))
         self.create("seen", program, "--store", "events:SEEN")
-        self.await_true(lambda: not first.cli(*answers).stdout, 30, "the answer goes")
+        self.await_true(lambda: not self.assert_done(first.cli(*answers)).stdout, 30,
+                        "the answer goes")
 
     def test_an_answer_outlives_events_that_expire(self):
         first = self.members[0]
