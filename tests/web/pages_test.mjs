@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
@@ -24,16 +25,20 @@ ring.declining = (second) => second >= trouble;
 let browser;
 let page;
 let home;
-/** What the browser complains of: errors, and what the policy forbids. */
+/** What the browser complains of, and where: errors, and what the policy forbids. */
 const complaints = [];
+/** The addresses of proxies, whose connections the tests cut at any moment. */
+const proxies = [];
 
 before(async () => {
   [browser] = await Promise.all([launch(), ring.start()]);
   home = `http://${ring.nodes[0].http}/`;
   page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   page.setDefaultTimeout(patienceMs);
-  page.on('pageerror', (error) => complaints.push(error.stack));
-  page.on('console', (said) => said.type() === 'error' && complaints.push(said.text()));
+  page.on('pageerror', (error) => complaints.push({ text: error.stack, url: page.url() }));
+  page.on('console', (said) => {
+    if (said.type() === 'error') complaints.push({ text: said.text(), url: said.location().url });
+  });
   await ring.feed(history);
 });
 
@@ -210,7 +215,9 @@ async function proxyTo(http) {
     return from.pipe(asked);
   });
   await new Promise((done) => server.listen(0, '127.0.0.1', done));
-  return { server, address: `http://127.0.0.1:${server.address().port}/some/path/` };
+  const address = `http://127.0.0.1:${server.address().port}/some/path/`;
+  proxies.push(address);
+  return { server, address };
 }
 
 test('Tail loses no event and shows none twice when its connection breaks', async () => {
@@ -222,6 +229,9 @@ test('Tail loses no event and shows none twice when its connection breaks', asyn
     await sleep(1500);
     server.closeAllConnections();
   }
+  // Also before a byte of the answer has come.
+  await once(server, 'request');
+  server.closeAllConnections();
   const to = Math.floor(Date.now() / 1000);
   const stored = async () => {
     const sql = "SELECT epoch, count(*) FROM events WHERE type = 'api' AND epoch >= $1 AND epoch < $2 GROUP BY 1";
@@ -342,8 +352,9 @@ test('an admin starts a new node by the command of the page, and replaces the de
 
 test('the browser complained of nothing', () => {
   // A browser also reports the wrong question of a test above, and the connections that another one cut.
+  const isCut = ({ text, url }) => text.includes('net::ERR_') && proxies.some((one) => url.startsWith(one));
   assert.deepEqual(
-    complaints.filter((one) => !/status of 400|ERR_INCOMPLETE_CHUNKED_ENCODING/.test(one)),
+    complaints.filter((one) => !one.text.includes('status of 400') && !isCut(one)),
     [],
   );
 });
