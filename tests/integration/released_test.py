@@ -1,7 +1,6 @@
 """What released versions stored opens whole (tests/data/released)."""
 
 import fcntl
-import glob
 import json
 import os
 import socket
@@ -67,15 +66,6 @@ class ReleasedTest(support.NodeTest):
     def assert_says(self, old, new):
         old, new = json.loads(old), json.loads(new)
         self.assertEqual(fields_of(old, new), old)
-
-    def live_at(self, moment):
-        """What this test starts from now on takes `moment` for now."""
-        found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        self.assertTrue(found, "faketime is missing: run tools/setup")
-        environment = {"LD_PRELOAD": found[0], "FAKETIME": f"{moment - int(time.time()):+d}s",
-                       "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-        os.environ.update(environment)
-        self.addCleanup(lambda: [os.environ.pop(name, None) for name in environment])
 
     def test_a_node_opens_whole(self):
         for commit in self.each_release():

@@ -77,14 +77,15 @@ class ReportsTest(support.NodeTest):
     def test_a_view_outlives_its_events_whatever_becomes_of_their_ttl(self):
         """Events keep the ttl that they were written with."""
         self.cli("bucket", "set", "events", "--ttl", "4h", "--yes")
-        first = (int(time.time()) - 4 * HOUR + 38) // 2 * 2  # the next second is of its hour
+        first = (int(time.time()) - 3 * HOUR) // 2 * 2  # the next second is of its hour
         self.load([first, first])
         self.cli("bucket", "set", "events", "--ttl", "8d")
         self.cli("view", "create", "usage", VIEW, "--since", first - HOUR)
         self.await_true(lambda: 0 < self.kept()["from"] <= first, "their hour is kept")
-        if self.ask("SELECT count(*) FROM events") != [[10]]:
-            self.skipTest("the events have expired too early")
-        self.await_true(lambda: self.ask("SELECT count(*) FROM events") == [[0]], "they expire")
+        self.stop(self.node)
+        self.live_at(first + 5 * HOUR)
+        self.node = self.start()
+        self.assertEqual(self.ask("SELECT count(*) FROM events"), [[0]])
         self.load([first + 1])  # their hour is looked at
         self.load([first + HOUR])  # and then this one
         self.await_true(lambda: self.ask("SELECT sum(n) FROM usage") == [[15]], "both hours count")

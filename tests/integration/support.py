@@ -6,6 +6,7 @@ are removed, and every wait has an end.
 
 import ctypes
 import functools
+import glob
 import http.client
 import json
 import os
@@ -262,6 +263,15 @@ class NodeTest(unittest.TestCase):
         self.addCleanup(node.kill)
         self.addCleanup(self._check_no_crash, node)
         return node
+
+    def live_at(self, moment):
+        """What this test starts from now on takes `moment` for now."""
+        found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        self.assertTrue(found, "faketime is missing: run tools/setup")
+        environment = {"LD_PRELOAD": found[0], "FAKETIME": f"{moment - int(time.time()):+d}s",
+                       "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        os.environ.update(environment)
+        self.addCleanup(lambda: [os.environ.pop(name, None) for name in environment])
 
     def _check_no_crash(self, node):
         """A test that only sees its connection break would not say why."""
