@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
+#include <set>
 
 #include <simdjson.h>
 
@@ -99,32 +99,23 @@ StatusOr<BatchId> ParseBatchId(std::string_view text) {
                  .revision = static_cast<std::uint32_t>(numbers[3])};
 }
 
-bool GroupWindow::Compare(const Group& group, const EpochRange& range,
-                          const std::vector<ChunkInfo>& listed, Epoch on_time, Epoch expired) {
-  std::map<std::string, bool> had;  // whether it is still there
+bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
+                          const std::vector<ChunkKey>& removed, Epoch on_time) {
+  std::set<std::string> had;
   for (const GroupBatch& batch : batches_) {
-    for (const std::string& key : batch.chunks) had.emplace(key, false);
+    had.insert(batch.chunks.begin(), batch.chunks.end());
     for (const std::string& key : batch.removed) had.erase(key);
   }
   Chunks fresh;
   for (const ChunkInfo& chunk : listed) {
-    const auto found = had.find(ToString(chunk.key));
-    if (found == had.end()) {
-      fresh.push_back(&chunk);
-    } else {
-      found->second = true;
-    }
+    if (!had.contains(ToString(chunk.key))) fresh.push_back(&chunk);
   }
   std::vector<std::string> gone;
-  for (const auto& [key, is_there] : had) {
-    if (is_there) continue;
-    const StatusOr<ChunkKey> chunk = ParseChunkKey(key);
-    if (chunk.ok() && chunk->epoch >= std::max(range.first, expired) &&
-        chunk->epoch < range.limit) {
-      gone.push_back(key);
-    }
+  for (const ChunkKey& key : removed) {
+    if (std::string text = ToString(key); had.contains(text)) gone.push_back(std::move(text));
   }
-  end_ = std::max(end_, range.limit.value());
+  std::sort(gone.begin(), gone.end());
+  end_ = std::max(end_, limit.value());
   const bool differs = !gone.empty() || !fresh.empty();
   if (group.files) {
     MakeFilesAgain(gone);

@@ -49,11 +49,11 @@ class GroupWindow {
   // All seconds before it were compared.
   std::uint64_t end() const { return end_; }
 
-  // Compares what is listed in `range`, by time, with what the group had of it, and makes batches
-  // of the differences. Chunks before `on_time` are late. Those before `expired` are not removed
-  // when they are not listed: their time was over. False: nothing differs.
-  bool Compare(const Group& group, const EpochRange& range, const std::vector<ChunkInfo>& listed,
-               Epoch on_time, Epoch expired = Epoch(0));
+  // Compares what is listed of the window up to `limit`, by time, with what the group had of it,
+  // and makes batches of what is new, and of what it had that is `removed`. What is only not listed
+  // stays: it has expired. Chunks before `on_time` are late. False: nothing differs.
+  bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
+               const std::vector<ChunkKey>& removed, Epoch on_time);
 
   BatchId IdOf(const Group& group, const GroupBatch& batch) const {
     return {.generation = group.generation,

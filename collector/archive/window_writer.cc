@@ -93,10 +93,9 @@ Status WindowWriter::WriteNew(const ArchiveWindow& window, const Chunks& chunks,
   std::vector<ChunkInfo> listed;
   for (const auto& [key, waiting] : chunks) listed.push_back(waiting.info);
   const bool is_late = target.part != 0 || record->end() >= target.limit();
-  const EpochRange range{.first = Epoch(target.first),
-                         .limit = Epoch(std::min(target.limit(), until.value()))};
-  record->Compare(GroupOf(target), range, listed, Epoch(is_late ? Group::kNever : 0),
-                  Epoch(Group::kNever));  // nothing is ever removed
+  const Epoch limit(std::min(target.limit(), until.value()));
+  record->Compare(GroupOf(target), limit, listed, /*removed=*/{},
+                  Epoch(is_late ? Group::kNever : 0));
   RETURN_IF_ERROR(options_.records->Write(target, *record));
   return MakeFiles(target, &*record, chunks);
 }

@@ -146,7 +146,7 @@ std::uint64_t GroupRunner::OldestNeeded(std::uint64_t now) const {
   return std::max(oldest, looked_at - std::min(looked_at, kHour));
 }
 
-// Events before it may be gone by themselves.
+// Events before it may not be listed any more.
 std::uint64_t GroupRunner::Expired(std::uint64_t now) const {
   constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
   const SharedState state = parts_.node->state();
@@ -459,9 +459,7 @@ Status GroupRunner::LookAtRanges() {
       const std::lock_guard lock(mutex_);
       ranges_.erase(key);
     }
-    RETURN_IF_ERROR(CommitSecond(
-        parts_.node,
-        {.bucket = kGroupsBucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}}));
+    RETURN_IF_ERROR(RemoveChunks(parts_.node, kGroupsBucket, {key}));
   }
   return OkStatus();
 }
@@ -474,9 +472,7 @@ Status GroupRunner::Forget(std::uint64_t oldest) {
       ++at;
       continue;
     }
-    Commit commit{.bucket = kGroupsBucket, .epoch = Epoch(start), .dc = "1"};
-    for (const ChunkKey& key : held.stored) commit.chunks.push_back(RemovalLine(key));
-    if (!commit.chunks.empty()) RETURN_IF_ERROR(CommitSecond(parts_.node, std::move(commit)));
+    RETURN_IF_ERROR(RemoveChunks(parts_.node, kGroupsBucket, held.stored));
     at = windows_.erase(at);
   }
   return OkStatus();
@@ -500,13 +496,11 @@ StatusOr<std::uint64_t> GroupRunner::Compare(const EpochRange& range, std::uint6
                        return group_.types.empty() || IsInNameList(chunk.key.type, group_.types);
                      });
       }
+      for (const ChunkKey& key : page.removed) {
+        windows[group_.WindowOf(key.epoch.value())].removed.push_back(key);
+      }
       from = page.next_from;
       end = from ? std::max(at, group_.WindowOf(from->value())) : range.limit.value();
-    }
-    // Windows whose chunks are all gone.
-    for (auto known = windows_.lower_bound(group_.WindowOf(at));
-         known != windows_.end() && known->first < end; ++known) {
-      windows.try_emplace(known->first);
     }
     for (const auto& [start, listed] : windows) {
       if (start >= end) break;
@@ -534,8 +528,8 @@ StatusOr<bool> GroupRunner::CompareWindow(const EpochRange& range, std::uint64_t
   // What comes to a window of files later is late, whoever asks for it.
   const bool is_late = on_time == 0 && !held.window->batches().empty();
   const Epoch first_on_time(is_late ? Group::kNever : on_time);
-  const Epoch expired(Expired(WallSeconds(parts_.clock->WallNow())));
-  const bool has_new = held.window->Compare(group_, range, listed.chunks, first_on_time, expired);
+  const bool has_new =
+      held.window->Compare(group_, range.limit, listed.chunks, listed.removed, first_on_time);
   held.is_changed = held.is_changed || has_new;
   if (has_new) RETURN_IF_ERROR(Save());
   held.digest = digest;

@@ -53,6 +53,7 @@ class GroupRunner {
   };
   struct Listed {  // of a window
     std::vector<ChunkInfo> chunks;
+    std::vector<ChunkKey> removed;
     std::uint64_t digest = 0;
   };
   struct Waiting {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 #include "base/event_origin.h"
 #include "base/hash.h"
@@ -223,19 +224,21 @@ StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_vie
   for (std::optional<Epoch> from = range.first; from && *from < range.limit;) {
     ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, hook_.bucket,
                                                            {.first = *from, .limit = range.limit}));
+    std::set<std::uint64_t> with_deletions;
+    for (const ChunkKey& key : page.removed) {
+      if (hook_.Wants(key)) with_deletions.insert(key.epoch.value());
+    }
     for (std::size_t i = 0; i < page.seconds.size();) {
       if (IsStopping()) return false;
       const std::uint64_t epoch = page.seconds[i].epoch.value();
       std::vector<ChunkInfo> chunks;  // of all dcs
-      bool has_removals = false;
       for (; i < page.seconds.size() && page.seconds[i].epoch.value() == epoch; ++i) {
         const std::vector<ChunkInfo>& listed = page.seconds[i].chunks;
-        // The revision is also of the lines that say what was removed, which are not listed.
-        has_removals = has_removals || page.seconds[i].revision != RevisionOf(listed);
         std::copy_if(listed.begin(), listed.end(), std::back_inserter(chunks),
                      [this](const ChunkInfo& chunk) { return hook_.Wants(chunk.key); });
       }
-      if (chunks.empty() && !has_removals) continue;  // there were none, or they have expired
+      // There were none, or they have expired.
+      if (chunks.empty() && !with_deletions.contains(epoch)) continue;
       // A program that has had events hears that all of them are deleted.
       if (chunks.empty() && !Knows(epoch)) {
         // Of an earlier hook of this name, or older than what is written down.

@@ -144,6 +144,9 @@ struct SecondsAnswer {
   std::vector<std::pair<std::string, Epoch>> watermarks;  // by dc
   // Too few homes could be asked: acknowledged commits may be missing, and no second is complete.
   bool partial = false;
+  // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
+  // more may also have expired, or been lost.
+  std::vector<ChunkKey> removed = {};
 };
 struct ClaimsAnswer {
   std::vector<ClaimVerdict> verdicts;  // in the order asked

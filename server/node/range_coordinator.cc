@@ -17,13 +17,21 @@ StatusOr<EpochRange> CheckRead(const Scene& scene, const std::string& bucket, Ep
 
 // Keeps the chunks that match and are not removed; seconds without any go. One whose matching
 // chunks were all removed stays, so that whoever keeps what it was sees its new revision.
-void ApplyFilter(const ChunkFilter& filter, std::vector<Second>* seconds) {
+// Returns the keys of matching chunks that were removed.
+std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>* seconds) {
   for (Second& second : *seconds) {
     std::erase_if(second.chunks,
                   [&](const ChunkInfo& chunk) { return !filter.Matches(chunk.key); });
   }
   std::erase_if(*seconds, [](const Second& second) { return second.chunks.empty(); });
-  for (Second& second : *seconds) LeaveOutRemoved(&second.chunks);
+  std::vector<ChunkKey> removed;
+  for (Second& second : *seconds) {
+    for (const ChunkInfo& line : second.chunks) {
+      if (IsRemoval(line.key)) removed.push_back(RemovedBy(line.key));
+    }
+    LeaveOutRemoved(&second.chunks);
+  }
+  return removed;
 }
 
 // Whether a page must be read again, and cannot yet.
@@ -77,11 +85,12 @@ void ListCoordinator::Conclude(Outbox* out) {
   Status status = page_.StatusUnlessPartial(input_.allow_partial);
   if (!status.ok()) return Fail(std::move(status), out);
   std::vector<Second> seconds = page_.TakeSeconds();
-  ApplyFilter(input_.filter, &seconds);
+  std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds);
   out->AnswerWith(SecondsAnswer{.seconds = std::move(seconds),
                                 .next_from = page_.next_from(),
                                 .watermarks = {page_.marks().begin(), page_.marks().end()},
-                                .partial = page_.partial()});
+                                .partial = page_.partial(),
+                                .removed = std::move(removed)});
   done_ = true;
 }
 

@@ -1,51 +1,11 @@
 """Hooks: a program beside the nodes gets every second, whatever happens to it and to them."""
 
-import http.server
 import json
 import signal
-import threading
 import time
-import urllib.parse
 
 import cluster
-
-
-class Program:
-    """Notes the events that it gets. `answer` says with which status, and what."""
-
-    def __init__(self, answer=lambda epoch, events: (200, b"")):
-        self.events = []
-        self.seconds = []  # with what came behind ?epoch=
-        program = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):  # noqa: N802 (named by http.server)
-                query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query))
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                events = [json.loads(line) for line in body.splitlines()]
-                status, text = program.answer(int(query["epoch"]), events)
-                if status == 200:
-                    program.events += events
-                    program.seconds.append(query)
-                self.send_response(status)
-                self.send_header("Content-Length", str(len(text)))
-                self.end_headers()
-                self.wfile.write(text)
-
-            def log_message(self, *_):
-                pass
-
-        self.answer = answer
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_port}/in"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def numbers(self):
-        return {event["n"] for event in self.events}
-
-    def stop(self):
-        self.server.shutdown()
-        self.server.server_close()
+from hook_program import Program
 
 
 class HookTest(cluster.ClusterTest):
@@ -170,28 +130,6 @@ class HookTest(cluster.ClusterTest):
         self.create("seen", program, "--store", "events:SEEN")
         self.await_true(lambda: not self.assert_done(first.cli(*answers)).stdout, 30,
                         "the answer goes")
-
-    def test_an_answer_outlives_events_that_expire(self):
-        first = self.members[0]
-        program = self.program(answer=lambda epoch, events: (200, b"{}" if events else b""))
-
-        def read(kind):
-            return self.assert_done(first.cli("read", "--from", "-2h", "--type", kind)).stdout
-
-        self.assert_done(first.cli("bucket", "set", "events", "--ttl", "1h", "--yes"))
-        self.await_well()
-        self.load(1, ago=3600 - 38)
-        self.assert_done(first.cli("bucket", "set", "events", "--ttl", "8d"))
-        self.await_well()
-        self.assert_done(first.cli("hook", "create", "seen", program.url, "--events", "--since",
-                                   "-2h", "--store", "events:SEEN"))
-        self.await_true(lambda: read("SEEN"), 30, "the answer is stored")
-        self.await_true(lambda: not read("WEB"), 60, "the event expires")
-        self.load(1)
-        self.await_true(lambda: len(program.events) == 2, 30, "a later one comes")
-        self.assert_done(first.cli("hook", "replay", "seen", "--from", "-2h"))
-        self.await_true(lambda: any("replay" in one for one in program.seconds), 30, "it is done")
-        self.assertEqual(len(read("SEEN").splitlines()), 2)
 
     def test_nothing_stays_of_a_removed_hook(self):
         first = self.members[0]

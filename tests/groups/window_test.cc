@@ -14,6 +14,7 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kStart = 1'428'415'020;  // a multiple of 60
+constexpr Epoch kLimit{kStart + 60};
 constexpr Epoch kOnTime{0};
 
 Group SomeGroup(bool files = false) {
@@ -25,7 +26,7 @@ ChunkInfo Chunk(std::uint64_t second, std::uint64_t number, std::uint32_t bytes 
 }
 
 EpochRange All() {
-  return {.first = Epoch(kStart), .limit = Epoch(kStart + 60)};
+  return {.first = Epoch(kStart), .limit = kLimit};
 }
 
 TEST(GroupTest, IsReadAsItWasWritten) {
@@ -68,19 +69,22 @@ TEST(BatchIdTest, IsReadAsItWasWritten) {
 
 TEST(GroupWindowTest, CutsBatchesByTheirBytes) {
   GroupWindow window(kStart);
-  EXPECT_TRUE(window.Compare(SomeGroup(), All(),
-                             {Chunk(0, 1), Chunk(0, 2), Chunk(1, 1), Chunk(2, 1, 5000)}, kOnTime));
+  EXPECT_TRUE(window.Compare(SomeGroup(), kLimit,
+                             {Chunk(0, 1), Chunk(0, 2), Chunk(1, 1), Chunk(2, 1, 5000)}, {},
+                             kOnTime));
   ASSERT_EQ(window.batches().size(), 3);
   EXPECT_EQ(window.batches()[0].chunks.size(), 2);
   EXPECT_EQ(window.batches()[2].bytes, 5000);  // a chunk is never cut
-  EXPECT_FALSE(window.Compare(SomeGroup(), All(),
-                              {Chunk(0, 1), Chunk(0, 2), Chunk(1, 1), Chunk(2, 1, 5000)}, kOnTime));
+  EXPECT_FALSE(window.Compare(SomeGroup(), kLimit,
+                              {Chunk(0, 1), Chunk(0, 2), Chunk(1, 1), Chunk(2, 1, 5000)}, {},
+                              kOnTime));
 }
 
 TEST(GroupWindowTest, WhatIsAddedLaterComesAsLate) {
   GroupWindow window(kStart);
-  window.Compare(SomeGroup(), All(), {Chunk(5, 1)}, kOnTime);
-  window.Compare(SomeGroup(), All(), {Chunk(3, 1), Chunk(5, 1), Chunk(7, 1)}, Epoch(kStart + 6));
+  window.Compare(SomeGroup(), kLimit, {Chunk(5, 1)}, {}, kOnTime);
+  window.Compare(SomeGroup(), kLimit, {Chunk(3, 1), Chunk(5, 1), Chunk(7, 1)}, {},
+                 Epoch(kStart + 6));
   ASSERT_EQ(window.batches().size(), 3);
   EXPECT_EQ(window.batches()[1].chunks, std::vector<std::string>{ToString(Chunk(3, 1).key)});
   EXPECT_TRUE(window.batches()[1].late);
@@ -89,8 +93,10 @@ TEST(GroupWindowTest, WhatIsAddedLaterComesAsLate) {
 
 TEST(GroupWindowTest, WhatIsRemovedIsNamedOnce) {
   GroupWindow window(kStart);
-  window.Compare(SomeGroup(), All(), {Chunk(5, 1), Chunk(6, 1)}, kOnTime);
-  const auto compare = [&] { return window.Compare(SomeGroup(), All(), {Chunk(6, 1)}, kOnTime); };
+  window.Compare(SomeGroup(), kLimit, {Chunk(5, 1), Chunk(6, 1)}, {}, kOnTime);
+  const auto compare = [&] {
+    return window.Compare(SomeGroup(), kLimit, {Chunk(6, 1)}, {Chunk(5, 1).key}, kOnTime);
+  };
   EXPECT_TRUE(compare());
   EXPECT_FALSE(compare());
   EXPECT_EQ(window.batches()[1].removed, std::vector<std::string>{ToString(Chunk(5, 1).key)});
@@ -103,9 +109,9 @@ TEST(GroupWindowTest, WhatIsLeftOfAChunkIsNotNewToWhoHadIt) {
   const ChunkInfo other = Chunk(5, 78);  // of the same second, and late
   for (const bool is_done : {false, true}) {
     GroupWindow window(kStart);
-    window.Compare(SomeGroup(), All(), {whole}, kOnTime);
+    window.Compare(SomeGroup(), kLimit, {whole}, {}, kOnTime);
     if (is_done) window.Finish({7, kStart, 1, 0}, "");
-    window.Compare(SomeGroup(), All(), {rest, other}, kOnTime);
+    window.Compare(SomeGroup(), kLimit, {rest, other}, {whole.key}, kOnTime);
     ASSERT_EQ(window.batches().size(), 3);
     EXPECT_EQ(window.batches()[1].removed, std::vector<std::string>{ToString(whole.key)});
     EXPECT_EQ(window.batches()[1].chunks.size(), is_done ? 1 : 0);
@@ -115,32 +121,31 @@ TEST(GroupWindowTest, WhatIsLeftOfAChunkIsNotNewToWhoHadIt) {
 }
 
 TEST(GroupWindowTest, WhatHasExpiredIsNotRemoved) {
-  GroupWindow window(kStart);
-  window.Compare(SomeGroup(), All(), {Chunk(5, 1), Chunk(30, 1)}, kOnTime);
-  EXPECT_FALSE(window.Compare(SomeGroup(), All(), {}, kOnTime, Epoch(kStart + 31)));
-  EXPECT_TRUE(window.Compare(SomeGroup(), All(), {}, kOnTime, Epoch(kStart + 30)));
-  ASSERT_EQ(window.batches().size(), 2);
-  EXPECT_EQ(window.batches()[1].removed.size(), 1);
+  for (const Group& group : {SomeGroup(), SomeGroup(true)}) {
+    GroupWindow window(kStart);
+    window.Compare(group, kLimit, {Chunk(5, 1), Chunk(30, 1)}, {}, kOnTime);
+    const std::string before = window.Encode();
+    EXPECT_FALSE(window.Compare(group, kLimit, {}, {}, kOnTime));
+    EXPECT_EQ(window.Encode(), before);
+  }
 }
 
-TEST(GroupWindowTest, WhatWasNotListedIsNotRemoved) {
+TEST(GroupWindowTest, WhatItNeverHadIsNotRemoved) {
   GroupWindow window(kStart);
-  window.Compare(SomeGroup(), All(), {Chunk(5, 1), Chunk(50, 1)}, kOnTime);
-  const EpochRange part{.first = Epoch(kStart + 10), .limit = Epoch(kStart + 60)};
-  EXPECT_FALSE(window.Compare(SomeGroup(), part, {Chunk(50, 1)}, kOnTime));
+  EXPECT_FALSE(window.Compare(SomeGroup(), kLimit, {}, {Chunk(5, 1).key}, kOnTime));
 }
 
 TEST(GroupWindowTest, AFileThatLosesChunksIsMadeAgain) {
   const Group group = SomeGroup(true);
   GroupWindow window(kStart);
-  window.Compare(group, All(), {Chunk(5, 1), Chunk(6, 1)}, kOnTime);
+  window.Compare(group, kLimit, {Chunk(5, 1), Chunk(6, 1)}, {}, kOnTime);
   const BatchId first{7, kStart, 1, 0};
   EXPECT_TRUE(window.Finish(first, "both"));
   EXPECT_TRUE(window.IsReportDue(group));
   EXPECT_TRUE(window.Finish({7, kStart, 0, 0}, window.ResultsDigest()));
   EXPECT_FALSE(window.HasOpen(group));
 
-  EXPECT_TRUE(window.Compare(group, All(), {Chunk(6, 1)}, kOnTime));
+  EXPECT_TRUE(window.Compare(group, kLimit, {Chunk(6, 1)}, {Chunk(5, 1).key}, kOnTime));
   ASSERT_EQ(window.batches().size(), 1);
   EXPECT_EQ(window.batches()[0].chunks, std::vector<std::string>{ToString(Chunk(6, 1).key)});
   EXPECT_FALSE(window.Finish(first, "both"));  // who made it with both is too late
@@ -151,7 +156,7 @@ TEST(GroupWindowTest, AFileThatLosesChunksIsMadeAgain) {
 
 TEST(GroupWindowTest, TellsByItsLinesWhetherSomethingIsOpen) {
   GroupWindow window(kStart);
-  window.Compare(SomeGroup(), All(), {Chunk(5, 1)}, kOnTime);
+  window.Compare(SomeGroup(), kLimit, {Chunk(5, 1)}, {}, kOnTime);
   const auto lines = [&] {
     const std::string text = window.Encode();
     return std::count(text.begin(), text.end(), '\n');
@@ -234,7 +239,7 @@ class World {
   bool Compare() {
     std::vector<ChunkInfo> listed;
     for (const auto& [key, chunk] : store_) listed.push_back(chunk);
-    return window_.Compare(group_, All(), listed, kOnTime);
+    return window_.Compare(group_, kLimit, listed, removed_, kOnTime);
   }
 
   void Take() {
@@ -264,7 +269,8 @@ class World {
         break;
       }
       case 1:
-        if (!store_.empty()) store_.erase(std::next(store_.begin(), Below(store_.size())));
+        if (store_.empty()) break;
+        removed_.push_back(store_.extract(std::next(store_.begin(), Below(store_.size()))).key());
         break;
       case 2:
         Compare();
@@ -287,6 +293,7 @@ class World {
   std::mt19937_64 random_;
   GroupWindow window_;
   std::map<ChunkKey, ChunkInfo> store_;
+  std::vector<ChunkKey> removed_;
   std::vector<Work> work_;
   std::map<std::uint32_t, std::vector<std::string>> files_;
   std::uint64_t numbers_ = 0;

@@ -76,7 +76,7 @@ class RemovalTest : public ThreeNodesFixture {
     }
     for (const AskPeer& asked : TakeAsked<ReplicaScan>()) Reply(asked, ScanReply{});
   }
-  Second List(const std::vector<ChunkInfo>& lines, const ChunkFilter& filter = {}) {
+  SecondsAnswer Page(const std::vector<ChunkInfo>& lines, const ChunkFilter& filter = {}) {
     Step(ListSecondsInput{.request = RequestId(2),
                           .bucket = "events",
                           .range = {Epoch(kNow - 10), Epoch(kNow)},
@@ -84,7 +84,10 @@ class RemovalTest : public ThreeNodesFixture {
     AnswerScans({.epoch = Epoch(kNow - 5), .dc = "1", .chunks = lines});
     const auto answers = Take<Answer>();
     EXPECT_THAT(answers, SizeIs(1));
-    const auto& seconds = std::get<SecondsAnswer>(answers.at(0).value).seconds;
+    return std::get<SecondsAnswer>(answers.at(0).value);
+  }
+  Second List(const std::vector<ChunkInfo>& lines, const ChunkFilter& filter = {}) {
+    const std::vector<Second> seconds = Page(lines, filter).seconds;
     return seconds.empty() ? Second() : seconds.front();
   }
 };
@@ -157,6 +160,12 @@ TEST_F(RemovalTest, ListsLeaveOutWhatIsRemovedAndTheRevisionTells) {
   EXPECT_EQ(none.epoch, Epoch(kNow - 5));
   EXPECT_THAT(none.chunks, IsEmpty());
   EXPECT_EQ(List(after, {.type = "OTHER"}).epoch, Epoch());
+}
+
+TEST_F(RemovalTest, AListTellsWhatWasRemoved) {
+  const std::vector<ChunkInfo> lines = {InfoOf(1), InfoOf(2), RemovalLine(KeyOf(1))};
+  EXPECT_THAT(Page(lines).removed, ElementsAre(KeyOf(1)));
+  EXPECT_THAT(Page(lines, {.type = "OTHER"}).removed, IsEmpty());
 }
 
 TEST_F(RemovalTest, AGetBelievesTheFirstHomeThatSaysRemoved) {

@@ -1,0 +1,103 @@
+"""Events that expire are not deleted: what exports, groups, and hooks made of them stays.
+
+Events keep the ttl that they were written with, so the bucket's present ttl does not tell which
+have expired. In each test, some expire early, and later another one is deleted.
+"""
+
+import glob
+import json
+import os
+import time
+
+import peers
+import support
+from hook_program import Program
+
+HOUR = 3600
+EXPIRES, IS_DELETED, STAYS = 1, 2, 3
+
+
+class ExpiryTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.first = int(time.time()) // 600 * 600 - 1800
+        self.cli("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.load(EXPIRES, self.first)
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.load(IS_DELETED, self.first + 600)
+        self.load(STAYS, self.first + 601)
+
+    def cli(self, *arguments, **options):
+        return self.assert_done(self.node.cli(*arguments, **options)).stdout
+
+    def lines(self, *arguments):
+        return [json.loads(line) for line in self.cli(*arguments).splitlines()]
+
+    def load(self, number, second):
+        event = {"timestamp": second, "type": "WEB", "n": number}
+        self.cli("load", "-", stdin=json.dumps(event).encode())
+
+    def stored(self, kind):
+        return [one["n"] for one in self.lines("read", "--from", self.first, "--type", kind)]
+
+    def expire_one_and_delete_another(self):
+        self.stop(self.node)
+        self.live_at(self.first + 2 * HOUR)
+        self.node = self.start()
+        self.cli("delete", "--from", self.first + 600, "--to", self.first + 601, "--type", "WEB",
+                 "--yes")
+        self.assertEqual(self.stored("WEB"), [STAYS])
+
+    def await_true(self, is_true, what):
+        deadline = time.monotonic() + 60
+        while not is_true():
+            self.assertLess(time.monotonic(), deadline, what)
+            time.sleep(0.2)
+
+    def test_an_export_keeps_them_in_its_files(self):
+        folder = os.path.join(self.root, "files")
+
+        def export():
+            self.cli("export", folder, "--from", self.first, "--to", self.first + 1200)
+            numbers = []
+            for path in glob.glob(folder + "/**/*.ndjson.*", recursive=True):
+                with open(path, "rb") as file:
+                    numbers += [one["n"] for one in peers.events_of(file.read(), path)]
+            return sorted(numbers)
+
+        self.assertEqual(export(), [EXPIRES, IS_DELETED, STAYS])
+        self.expire_one_and_delete_another()
+        self.assertEqual(export(), [EXPIRES, STAYS])
+
+    def test_a_group_does_not_take_them_back(self):
+        lines = []
+
+        def consume(count):
+            lines.extend(self.lines("consume", "all", "--with-key", "--for", 2))
+            return len(lines) >= count
+
+        self.cli("group", "create", "all", "--from", self.first)
+        self.await_true(lambda: consume(3), "all events come")
+        keys = {one["event"]["n"]: one["key"] for one in lines}
+        self.expire_one_and_delete_another()
+        self.await_true(lambda: consume(4), "the deletion is told")
+        self.assertEqual(lines[3:], [{"removed": keys[IS_DELETED]}])
+
+    def test_a_hook_keeps_its_answers_to_them(self):
+        program = Program(lambda epoch, events: (200, json.dumps(events[0]).encode() if events
+                                                 else b""))
+        self.addCleanup(program.stop)
+        self.cli("hook", "create", "seen", program.url, "--events", "--since", self.first,
+                 "--type", "WEB", "--store", "events:SEEN")
+        self.await_true(lambda: len(self.stored("SEEN")) == 3, "all are answered")
+        # A removal in its second, of something else.
+        self.cli("load", "-", stdin=json.dumps({"timestamp": self.first, "type": "API"}).encode())
+        self.cli("delete", "--from", self.first, "--to", self.first + 1, "--type", "API", "--yes")
+        self.expire_one_and_delete_another()
+        self.await_true(lambda: IS_DELETED not in self.stored("SEEN"), "the deletion is followed")
+        self.assertEqual(self.stored("SEEN"), [EXPIRES, STAYS])
+
+
+if __name__ == "__main__":
+    support.main()
