@@ -67,6 +67,7 @@ class DeleteTest(support.NodeTest):
         self.assertEqual((self.events(), self.events("--where", where)), (90, 0))
         self.assertIn(b"nothing to delete", self.cli(
             "delete", *self.range, "--where", where, "--yes").stdout)
+        self.assertIn(b"misspelt", self.cli("delete", *self.range, "--where", "nn = 1").stderr)
         self.cli("delete", *self.range, "--where", "n < 50 AND nothing IS NULL", "--yes")
         self.assertEqual(self.events(), 45)
         for _ in range(3):

@@ -8,6 +8,7 @@
 #include "base/checksum.h"
 #include "base/random.h"
 #include "crunch/chunk_codec.h"
+#include "query/sql.h"
 #include "tools/carillon/second_list.h"
 
 namespace carillon {
@@ -84,6 +85,11 @@ Status Define(Client* client, const std::string& bucket, const std::string& type
 Status Undefine(Client* client, const std::string& bucket, const ChunkKey& key) {
   return client->CommitSecond(
       {.bucket = bucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}});
+}
+
+bool DefinedView::IsOf(const std::string& bucket) const {
+  const auto query = sql::ParseSql(view.sql, {});
+  return query.ok() && (*query)->bucket == bucket;
 }
 
 StatusOr<std::vector<DefinedView>> ReadDefinedViews(Client* client) {

@@ -29,6 +29,8 @@ struct DefinedView {
   std::string name;
   sql::View view;
   ChunkKey key;  // of the definition
+
+  bool IsOf(const std::string& bucket) const;  // whose events it groups
 };
 // By name. A definition that cannot be read is left out.
 StatusOr<std::vector<DefinedView>> ReadDefinedViews(Client* client);

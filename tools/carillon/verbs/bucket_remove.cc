@@ -8,7 +8,6 @@
 #include "collector/tenant/tenant_table.h"
 #include "crunch/dictionary.h"
 #include "hooks/hook.h"
-#include "query/sql.h"
 #include "tools/carillon/definitions.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/stop_signal.h"
@@ -50,13 +49,10 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
 
 // Views of its events would say nothing any more, and hooks would wait for ever.
 Status CheckUnread(Client* client, const std::string& bucket) {
-  ASSIGN_OR_RETURN(const auto views,
-                   ReadDefinitions(client, kViewsBucket, kFirstSecond, kViewType));
+  ASSIGN_OR_RETURN(const std::vector<DefinedView> views, ReadDefinedViews(client));
   std::vector<std::string> readers;
-  for (const Definition& one : views) {
-    ASSIGN_OR_RETURN(const auto view, sql::DecodeView(one.line));
-    const auto query = sql::ParseSql(view.second.sql, {});
-    if (query.ok() && (*query)->bucket == bucket) readers.push_back("view " + view.first);
+  for (const DefinedView& one : views) {
+    if (one.IsOf(bucket)) readers.push_back("view " + one.name);
   }
   ASSIGN_OR_RETURN(const auto hooks,
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));

@@ -6,7 +6,6 @@
 #include "client/range_removal.h"
 #include "crunch/dictionary.h"
 #include "follow/event_filter.h"
-#include "query/sql.h"
 #include "tools/carillon/definitions.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/input/time_text.h"
@@ -122,8 +121,7 @@ void TellWhatStays(Session* session, Client* client, const EpochRange& range,
   const bool has_expired = ttl != 0 && range.first.value() + ttl < Now().value() + 3600;
   const auto views = has_expired ? ReadDefinedViews(client) : std::vector<DefinedView>();
   for (const DefinedView& one : views.value_or(std::vector<DefinedView>())) {
-    const auto query = sql::ParseSql(one.view.sql, {});
-    if (!query.ok() || (*query)->bucket != bucket) continue;
+    if (!one.IsOf(bucket)) continue;
     fmt::print(stderr, "carillon: view {} keeps its groups of hours whose events have expired\n",
                one.name);
   }
@@ -170,6 +168,9 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
     RETURN_IF_ERROR(session->out().Write(content.empty() ? "nothing to delete in this range\n"
                                                          : TableOf(content, all)));
     RETURN_IF_ERROR(session->out().Flush());
+  }
+  if (content.empty() && others != nullptr) {
+    PrintError("no event meets the condition. A misspelt field is null: see carillon types");
   }
   hint.Give(client, session->options.bucket, range);
   TellWhatStays(session, client, range, content);
