@@ -20,6 +20,11 @@ Instant NodeHealth::AvoidedUntil(const std::string& endpoint) const {
   return seen == seen_.end() ? Instant() : seen->second.avoid_until;
 }
 
+bool NodeHealth::HasFailed(const std::string& endpoint) const {
+  const auto seen = seen_.find(endpoint);
+  return seen != seen_.end() && seen->second.failures > 0;
+}
+
 std::optional<Duration> NodeHealth::Patience() const {
   std::int64_t slowest = 0;
   for (const auto& [endpoint, seen] : seen_) {

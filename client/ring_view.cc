@@ -70,8 +70,21 @@ Target RingView::Find(const Aim& aim) const {
 }
 
 Target RingView::Pick(const Aim& aim) {
-  const std::lock_guard lock(mutex_);
-  return router_.Pick(aim, SystemClock().Now());
+  std::unique_lock lock(mutex_);
+  const Instant now = SystemClock().Now();
+  Target target = router_.Pick(aim, now);
+  const auto has_failed = [this](const Target& one) {
+    return router_.health()->HasFailed(one.endpoint);
+  };
+  if (!ring_aware_ || aim.kind != Aim::Kind::kAnyNode || !has_failed(target)) return target;
+  Target other = router_.Find(aim, now);
+  if (other.is_last_resort || has_failed(other)) return target;
+  if (MayFetch(kMinFetchInterval)) {
+    std::shared_ptr<Fetch> fetch = NewFetch(target.endpoint);
+    lock.unlock();
+    Start(std::move(fetch));
+  }
+  return other;
 }
 
 std::map<std::string, std::vector<std::size_t>> RingView::Group(
@@ -232,6 +245,7 @@ void RingView::HandleFetched(const std::shared_ptr<Fetch>& fetch, const Status& 
     std::unique_lock lock(mutex_);
     const Instant now = SystemClock().Now();
     if (status.ok()) (void)Adopt(*fetch);  // a state that cannot be is none: requests go on without
+    if (status.ok()) router_.health()->HandleAnswer(fetch->endpoint, std::nullopt, now);
     if (IsAway(status)) {
       router_.health()->HandleFailure(fetch->endpoint, now);
       const std::string next = router_.Pick({}, now).endpoint;

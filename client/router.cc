@@ -78,7 +78,19 @@ std::string Router::LastResort(const std::vector<std::string>& endpoints) const 
   });
 }
 
+bool Router::IsJoining(const std::string& endpoint) const {
+  return std::any_of(ring_->members.begin(), ring_->members.end(), [&](const Member& member) {
+    return member.address == endpoint && member.role == MemberRole::kJoining;
+  });
+}
+
 Target Router::FindAny(Instant now) const {
+  if (ring_ && turn_ < kAtSeed) {
+    const auto seed = std::find_if(seeds_.begin(), seeds_.end(), [&](const std::string& one) {
+      return !health_.HasFailed(one) && !health_.IsAvoided(one, now) && !IsJoining(one);
+    });
+    if (seed != seeds_.end()) return {.endpoint = *seed};
+  }
   std::vector<std::string> order = gateways_;
   if (!order.empty()) {
     const auto first = static_cast<std::ptrdiff_t>(turn_ % order.size());

@@ -195,6 +195,25 @@ TEST_F(RingClientTest, PassesByADeadPrimaryAtOnce) {
   EXPECT_GE(client_->counters().reroutes, 1u);
 }
 
+// A node that is silent costs whoever tries it the time of an attempt.
+TEST_F(RingClientTest, ListsDoNotTryANodeThatHasFailedUntilItHasToldTheRing) {
+  const auto list_until = [&](const auto& is_enough) {
+    while (!is_enough(client_->counters())) {
+      ASSERT_TRUE(client_->ListSeconds({.bucket = "events", .range = {Epoch(0), Epoch(9)}}).ok());
+    }
+  };
+  const std::string gone = servers_[0].endpoint();
+  const std::string back = servers_[1].endpoint();
+  servers_[1].FailNext({{grpc::StatusCode::UNAVAILABLE, "once"}});
+  list_until([&](ClientCounters so_far) { return so_far.requests[back] >= 3; });
+
+  servers_[0].Stop();
+  ClientCounters before = client_->counters();
+  list_until(
+      [&](const ClientCounters& now) { return now.ring_fetches >= before.ring_fetches + 5; });
+  EXPECT_LE(client_->counters().requests[gone], before.requests[gone] + 1);
+}
+
 // Its clock may be off, or it has not heard of the bucket.
 TEST_F(RingClientTest, AsksAnotherHomeBeforeItBelievesThatAWriteIsRefused) {
   const std::string large(20'000, 'x');  // small ones go in batches first

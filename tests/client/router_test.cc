@@ -212,7 +212,21 @@ TEST_F(RouterTest, NamesTheNextHomeOfAMiss) {
   EXPECT_EQ(Router({"s:1"}).NextHome(read_, {}, now_), "");
 }
 
+TEST_F(RouterTest, BeginsWithASeedThatHasNotFailed) {
+  Router router({"s:1", "t:1"});
+  router.Adopt(RingOf(FourMembers(7)));
+  EXPECT_EQ(router.Pick(any_, now_).endpoint, "s:1");
+  router.health()->HandleFailure("s:1", now_);
+  now_ += NodeHealth::kMaxPause;
+  EXPECT_EQ(router.Pick(any_, now_).endpoint, "t:1");
+  router.health()->HandleFailure("t:1", now_);
+  EXPECT_EQ(router.Pick(any_, now_).endpoint, "c:1");
+}
+
 TEST_F(RouterTest, GivesWhatIsForAnybodyToTheMembersInTurn) {
+  for (std::uint64_t i = 0; i < Router::kAtSeed; ++i) {
+    EXPECT_EQ(router_.Pick(any_, now_).endpoint, "s:1");
+  }
   std::vector<std::string> asked;
   for (int i = 0; i < 5; ++i) asked.push_back(router_.Pick(any_, now_).endpoint);
   EXPECT_THAT(asked, ElementsAre("a:1", "b:1", "c:1", "d:1", "a:1"));
@@ -223,8 +237,11 @@ TEST_F(RouterTest, GivesWhatIsForAnybodyToTheMembersInTurn) {
 TEST_F(RouterTest, AsksNoJoiningMemberForAnything) {
   ClusterState state = FourMembers(8);
   state.members[1].role = MemberRole::kJoining;
-  router_.Adopt(RingOf(std::move(state)));
-  for (int i = 0; i < 6; ++i) EXPECT_NE(router_.Pick(any_, now_).endpoint, "b:1");
+  Router router({"b:1"});
+  router.Adopt(RingOf(std::move(state)));
+  for (std::uint64_t i = 0; i < 2 * Router::kAtSeed; ++i) {
+    EXPECT_NE(router.Pick(any_, now_).endpoint, "b:1");
+  }
 }
 
 TEST_F(RouterTest, GroupsKeysByTheirPrimaries) {

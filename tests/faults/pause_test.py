@@ -23,6 +23,17 @@ class PauseTest(cluster.ClusterTest):
         self.assertLess(max(times), 1)
         self.finish()
 
+    def test_verbs_do_not_wait_for_a_stopped_node(self):
+        self.make_cluster(3)
+        asked = self.members[0]
+        self.assert_done(asked.cli("group", "create", "all"))
+        for stopped in self.members[1:]:
+            stopped.signal(signal.SIGSTOP)
+            for verb in ("bucket", "group", "hook", "view"):
+                self.assert_done(asked.cli("--timeout", 8, verb, "list"))  # less than an attempt
+            stopped.signal(signal.SIGCONT)
+            self.await_well()
+
     def list_seconds(self, member):
         with member.client() as client:
             began = cluster.now()
