@@ -22,7 +22,7 @@ Instant NodeHealth::AvoidedUntil(const std::string& endpoint) const {
 
 bool NodeHealth::HasFailed(const std::string& endpoint) const {
   const auto seen = seen_.find(endpoint);
-  return seen != seen_.end() && seen->second.failures > 0;
+  return seen != seen_.end() && seen->second.failures > 0 && !seen->second.lives;
 }
 
 std::optional<Duration> NodeHealth::Patience() const {
@@ -72,10 +72,18 @@ void NodeHealth::HandleAnswer(const std::string& endpoint, std::optional<Duratio
   seen.avoid_until = seen.slow ? now + kSlowPause : Instant();
 }
 
+void NodeHealth::HandleSignOfLife(const std::string& endpoint) {
+  if (!HasFailed(endpoint)) return;
+  Seen& seen = seen_[endpoint];
+  seen.lives = true;
+  if (seen.trying) seen.avoid_until = Instant();
+}
+
 void NodeHealth::HandleFailure(const std::string& endpoint, Instant now) {
   Seen& seen = seen_[endpoint];
   if (seen.avoid_until > now && !seen.trying && seen.failures > 0) return;
   ++seen.failures;
+  seen.lives = false;
   seen.trying = false;
   seen.avoid_until = now + PauseAfter(seen.failures);
 }

@@ -73,12 +73,10 @@ Target RingView::Pick(const Aim& aim) {
   std::unique_lock lock(mutex_);
   const Instant now = SystemClock().Now();
   Target target = router_.Pick(aim, now);
-  const auto has_failed = [this](const Target& one) {
-    return router_.health()->HasFailed(one.endpoint);
-  };
-  if (!ring_aware_ || aim.kind != Aim::Kind::kAnyNode || !has_failed(target)) return target;
-  Target other = router_.Find(aim, now);
-  if (other.is_last_resort || has_failed(other)) return target;
+  if (aim.kind != Aim::Kind::kAnyNode || !router_.health()->HasFailed(target.endpoint))
+    return target;
+  Target other{.endpoint = router_.NextSound(now)};
+  if (other.endpoint.empty()) return target;
   if (MayFetch(kMinFetchInterval)) {
     std::shared_ptr<Fetch> fetch = NewFetch(target.endpoint);
     lock.unlock();
@@ -245,7 +243,7 @@ void RingView::HandleFetched(const std::shared_ptr<Fetch>& fetch, const Status& 
     std::unique_lock lock(mutex_);
     const Instant now = SystemClock().Now();
     if (status.ok()) (void)Adopt(*fetch);  // a state that cannot be is none: requests go on without
-    if (status.ok()) router_.health()->HandleAnswer(fetch->endpoint, std::nullopt, now);
+    if (!IsAway(status)) router_.health()->HandleSignOfLife(fetch->endpoint);
     if (IsAway(status)) {
       router_.health()->HandleFailure(fetch->endpoint, now);
       const std::string next = router_.Pick({}, now).endpoint;
@@ -281,7 +279,7 @@ Status RingView::Adopt(const Fetch& fetch) {
   if (!state) return OkStatus();
   std::set<std::string> members;
   for (const Member& member : state->members) members.insert(member.address);
-  if (router_.Adopt(std::make_shared<const ClusterState>(*std::move(state)))) {
+  if (router_.Adopt(std::make_shared<const ClusterState>(*std::move(state)), fetch.endpoint)) {
     frames_.SetMembers(std::move(members));
   }
   return OkStatus();

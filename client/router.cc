@@ -15,7 +15,7 @@ Router::Router(std::vector<std::string> seeds) : seeds_(std::move(seeds)) {
   CHECK(!seeds_.empty());
 }
 
-bool Router::Adopt(Ring ring) {
+bool Router::Adopt(Ring ring, const std::string& told_by) {
   if (newest_) {
     if (ring->cluster != newest_->cluster) return false;
     if (std::tie(ring->generation, ring->version) <=
@@ -23,6 +23,7 @@ bool Router::Adopt(Ring ring) {
       return false;
     }
   }
+  if (!newest_) teller_ = told_by;
   newest_ = std::move(ring);
   ring_ = newest_->members.size() > 1 ? newest_ : nullptr;
   gateways_.clear();
@@ -30,7 +31,11 @@ bool Router::Adopt(Ring ring) {
   for (const Member& member : newest_->members) {
     if (!ring_ || member.address.empty()) continue;
     known.insert(member.address);
-    if (member.role != MemberRole::kJoining) gateways_.push_back(member.address);
+    if (member.role != MemberRole::kJoining) {
+      gateways_.push_back(member.address);
+    } else if (member.address == teller_) {
+      teller_.clear();
+    }
   }
   health_.KeepOnly(known);
   return true;
@@ -78,24 +83,24 @@ std::string Router::LastResort(const std::vector<std::string>& endpoints) const 
   });
 }
 
-bool Router::IsJoining(const std::string& endpoint) const {
-  return std::any_of(ring_->members.begin(), ring_->members.end(), [&](const Member& member) {
-    return member.address == endpoint && member.role == MemberRole::kJoining;
-  });
-}
-
-Target Router::FindAny(Instant now) const {
-  if (ring_ && turn_ < kAtSeed) {
-    const auto seed = std::find_if(seeds_.begin(), seeds_.end(), [&](const std::string& one) {
-      return !health_.HasFailed(one) && !health_.IsAvoided(one, now) && !IsJoining(one);
-    });
-    if (seed != seeds_.end()) return {.endpoint = *seed};
-  }
+std::vector<std::string> Router::InTurn() const {
   std::vector<std::string> order = gateways_;
   if (!order.empty()) {
     const auto first = static_cast<std::ptrdiff_t>(turn_ % order.size());
     std::rotate(order.begin(), order.begin() + first, order.end());
   }
+  if (ring_ && turn_ < kAtSeed && !teller_.empty()) order.insert(order.begin(), teller_);
+  return order;
+}
+
+std::string Router::NextSound(Instant now) const {
+  std::vector<std::string> order = InTurn();
+  std::erase_if(order, [this](const std::string& one) { return health_.HasFailed(one); });
+  return FirstGood(order, now);
+}
+
+Target Router::FindAny(Instant now) const {
+  std::vector<std::string> order = InTurn();
   order.insert(order.end(), seeds_.begin(), seeds_.end());
   Target target{.endpoint = FirstGood(order, now)};
   if (target.endpoint.empty()) {

@@ -212,21 +212,32 @@ TEST_F(RouterTest, NamesTheNextHomeOfAMiss) {
   EXPECT_EQ(Router({"s:1"}).NextHome(read_, {}, now_), "");
 }
 
-TEST_F(RouterTest, BeginsWithASeedThatHasNotFailed) {
+TEST_F(RouterTest, BeginsWithWhoHasToldTheRing) {
   Router router({"s:1", "t:1"});
-  router.Adopt(RingOf(FourMembers(7)));
-  EXPECT_EQ(router.Pick(any_, now_).endpoint, "s:1");
-  router.health()->HandleFailure("s:1", now_);
+  router.Adopt(RingOf(FourMembers(7)), "t:1");
+  Router unlucky = router;
+  for (std::uint64_t i = 0; i < Router::kAtSeed; ++i) {
+    EXPECT_EQ(router.Pick(any_, now_).endpoint, "t:1");
+  }
+  EXPECT_EQ(router.Pick(any_, now_).endpoint, "a:1");
+  // Nothing is known of the other seed: it may be of another ring by now.
+  unlucky.health()->HandleFailure("t:1", now_);
+  EXPECT_EQ(unlucky.Pick(any_, now_).endpoint, "a:1");
+}
+
+TEST_F(RouterTest, KnowsWhoIsSoundWhenPausesAreOver) {
+  Fail("a:1");
+  Fail("b:1");
   now_ += NodeHealth::kMaxPause;
-  EXPECT_EQ(router.Pick(any_, now_).endpoint, "t:1");
-  router.health()->HandleFailure("t:1", now_);
-  EXPECT_EQ(router.Pick(any_, now_).endpoint, "c:1");
+  EXPECT_EQ(router_.NextSound(now_), "c:1");
+  router_.health()->HandleSignOfLife("b:1");
+  EXPECT_EQ(router_.NextSound(now_), "b:1");
+  Fail("b:1");  // it tells the ring, and cannot serve
+  EXPECT_EQ(router_.health()->AvoidedUntil("b:1"), now_ + 2 * NodeHealth::kFirstPause);
+  EXPECT_TRUE(router_.health()->HasFailed("b:1"));
 }
 
 TEST_F(RouterTest, GivesWhatIsForAnybodyToTheMembersInTurn) {
-  for (std::uint64_t i = 0; i < Router::kAtSeed; ++i) {
-    EXPECT_EQ(router_.Pick(any_, now_).endpoint, "s:1");
-  }
   std::vector<std::string> asked;
   for (int i = 0; i < 5; ++i) asked.push_back(router_.Pick(any_, now_).endpoint);
   EXPECT_THAT(asked, ElementsAre("a:1", "b:1", "c:1", "d:1", "a:1"));
@@ -238,7 +249,7 @@ TEST_F(RouterTest, AsksNoJoiningMemberForAnything) {
   ClusterState state = FourMembers(8);
   state.members[1].role = MemberRole::kJoining;
   Router router({"b:1"});
-  router.Adopt(RingOf(std::move(state)));
+  router.Adopt(RingOf(std::move(state)), "b:1");
   for (std::uint64_t i = 0; i < 2 * Router::kAtSeed; ++i) {
     EXPECT_NE(router.Pick(any_, now_).endpoint, "b:1");
   }

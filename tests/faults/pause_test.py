@@ -26,7 +26,6 @@ class PauseTest(cluster.ClusterTest):
     def test_verbs_do_not_wait_for_a_stopped_node(self):
         self.make_cluster(3)
         asked = self.members[0]
-        self.assert_done(asked.cli("group", "create", "all"))
         for stopped in self.members[1:]:
             stopped.signal(signal.SIGSTOP)
             for verb in ("bucket", "group", "hook", "view"):
