@@ -41,10 +41,13 @@ class ExpiryTest(support.NodeTest):
     def stored(self, kind):
         return [one["n"] for one in self.lines("read", "--from", self.first, "--type", kind)]
 
-    def expire_one_and_delete_another(self):
+    def restart(self):
         self.stop(self.node)
-        self.live_at(self.first + 2 * HOUR)
         self.node = self.start()
+
+    def expire_one_and_delete_another(self):
+        self.live_at(self.first + 2 * HOUR)
+        self.restart()
         self.cli("delete", "--from", self.first + 600, "--to", self.first + 601, "--type", "WEB",
                  "--yes")
         self.assertEqual(self.stored("WEB"), [STAYS])
@@ -95,6 +98,7 @@ class ExpiryTest(support.NodeTest):
         self.cli("load", "-", stdin=json.dumps({"timestamp": self.first, "type": "API"}).encode())
         self.cli("delete", "--from", self.first, "--to", self.first + 1, "--type", "API", "--yes")
         self.expire_one_and_delete_another()
+        self.restart()  # so it looks at old seconds at once
         self.await_true(lambda: IS_DELETED not in self.stored("SEEN"), "the deletion is followed")
         self.assertEqual(self.stored("SEEN"), [EXPIRES, STAYS])
 

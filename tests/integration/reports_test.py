@@ -46,9 +46,10 @@ class ReportsTest(support.NodeTest):
         def at(seconds):
             return time.strftime("'%Y-%m-%d %H:%M:%S'", time.gmtime(self.first + seconds))
 
+        hours = 51 + time.gmtime().tm_hour % 6  # hours away from the end of a bin
         for bounds in ("true", f"t >= {at(DAY)}", f"t > {at(DAY)}", f"t > {at(DAY + 7 * HOUR)}",
                        f"t <= {at(3 * DAY)}", f"t < {at(3 * DAY)}", f"t = {at(2 * DAY)}",
-                       f"t BETWEEN {at(HOUR)} AND {at(3 * DAY + 13 * HOUR)}", "t > '-50h'",
+                       f"t BETWEEN {at(HOUR)} AND {at(3 * DAY + 13 * HOUR)}", f"t > '-{hours}h'",
                        f"t < {at(DAY)} OR customer = 1", "customer = 2"):
             for select in ("customer, sum(n)", "customer, sum(ms)", "customer, max(visitors)",
                            "t, max(visitors)"):

@@ -8,6 +8,7 @@ import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 
 import { launch, require } from './browser.mjs';
 import { Ring } from './ring.mjs';
@@ -246,13 +247,17 @@ test('Tail loses no event and shows none twice when its connection breaks', asyn
     const beats = await page.$$eval('.beat', (all) =>
       all.map((one) => [one.querySelector('h2').textContent, one.querySelectorAll('.event').length]),
     );
-    return beats.filter(([time]) => time >= clock(from) && time < clock(to));
+    const seconds = Array.from({ length: to - from }, (_, at) => clock(from + at));
+    return beats.filter(([time]) => seconds.includes(time));
   };
   // The last of them may still be on their way.
-  let same = 0;
-  for (const end = Date.now() + patienceMs; same < 3 && Date.now() < end; await sleep(500))
-    same = JSON.stringify(await shown()) === JSON.stringify(await stored()) ? same + 1 : 0;
-  assert.deepEqual(await shown(), await stored());
+  let pair = [];
+  for (let same = 0, end = Date.now() + patienceMs; same < 3 && Date.now() < end; await sleep(500)) {
+    pair = [await shown(), await stored()];
+    same = isDeepStrictEqual(...pair) ? same + 1 : 0;
+  }
+  assert.deepEqual(...pair);
+  assert.notDeepEqual(pair[0], []);
   await page.goto('about:blank');
   server.close();
 });
@@ -360,8 +365,12 @@ test('the browser complained of nothing', () => {
 });
 
 test('when the node dies, its page leads to the others', async () => {
+  await page.goto('about:blank');
+  const told = ['v1/nodes', 'v1/cluster'].map((path) =>
+    page.waitForEvent('requestfinished', (asked) => asked.url().endsWith(path)),
+  );
   await open('#/now');
-  await page.waitForResponse((answer) => answer.url().endsWith('v1/nodes'));
+  await Promise.all(told);
   ring.nodes.shift().child.kill('SIGKILL');
   await reads('.elsewhere', /This node does not answer.*node2/);
   await reads('.headline', /The node does not answer/);

@@ -2,7 +2,9 @@
 // the process that started it.
 
 import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -35,6 +37,17 @@ async function start(program, words) {
   throw new Error(`${program} did not start: ${log.join('').slice(-2000)}`);
 }
 
+/** Below those that the system gives to connections: a new node of the ring page takes the next ones. */
+async function freePort() {
+  for (;;) {
+    const port = 20000 + Math.floor(Math.random() * 12000);
+    const server = createServer().listen(port, '127.0.0.1');
+    const isFree = await once(server, 'listening').catch(() => false);
+    await new Promise((done) => server.close(done));
+    if (isFree) return port;
+  }
+}
+
 export class Ring {
   nodes = [];
   directory = mkdtempSync(join(tmpdir(), 'ring-'));
@@ -54,7 +67,7 @@ export class Ring {
   async addNode(name, ...words) {
     const node = await start('carillond', [
       ...['--name', name, '--data', join(this.directory, name)],
-      ...['--listen', '127.0.0.1:0', '--http', '127.0.0.1:0'],
+      ...['--listen', `127.0.0.1:${await freePort()}`, '--http', '127.0.0.1:0'],
       ...(this.nodes.length ? ['--join', this.nodes[0].grpc] : []),
       ...words,
     ]);
