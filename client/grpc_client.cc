@@ -216,6 +216,7 @@ void GrpcClient::ClaimAsync(const ClaimOrder& order, Duration timeout,
 
 StatusOr<SqlAnswer> GrpcClient::Query(const SqlQuestion& question,
                                       const SqlProgressCallback& progress) {
+  if (options_.endpoints.size() > 1) view_.WaitUntilReady();  // which finds one that answers
   return AskSql(&view_, options_, question, progress);
 }
 

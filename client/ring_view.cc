@@ -279,7 +279,8 @@ Status RingView::Adopt(const Fetch& fetch) {
   if (!state) return OkStatus();
   std::set<std::string> members;
   for (const Member& member : state->members) members.insert(member.address);
-  if (router_.Adopt(std::make_shared<const ClusterState>(*std::move(state)), fetch.endpoint)) {
+  const std::string teller = message.of_member() ? fetch.endpoint : "";
+  if (router_.Adopt(std::make_shared<const ClusterState>(*std::move(state)), teller)) {
     frames_.SetMembers(std::move(members));
   }
   return OkStatus();

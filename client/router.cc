@@ -31,11 +31,7 @@ bool Router::Adopt(Ring ring, const std::string& told_by) {
   for (const Member& member : newest_->members) {
     if (!ring_ || member.address.empty()) continue;
     known.insert(member.address);
-    if (member.role != MemberRole::kJoining) {
-      gateways_.push_back(member.address);
-    } else if (member.address == teller_) {
-      teller_.clear();
-    }
+    if (member.role != MemberRole::kJoining) gateways_.push_back(member.address);
   }
   health_.KeepOnly(known);
   return true;
@@ -89,7 +85,7 @@ std::vector<std::string> Router::InTurn() const {
     const auto first = static_cast<std::ptrdiff_t>(turn_ % order.size());
     std::rotate(order.begin(), order.begin() + first, order.end());
   }
-  if (ring_ && turn_ < kAtSeed && !teller_.empty()) order.insert(order.begin(), teller_);
+  if (ring_ && turn_ < kAtTeller && !teller_.empty()) order.insert(order.begin(), teller_);
   return order;
 }
 

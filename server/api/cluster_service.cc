@@ -34,6 +34,9 @@ grpc::ServerUnaryReactor* ClusterService::GetClusterState(grpc::CallbackServerCo
     response->set_unchanged(true);
   } else {
     ToProto(*state, response);
+    const Member* self = nullptr;
+    node_->Look([&](const Node& node) { self = state->FindMember(node.self()); });
+    response->set_of_member(self != nullptr && self->role != MemberRole::kJoining);
     auto* buckets = response->mutable_buckets();
     buckets->erase(std::remove_if(buckets->begin(), buckets->end(),
                                   [&](const v1::Bucket& bucket) {

@@ -216,7 +216,7 @@ TEST_F(RouterTest, BeginsWithWhoHasToldTheRing) {
   Router router({"s:1", "t:1"});
   router.Adopt(RingOf(FourMembers(7)), "t:1");
   Router unlucky = router;
-  for (std::uint64_t i = 0; i < Router::kAtSeed; ++i) {
+  for (std::uint64_t i = 0; i < Router::kAtTeller; ++i) {
     EXPECT_EQ(router.Pick(any_, now_).endpoint, "t:1");
   }
   EXPECT_EQ(router.Pick(any_, now_).endpoint, "a:1");
@@ -248,11 +248,8 @@ TEST_F(RouterTest, GivesWhatIsForAnybodyToTheMembersInTurn) {
 TEST_F(RouterTest, AsksNoJoiningMemberForAnything) {
   ClusterState state = FourMembers(8);
   state.members[1].role = MemberRole::kJoining;
-  Router router({"b:1"});
-  router.Adopt(RingOf(std::move(state)), "b:1");
-  for (std::uint64_t i = 0; i < 2 * Router::kAtSeed; ++i) {
-    EXPECT_NE(router.Pick(any_, now_).endpoint, "b:1");
-  }
+  router_.Adopt(RingOf(std::move(state)));
+  for (int i = 0; i < 6; ++i) EXPECT_NE(router_.Pick(any_, now_).endpoint, "b:1");
 }
 
 TEST_F(RouterTest, GroupsKeysByTheirPrimaries) {

@@ -3,6 +3,7 @@
 import signal
 
 import cluster
+import support
 
 
 class PauseTest(cluster.ClusterTest):
@@ -30,8 +31,18 @@ class PauseTest(cluster.ClusterTest):
             stopped.signal(signal.SIGSTOP)
             for verb in ("bucket", "group", "hook", "view"):
                 self.assert_done(asked.cli("--timeout", 8, verb, "list"))  # less than an attempt
+            for words in (["sql", "SELECT 1"], ["ring", "history"], ["tenant", "list"]):
+                self.assert_done(support.run_cli("--timeout", 8, *words,
+                                                 endpoint=f"{stopped.grpc},{asked.grpc}"))
             stopped.signal(signal.SIGCONT)
             self.await_well()
+
+    def test_verbs_pass_by_a_node_that_has_left(self):
+        self.make_cluster(4)
+        left = self.members[3]
+        self.change_ring(self.members[0], "leave", left.name)
+        self.await_true(lambda: left.name not in str(left.view()["members"]), 30, "it knows")
+        self.assert_done(left.cli("bucket", "create", "other"))
 
     def list_seconds(self, member):
         with member.client() as client:

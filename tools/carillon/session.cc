@@ -23,6 +23,11 @@ namespace {
 constexpr Duration kMemberTimeout = std::chrono::seconds(3);
 constexpr Duration kLookTimeout = std::chrono::seconds(1);
 
+bool IsUnanswered(const Status& status) {
+  return status.code() == StatusCode::kUnavailable ||
+         status.code() == StatusCode::kDeadlineExceeded;
+}
+
 }  // namespace
 
 Session::Session() : profile_(ReadProfile()) {
@@ -80,6 +85,20 @@ StatusOr<ClientOptions> Session::MakeClientOptions() const {
   return client_options;
 }
 
+// An admin's calls go to the first endpoint, and its changes are tried only once: so one that
+// answers is put first.
+StatusOr<ClientOptions> Session::MakeAdminOptions() const {
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  std::vector<std::string>& endpoints = client_options.endpoints;
+  for (auto one = endpoints.begin(); endpoints.size() > 1 && one != endpoints.end(); ++one) {
+    ASSIGN_OR_RETURN(const auto admin, AdminOf(*one));
+    if (IsUnanswered(admin->View().status())) continue;
+    std::rotate(endpoints.begin(), one, endpoints.end());
+    break;
+  }
+  return client_options;
+}
+
 void Session::BePatient() {
   patient_ = true;
   client_.reset();
@@ -96,14 +115,14 @@ StatusOr<Client*> Session::client() {
 
 StatusOr<ClusterAdmin*> Session::admin() {
   if (admin_ != nullptr) return admin_.get();
-  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeAdminOptions());
   ASSIGN_OR_RETURN(admin_, ClusterAdmin::Connect(std::move(client_options)));
   return admin_.get();
 }
 
 StatusOr<UserAdmin*> Session::users() {
   if (users_ != nullptr) return users_.get();
-  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeAdminOptions());
   ASSIGN_OR_RETURN(users_, UserAdmin::Connect(std::move(client_options)));
   return users_.get();
 }
@@ -118,11 +137,9 @@ StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& addr
 }
 
 std::string Session::ExplainFailure(const Status& status) const {
-  const bool is_unanswered =
-      status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded;
   const auto endpoints = ParseEndpoints(options.endpoint);
   const bool has_asked = client_ != nullptr || admin_ != nullptr || users_ != nullptr;
-  if (!is_unanswered || !has_asked || !endpoints.ok()) return Explain(status);
+  if (!IsUnanswered(status) || !has_asked || !endpoints.ok()) return Explain(status);
   for (const std::string& endpoint : *endpoints) {
     if (!IsAnybodyAt(endpoint, kLookTimeout)) continue;
     if (options.certs.empty() && WantsTls(endpoint, kLookTimeout)) {

@@ -62,6 +62,7 @@ class Session {
  private:
   bool AreOwn(const std::string& endpoints) const;
   StatusOr<ClientOptions> MakeClientOptions() const;
+  StatusOr<ClientOptions> MakeAdminOptions() const;
 
   StatusOr<std::optional<Profile>> profile_;
   std::string own_endpoints_;     // the profile's
