@@ -132,8 +132,9 @@ Status GroupRunner::Load() {
 // What a group has had is known as long as there can be events of it: else it would have them
 // again.
 std::uint64_t GroupRunner::OldestRecord(std::uint64_t now) const {
-  const std::uint64_t expired = Expired(now);
-  return expired - std::min(expired, kHour);
+  constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
+  const std::optional<std::uint64_t> ttl = Ttl();
+  return ttl ? now - std::min(now, *ttl + kMargin + kHour) : 0;  // no window is longer
 }
 
 // Nobody looks farther back than kMostBack, but for an export, which may be asked for a range
@@ -146,13 +147,12 @@ std::uint64_t GroupRunner::OldestNeeded(std::uint64_t now) const {
   return std::max(oldest, looked_at - std::min(looked_at, kHour));
 }
 
-// Events before it may not be listed any more.
-std::uint64_t GroupRunner::Expired(std::uint64_t now) const {
-  constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
+// Of the events' bucket; nullopt: for ever.
+std::optional<std::uint64_t> GroupRunner::Ttl() const {
   const SharedState state = parts_.node->state();
   const BucketProperties* const bucket = state->FindBucket(group_.bucket);
-  const bool is_for_ever = bucket == nullptr || bucket->ttl_seconds == 0;
-  return is_for_ever ? 0 : now - std::min(now, bucket->ttl_seconds) + kMargin;
+  if (bucket == nullptr || bucket->ttl_seconds == 0) return std::nullopt;
+  return bucket->ttl_seconds;
 }
 
 Status GroupRunner::ReadWindow(std::uint64_t start) {
@@ -377,7 +377,8 @@ Status GroupRunner::LookForward(std::uint64_t now) {
     end_ = std::max(end_, reached);
     return OkStatus();
   }
-  const std::uint64_t old = group_.WindowOf(now - std::min(now, kPatience));
+  const std::uint64_t patience = std::min(kPatience, Ttl().value_or(2 * kPatience) / 2);
+  const std::uint64_t old = group_.WindowOf(now - std::min(now, patience));
   if (end_ < old) {
     ASSIGN_OR_RETURN(end_, Compare({.first = Epoch(end_), .limit = Epoch(old)}, 0));
   }
@@ -399,11 +400,14 @@ StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
   while (from) {
     ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, group_.bucket,
                                                            {.first = *from, .limit = range.limit}));
+    const auto is_idle = [&](const std::string& dc) {
+      return !page.partial && std::ranges::find(page.idle_dcs, dc) != page.idle_dcs.end();
+    };
     for (const auto& [dc, sealed] : page.watermarks) {
-      if (sealed.value() + 1 < range.limit.value()) return false;
+      if (sealed.value() + 1 < range.limit.value() && !is_idle(dc)) return false;
     }
     for (const Second& second : page.seconds) {
-      if (!second.complete) return false;
+      if (!second.complete && !is_idle(second.dc)) return false;
     }
     from = page.next_from;
   }
@@ -414,11 +418,12 @@ StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
 Status GroupRunner::LookBack(std::uint64_t now) {
   if (end_ == Group::kNever) return OkStatus();
   const std::uint64_t oldest =
-      std::max({now - std::min(now, kMostBack), Expired(now), group_.since});
+      std::max({now - std::min(now, kMostBack), OldestRecord(now), group_.since});
   const auto next_window = [&](std::uint64_t epoch) {
     return group_.WindowOf(epoch + group_.window - 1);
   };
-  const std::uint64_t recent = group_.WindowOf(end_ - std::min(end_, kRecent));
+  // LookForward lists the last seconds again, but not of files.
+  const std::uint64_t recent = group_.WindowOf(end_ - std::min(end_, group_.files ? 0 : kRecent));
   for (std::uint64_t hour = oldest / kHour * kHour; hour < end_; hour += kHour) {
     std::uint64_t& again = look_again_[hour];
     if (again > now) continue;

@@ -67,7 +67,7 @@ class GroupRunner {
   Status Load();
   std::uint64_t OldestRecord(std::uint64_t now) const;
   std::uint64_t OldestNeeded(std::uint64_t now) const;
-  std::uint64_t Expired(std::uint64_t now) const;
+  std::optional<std::uint64_t> Ttl() const;
   Status ReadWindow(std::uint64_t start);
   Status Save();
 

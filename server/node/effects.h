@@ -147,6 +147,8 @@ struct SecondsAnswer {
   // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
   // more may also have expired, or been lost.
   std::vector<ChunkKey> removed = {};
+  // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
+  std::vector<std::string> idle_dcs = {};
 };
 struct ClaimsAnswer {
   std::vector<ClaimVerdict> verdicts;  // in the order asked

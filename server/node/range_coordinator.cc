@@ -86,11 +86,17 @@ void ListCoordinator::Conclude(Outbox* out) {
   if (!status.ok()) return Fail(std::move(status), out);
   std::vector<Second> seconds = page_.TakeSeconds();
   std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds);
+  std::vector<std::string> idle_dcs;
+  for (const auto& [dc, mark] : page_.marks()) {
+    if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
+      idle_dcs.push_back(dc);
+  }
   out->AnswerWith(SecondsAnswer{.seconds = std::move(seconds),
                                 .next_from = page_.next_from(),
                                 .watermarks = {page_.marks().begin(), page_.marks().end()},
                                 .partial = page_.partial(),
-                                .removed = std::move(removed)});
+                                .removed = std::move(removed),
+                                .idle_dcs = std::move(idle_dcs)});
   done_ = true;
 }
 

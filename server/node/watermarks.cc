@@ -80,8 +80,7 @@ Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& 
     bool is_new = false;  // a live writer that had sealed nothing then
     for (const auto& [number, one] : it->second) {
       const auto sealed = known.seals.find({dc, number});
-      const Writer writer = Find(dc, number, one);
-      const bool live = !writer.has_left && writer.heard_at + kWriterLifeSeconds >= now_seconds;
+      const bool live = Find(dc, number, one).IsLive(now_seconds);
       if (sealed == known.seals.end()) {
         is_new = is_new || live;
         continue;
@@ -95,6 +94,15 @@ Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& 
     if (!fresh) said->second = std::max(said->second, *mark);
   }
   return marks;
+}
+
+bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc,
+                               std::uint64_t now_seconds) const {
+  const auto writers = writers_.find({bucket, dc});
+  return writers != writers_.end() &&
+         std::any_of(writers->second.begin(), writers->second.end(), [&](const auto& one) {
+           return Find(dc, one.first, one.second).IsLive(now_seconds);
+         });
 }
 
 std::vector<HeardSeal> Watermarks::SealsOf(const std::string& bucket,

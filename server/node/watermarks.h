@@ -58,6 +58,8 @@ class Watermarks {
   Marks MarksOf(const std::string& bucket, std::uint64_t now_seconds) const {
     return MarksAfter(KnownOf(bucket), bucket, now_seconds);
   }
+  bool HasLiveWriter(const std::string& bucket, const std::string& dc,
+                     std::uint64_t now_seconds) const;
 
   // All that counts of a bucket, for another node: it hears each by Hear.
   std::vector<HeardSeal> SealsOf(const std::string& bucket, std::uint64_t now_seconds) const;
@@ -69,6 +71,9 @@ class Watermarks {
     bool has_left = false;
 
     void Hear(const Seal& seal, std::uint64_t heard_at);
+    bool IsLive(std::uint64_t now_seconds) const {
+      return !has_left && heard_at + kWriterLifeSeconds >= now_seconds;
+    }
   };
   using Writers = std::map<std::uint64_t, Writer>;
 

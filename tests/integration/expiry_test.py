@@ -87,6 +87,18 @@ class ExpiryTest(support.NodeTest):
         self.await_true(lambda: consume(4), "the deletion is told")
         self.assertEqual(lines[3:], [{"removed": keys[IS_DELETED]}])
 
+    def test_a_group_gets_a_late_event_in_the_last_minute_of_its_ttl(self):
+        def numbers():
+            return [one["n"] for one in self.lines("consume", "all", "--for", 2)]
+
+        self.cli("group", "create", "all", "--from", self.first + 1)
+        self.await_true(numbers, "it has begun")
+        self.load(4, self.first + 300)
+        self.cli("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.live_at(self.first + 300 + HOUR - 55)
+        self.restart()
+        self.await_true(lambda: 4 in numbers(), "it comes")
+
     def test_a_hook_keeps_its_answers_to_them(self):
         program = Program(lambda epoch, events: (200, json.dumps(events[0]).encode() if events
                                                  else b""))

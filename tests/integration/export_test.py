@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import subprocess
 import time
 import unittest
 
@@ -103,6 +104,24 @@ class ExportTest(support.NodeTest):
         unchanged = {name for name, data in before.items() if files[name] == data}
         self.assertEqual(len(unchanged), 2)
         self.assertEqual(sum(one["events"] for one in self.manifests(folder)), len(kept))
+
+    def test_a_service_does_not_wait_for_writers_that_have_gone(self):
+        folder = os.path.join(self.root, "files")
+        self.first = int(time.time()) - 30
+        wanted = self.load(5)
+        service = subprocess.Popen(
+            [support.CLI, "--endpoint", self.node.grpc, "export", folder, "--every", "10s",
+             "--from", str(self.first)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            preexec_fn=support.die_with_parent)
+        self.addCleanup(service.wait)
+        self.addCleanup(service.kill)
+        for more in (5, 0):  # late ones, in the last windows that it has written
+            deadline = time.monotonic() + 100
+            while sum(one["events"] for one in self.manifests(folder)) < len(wanted):
+                self.assertLess(time.monotonic(), deadline)
+                time.sleep(0.2)
+            self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+            wanted |= self.load(more) if more else set()
 
     def test_one_place_has_one_export_of_the_same_events(self):
         folder = os.path.join(self.root, "files")

@@ -33,6 +33,16 @@ TEST_F(WatermarksTest, AreTheLeastSealOfLiveWriters) {
   EXPECT_THAT(marks_.MarksOf("other", 100), IsEmpty());
 }
 
+TEST_F(WatermarksTest, TellWhetherAWriterLives) {
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 100));
+  Hear(1, 90);
+  EXPECT_TRUE(marks_.HasLiveWriter("e", "1", 100));
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "2", 100));
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 101 + Watermarks::kWriterLifeSeconds));
+  Hear(1 | Seal::kLeaves, 95);
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 100));
+}
+
 TEST_F(WatermarksTest, DoNotWaitForAWriterThatWentAway) {
   Hear(1, 90, 100);
   Hear(2, 400, 400);
