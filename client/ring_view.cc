@@ -73,8 +73,9 @@ Target RingView::Pick(const Aim& aim) {
   std::unique_lock lock(mutex_);
   const Instant now = SystemClock().Now();
   Target target = router_.Pick(aim, now);
-  if (aim.kind != Aim::Kind::kAnyNode || !router_.health()->HasFailed(target.endpoint))
+  if (aim.kind != Aim::Kind::kAnyNode || !router_.health()->HasFailed(target.endpoint)) {
     return target;
+  }
   Target other{.endpoint = router_.NextSound(now)};
   if (other.endpoint.empty()) return target;
   if (MayFetch(kMinFetchInterval)) {

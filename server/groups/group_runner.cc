@@ -130,11 +130,13 @@ Status GroupRunner::Load() {
 }
 
 // What a group has had is known as long as there can be events of it: else it would have them
-// again.
+// again. And as long as late ones are looked for: the ttl may be raised, and an export would then
+// write a late event over the file of those that have expired.
 std::uint64_t GroupRunner::OldestRecord(std::uint64_t now) const {
   constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
   const std::optional<std::uint64_t> ttl = Ttl();
-  return ttl ? now - std::min(now, *ttl + kMargin + kHour) : 0;  // no window is longer
+  if (!ttl) return 0;
+  return now - std::min(now, std::max(*ttl, kMostBack) + kMargin + kHour);  // no window is longer
 }
 
 // Nobody looks farther back than kMostBack, but for an export, which may be asked for a range
@@ -417,8 +419,7 @@ StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
 // For what was added late, and for what was removed.
 Status GroupRunner::LookBack(std::uint64_t now) {
   if (end_ == Group::kNever) return OkStatus();
-  const std::uint64_t oldest =
-      std::max({now - std::min(now, kMostBack), OldestRecord(now), group_.since});
+  const std::uint64_t oldest = std::max(now - std::min(now, kMostBack), group_.since);
   const auto next_window = [&](std::uint64_t epoch) {
     return group_.WindowOf(epoch + group_.window - 1);
   };

@@ -1,7 +1,7 @@
 """Events that expire are not deleted: what exports, groups, and hooks made of them stays.
 
 Events keep the ttl that they were written with, so the bucket's present ttl does not tell which
-have expired. In each test, some expire early, and later another one is deleted.
+have expired. One event here expires early, and another one can be deleted.
 """
 
 import glob
@@ -58,20 +58,31 @@ class ExpiryTest(support.NodeTest):
             self.assertLess(time.monotonic(), deadline, what)
             time.sleep(0.2)
 
-    def test_an_export_keeps_them_in_its_files(self):
+    def export(self):
+        """What its files have then."""
         folder = os.path.join(self.root, "files")
+        self.cli("export", folder, "--from", self.first, "--to", self.first + 1200)
+        numbers = []
+        for path in glob.glob(folder + "/**/*.ndjson.*", recursive=True):
+            with open(path, "rb") as file:
+                numbers += [one["n"] for one in peers.events_of(file.read(), path)]
+        return sorted(numbers)
 
-        def export():
-            self.cli("export", folder, "--from", self.first, "--to", self.first + 1200)
-            numbers = []
-            for path in glob.glob(folder + "/**/*.ndjson.*", recursive=True):
-                with open(path, "rb") as file:
-                    numbers += [one["n"] for one in peers.events_of(file.read(), path)]
-            return sorted(numbers)
-
-        self.assertEqual(export(), [EXPIRES, IS_DELETED, STAYS])
+    def test_an_export_keeps_them_in_its_files(self):
+        self.assertEqual(self.export(), [EXPIRES, IS_DELETED, STAYS])
         self.expire_one_and_delete_another()
-        self.assertEqual(export(), [EXPIRES, STAYS])
+        self.assertEqual(self.export(), [EXPIRES, STAYS])
+
+    def test_a_late_event_does_not_take_their_file(self):
+        before = self.export()
+        self.live_at(self.first + 3 * HOUR)
+        self.restart()
+        self.assertEqual(self.export(), before)
+        self.cli("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.assertEqual(self.export(), before)
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.load(4, self.first + 1)
+        self.assertEqual(self.export(), [*before, 4])
 
     def test_a_group_does_not_take_them_back(self):
         lines = []
