@@ -96,6 +96,13 @@ class ReportsTest(support.NodeTest):
                              "customer = 1")
         self.assertIn(b"is a view", said.stderr)
 
+    def test_a_bucket_stays_while_a_view_that_may_read_it_is_unreadable(self):
+        self.cli("bucket", "create", "shop")
+        self.cli("bucket", "create", "views", "--ttl", "forever")
+        self.cli("--bucket", "views", "load", "--time", 0, "-", stdin=b'{"type":"view"}')
+        self.assertNotEqual(self.node.cli("bucket", "remove", "shop", "--yes").returncode, 0)
+        self.assertIn("shop", self.cli("bucket", "list"))
+
     def test_groups_that_depend_on_the_present_are_refused(self):
         for view in (VIEW.replace("GROUP BY", "WHERE time + interval '1 day' > now() GROUP BY"),
                      VIEW.replace("sum(ms)", "count(*) FILTER (WHERE time > '-1h')")):

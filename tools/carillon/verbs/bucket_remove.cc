@@ -49,10 +49,14 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
 
 // Views of its events would say nothing any more, and hooks would wait for ever.
 Status CheckUnread(Client* client, const std::string& bucket) {
-  ASSIGN_OR_RETURN(const std::vector<DefinedView> views, ReadDefinedViews(client));
+  ASSIGN_OR_RETURN(const auto views,
+                   ReadDefinitions(client, kViewsBucket, kFirstSecond, kViewType));
   std::vector<std::string> readers;
-  for (const DefinedView& one : views) {
-    if (one.IsOf(bucket)) readers.push_back("view " + one.name);
+  for (const Definition& one : views) {
+    // Not ReadDefinedViews: one that cannot be read may be of this bucket.
+    ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(one.line));
+    const DefinedView view{.name = decoded.first, .view = decoded.second, .key = one.key};
+    if (view.IsOf(bucket)) readers.push_back("view " + view.name);
   }
   ASSIGN_OR_RETURN(const auto hooks,
                    ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
