@@ -52,12 +52,6 @@ class ExpiryTest(support.NodeTest):
                  "--yes")
         self.assertEqual(self.stored("WEB"), [STAYS])
 
-    def await_true(self, is_true, what):
-        deadline = time.monotonic() + 60
-        while not is_true():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.2)
-
     def export(self):
         """What its files have then."""
         folder = os.path.join(self.root, "files")
@@ -92,10 +86,10 @@ class ExpiryTest(support.NodeTest):
             return len(lines) >= count
 
         self.cli("group", "create", "all", "--from", self.first)
-        self.await_true(lambda: consume(3), "all events come")
+        self.wait_until(lambda: consume(3), "all events come")
         keys = {one["event"]["n"]: one["key"] for one in lines}
         self.expire_one_and_delete_another()
-        self.await_true(lambda: consume(4), "the deletion is told")
+        self.wait_until(lambda: consume(4), "the deletion is told")
         self.assertEqual(lines[3:], [{"removed": keys[IS_DELETED]}])
 
     def test_a_group_gets_a_late_event_in_the_last_minute_of_its_ttl(self):
@@ -103,12 +97,12 @@ class ExpiryTest(support.NodeTest):
             return [one["n"] for one in self.lines("consume", "all", "--for", 2)]
 
         self.cli("group", "create", "all", "--from", self.first + 1)
-        self.await_true(numbers, "it has begun")
+        self.wait_until(numbers, "it has begun")
         self.load(4, self.first + 300)
         self.cli("bucket", "set", "events", "--ttl", "1h", "--yes")
         self.live_at(self.first + 300 + HOUR - 55)
         self.restart()
-        self.await_true(lambda: 4 in numbers(), "it comes")
+        self.wait_until(lambda: 4 in numbers(), "it comes")
 
     def test_a_hook_keeps_its_answers_to_them(self):
         program = Program(lambda epoch, events: (200, json.dumps(events[0]).encode() if events
@@ -116,13 +110,13 @@ class ExpiryTest(support.NodeTest):
         self.addCleanup(program.stop)
         self.cli("hook", "create", "seen", program.url, "--events", "--since", self.first,
                  "--type", "WEB", "--store", "events:SEEN")
-        self.await_true(lambda: len(self.stored("SEEN")) == 3, "all are answered")
+        self.wait_until(lambda: len(self.stored("SEEN")) == 3, "all are answered")
         # A removal in its second, of something else.
         self.cli("load", "-", stdin=json.dumps({"timestamp": self.first, "type": "API"}).encode())
         self.cli("delete", "--from", self.first, "--to", self.first + 1, "--type", "API", "--yes")
         self.expire_one_and_delete_another()
         self.restart()  # so it looks at old seconds at once
-        self.await_true(lambda: IS_DELETED not in self.stored("SEEN"), "the deletion is followed")
+        self.wait_until(lambda: IS_DELETED not in self.stored("SEEN"), "the deletion is followed")
         self.assertEqual(self.stored("SEEN"), [EXPIRES, STAYS])
 
 

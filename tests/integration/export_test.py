@@ -115,13 +115,15 @@ class ExportTest(support.NodeTest):
             preexec_fn=support.die_with_parent)
         self.addCleanup(service.wait)
         self.addCleanup(service.kill)
-        for more in (5, 0):  # late ones, in the last windows that it has written
-            deadline = time.monotonic() + 100
-            while sum(one["events"] for one in self.manifests(folder)) < len(wanted):
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.2)
+
+        def check():
+            self.wait_until(lambda: sum(one["events"] for one in self.manifests(folder))
+                            >= len(wanted), "all are written", seconds=100)
             self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
-            wanted |= self.load(more) if more else set()
+
+        check()
+        wanted |= self.load(5)  # late ones, in the last windows that it has written
+        check()
 
     def test_one_place_has_one_export_of_the_same_events(self):
         folder = os.path.join(self.root, "files")

@@ -32,12 +32,6 @@ class ReportsTest(support.NodeTest):
         self.assertEqual(answer.status, 200, answer)
         return sorted(answer.json()["rows"])
 
-    def await_true(self, condition, what):
-        deadline = time.monotonic() + 60
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.2)
-
     def kept(self):
         return json.loads(self.cli("--format", "json", "view", "show", "usage"))["kept"]
 
@@ -67,11 +61,11 @@ class ReportsTest(support.NodeTest):
     def test_reports_follow_late_and_deleted_events(self):
         self.load(range(self.first, int(time.time()), 2 * HOUR + 7))
         self.cli("view", "create", "usage", VIEW, "--since", self.first)
-        self.await_true(lambda: self.kept()["days"] >= 4, "days are kept")
+        self.wait_until(lambda: self.kept()["days"] >= 4, "days are kept")
         self.check()
         self.load([self.first + DAY + 5, self.first + 2 * DAY + 9 * HOUR])
         self.cli("delete", "--from", self.first, "--to", self.first + 3 * HOUR, "--yes")
-        self.await_true(lambda: self.ask("SELECT t, n FROM usage") == self.ask(
+        self.wait_until(lambda: self.ask("SELECT t, n FROM usage") == self.ask(
             f"SELECT t, n FROM ({VIEW}) AS plain"), "the view has the changes")
         self.check()
 
@@ -82,14 +76,14 @@ class ReportsTest(support.NodeTest):
         self.load([first, first])
         self.cli("bucket", "set", "events", "--ttl", "8d")
         self.cli("view", "create", "usage", VIEW, "--since", first - HOUR)
-        self.await_true(lambda: 0 < self.kept()["from"] <= first, "their hour is kept")
+        self.wait_until(lambda: 0 < self.kept()["from"] <= first, "their hour is kept")
         self.stop(self.node)
         self.live_at(first + 5 * HOUR)
         self.node = self.start()
         self.assertEqual(self.ask("SELECT count(*) FROM events"), [[0]])
         self.load([first + 1])  # their hour is looked at
         self.load([first + HOUR])  # and then this one
-        self.await_true(lambda: self.ask("SELECT sum(n) FROM usage") == [[15]], "both hours count")
+        self.wait_until(lambda: self.ask("SELECT sum(n) FROM usage") == [[15]], "both hours count")
         said = self.assert_done(self.node.cli("delete", "--from", 0, "--to", "now", "--yes"))
         self.assertIn(b"view usage", said.stderr)
         said = self.node.cli("--bucket", "usage", "delete", "--from", 0, "--to", "now", "--where",

@@ -264,6 +264,12 @@ class NodeTest(unittest.TestCase):
         self.addCleanup(self._check_no_crash, node)
         return node
 
+    def wait_until(self, is_true, what, seconds=60):
+        deadline = time.monotonic() + seconds
+        while not is_true():
+            self.assertLess(time.monotonic(), deadline, what)
+            time.sleep(0.2)
+
     def live_at(self, moment):
         """What this test starts from now on takes `moment` for now."""
         found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
