@@ -28,6 +28,7 @@
 #include "server/http/http_server.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
+#include "server/query/view_keeper.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -302,7 +303,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   SayReady(config, core.get(), *grpc, http.get());
   network.LearnAddresses(*core->node()->state());
   core->node()->Start();
-  queries.KeepViews();
+  queries.KeepColumns();
+  ViewKeeper views(queries.parts(), queries.changed_hours());
   groups.Start();
   std::optional<HookService> hooks(std::in_place, queries.parts());
   const auto look = [&] {
@@ -314,6 +316,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   LogInfo("stopping on signal {}", received);
   hooks.reset();
   groups.Stop();
+  views.Stop();
   queries.Stop();
   members.Stop();
   if (http != nullptr) http->Stop();

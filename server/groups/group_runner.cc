@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/second_digest.h"
 #include "server/query/node_calls.h"
 #include "server/query/query_run.h"
 #include "server/query/view_pieces.h"

@@ -5,9 +5,9 @@
 #include <iterator>
 
 #include "base/checksum.h"
+#include "base/second_digest.h"
 #include "crunch/chunk_codec.h"
 #include "server/query/chunk_values.h"
-#include "server/query/view_pieces.h"
 
 namespace carillon {
 namespace {

@@ -5,7 +5,6 @@
 #include "server/query/column_keeper.h"
 #include "server/query/node_calls.h"
 #include "server/query/query_run.h"
-#include "server/query/view_keeper.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {
@@ -109,8 +108,7 @@ Status QueryService::HearChanges(ByteSpan message) {
   return OkStatus();
 }
 
-void QueryService::KeepViews() {
-  keeper_ = std::make_unique<ViewKeeper>(parts_, &changed_hours_);
+void QueryService::KeepColumns() {
   if (options_.column_percent == 0) {
     for (const auto& [hour, size] : columns_->List()) columns_->Remove(hour);
     return;
@@ -127,7 +125,6 @@ std::uint64_t QueryService::column_bytes() const {
 }
 
 void QueryService::Stop() {
-  if (keeper_) keeper_->Stop();
   if (column_keeper_) column_keeper_->Stop();
   std::deque<Waiting> left;
   std::vector<std::thread> threads;

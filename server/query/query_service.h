@@ -20,7 +20,6 @@ namespace carillon {
 class ColumnFiles;
 class ColumnKeeper;
 class LineCache;
-class ViewKeeper;
 
 // A question in SQL, as it came.
 struct QueryOrder {
@@ -99,9 +98,11 @@ class QueryService {
   // What other nodes say of hours that have changed (Encode of compute_messages.h).
   Status HearChanges(ByteSpan message);
 
-  // From now on the groups of views are kept, and column files made. Requires: the node has
-  // started.
-  void KeepViews();
+  // The hours that HearChanges has collected, for the ViewKeeper.
+  ChangedHours* changed_hours() { return &changed_hours_; }
+
+  // Starts to make column files. Requires: the node has started.
+  void KeepColumns();
 
   void Stop();
 
@@ -126,7 +127,6 @@ class QueryService {
   PartialCache days_{std::size_t{32} << 20};
   const QueryParts parts_;
   ChangedHours changed_hours_;  // that others have told of
-  std::unique_ptr<ViewKeeper> keeper_;
   std::unique_ptr<ColumnKeeper> column_keeper_;
 
   std::mutex mutex_;

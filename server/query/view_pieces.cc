@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/second_digest.h"
 
 namespace carillon {
 namespace {
@@ -106,15 +107,6 @@ KeptPieces::Cover KeptPieces::CoverOf(const EpochRange& range) const {
     at = piece.end();
   }
   return cover;
-}
-
-std::uint64_t DigestWith(std::uint64_t digest, const Second& second) {
-  Bytes bytes;
-  PutFixed(&bytes, digest);
-  PutFixed(&bytes, second.epoch.value());
-  PutFixed(&bytes, second.revision);
-  bytes += second.dc;
-  return Hash64(bytes);
 }
 
 void ListedSeconds::Add(const Second& second) {

@@ -71,9 +71,6 @@ class KeptPieces {
       pieces_;  // by start and seconds
 };
 
-// `digest` of the seconds before, with one more.
-std::uint64_t DigestWith(std::uint64_t digest, const Second& second);
-
 // What is listed of an hour's events. A second whose events are deleted is still listed.
 struct ListedSeconds {
   std::uint64_t digest = 0;  // DigestWith all of them

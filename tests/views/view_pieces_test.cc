@@ -4,6 +4,8 @@
 
 #include "base/hash.h"
 
+#include "base/second_digest.h"
+
 namespace carillon {
 namespace {
 
