@@ -1,6 +1,6 @@
 #include "client/chunk_decoder.h"
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 
 namespace carillon {
 

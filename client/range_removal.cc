@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary.h"
 #include "base/event_origin.h"
 #include "client/chunk_decoder.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary.h"
 
 namespace carillon {
 namespace {

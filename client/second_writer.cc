@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/chunk/dictionary_maker.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/removed_chunk.h"
@@ -21,7 +22,6 @@
 #include "client/retry.h"
 #include "client/second_batcher.h"
 #include "client/writer_seals.h"
-#include "crunch/dictionary_maker.h"
 
 namespace carillon {
 namespace {

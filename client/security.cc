@@ -1,8 +1,8 @@
 #include "client/security.h"
 
 #include "base/loopback.h"
-#include "login/authorization.h"
-#include "tls/tls_door.h"
+#include "net/login/authorization.h"
+#include "net/tls/tls_door.h"
 
 namespace carillon {
 

@@ -13,7 +13,7 @@ find_package(gRPC CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 pkg_check_modules(carillon_hashes REQUIRED IMPORTED_TARGET libxxhash libisal)
 
-set(folders base ring crunch tls login frames proto client)
+set(folders base base/chunk ring net/tls net/login net/frames proto client)
 list(TRANSFORM folders APPEND "/*.cc" OUTPUT_VARIABLE patterns)
 list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
 file(GLOB sources CONFIGURE_DEPENDS ${patterns})

@@ -92,11 +92,11 @@ install(FILES ${made}/CarillonConfig.cmake ${made}/CarillonConfigVersion.cmake C
 if(TARGET carillon_fdw)
   set(of_postgresql COMPONENT postgresql EXCLUDE_FROM_ALL)
   install(TARGETS carillon_fdw LIBRARY DESTINATION lib/postgresql/15/lib ${of_postgresql})
-  install(FILES postgres/carillon.control postgres/carillon--1.0.sql ${of_postgresql}
+  install(FILES tools/postgres/carillon.control tools/postgres/carillon--1.0.sql ${of_postgresql}
     DESTINATION ${CMAKE_INSTALL_DATADIR}/postgresql/15/extension)
-  install(FILES postgres/carillon--1.0.sql postgres/private.sql ${of_postgresql}
+  install(FILES tools/postgres/carillon--1.0.sql tools/postgres/private.sql ${of_postgresql}
     DESTINATION ${CMAKE_INSTALL_DATADIR}/carillon-postgresql)
-  install(PROGRAMS postgres/private-server ${of_postgresql}
+  install(PROGRAMS tools/postgres/private-server ${of_postgresql}
     DESTINATION ${CMAKE_INSTALL_DATADIR}/carillon-postgresql)
 endif()
 

@@ -16,13 +16,14 @@ PUBLIC = [
     "client/client.h",
     "client/second_writer.h",
     "client/chunk_decoder.h",
-    "crunch/chunk_codec.h",
+    "base/chunk/chunk_codec.h",
 ]
 OURS = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 
 def public_name(header: str) -> str:
-    return "carillon/" + header.removeprefix("client/")
+    """Released paths do not follow a move in the source tree."""
+    return "carillon/" + header.removeprefix("client/").replace("base/chunk/", "crunch/")
 
 
 def main() -> None:

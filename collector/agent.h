@@ -10,9 +10,9 @@
 #include "base/mailbox_thread.h"
 #include "collector/agent_config.h"
 #include "collector/edge/collector_metrics.h"
+#include "collector/host/host_sampler.h"
 #include "collector/local_source.h"
 #include "collector/tail/tail_store.h"
-#include "host/host_sampler.h"
 
 namespace carillon {
 

@@ -3,10 +3,10 @@
 #include <map>
 #include <utility>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/units.h"
 #include "client/chunk_decoder.h"
 #include "collector/agent.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

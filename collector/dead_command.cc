@@ -4,13 +4,13 @@
 #include <ctime>
 #include <filesystem>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/clock.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
 #include "collector/config.h"
 #include "collector/pipeline/dead_letter_box.h"
 #include "collector/ring_store.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
 #include "collector/dialects/forward_handshake.h"
 #include "collector/dialects/msgpack.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/coding.h"
-#include "crunch/word_filter.h"
 #include "query/field_column.h"
+#include "query/word_filter.h"
 
 namespace carillon::sql {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon::sql {
 namespace {

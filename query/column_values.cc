@@ -5,9 +5,9 @@
 #include <cmath>
 #include <numeric>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/packed_numbers.h"
+#include "query/packed_numbers.h"
 
 namespace carillon::sql {
 namespace {

@@ -24,7 +24,7 @@ StatusOr<ClusterState> WithRightsGranted(const ClusterState& state, const std::s
 StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::string& name,
                                          const Grants& grants);
 
-// `password` as of login/password.h; empty: none is right any more.
+// `password` as of net/login/password.h; empty: none is right any more.
 StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string& name,
                                     const std::string& password);
 

@@ -13,7 +13,7 @@
 
 // What the cluster state keeps of users: what each may do, and how it logs in. Every member has it,
 // so that a login is checked where it arrives. Plain data; passwords and tokens are not in it, but
-// what they are checked against (login/).
+// what they are checked against (net/login/).
 namespace carillon {
 
 inline constexpr std::size_t kMaxUsers = 2'000;
@@ -54,7 +54,7 @@ struct TokenRecord {
 using Grants = std::map<std::string, Rights>;  // by bucket, or kEveryBucket; none is 0
 
 struct User {
-  std::string password;  // as of login/password.h; empty: none is right
+  std::string password;  // as of net/login/password.h; empty: none is right
   Grants grants;
   std::map<TokenHash, TokenRecord> tokens;
 

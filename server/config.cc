@@ -4,7 +4,7 @@
 
 #include "base/loopback.h"
 #include "base/toml_config.h"
-#include "tls/tls_door.h"
+#include "net/tls/tls_door.h"
 
 namespace carillon {
 namespace {

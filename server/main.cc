@@ -23,12 +23,12 @@
 #include "server/api/grpc_server.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
-#include "server/groups/group_service.h"
-#include "server/hooks/hook_service.h"
+#include "server/feed/group_service.h"
+#include "server/feed/hook_service.h"
+#include "server/feed/view_keeper.h"
 #include "server/http/http_server.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
-#include "server/query/view_keeper.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {

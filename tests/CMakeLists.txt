@@ -25,7 +25,7 @@ carillon_test(pipeline unit pipeline simulated)
 carillon_test(peer unit peer)
 carillon_test(shell unit shell simulated)
 carillon_test(members unit members)
-carillon_test(views unit server_query simulated)
+carillon_test(views unit server_feed simulated)
 add_subdirectory(sim/scenario)
 carillon_test(sim sim storage node simulated scenarios gossip_sim)
 # Half of its tests each, so that a second core helps.

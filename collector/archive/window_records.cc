@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/chunk_key.h"
 #include "base/coding.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

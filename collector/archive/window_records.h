@@ -7,7 +7,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "groups/window.h"
+#include "feed/groups/window.h"
 #include "storage/file_system.h"
 
 namespace carillon {

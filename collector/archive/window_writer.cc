@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/log.h"
-#include "exports/event_file.h"
-#include "exports/store_events.h"
+#include "feed/exports/event_file.h"
+#include "feed/exports/store_events.h"
 
 namespace carillon {
 namespace {

@@ -12,8 +12,8 @@
 #include "base/status.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
-#include "exports/destination.h"
-#include "exports/window_files.h"
+#include "feed/exports/destination.h"
+#include "feed/exports/window_files.h"
 
 namespace carillon {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
 #include "collector/dialects/form.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 

@@ -5,12 +5,12 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/json_text.h"
 #include "collector/dialects/time_values.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "collector/dialects/dialect.h"
-#include "http/http_exchange.h"
+#include "net/http/http_exchange.h"
 
 // Answers to clients of the collector.
 namespace carillon {

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
-#include "tls/tls_context.h"
+#include "net/tls/tls_context.h"
 
 struct addrinfo;
 

@@ -9,7 +9,7 @@
 #include "collector/edge/collector_metrics.h"
 #include "collector/edge/reception.h"
 #include "collector/tenant/trusted_proxies.h"
-#include "http/server_host.h"
+#include "net/http/server_host.h"
 
 namespace carillon {
 

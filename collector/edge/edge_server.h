@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "collector/edge/edge_host.h"
-#include "http/socket_server.h"
+#include "net/http/socket_server.h"
 
 namespace carillon {
 

@@ -10,7 +10,7 @@
 #include "collector/dialects/dialect.h"
 #include "collector/edge/reception.h"
 #include "collector/user_agent/user_agent_cache.h"
-#include "http/http_exchange.h"
+#include "net/http/http_exchange.h"
 
 namespace carillon {
 

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "http/socket_address.h"
-#include "http/socket_loop.h"
+#include "net/http/socket_address.h"
+#include "net/http/socket_loop.h"
 
 namespace carillon {
 

@@ -9,7 +9,7 @@
 #include "collector/edge/answer_text.h"
 #include "collector/edge/http_caller.h"
 #include "collector/edge/mirror.h"
-#include "http/http_connection.h"
+#include "net/http/http_connection.h"
 
 namespace carillon {
 namespace {

@@ -6,7 +6,7 @@
 #include "collector/edge/body_unpacker.h"
 #include "collector/edge/edge_host.h"
 #include "collector/edge/exchange.h"
-#include "http/http_service.h"
+#include "net/http/http_service.h"
 
 namespace carillon {
 

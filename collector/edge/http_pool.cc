@@ -6,7 +6,7 @@
 #include <curl/curl.h>
 
 #include "base/check.h"
-#include "http/curl_request.h"
+#include "net/http/curl_request.h"
 
 namespace carillon {
 namespace {

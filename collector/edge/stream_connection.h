@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "collector/edge/stream_server.h"
-#include "http/peer_socket.h"
+#include "net/http/peer_socket.h"
 
 namespace carillon {
 

@@ -7,7 +7,7 @@
 
 #include "collector/dialects/stream_dialect.h"
 #include "collector/edge/edge_host.h"
-#include "http/socket_server.h"
+#include "net/http/socket_server.h"
 
 namespace carillon {
 

@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "collector/pipeline/spool_format.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/chunk/dictionary.h"
 #include "base/log.h"
-#include "crunch/dictionary.h"
 
 namespace carillon {
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_maker.h"
 #include "base/clock.h"
 #include "collector/pipeline/chunk_batcher.h"
 #include "collector/pipeline/outbox_log.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_maker.h"
 
 namespace carillon {
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/chunk/dictionary_maker.h"
 #include "base/clock.h"
 #include "base/status.h"
 #include "collector/copies/spool_copier.h"
@@ -14,7 +15,6 @@
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/deduplicator.h"
 #include "collector/pipeline/intake.h"
-#include "crunch/dictionary_maker.h"
 #include "storage/file_system.h"
 
 namespace carillon {

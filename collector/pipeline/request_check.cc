@@ -1,7 +1,7 @@
 #include "collector/pipeline/request_check.h"
 
+#include "base/chunk/chunk_codec.h"
 #include "base/chunk_key.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
 #include "collector/dialects/json_text.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

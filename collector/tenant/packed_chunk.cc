@@ -4,10 +4,10 @@
 #include <system_error>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/epoch_refusal.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/json_document.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

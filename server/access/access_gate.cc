@@ -7,10 +7,10 @@
 #include "base/check.h"
 #include "base/loopback.h"
 #include "base/retry_hint.h"
-#include "login/authorization.h"
-#include "login/password.h"
-#include "login/token.h"
-#include "tls/tls_door.h"
+#include "net/login/authorization.h"
+#include "net/login/password.h"
+#include "net/login/token.h"
+#include "net/tls/tls_door.h"
 
 namespace carillon {
 namespace {

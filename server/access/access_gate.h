@@ -21,7 +21,7 @@ namespace carillon {
 
 // What a connection or request shows of who is behind it. Empty: nothing.
 struct Shown {
-  std::string_view authorization;  // the header (login/authorization.h)
+  std::string_view authorization;  // the header (net/login/authorization.h)
   std::string_view certificate;    // a name that the cluster's authority has signed: "user:ann"
   std::string_view address;        // of the other end: an IP, with or without a port
 };

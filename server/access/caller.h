@@ -61,7 +61,7 @@ const User* UserOf(const UserSection& section, const Caller& caller, std::uint64
 inline constexpr std::string_view kDictionaries = "dictionaries";  // the bucket
 
 // What a request about a chunk is about: its bucket. Dictionaries are trained on events, so each
-// belongs to the bucket of these events, which is the subtype of its key (crunch/dictionary.h):
+// belongs to the bucket of these events, which is the subtype of its key (base/chunk/dictionary.h):
 // "dictionaries/shop". Without a key, or with a malformed one: `bucket`.
 std::string ObjectOf(std::string_view bucket, std::string_view key);
 // The same of a list, whose filter names `subtypes`.

@@ -18,8 +18,8 @@
 #include <utility>
 
 #include "base/log.h"
-#include "frames/frame.h"
-#include "http/socket_address.h"
+#include "net/frames/frame.h"
+#include "net/http/socket_address.h"
 
 namespace carillon {
 namespace {

@@ -14,9 +14,9 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "net/tls/tls_door.h"
 #include "server/api/connection_watch.h"
 #include "server/shell/metrics.h"
-#include "tls/tls_door.h"
 
 namespace carillon {
 

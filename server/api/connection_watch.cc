@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "http/socket_address.h"
+#include "net/http/socket_address.h"
 #include "proto/wire.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "carillon/v1/events.pb.h"
-#include "frames/call.h"
+#include "net/frames/call.h"
 #include "proto/wire.h"
 #include "server/api/codec.h"
 #include "server/api/put_batch.h"

@@ -2,9 +2,9 @@
 
 #include <memory>
 
-#include "frames/call.h"
+#include "net/frames/call.h"
 #include "server/access/access_gate.h"
-#include "server/groups/group_service.h"
+#include "server/feed/group_service.h"
 #include "server/members/member_reports.h"
 #include "server/peer/call_sink.h"
 #include "server/query/query_service.h"

@@ -2,7 +2,7 @@
 
 #include "carillon/v1/groups.grpc.pb.h"
 #include "server/api/unary_call.h"
-#include "server/groups/group_service.h"
+#include "server/feed/group_service.h"
 
 namespace carillon {
 

@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 #include "server/api/acceptor.h"
-#include "server/groups/group_service.h"
+#include "server/feed/group_service.h"
 #include "server/members/collector_reports.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"

@@ -3,7 +3,7 @@
 #include <mutex>
 #include <utility>
 
-#include "crunch/dictionary.h"
+#include "base/chunk/dictionary.h"
 
 namespace carillon {
 

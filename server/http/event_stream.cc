@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/log.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "crunch/dictionary_cache.h"
-#include "follow/event_lines.h"
+#include "base/chunk/dictionary_cache.h"
+#include "query/event_lines.h"
 #include "server/http/dictionary_fetch.h"
 #include "server/http/http_message.h"
 #include "server/http/stream_permits.h"

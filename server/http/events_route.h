@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "follow/event_lines.h"
+#include "query/event_lines.h"
 #include "server/http/router.h"
 
 // GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow: the events of a range

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "http/loop_poster.h"
+#include "net/http/loop_poster.h"
 
 namespace carillon {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "follow/tail_window.h"
+#include "feed/tail_window.h"
 #include "server/http/event_stream.h"
 #include "server/http/router.h"
 

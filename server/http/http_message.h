@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
-#include "http/body_stream.h"
+#include "net/http/body_stream.h"
 #include "server/access/caller.h"
 
 // Requests and responses as plain data, so that what a route does needs no socket to be tested.

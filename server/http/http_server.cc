@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/loopback.h"
-#include "http/socket_server.h"
+#include "net/http/socket_server.h"
 #include "server/http/route_service.h"
 
 namespace carillon {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "net/tls/tls_door.h"
 #include "server/shell/server_core.h"
-#include "tls/tls_door.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/retry_hint.h"
-#include "http/http_exchange.h"
+#include "net/http/http_exchange.h"
 #include "server/http/http_status.h"
 #include "server/http/json_text.h"
 

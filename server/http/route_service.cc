@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "http/http_connection.h"
+#include "net/http/http_connection.h"
 #include "server/http/problem_json.h"
 
 namespace carillon {

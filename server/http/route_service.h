@@ -5,8 +5,8 @@
 #include <mutex>
 #include <string_view>
 
-#include "crunch/dictionary_cache.h"
-#include "http/http_service.h"
+#include "base/chunk/dictionary_cache.h"
+#include "net/http/http_service.h"
 #include "server/http/http_caller.h"
 #include "server/http/http_server.h"
 #include "server/http/request_guard.h"

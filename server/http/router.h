@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "base/chunk/dictionary_cache.h"
 #include "base/clock.h"
-#include "crunch/dictionary_cache.h"
 #include "server/http/http_message.h"
 #include "server/http/stream_permits.h"
 #include "server/shell/server_core.h"

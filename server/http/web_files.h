@@ -5,7 +5,7 @@
 
 namespace carillon {
 
-// A file at the top of the folder web/. A page has its script and its styles in it.
+// A file at the top of the folder server/web/. A page has its script and its styles in it.
 struct WebFile {
   std::string_view path;  // "/index.html"
   std::string_view content_type;

@@ -6,7 +6,7 @@
 #include "server/http/router.h"
 #include "server/http/web_files.h"
 
-// The dashboard: the files of web/, which need nothing but this node.
+// The dashboard: the files of server/web/, which need nothing but this node.
 namespace carillon {
 
 // Whether the header Accept-Encoding allows gzip.
@@ -17,7 +17,7 @@ HttpResponse WebFileResponse(const WebFile& file, const HttpRequest& request);
 
 // "/": the dashboard for browsers; for others, such as curl, a list of what there is to ask.
 void HandleIndex(const RouteContext& context, HttpRequest request, Reply reply);
-// Whatever else is in web/, by its path.
+// Whatever else is in server/web/, by its path.
 void HandleWebFile(const RouteContext& context, HttpRequest request, Reply reply);
 
 // A route for each file.

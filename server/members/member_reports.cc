@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/json_writer.h"
-#include "frames/call.h"
+#include "net/frames/call.h"
 #include "server/members/activity_report.h"
 #include "server/node/node_view.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "frames/frame_links.h"
+#include "net/frames/frame_links.h"
 #include "server/members/bucket_sizes.h"
 #include "server/members/collector_reports.h"
 #include "server/members/kept_value.h"

@@ -17,7 +17,7 @@ struct FrameCaller {
   bool is_node = false;  // of the ring, as far as that can be known (PeerServer)
 };
 
-// Who answers what clients ask by frames (frames/call.h). Threads: any. Nothing here blocks.
+// Who answers what clients ask by frames (net/frames/call.h). Threads: any. Nothing here blocks.
 class CallSink {
  public:
   virtual ~CallSink() = default;

@@ -5,11 +5,11 @@
 #include <functional>
 #include <string>
 
-#include "frames/frame_links.h"
+#include "net/frames/frame_links.h"
+#include "net/tls/tls_door.h"
 #include "ring/cluster_state.h"
 #include "server/shell/gossip_socket.h"
 #include "server/shell/peer_transport.h"
-#include "tls/tls_door.h"
 
 namespace carillon {
 
@@ -28,8 +28,8 @@ struct PeerTraffic {
 //
 // A node is asked only if it is the one that is meant: another one at its address counts as nobody.
 // An ask fails as soon as its node is known to be away, and soon after its timeout at the latest;
-// nothing is tried twice (frames/frame_links.h). `done` may run before Ask returns. Threads: any,
-// but Stop not from a `done`.
+// nothing is tried twice (net/frames/frame_links.h). `done` may run before Ask returns. Threads:
+// any, but Stop not from a `done`.
 class PeerClient final : public PeerTransport {
  public:
   // `gossip` outlives the client; nullptr: gossip is lost.

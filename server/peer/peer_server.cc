@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "frames/frame_connection.h"
+#include "net/frames/frame_connection.h"
 #include "server/node/peer_codec.h"
 #include "server/peer/socket_owner.h"
 

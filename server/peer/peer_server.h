@@ -7,18 +7,18 @@
 #include <unordered_set>
 #include <vector>
 
+#include "net/tls/tls_door.h"
 #include "server/access/access_gate.h"
 #include "server/peer/call_sink.h"
 #include "server/shell/metrics.h"
 #include "server/shell/peer_sink.h"
-#include "tls/tls_door.h"
 
 namespace carillon {
 
 // What other nodes ask, and clients that know the ring, on connections that begin with the preamble
-// of frames (frames/frame.h; the other ends are PeerClient and client/node_calls.h): decodes, gives
-// it to the sink, encodes what the sink says. Values go from the memory they were received in to
-// the sink, and back, without a copy.
+// of frames (net/frames/frame.h; the other ends are PeerClient and client/node_calls.h): decodes,
+// gives it to the sink, encodes what the sink says. Values go from the memory they were received in
+// to the sink, and back, without a copy.
 //
 // A request gets a reply whenever the sink has replied; otherwise a refusal: what is wrong with the
 // bytes, or UNAVAILABLE if the sink dropped it. A connection on which more than kMaxUnderWay

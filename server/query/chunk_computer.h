@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "query/compute.h"
-#include "server/query/chunk_values.h"
+#include "server/local/chunk_values.h"
 #include "server/query/compute_messages.h"
 #include "server/query/partial_cache.h"
 #include "server/shell/node_loop.h"

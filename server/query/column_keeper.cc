@@ -4,11 +4,11 @@
 
 #include <utility>
 
+#include "base/chunk/dictionary.h"
 #include "base/claim.h"
 #include "base/hash.h"
 #include "base/log.h"
-#include "crunch/dictionary.h"
-#include "server/query/node_calls.h"
+#include "server/local/node_calls.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {

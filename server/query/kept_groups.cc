@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/event_time.h"
 #include "base/hash.h"
-#include "crunch/chunk_codec.h"
 #include "query/fingerprint.h"
 #include "query/view.h"
 #include "server/query/view_pieces.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "query/compute.h"
-#include "server/query/chunk_values.h"
+#include "server/local/chunk_values.h"
 #include "server/query/query_service.h"
 
 namespace carillon {

@@ -6,9 +6,9 @@
 
 #include "base/event_time.h"
 #include "base/hash.h"
-#include "frames/call.h"
+#include "net/frames/call.h"
+#include "server/local/node_calls.h"
 #include "server/node/node_view.h"
-#include "server/query/node_calls.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "server/query/chunk_places.h"
+#include "server/local/chunk_places.h"
 #include "server/query/explanation.h"
 #include "server/query/kept_groups.h"
 #include "server/query/query_service.h"

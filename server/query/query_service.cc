@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "server/local/node_calls.h"
 #include "server/query/column_keeper.h"
-#include "server/query/node_calls.h"
 #include "server/query/query_run.h"
 #include "server/query/view_pieces.h"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "frames/frame_links.h"
+#include "net/frames/frame_links.h"
 #include "server/query/chunk_computer.h"
 
 namespace carillon {

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 
 #include "base/retry_hint.h"
-#include "login/authorization.h"
-#include "login/password.h"
-#include "login/token.h"
+#include "net/login/authorization.h"
+#include "net/login/password.h"
+#include "net/login/token.h"
 
 namespace carillon {
 namespace {

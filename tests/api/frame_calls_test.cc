@@ -11,7 +11,7 @@
 #include "base/checksum.h"
 #include "client/client.h"
 #include "client/node_frames.h"
-#include "frames/call.h"
+#include "net/frames/call.h"
 #include "server/api/acceptor.h"
 #include "server/api/grpc_server.h"
 #include "server/peer/peer_server.h"

@@ -11,11 +11,11 @@
 #include <zstd.h>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
 #include "collector/archive/window_writer.h"
 #include "collector/pipeline/spool_format.h"
-#include "crunch/chunk_codec.h"
 #include "tests/sim/support/quiet_log.h"
 #include "tests/sim/support/simulated_clock.h"
 #include "tests/sim/support/simulated_file_system.h"

@@ -8,8 +8,8 @@
 #include "base/check.h"
 #include "base/process_usage.h"
 #include "client/client.h"
-#include "login/authorization.h"
-#include "login/password.h"
+#include "net/login/authorization.h"
+#include "net/login/password.h"
 #include "ring/user_change.h"
 #include "tests/doors/whole_node.h"
 

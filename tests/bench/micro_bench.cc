@@ -1,10 +1,10 @@
 #include <benchmark/benchmark.h>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "base/chunk_key.h"
 #include "base/random.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_trainer.h"
 #include "proto/wire.h"
 #include "ring/hash_ring.h"
 #include "storage/index_key.h"

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "crunch/dictionary_trainer.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "tests/client/map_server.h"
 
 namespace carillon {

@@ -10,9 +10,9 @@
 #include <zstd.h>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "client/chunk_decoder.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_trainer.h"
 #include "tests/client/map_server.h"
 
 namespace carillon {

@@ -9,7 +9,7 @@
 #include "client/client.h"
 #include "client/cluster_admin.h"
 #include "client/user_admin.h"
-#include "tls/authority.h"
+#include "net/tls/authority.h"
 
 namespace carillon {
 namespace {

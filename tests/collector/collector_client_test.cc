@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_trainer.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "tests/collector/put_and_wait.h"
 
 namespace carillon {

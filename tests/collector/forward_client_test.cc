@@ -8,9 +8,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/chunk/chunk_codec.h"
 #include "collector/dialects/forward_session.h"
 #include "collector/edge/stream_server.h"
-#include "crunch/chunk_codec.h"
 #include "tests/collector/forward_mock.h"
 #include "tests/collector/put_and_wait.h"
 #include "tests/collector/test_certificate.h"

@@ -1,4 +1,4 @@
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 
 #include <string>
 #include <vector>

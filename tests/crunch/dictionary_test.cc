@@ -1,4 +1,4 @@
-#include "crunch/dictionary.h"
+#include "base/chunk/dictionary.h"
 
 #include <string>
 #include <utility>
@@ -9,11 +9,11 @@
 #define ZSTD_STATIC_LINKING_ONLY
 #include <zstd.h>
 
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_cache.h"
+#include "base/chunk/dictionary_maker.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "base/random.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_cache.h"
-#include "crunch/dictionary_maker.h"
-#include "crunch/dictionary_trainer.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "crunch/packed_numbers.h"
+#include "query/packed_numbers.h"
 
 #include <gtest/gtest.h>
 

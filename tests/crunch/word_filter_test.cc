@@ -1,4 +1,4 @@
-#include "crunch/word_filter.h"
+#include "query/word_filter.h"
 
 #include <vector>
 

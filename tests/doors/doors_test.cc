@@ -13,10 +13,10 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include "carillon/v1/events.pb.h"
-#include "frames/call.h"
-#include "frames/frame_links.h"
-#include "login/authorization.h"
-#include "login/password.h"
+#include "net/frames/call.h"
+#include "net/frames/frame_links.h"
+#include "net/login/authorization.h"
+#include "net/login/password.h"
 #include "ring/user_change.h"
 #include "server/access/access_table.h"
 #include "server/http/router.h"

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
-#include "server/groups/group_service.h"
+#include "server/feed/group_service.h"
 #include "server/http/http_server.h"
 #include "server/members/member_reports.h"
 #include "server/peer/peer_server.h"

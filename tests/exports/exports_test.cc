@@ -9,11 +9,11 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "exports/aws_settings.h"
-#include "exports/destination.h"
-#include "exports/event_file.h"
-#include "exports/s3.h"
-#include "exports/window_files.h"
+#include "feed/exports/aws_settings.h"
+#include "feed/exports/destination.h"
+#include "feed/exports/event_file.h"
+#include "feed/exports/s3.h"
+#include "feed/exports/window_files.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "follow/event_lines.h"
+#include "query/event_lines.h"
 
 #include <gtest/gtest.h>
 

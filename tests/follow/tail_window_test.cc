@@ -1,4 +1,4 @@
-#include "follow/tail_window.h"
+#include "feed/tail_window.h"
 
 #include <gtest/gtest.h>
 

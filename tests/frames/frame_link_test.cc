@@ -1,4 +1,4 @@
-#include "frames/frame_link.h"
+#include "net/frames/frame_link.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 
-#include "frames/frame_connection.h"
+#include "net/frames/frame_connection.h"
 
 namespace carillon {
 namespace {

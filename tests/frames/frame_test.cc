@@ -1,4 +1,4 @@
-#include "frames/frame.h"
+#include "net/frames/frame.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

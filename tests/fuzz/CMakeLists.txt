@@ -4,7 +4,7 @@
 # What reads requests: the rest of http and collector/edge needs sockets, and libraries that this
 # preset has not.
 add_library(edge_reading STATIC)
-foreach(source http/request_reader http/incoming_request collector/edge/body_unpacker)
+foreach(source net/http/request_reader net/http/incoming_request collector/edge/body_unpacker)
   target_sources(edge_reading PRIVATE ${CMAKE_SOURCE_DIR}/${source}.cc)
 endforeach()
 target_link_libraries(edge_reading PUBLIC dialects Boost::headers ZLIB::ZLIB

@@ -5,10 +5,10 @@
 #include <cstdint>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/dialect.h"
 #include "collector/dialects/json_document.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "collector/edge/body_unpacker.h"
-#include "http/request_reader.h"
+#include "net/http/request_reader.h"
 
 namespace carillon {
 namespace {

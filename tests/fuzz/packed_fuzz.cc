@@ -6,11 +6,11 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/epoch_refusal.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/json_document.h"
 #include "collector/tenant/packed_chunk.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

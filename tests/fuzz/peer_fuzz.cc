@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/claim.h"
-#include "frames/call.h"
-#include "frames/frame.h"
+#include "net/frames/call.h"
+#include "net/frames/frame.h"
 #include "ring/register_codec.h"
 #include "server/node/peer_codec.h"
 #include "server/node/peer_fields.h"

@@ -1,4 +1,4 @@
-#include "groups/window.h"
+#include "feed/groups/window.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/event_origin.h"
-#include "groups/leases.h"
+#include "feed/groups/leases.h"
 
 namespace carillon {
 namespace {

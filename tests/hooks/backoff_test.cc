@@ -1,4 +1,4 @@
-#include "hooks/backoff.h"
+#include "feed/hooks/backoff.h"
 
 #include <gtest/gtest.h>
 

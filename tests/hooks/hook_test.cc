@@ -1,8 +1,8 @@
-#include "hooks/hook.h"
+#include "feed/hooks/hook.h"
 
 #include <gtest/gtest.h>
 
-#include "hooks/delivered.h"
+#include "feed/hooks/delivered.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "host/host_sampler.h"
+#include "collector/host/host_sampler.h"
 
 #include <filesystem>
 #include <fstream>

@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "base/checksum.h"
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 
 namespace carillon {
 

@@ -11,7 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tests/http/http_fixture.h"
 
 namespace carillon {

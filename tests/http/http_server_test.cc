@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary_trainer.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary_trainer.h"
 #include "tests/http/http_fixture.h"
 
 namespace carillon {

@@ -9,7 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "http/http_connection.h"
+#include "net/http/http_connection.h"
 #include "server/http/route_service.h"
 #include "tests/collector/test_certificate.h"
 #include "tests/http/http_fixture.h"

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tests/http/http_fixture.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "http/socket_server.h"
+#include "net/http/socket_server.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "http/socket_address.h"
+#include "net/http/socket_address.h"
 #include "tests/http/raw_client.h"
 
 namespace carillon {

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "http/http_connection.h"
+#include "net/http/http_connection.h"
 #include "tests/http/raw_client.h"
 
 namespace carillon {

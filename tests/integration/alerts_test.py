@@ -8,7 +8,7 @@ import subprocess
 import collector
 import support
 
-RULES = os.path.join(support.REPOSITORY, "examples", "prometheus", "carillon.rules.yml")
+RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
 PROMTOOL = shutil.which("promtool", path=support.PEERS + os.pathsep + os.environ["PATH"])
 
 # What a member that dies after ten minutes does to the metrics of the two others, and which alerts

@@ -16,13 +16,13 @@ import unittest
 
 import support
 
-EXAMPLES = os.path.join(support.REPOSITORY, "examples", "hooks")
+EXAMPLES = os.path.join(support.REPOSITORY, "docs/examples", "hooks")
 CARBON = shutil.which("carbon-cache")
 VIEW = "SELECT date_bin('1 s', time) AS t, page, count(*) AS n FROM events GROUP BY t, page"
 
 
 def experiment_sql(name):
-    path = os.path.join(support.REPOSITORY, "examples", "experiment", f"{name}.sql")
+    path = os.path.join(support.REPOSITORY, "docs/examples", "experiment", f"{name}.sql")
     with open(path, encoding="utf-8") as file:
         return file.read()
 

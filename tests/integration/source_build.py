@@ -1,4 +1,4 @@
-"""examples/cpp with the client's source in its own build, by a folder and by a git URL.
+"""docs/examples/cpp with the client's source in its own build, by a folder and by a git URL.
 
 It compiles the client twice, so it runs only by its name, as in `tools/test --long`."""
 
@@ -21,7 +21,7 @@ class SourceBuildTest(support.NodeTest):
     def check(self, source):
         signal.alarm(BUILD_SECONDS)
         build = os.path.join(self.root, "build")
-        self.run_program("cmake", "-S", os.path.join(support.REPOSITORY, "examples", "cpp"),
+        self.run_program("cmake", "-S", os.path.join(support.REPOSITORY, "docs/examples", "cpp"),
                          "-B", build, "-G", "Ninja", f"-DCARILLON={source}")
         self.run_program("cmake", "--build", build, "-j", str(os.cpu_count()))
         libraries = [name for _, _, names in os.walk(build) for name in names

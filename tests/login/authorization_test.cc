@@ -1,9 +1,9 @@
-#include "login/authorization.h"
+#include "net/login/authorization.h"
 
 #include <gtest/gtest.h>
 
-#include "login/base64.h"
-#include "login/token.h"
+#include "net/login/base64.h"
+#include "net/login/token.h"
 
 namespace carillon {
 namespace {

@@ -1,8 +1,8 @@
-#include "login/password.h"
+#include "net/login/password.h"
 
 #include <gtest/gtest.h>
 
-#include "login/base64.h"
+#include "net/login/base64.h"
 
 namespace carillon {
 namespace {

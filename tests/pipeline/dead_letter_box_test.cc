@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tests/pipeline/pipeline_fixture.h"
 
 namespace carillon {

@@ -1,5 +1,5 @@
 // Chunks with dictionaries, from Keep to the store.
-#include "crunch/dictionary.h"
+#include "base/chunk/dictionary.h"
 
 #include "tests/pipeline/pipeline_fixture.h"
 

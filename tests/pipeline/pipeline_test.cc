@@ -1,7 +1,7 @@
 #include "collector/pipeline/pipeline.h"
 
 #include "base/checksum.h"
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tests/pipeline/pipeline_fixture.h"
 
 namespace carillon {

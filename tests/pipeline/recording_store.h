@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary.h"
+#include "base/chunk/dictionary_maker.h"
 #include "collector/pipeline/chunk_store.h"
-#include "crunch/chunk_codec.h"
-#include "crunch/dictionary.h"
-#include "crunch/dictionary_maker.h"
 
 namespace carillon {
 

@@ -2,8 +2,8 @@
 
 #include <simdjson.h>
 
-#include "postgres/rows/answer_text.h"
-#include "postgres/rows/cells.h"
+#include "tools/postgres/rows/answer_text.h"
+#include "tools/postgres/rows/cells.h"
 
 namespace carillon::postgres {
 namespace {

@@ -1,4 +1,4 @@
-#include "postgres/rows/pages.h"
+#include "tools/postgres/rows/pages.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "postgres/rows/table_column.h"
+#include "tools/postgres/rows/table_column.h"
 
 #include <gtest/gtest.h>
 

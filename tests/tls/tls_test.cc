@@ -6,9 +6,9 @@
 #include <fstream>
 
 #include "base/random.h"
-#include "tls/authority.h"
-#include "tls/tls_door.h"
-#include "tls/tls_stream.h"
+#include "net/tls/authority.h"
+#include "net/tls/tls_door.h"
+#include "net/tls/tls_stream.h"
 
 namespace carillon {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tests/tools/support.h"
 
 namespace carillon {

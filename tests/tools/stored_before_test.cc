@@ -6,8 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/random.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -1,8 +1,8 @@
-#include "server/query/view_upkeep.h"
+#include "server/feed/view_upkeep.h"
 
 #include <gtest/gtest.h>
 
-#include "server/query/piece_look.h"
+#include "server/feed/piece_look.h"
 
 namespace carillon {
 namespace {

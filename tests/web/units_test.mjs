@@ -3,18 +3,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { questionTo } from '../../web/lib/buckets.js';
-import { busiest } from '../../web/lib/busy.js';
-import { courseOf } from '../../web/lib/change.js';
-import { having, tests } from '../../web/lib/filter.js';
-import { healthOf } from '../../web/lib/health.js';
-import { startCommand } from '../../web/lib/new-node.js';
-import { lineOf, Progress, splitter } from '../../web/lib/progress.js';
-import { fieldsOf, measured, unique } from '../../web/lib/sample.js';
-import { seriesOf } from '../../web/lib/series.js';
-import { count } from '../../web/lib/numbers.js';
-import { among, join, name, passing, question, sql, written } from '../../web/lib/sql.js';
-import { full, precise, setUtc, zoneName } from '../../web/lib/time.js';
+import { questionTo } from '../../server/web/lib/buckets.js';
+import { busiest } from '../../server/web/lib/busy.js';
+import { courseOf } from '../../server/web/lib/change.js';
+import { having, tests } from '../../server/web/lib/filter.js';
+import { healthOf } from '../../server/web/lib/health.js';
+import { startCommand } from '../../server/web/lib/new-node.js';
+import { lineOf, Progress, splitter } from '../../server/web/lib/progress.js';
+import { fieldsOf, measured, unique } from '../../server/web/lib/sample.js';
+import { seriesOf } from '../../server/web/lib/series.js';
+import { count } from '../../server/web/lib/numbers.js';
+import { among, join, name, passing, question, sql, written } from '../../server/web/lib/sql.js';
+import { full, precise, setUtc, zoneName } from '../../server/web/lib/time.js';
 
 test('a filter is a list of tests', () => {
   assert.deepEqual(tests('type:checkout ms>500 -country:BE "no answer" -bank'), [

@@ -6,8 +6,8 @@
 #include <simdjson.h>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/random.h"
-#include "crunch/chunk_codec.h"
 #include "query/sql.h"
 #include "tools/carillon/second_list.h"
 

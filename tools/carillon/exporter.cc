@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "exports/store_events.h"
-#include "groups/window.h"
+#include "feed/exports/store_events.h"
+#include "feed/groups/window.h"
 
 namespace carillon {
 

@@ -6,10 +6,10 @@
 #include <string>
 
 #include "client/group_member.h"
-#include "exports/destination.h"
-#include "exports/event_file.h"
-#include "exports/window_files.h"
-#include "groups/group.h"
+#include "feed/exports/destination.h"
+#include "feed/exports/event_file.h"
+#include "feed/exports/window_files.h"
+#include "feed/groups/group.h"
 #include "tools/carillon/batch_reader.h"
 
 namespace carillon {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "groups/group.h"
+#include "feed/groups/group.h"
 #include "tools/carillon/definitions.h"
 
 namespace carillon {

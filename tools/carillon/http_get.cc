@@ -5,7 +5,7 @@
 
 #include <curl/curl.h>
 
-#include "tls/tls_door.h"
+#include "net/tls/tls_door.h"
 
 namespace carillon {
 namespace {

@@ -3,7 +3,7 @@
 #include <sodium.h>
 
 #include "base/clock.h"
-#include "login/token.h"
+#include "net/login/token.h"
 
 namespace carillon {
 

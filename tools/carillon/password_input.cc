@@ -6,7 +6,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "login/password.h"
+#include "net/login/password.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

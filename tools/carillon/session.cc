@@ -12,7 +12,7 @@
 #include <fmt/ranges.h>
 
 #include "base/clock.h"
-#include "tls/tls_door.h"
+#include "net/tls/tls_door.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/password_input.h"

@@ -61,7 +61,7 @@ def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
     groups: dict[tuple[str, ...], list[str]] = {}
     for name, flags in sources.items():
         # PostgreSQL's macros break what is included after them.
-        with_whom = name if os.path.dirname(name) == "postgres" else os.path.dirname(name)
+        with_whom = name if os.path.dirname(name) == "tools/postgres" else os.path.dirname(name)
         groups.setdefault((with_whom, *flags), []).append(name)
     joined = {}
     for (_, *flags), names in groups.items():

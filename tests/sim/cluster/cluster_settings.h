@@ -3,9 +3,9 @@
 #include <cstdint>
 
 #include "ring/cluster_state.h"
+#include "server/feed/view_upkeep.h"
 #include "server/node/node_mutations.h"
 #include "server/node/node_start.h"
-#include "server/query/view_upkeep.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/checksum.h"
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "ring/hash_ring.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/view_world.h"

@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
-#include "crunch/chunk_codec.h"
 #include "server/node/node_view.h"
 #include "tests/sim/cluster/cluster_history.h"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "query/compute.h"
-#include "server/query/chunk_places.h"
-#include "server/query/piece_look.h"
-#include "server/query/view_upkeep.h"
+#include "server/feed/piece_look.h"
+#include "server/feed/view_upkeep.h"
+#include "server/local/chunk_places.h"
 #include "tests/sim/cluster/cluster_node.h"
 
 namespace carillon {

@@ -1,8 +1,8 @@
+#include "base/chunk/chunk_codec.h"
 #include "base/random.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
 #include "client/second_writer.h"
-#include "crunch/chunk_codec.h"
 #include "tools/carillon/bench/benches.h"
 #include "tools/carillon/bench/child_node.h"
 

@@ -5,8 +5,8 @@
 #include <simdjson.h>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
-#include "crunch/chunk_codec.h"
 #include "tools/carillon/input/long_numbers.h"
 #include "tools/carillon/input/stream_buffer.h"
 

@@ -3,7 +3,7 @@
 
 #include <simdjson.h>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tools/carillon/input/record_reader.h"
 
 namespace carillon {

@@ -1,6 +1,6 @@
 #include <cstring>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 #include "tools/carillon/input/record_reader.h"
 
 namespace carillon {

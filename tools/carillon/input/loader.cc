@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "crunch/chunk_codec.h"
+#include "base/chunk/chunk_codec.h"
 
 namespace carillon {
 namespace {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/json_writer.h"
-#include "crunch/chunk_codec.h"
 
 namespace carillon {
 namespace {

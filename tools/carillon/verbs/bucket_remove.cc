@@ -3,11 +3,11 @@
 
 #include <fmt/ranges.h>
 
+#include "base/chunk/dictionary.h"
 #include "base/units.h"
 #include "client/range_removal.h"
 #include "collector/tenant/tenant_table.h"
-#include "crunch/dictionary.h"
-#include "hooks/hook.h"
+#include "feed/hooks/hook.h"
 #include "tools/carillon/definitions.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/stop_signal.h"

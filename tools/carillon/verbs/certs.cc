@@ -8,9 +8,9 @@
 #include <memory>
 
 #include "base/random.h"
+#include "net/tls/authority.h"
+#include "net/tls/tls_door.h"
 #include "storage/file_system.h"
-#include "tls/authority.h"
-#include "tls/tls_door.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 

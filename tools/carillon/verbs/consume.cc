@@ -6,7 +6,7 @@
 #include "base/moment.h"
 #include "base/units.h"
 #include "client/group_member.h"
-#include "follow/event_lines.h"
+#include "query/event_lines.h"
 #include "tools/carillon/batch_reader.h"
 #include "tools/carillon/group_setup.h"
 #include "tools/carillon/input/time_argument.h"

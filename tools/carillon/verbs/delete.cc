@@ -1,11 +1,11 @@
 #include <map>
 #include <memory>
 
+#include "base/chunk/dictionary.h"
 #include "base/json_writer.h"
 #include "base/units.h"
 #include "client/range_removal.h"
-#include "crunch/dictionary.h"
-#include "follow/event_filter.h"
+#include "query/event_filter.h"
 #include "tools/carillon/definitions.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/input/time_text.h"

@@ -9,7 +9,7 @@
 #include "base/json_writer.h"
 #include "base/units.h"
 #include "client/second_writer.h"
-#include "host/host_sampler.h"
+#include "collector/host/host_sampler.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/stop_signal.h"

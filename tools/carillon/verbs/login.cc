@@ -5,7 +5,7 @@
 
 #include <fmt/ranges.h>
 
-#include "login/token.h"
+#include "net/login/token.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -1,8 +1,8 @@
 #include <memory>
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/units.h"
-#include "crunch/chunk_codec.h"
 #include "tools/carillon/input/byte_source.h"
 #include "tools/carillon/verbs/verbs.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/moment.h"
 #include "client/chunk_decoder.h"
-#include "follow/event_filter.h"
-#include "follow/tail_window.h"
+#include "feed/tail_window.h"
+#include "query/event_filter.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/stop_signal.h"

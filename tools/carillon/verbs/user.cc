@@ -2,8 +2,8 @@
 
 #include "base/json_writer.h"
 #include "base/units.h"
-#include "login/password.h"
-#include "login/token.h"
+#include "net/login/password.h"
+#include "net/login/token.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/output/table.h"

@@ -1,3 +1,0 @@
-# crunch: what is inside a chunk: events in and out of its value, filters over them.
-# Used by server, client, collector, and tools; knows nothing of rings, disks, or sockets.
-carillon_library(crunch base simdjson::simdjson zstd::libzstd_shared)

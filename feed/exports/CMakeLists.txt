@@ -1,0 +1,3 @@
+# feed/exports: files of events, to a folder or to S3.
+carillon_library(exports requests simdjson::simdjson zstd::libzstd_shared ZLIB::ZLIB OpenSSL::Crypto
+  PkgConfig::curl)

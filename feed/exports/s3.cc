@@ -1,0 +1,258 @@
+#include "feed/exports/s3.h"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <set>
+#include <thread>
+#include <vector>
+
+#include <curl/curl.h>
+
+#include "base/check.h"
+#include "base/chunk_key.h"
+#include "base/clock.h"
+#include "feed/exports/event_file.h"
+#include "net/http/curl_request.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::size_t kMaxAnswer = 64 * 1024;
+constexpr auto kConnectWithin = std::chrono::seconds(10);
+constexpr auto kPatience = std::chrono::seconds(90);  // while nothing moves
+
+std::string Escape(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) {
+    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+                          (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~' ||
+                          c == '/';
+    if (is_plain) {
+      escaped += c;
+    } else {
+      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    }
+  }
+  return escaped;
+}
+
+std::string TextOf(const std::string& xml, const std::string& tag) {
+  const std::size_t open = xml.find("<" + tag + ">");
+  if (open == std::string::npos) return "";
+  const std::size_t begin = open + tag.size() + 2;
+  const std::size_t end = xml.find("</" + tag + ">", begin);
+  if (end == std::string::npos) return "";
+  std::string text = xml.substr(begin, end - begin);
+  for (const auto& [escaped, plain] :
+       {std::pair{"&quot;", "\""}, std::pair{"&apos;", "'"}, std::pair{"&lt;", "<"},
+        std::pair{"&gt;", ">"}, std::pair{"&amp;", "&"}}) {
+    for (std::size_t at = 0; (at = text.find(escaped, at)) != std::string::npos; ++at) {
+      text.replace(at, std::string_view(escaped).size(), plain);
+    }
+  }
+  return text;
+}
+
+// What the answer says; "" if nothing.
+std::string HeaderOf(CURL* easy, const char* name) {
+  curl_header* header = nullptr;
+  return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value
+                                                                                 : "";
+}
+
+class S3 final : public Destination {
+ public:
+  S3(std::string bucket, std::string prefix, AwsSettings settings)
+      : bucket_(std::move(bucket)),
+        prefix_(std::move(prefix)),
+        place_(fmt::format("s3://{}/{}{}{}", bucket_, prefix_,
+                           settings.endpoint.empty() ? "" : " at ", settings.endpoint)),
+        settings_(std::move(settings)) {}
+
+  const std::string& place() const override { return place_; }
+
+  // Asks for a file that is not there: a wrong key or bucket has another answer.
+  Status Check() override {
+    return Ask(
+        "GET", ".carillon", FileContent(""), [] { return true; }, "");
+  }
+
+  Status Put(const std::string& name, const FileContent& content,
+             const IsWanted& is_wanted) override {
+    return Ask("PUT", name, content, is_wanted,
+               name.ends_with(".json") ? "application/json" : "application/octet-stream");
+  }
+  Status Remove(const std::string& name) override {
+    return Ask(
+        "DELETE", name, FileContent(""), [] { return true; }, "");
+  }
+
+  void Stop() override { is_stopping_ = true; }
+
+ private:
+  Status Ask(const std::string& method, const std::string& name, const FileContent& content,
+             const IsWanted& is_wanted, const char* type) {
+    RETURN_IF_ERROR(WaitForTurn());
+    const AwsSettings settings = Settings();
+    std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(), &curl_easy_cleanup);
+    CHECK(easy != nullptr);
+    std::vector<std::string> lines = {"x-amz-content-sha256: " + HexOf(content.sha256())};
+    if (method == "PUT") {
+      lines.push_back(fmt::format("Content-Type: {}", type));
+      // Buckets that lock their objects want a checksum of their own.
+      lines.push_back("x-amz-checksum-sha256: " + Base64Of(content.sha256()));
+    }
+    if (!settings.token.empty()) lines.push_back("x-amz-security-token: " + settings.token);
+    curl_slist* list = nullptr;  // no "Expect:" of ours: curl would sign it
+    for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
+    const CurlHeaders headers(list, &curl_slist_free_all);
+    CurlAnswer answer{.body = {}, .limit = kMaxAnswer};
+    const std::string key = prefix_ + name;
+    SetCurlRequest(easy.get(), {.url = S3Url(settings, bucket_, key),
+                                .method = method,
+                                .body = content.bytes(),
+                                .headers = headers.get(),
+                                .answer = &answer,
+                                .connect_timeout = kConnectWithin,
+                                .patience = kPatience,
+                                .ca_file = settings.ca_file});
+    curl_easy_setopt(easy.get(), CURLOPT_PROXY, nullptr);  // the environment's
+    const std::string scope = fmt::format("aws:amz:{}:s3", settings.region);
+    curl_easy_setopt(easy.get(), CURLOPT_AWS_SIGV4, scope.c_str());
+    curl_easy_setopt(easy.get(), CURLOPT_USERNAME, settings.key_id.c_str());
+    curl_easy_setopt(easy.get(), CURLOPT_PASSWORD, settings.secret.c_str());
+    curl_easy_setopt(easy.get(), CURLOPT_NOPROGRESS, 0L);
+    const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
+    if (!goes_on()) return Aborted("{} is not wanted any more", name);
+    curl_easy_setopt(easy.get(), CURLOPT_XFERINFODATA, &goes_on);
+    curl_easy_setopt(easy.get(), CURLOPT_XFERINFOFUNCTION, &Look);
+    const CURLcode result = curl_easy_perform(easy.get());
+    long code = 0;
+    curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &code);
+    const std::string what = fmt::format("s3://{}/{}", bucket_, key);
+    const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
+    if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
+    if (code / 100 == 2) return OkStatus();
+    const std::string reason = S3ErrorText(answer.body);
+    const bool is_gone = method != "PUT" && code == 404;  // Amazon says 204 to DELETE, others 404
+    if (is_gone && reason.find("NoSuchBucket") == std::string::npos) return OkStatus();
+    // Who may write need not be allowed to read.
+    if (method == "GET" && reason.find("AccessDenied") != std::string::npos) return OkStatus();
+    return Judge(what, code, answer.body, easy.get(), settings);
+  }
+
+  // Called by curl at least once a second; 1 ends the request.
+  static int Look(void* goes_on, curl_off_t /*to_receive*/, curl_off_t /*received*/,
+                  curl_off_t /*to_send*/, curl_off_t /*sent*/) {
+    return (*static_cast<const IsWanted*>(goes_on))() ? 0 : 1;
+  }
+
+  static Status FailureOf(const std::string& what, CURLcode result) {
+    const std::string text = fmt::format("{}: {}", what, curl_easy_strerror(result));
+    const bool is_final = result == CURLE_URL_MALFORMAT || result == CURLE_UNSUPPORTED_PROTOCOL ||
+                          result == CURLE_PEER_FAILED_VERIFICATION ||
+                          result == CURLE_SSL_CACERT_BADFILE;
+    if (is_final) return FailedPrecondition("{}", text);
+    return result == CURLE_ABORTED_BY_CALLBACK ? Aborted("{}", text) : Unavailable("{}", text);
+  }
+
+  Status Judge(const std::string& what, long code, const std::string& body, CURL* easy,
+               const AwsSettings& used) {
+    static const std::set<std::string> kPassing = {
+        "RequestTimeout", "OperationAborted", "TemporaryRedirect",        "IncompleteBody",
+        "BadDigest",      "InternalError",    "XAmzContentSHA256Mismatch"};
+    static const std::set<std::string> kOldCredentials = {
+        "ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "TokenRefreshRequired"};
+    const std::string reason = TextOf(body, "Code");
+    std::string text = fmt::format("{}: {} {}", what, code, S3ErrorText(body));
+    if (const std::string region = HeaderOf(easy, "x-amz-bucket-region");
+        !region.empty() && region != used.region) {
+      text += fmt::format(" (the bucket is in {}: set AWS_REGION)", region);
+    }
+    if (reason == "RequestTimeTooSkewed") text += " (the clock of this host is off)";
+    if (code == 503 || code == 429) Rest(easy);
+    if (code / 100 == 5 || code == 429 || code == 408 || code == 307 || kPassing.contains(reason)) {
+      return Unavailable("{}", text);
+    }
+    if (kOldCredentials.contains(reason)) {  // whoever made them may have newer ones
+      const StatusOr<AwsSettings> found = FindAwsSettings();
+      if (!found.ok()) return found.status();
+      const std::lock_guard lock(mutex_);
+      settings_ = *found;
+      if (settings_ != used) return Unavailable("{}", text);
+    }
+    return FailedPrecondition("{}", text);
+  }
+
+  // Nobody asks until the server's pause is over.
+  void Rest(CURL* easy) {
+    constexpr curl_off_t kUsual = 1;
+    constexpr curl_off_t kLongest = 60;
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+    const std::lock_guard lock(mutex_);
+    rest_until_ = SystemClock().Now() +
+                  std::chrono::seconds(std::clamp<curl_off_t>(seconds, kUsual, kLongest));
+  }
+
+  Status WaitForTurn() {
+    constexpr auto kLook = std::chrono::milliseconds(100);
+    while (!is_stopping_) {
+      {
+        const std::lock_guard lock(mutex_);
+        if (SystemClock().Now() >= rest_until_) return OkStatus();
+      }
+      std::this_thread::sleep_for(kLook);
+    }
+    return Aborted("stopped");
+  }
+
+  AwsSettings Settings() {
+    const std::lock_guard lock(mutex_);
+    return settings_;
+  }
+
+  const std::string bucket_;
+  const std::string prefix_;  // empty, or with a '/' at its end
+  const std::string place_;
+  std::atomic<bool> is_stopping_{false};
+  std::mutex mutex_;
+  AwsSettings settings_;
+  Instant rest_until_{};
+};
+
+}  // namespace
+
+std::string S3Url(const AwsSettings& settings, const std::string& bucket, const std::string& key) {
+  const bool has_host = settings.endpoint.empty() && bucket.find('.') == std::string::npos;
+  if (has_host) {
+    return fmt::format("https://{}.s3.{}.amazonaws.com/{}", bucket, settings.region, Escape(key));
+  }
+  std::string endpoint = settings.endpoint;
+  if (endpoint.empty()) endpoint = fmt::format("https://s3.{}.amazonaws.com", settings.region);
+  while (endpoint.ends_with('/')) endpoint.pop_back();
+  return fmt::format("{}/{}/{}", endpoint, bucket, Escape(key));
+}
+
+std::string S3ErrorText(const std::string& body) {
+  const std::string code = TextOf(body, "Code");
+  const std::string message = TextOf(body, "Message");
+  if (code.empty() && message.empty()) return "without a reason that can be read";
+  if (code.empty() || message.empty()) return code + message;
+  return code + ": " + message;
+}
+
+StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place) {
+  const std::size_t slash = std::min(place.find('/'), place.size());
+  const std::string bucket = place.substr(0, slash);
+  std::string prefix = place.substr(std::min(slash + 1, place.size()));
+  if (bucket.empty()) return InvalidArgument("s3://{} has no bucket: s3://BUCKET/PREFIX", place);
+  RETURN_IF_ERROR(CheckName("bucket of S3", bucket));
+  while (prefix.ends_with('/')) prefix.pop_back();
+  if (!prefix.empty()) prefix += '/';
+  ASSIGN_OR_RETURN(AwsSettings settings, FindAwsSettings());
+  return std::make_unique<S3>(bucket, prefix, std::move(settings));
+}
+
+}  // namespace carillon

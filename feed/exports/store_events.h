@@ -1,0 +1,18 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "feed/exports/destination.h"
+#include "feed/exports/event_file.h"
+#include "feed/exports/window_files.h"
+
+namespace carillon {
+
+// Ends `events`, stores them as `path`, and says what is there. A file without events is removed:
+// all of its events were deleted. `damaged`: chunks that it lacks. Errors: as Destination::Put.
+StatusOr<ExportedFile> StoreEvents(EventFile* events, const std::string& path,
+                                   std::uint64_t damaged, bool late, Destination* destination,
+                                   const Destination::IsWanted& is_wanted);
+
+}  // namespace carillon

@@ -1,0 +1,104 @@
+#include "feed/exports/window_files.h"
+
+#include <chrono>
+
+#include <fmt/chrono.h>
+#include <simdjson.h>
+
+#include "base/hash.h"
+#include "base/json_writer.h"
+
+namespace carillon {
+namespace {
+
+std::string LengthText(std::uint64_t seconds) {
+  constexpr std::uint64_t kMinute = 60;
+  constexpr std::uint64_t kHour = 3600;
+  if (seconds % kHour == 0) return fmt::format("{}h", seconds / kHour);
+  if (seconds % kMinute == 0) return fmt::format("{}m", seconds / kMinute);
+  return fmt::format("{}s", seconds);
+}
+
+std::chrono::sys_seconds TimeOf(Epoch epoch) {
+  return std::chrono::sys_seconds(std::chrono::seconds(epoch.value()));
+}
+
+std::string IsoText(Epoch epoch) {
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(TimeOf(epoch)));
+}
+
+void AppendFile(const ExportedFile& file, JsonWriter* json) {
+  json->BeginObject().Field("name", file.name).Field("events", file.events);
+  json->Field("bytes", file.bytes).Field("raw_bytes", file.raw_bytes);
+  json->Field("sha256", file.sha256).Key("late").Bool(file.late);
+  if (file.damaged > 0) json->Field("damaged_chunks", file.damaged);
+  json->EndObject();
+}
+
+}  // namespace
+
+std::string WindowFiles::Stem() const {
+  constexpr std::size_t kLongest = 100;  // a name of a file has 255 bytes at most
+  std::string kind = bucket;
+  if (!types.empty()) kind += "~" + types;
+  for (char& c : kind) c = c == ',' ? '~' : c;
+  if (kind.size() > kLongest) kind = fmt::format("{}~{:016x}", bucket, Hash64(types));
+  const auto time = fmt::gmtime(TimeOf(window.first));
+  return fmt::format("{0:%Y/%m/%d/%H}/{1}-{0:%Y%m%dT%H%M%SZ}-{2}{3}{4}", time, kind,
+                     LengthText(window.limit.value() - window.first.value()),
+                     source.empty() ? "" : "-", source);
+}
+
+std::string WindowFiles::FileName(std::uint32_t number) const {
+  return fmt::format("{}-{}.ndjson.{}", Stem(), number, ending);
+}
+
+std::string WindowFiles::ManifestName() const {
+  return Stem() + ".manifest.json";
+}
+
+std::string EncodeExportedFile(const ExportedFile& file) {
+  JsonWriter json;
+  AppendFile(file, &json);
+  return json.Take();
+}
+
+StatusOr<ExportedFile> DecodeExportedFile(std::string_view text) {
+  simdjson::dom::parser parser;
+  const auto object = parser.parse(text);
+  ExportedFile file;
+  std::string_view name;
+  std::string_view sha256;
+  if (object["name"].get(name) != simdjson::SUCCESS ||
+      object["events"].get(file.events) != simdjson::SUCCESS ||
+      object["bytes"].get(file.bytes) != simdjson::SUCCESS ||
+      object["raw_bytes"].get(file.raw_bytes) != simdjson::SUCCESS ||
+      object["sha256"].get(sha256) != simdjson::SUCCESS ||
+      object["late"].get(file.late) != simdjson::SUCCESS) {
+    return DataLoss("no exported file: {}", text.substr(0, 100));
+  }
+  if (object["damaged_chunks"].get(file.damaged) != simdjson::SUCCESS) file.damaged = 0;
+  file.name = name;
+  file.sha256 = sha256;
+  return file;
+}
+
+std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files) {
+  std::uint64_t events = 0;
+  std::uint64_t bytes = 0;
+  for (const ExportedFile& file : files) {
+    events += file.events;
+    bytes += file.bytes;
+  }
+  JsonWriter json;
+  json.BeginObject().Field("bucket", window.bucket).Field("types", window.types);
+  if (!window.source.empty()) json.Field("source", window.source);
+  json.Field("from", IsoText(window.window.first)).Field("to", IsoText(window.window.limit));
+  json.Field("events", events).Field("bytes", bytes).Key("files").BeginArray();
+  for (const ExportedFile& file : files) {
+    if (file.events > 0) AppendFile(file, &json);
+  }
+  return json.EndArray().EndObject().Take() + "\n";
+}
+
+}  // namespace carillon

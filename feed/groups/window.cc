@@ -1,0 +1,273 @@
+#include "feed/groups/window.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include <simdjson.h>
+
+#include "base/event_origin.h"
+#include "base/hash.h"
+#include "base/json_writer.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::size_t kMostRemoved = 10'000;  // in a batch
+
+std::string EncodeBatch(const GroupBatch& batch) {
+  JsonWriter json;
+  json.BeginObject().Field("number", std::uint64_t{batch.number});
+  json.Field("revision", std::uint64_t{batch.revision}).Field("bytes", batch.bytes);
+  json.Key("late").Bool(batch.late).Key("done").Bool(batch.done);
+  json.Field("result", batch.result).Key("chunks").BeginArray();
+  for (const std::string& key : batch.chunks) json.Text(key);
+  json.EndArray().Key("removed").BeginArray();
+  for (const std::string& key : batch.removed) json.Text(key);
+  return json.EndArray().EndObject().Take();
+}
+
+bool TakeTexts(simdjson::simdjson_result<simdjson::dom::element> from,
+               std::vector<std::string>* to) {
+  simdjson::dom::array texts;
+  if (from.get(texts) != simdjson::SUCCESS) return false;
+  for (const simdjson::dom::element one : texts) {
+    std::string_view text;
+    if (one.get(text) != simdjson::SUCCESS) return false;
+    to->emplace_back(text);
+  }
+  return true;
+}
+
+bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
+  std::uint64_t number = 0;
+  std::uint64_t revision = 0;
+  std::string_view result;
+  const bool is_batch = object["number"].get(number) == simdjson::SUCCESS &&
+                        object["revision"].get(revision) == simdjson::SUCCESS &&
+                        object["bytes"].get(batch->bytes) == simdjson::SUCCESS &&
+                        object["late"].get(batch->late) == simdjson::SUCCESS &&
+                        object["done"].get(batch->done) == simdjson::SUCCESS &&
+                        object["result"].get(result) == simdjson::SUCCESS &&
+                        TakeTexts(object["chunks"], &batch->chunks) &&
+                        TakeTexts(object["removed"], &batch->removed);
+  batch->number = static_cast<std::uint32_t>(number);
+  batch->revision = static_cast<std::uint32_t>(revision);
+  batch->result = result;
+  return is_batch;
+}
+
+// Whether `chunk` holds what is left of `removed` (ReplaceChunk).
+bool IsRestOf(const ChunkKey& chunk, const ChunkKey& removed) {
+  const bool may_be =
+      chunk.epoch == removed.epoch && PlaceOfNumber(chunk.number) == PlaceOfNumber(removed.number);
+  if (!may_be) return false;  // told without a copy, as most are
+  ChunkKey next = removed;
+  next.number = chunk.number;
+  if (next != chunk) return false;
+  next.number = removed.number;
+  for (int i = 0; i < kMaxNextNumbers && next.number != chunk.number; ++i) {
+    next.number = NextChunkNumber(next.number);
+  }
+  return next.number == chunk.number;
+}
+
+}  // namespace
+
+std::string ToString(const BatchId& id) {
+  const std::string text = fmt::format("{}-{}-{}", id.generation, id.window, id.number);
+  return id.revision == 0 ? text : fmt::format("{}.{}", text, id.revision);
+}
+
+StatusOr<BatchId> ParseBatchId(std::string_view text) {
+  const auto malformed = [&] { return InvalidArgument("'{}' is no batch", text); };
+  std::string_view left = text;
+  std::array<std::uint64_t, 4> numbers{};  // the last one may be missing
+  for (std::size_t i = 0; i < numbers.size() && !(i == 3 && left.empty()); ++i) {
+    const char behind = i < 2 ? '-' : '.';
+    const std::size_t end = std::min(left.find(behind), left.size());
+    const auto number = ParseDecimal("batch", left.substr(0, end), kMaxChunkNumber);
+    const bool is_cut = end + 1 == left.size() || (i < 2 && end == left.size());
+    if (!number.ok() || is_cut || (i == 3 && end < left.size())) return malformed();
+    numbers[i] = *number;
+    left.remove_prefix(std::min(end + 1, left.size()));
+  }
+  if (numbers[2] > UINT32_MAX || numbers[3] > UINT32_MAX) return malformed();
+  return BatchId{.generation = numbers[0],
+                 .window = numbers[1],
+                 .number = static_cast<std::uint32_t>(numbers[2]),
+                 .revision = static_cast<std::uint32_t>(numbers[3])};
+}
+
+bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
+                          const std::vector<ChunkKey>& removed, Epoch on_time) {
+  std::set<std::string> had;
+  for (const GroupBatch& batch : batches_) {
+    had.insert(batch.chunks.begin(), batch.chunks.end());
+    for (const std::string& key : batch.removed) had.erase(key);
+  }
+  Chunks fresh;
+  for (const ChunkInfo& chunk : listed) {
+    if (!had.contains(ToString(chunk.key))) fresh.push_back(&chunk);
+  }
+  std::vector<std::string> gone;
+  for (const ChunkKey& key : removed) {
+    if (std::string text = ToString(key); had.contains(text)) gone.push_back(std::move(text));
+  }
+  std::sort(gone.begin(), gone.end());
+  end_ = std::max(end_, limit.value());
+  const bool differs = !gone.empty() || !fresh.empty();
+  if (group.files) {
+    MakeFilesAgain(gone);
+  } else {
+    Remove(group, gone, &fresh);
+  }
+  Add(group, fresh, on_time);
+  return differs;
+}
+
+GroupBatch* GroupWindow::NewBatch(bool is_late) {
+  const auto number = static_cast<std::uint32_t>(batches_.size() + 1);
+  return &batches_.emplace_back(GroupBatch{.number = number, .late = is_late});
+}
+
+void GroupWindow::Add(const Group& group, const Chunks& fresh, Epoch on_time) {
+  GroupBatch* batch = nullptr;
+  for (const ChunkInfo* chunk : fresh) {
+    const bool is_late = chunk->key.epoch < on_time;
+    const bool is_full =
+        batch != nullptr &&
+        (batch->late != is_late || batch->bytes + chunk->value_bytes > group.batch_bytes);
+    if (batch == nullptr || is_full) batch = NewBatch(is_late);
+    batch->chunks.push_back(ToString(chunk->key));
+    batch->bytes += chunk->value_bytes;
+  }
+}
+
+void GroupWindow::MakeFilesAgain(const std::vector<std::string>& gone) {
+  if (gone.empty()) return;
+  for (GroupBatch& batch : batches_) {
+    const std::size_t erased = std::erase_if(batch.chunks, [&](const std::string& key) {
+      return std::binary_search(gone.begin(), gone.end(), key);
+    });
+    if (erased == 0) continue;
+    batch.done = false;
+    ++batch.revision;
+  }
+}
+
+bool GroupWindow::IsDone(const std::string& key) const {
+  return std::any_of(batches_.begin(), batches_.end(), [&](const GroupBatch& batch) {
+    return batch.done &&
+           std::find(batch.chunks.begin(), batch.chunks.end(), key) != batch.chunks.end();
+  });
+}
+
+// Of a chunk that some events were deleted from, the others are in a new one. Who has had them is
+// not given them as new.
+void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gone, Chunks* fresh) {
+  GroupBatch* batch = nullptr;
+  for (const std::string& key : gone) {
+    const bool is_full = batch != nullptr && (batch->removed.size() >= kMostRemoved ||
+                                              batch->bytes >= group.batch_bytes);
+    if (batch == nullptr || is_full) batch = NewBatch(true);
+    batch->removed.push_back(key);
+    const StatusOr<ChunkKey> chunk = ParseChunkKey(key);
+    if (!chunk.ok() || !IsDone(key)) continue;
+    std::erase_if(*fresh, [&](const ChunkInfo* one) {
+      if (!IsRestOf(one->key, *chunk)) return false;
+      batch->chunks.push_back(ToString(one->key));
+      batch->bytes += one->value_bytes;
+      return true;
+    });
+  }
+}
+
+bool GroupWindow::Finish(const BatchId& id, std::string result) {
+  if (id.number > batches_.size()) return false;
+  if (id.number == 0) {
+    reported_ = std::move(result);
+    return true;
+  }
+  GroupBatch& batch = batches_[id.number - 1];
+  if (id.revision != batch.revision) return false;
+  batch.done = true;
+  batch.result = std::move(result);
+  return true;
+}
+
+std::string GroupWindow::ResultsDigest() const {
+  std::string all;
+  for (const GroupBatch& batch : batches_) all += fmt::format("{}\n", batch.result);
+  return fmt::format("{:016x}", Hash64(all));
+}
+
+bool GroupWindow::IsReportDue(const Group& group) const {
+  return group.files && !batches_.empty() &&
+         std::all_of(batches_.begin(), batches_.end(),
+                     [](const GroupBatch& batch) { return batch.done; }) &&
+         reported_ != ResultsDigest();
+}
+
+bool GroupWindow::HasOpen(const Group& group) const {
+  return IsReportDue(group) || std::any_of(batches_.begin(), batches_.end(),
+                                           [](const GroupBatch& batch) { return !batch.done; });
+}
+
+bool GroupWindow::IsOpen(const Group& group, const BatchId& id) const {
+  if (id.number == 0) return IsReportDue(group);
+  return id.number <= batches_.size() && !batches_[id.number - 1].done &&
+         id.revision == batches_[id.number - 1].revision;
+}
+
+std::string GroupWindow::Encode() const {
+  std::string done;
+  std::string open;
+  for (const GroupBatch& batch : batches_) {
+    if (batch.done) {
+      done += (done.empty() ? "" : ",") + EncodeBatch(batch);
+    } else {
+      open += EncodeBatch(batch) + "\n";
+    }
+  }
+  return fmt::format(R"({{"window":{},"end":{},"reported":"{}","done":[{}]}})", start_, end_,
+                     reported_, done) +
+         "\n" + open;
+}
+
+StatusOr<GroupWindow> GroupWindow::Decode(std::string_view lines) {
+  const auto malformed = [&] { return DataLoss("no window of a group: {}", lines.substr(0, 100)); };
+  simdjson::dom::parser parser;
+  const std::size_t first_end = std::min(lines.find('\n'), lines.size());
+  const auto header = parser.parse(lines.substr(0, first_end));
+  GroupWindow window(0);
+  std::string_view reported;
+  simdjson::dom::array done;
+  if (header["window"].get(window.start_) != simdjson::SUCCESS ||
+      header["end"].get(window.end_) != simdjson::SUCCESS ||
+      header["reported"].get(reported) != simdjson::SUCCESS ||
+      header["done"].get(done) != simdjson::SUCCESS) {
+    return malformed();
+  }
+  window.reported_ = reported;
+  for (const simdjson::dom::element one : done) {
+    if (!DecodeBatch(one, &window.batches_.emplace_back())) return malformed();
+  }
+  for (std::size_t at = first_end + 1; at < lines.size();) {
+    const std::size_t end = std::min(lines.find('\n', at), lines.size());
+    simdjson::dom::element one;
+    if (parser.parse(lines.substr(at, end - at)).get(one) != simdjson::SUCCESS ||
+        !DecodeBatch(one, &window.batches_.emplace_back())) {
+      return malformed();
+    }
+    at = end + 1;
+  }
+  std::sort(window.batches_.begin(), window.batches_.end(),
+            [](const GroupBatch& a, const GroupBatch& b) { return a.number < b.number; });
+  for (std::size_t i = 0; i < window.batches_.size(); ++i) {
+    if (window.batches_[i].number != i + 1) return malformed();
+  }
+  return window;
+}
+
+}  // namespace carillon

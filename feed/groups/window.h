@@ -1,0 +1,96 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/chunk_info.h"
+#include "base/status.h"
+#include "feed/groups/group.h"
+
+namespace carillon {
+
+// "7-1428415040-3": of the group's generation 7, the third batch of the window that begins at that
+// second; "7-1428415040-3.1" when chunks of it were removed since. So a name is never used for
+// other events. Number 0 is the report of a window's files.
+struct BatchId {
+  std::uint64_t generation = 0;
+  std::uint64_t window = 0;
+  std::uint32_t number = 0;
+  std::uint32_t revision = 0;
+  friend auto operator<=>(const BatchId&, const BatchId&) = default;
+};
+std::string ToString(const BatchId& id);
+// INVALID_ARGUMENT: not what ToString writes.
+StatusOr<BatchId> ParseBatchId(std::string_view text);
+
+// What one member is given at once. Its content is written down before anybody has it, so that it
+// is the same each time it comes.
+struct GroupBatch {
+  std::uint32_t number = 0;         // in its window, from 1
+  std::uint32_t revision = 0;       // of a file: how often it has lost chunks
+  std::vector<std::string> chunks;  // keys, by time
+  // Keys of earlier batches whose events were deleted; `chunks` then hold what is left of them.
+  std::vector<std::string> removed;
+  std::uint64_t bytes = 0;  // of the chunks' values
+  bool late = false;        // added after the rest of their time
+  bool done = false;
+  std::string result;  // what the member said when it was done
+};
+
+// What a group has had, and is to have, of a window of time. Pure. One caller at a time.
+class GroupWindow {
+ public:
+  explicit GroupWindow(std::uint64_t start) : start_(start) {}
+
+  const std::vector<GroupBatch>& batches() const { return batches_; }
+  // All seconds before it were compared.
+  std::uint64_t end() const { return end_; }
+
+  // Compares what is listed of the window up to `limit`, by time, with what the group had of it,
+  // and makes batches of what is new, and of what it had that is `removed`. What is only not listed
+  // stays: it has expired. Chunks before `on_time` are late. False: nothing differs.
+  bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
+               const std::vector<ChunkKey>& removed, Epoch on_time);
+
+  BatchId IdOf(const Group& group, const GroupBatch& batch) const {
+    return {.generation = group.generation,
+            .window = start_,
+            .number = batch.number,
+            .revision = batch.revision};
+  }
+
+  // False: there is no such batch, or it is another one by now.
+  // Requires: the id is of the group's generation, and of this window.
+  bool Finish(const BatchId& id, std::string result);
+  // All files are done, and no report of them as they are.
+  bool IsReportDue(const Group& group) const;
+  // The digest of the results that a report has; Finish wants it back as the result.
+  std::string ResultsDigest() const;
+  // Batches, or a report, are to be done; this one is.
+  bool HasOpen(const Group& group) const;
+  bool IsOpen(const Group& group, const BatchId& id) const;
+
+  // The window in the first line; a batch that is not done in a line of its own. So the number of
+  // lines tells whether there is something to do.
+  std::string Encode() const;
+  // DATA_LOSS: not what Encode wrote.
+  static StatusOr<GroupWindow> Decode(std::string_view lines);
+
+ private:
+  using Chunks = std::vector<const ChunkInfo*>;
+  GroupBatch* NewBatch(bool is_late);
+  void Add(const Group& group, const Chunks& fresh, Epoch on_time);
+  void MakeFilesAgain(const std::vector<std::string>& gone);
+  void Remove(const Group& group, const std::vector<std::string>& gone, Chunks* fresh);
+  bool IsDone(const std::string& key) const;
+
+  std::uint64_t start_;
+  std::uint64_t end_ = 0;
+  std::vector<GroupBatch> batches_;  // by number
+  std::string reported_;             // ResultsDigest() of the last report
+};
+
+}  // namespace carillon

@@ -1,0 +1,136 @@
+#include "feed/hooks/hook.h"
+
+#include <simdjson.h>
+
+#include "base/json_writer.h"
+#include "base/loopback.h"
+
+namespace carillon {
+namespace {
+
+// "127.0.0.1:80" of "http://127.0.0.1:80/path"; empty: no such URL.
+std::string AddressOf(std::string_view url) {
+  constexpr std::string_view kScheme = "http://";
+  if (!url.starts_with(kScheme)) return "";
+  url.remove_prefix(kScheme.size());
+  std::string address(url.substr(0, url.find_first_of("/?#")));
+  if (address.find('@') != std::string::npos) return "";
+  const std::size_t bracket = address.rfind(']');
+  const bool has_port =
+      address.find(':', bracket == std::string::npos ? 0 : bracket) != std::string::npos;
+  return has_port ? address : address + ":80";
+}
+
+}  // namespace
+
+bool Hook::Wants(std::string_view type) const {
+  std::string_view left = types;
+  while (!left.empty()) {
+    const std::string_view one = left.substr(0, left.find(','));
+    if (one == type) return true;
+    left.remove_prefix(std::min(one.size() + 1, left.size()));
+  }
+  return types.empty();
+}
+
+bool Hook::Wants(const ChunkKey& key) const {
+  const bool is_answer = key.cell == kAnswerCell && key.subtype == name;
+  return !is_answer && Wants(key.type);
+}
+
+std::string Hook::StoreBucket() const {
+  return store.substr(0, store.find(':'));
+}
+
+std::string Hook::StoreType() const {
+  return store.substr(std::min(StoreBucket().size() + 1, store.size()));
+}
+
+std::string Hook::RecordCell() const {
+  return id == 0 ? "hook" : fmt::format("hook-{:x}", id);
+}
+
+Status Validate(const Hook& hook) {
+  RETURN_IF_ERROR(CheckName("hook", hook.name));
+  RETURN_IF_ERROR(CheckName("bucket", hook.bucket));
+  if (!hook.types.empty()) RETURN_IF_ERROR(CheckNameList("type", hook.types));
+  const std::string address = AddressOf(hook.url);
+  if (!hook.url.starts_with("http://")) {
+    return InvalidArgument("'{}': a hook's URL begins with http://127.0.0.1:PORT", hook.url);
+  }
+  if (address.empty() || !IsLoopback(address)) {
+    return InvalidArgument(
+        "'{}' is not on the node's own machine: a hook's URL begins with http://127.0.0.1:PORT",
+        hook.url);
+  }
+  if (hook.url.find('#') != std::string::npos) {
+    return InvalidArgument("'{}' has a '#': the program would not get ?epoch=", hook.url);
+  }
+  if (hook.store.empty()) return OkStatus();
+  if (hook.StoreType().empty()) return InvalidArgument("'{}' is no BUCKET:TYPE", hook.store);
+  RETURN_IF_ERROR(CheckName("bucket", hook.StoreBucket()));
+  return CheckName("type", hook.StoreType());
+}
+
+std::string EncodeHook(const Hook& hook) {
+  JsonWriter json;
+  json.BeginObject().Field("name", hook.name).Field("url", hook.url).Field("bucket", hook.bucket);
+  json.Field("types", hook.types).Key("events").Bool(hook.events);
+  json.Field("store", hook.store).Field("since", hook.since).Field("id", hook.id);
+  return json.EndObject().Take() + "\n";
+}
+
+StatusOr<Hook> DecodeHook(std::string_view line) {
+  simdjson::dom::parser parser;
+  const auto object = parser.parse(line);
+  Hook hook;
+  const auto text = [&](const char* name, std::string* to) {
+    std::string_view value;
+    const bool is_there = object[name].get(value) == simdjson::SUCCESS;
+    if (is_there) *to = value;
+    return is_there;
+  };
+  const bool is_hook = text("name", &hook.name) && text("url", &hook.url) &&
+                       text("bucket", &hook.bucket) && text("types", &hook.types) &&
+                       text("store", &hook.store) &&
+                       object["events"].get(hook.events) == simdjson::SUCCESS &&
+                       object["since"].get(hook.since) == simdjson::SUCCESS;
+  if (!is_hook) return DataLoss("no definition of a hook: {}", line.substr(0, 100));
+  if (object["id"].get(hook.id) != simdjson::SUCCESS) hook.id = 0;
+  return hook;
+}
+
+StatusOr<std::string> EventsOfAnswer(std::string_view answer) {
+  constexpr std::string_view kOrderMark = "\xef\xbb\xbf";
+  if (answer.starts_with(kOrderMark)) answer.remove_prefix(kOrderMark.size());
+  simdjson::dom::parser parser;
+  std::string events;
+  for (std::size_t number = 1; !answer.empty(); ++number) {
+    std::string_view line = answer.substr(0, answer.find('\n'));
+    answer.remove_prefix(std::min(line.size() + 1, answer.size()));
+    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+    if (line.empty()) continue;
+    if (parser.parse(line).get_object().error() != simdjson::SUCCESS) {
+      return InvalidArgument("line {} of its answer is no JSON object", number);
+    }
+    events.append(line).push_back('\n');
+  }
+  return events;
+}
+
+std::string EncodeReplay(const Replay& replay) {
+  return fmt::format("{{\"from\":{},\"to\":{}}}\n", replay.first, replay.limit);
+}
+
+StatusOr<Replay> DecodeReplay(std::string_view line) {
+  simdjson::dom::parser parser;
+  const auto object = parser.parse(line);
+  Replay replay;
+  if (object["from"].get(replay.first) != simdjson::SUCCESS ||
+      object["to"].get(replay.limit) != simdjson::SUCCESS) {
+    return DataLoss("no replay: {}", line.substr(0, 100));
+  }
+  return replay;
+}
+
+}  // namespace carillon

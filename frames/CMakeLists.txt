@@ -1,3 +1,0 @@
-# frames: messages on TCP connections without a protocol's overhead, between nodes and from clients
-# that know the ring (docs/design/0007-frames-between-nodes.md).
-carillon_library(frames base tls Boost::headers)

@@ -1,2 +1,0 @@
-# groups: what a consumer group is, what it has had, and who works at what: pure.
-carillon_library(groups base simdjson::simdjson)

@@ -1,2 +1,0 @@
-# host: what the machine is doing, from /proc: for the command line and the collector. Links base.
-carillon_library(host base)

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <array>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "net/http/http_service.h"
+#include "net/http/peer_socket.h"
+#include "net/http/request_reader.h"
+
+namespace carillon {
+
+// One connection of HTTP. Requests are read as they come and handed on at once; answers are written
+// in the order of the requests, those that are ready together in one write.
+//
+//   open --last answer, a refusal, or the client's end--> lingering --client's end, 2 s--> closed
+//
+// At steady state a request costs one recv, one send, and a share of an epoll_wait. While too many
+// pipelined requests are under way, no more than one read is taken. A streamed body is asked for
+// pieces when all that came before is written.
+//
+// Threads: its loop's.
+class HttpConnection final : public Connection,
+                             public std::enable_shared_from_this<HttpConnection> {
+ public:
+  // Requires: a slot of the host's connections, which it gives back. Takes the descriptor over.
+  HttpConnection(int descriptor, HttpService* service);
+  ~HttpConnection() override;
+
+  void Start() override;
+
+  // Writes what is answered, and reads on.
+  void Continue();
+  // The exchange of that number, unless it is over; nullptr then.
+  HttpExchange* Find(std::uint64_t number) const;
+  const PeerSocket& socket() const { return socket_; }
+  bool closed() const { return closed_; }
+  bool draining() const { return host_->draining(); }
+
+  void OnReady(bool readable, bool writable) override;
+  void Tick(Instant now) override;
+  void Drain() override;
+  void Close() override;
+
+ private:
+  void Watch();
+  void Read();
+  void Feed(std::string_view bytes);
+  std::size_t Consume(std::string_view bytes);
+  void Begin();
+  void LookAtHead();
+  bool AccountBody();
+  void Refuse(int status, std::string_view text);
+  void Flush();
+  void CollectAnswers();
+  bool Write();
+  bool TryWaiting(Instant now);
+  void Pull();
+  bool TakePiece(HttpExchange* exchange, BodyStream::Piece piece);
+  void PutPiece(SharedBytes bytes, bool chunked);
+  void Release(const Status& status);
+  void Linger();
+  bool IsSlow(Instant now) const;
+  bool IsStreaming() const;
+  bool HasRoom() const;
+  bool IsIdle() const;
+  std::size_t unwritten() const { return out_.size() + body_.size() + end_.size() - written_; }
+
+  HttpService* const service_;
+  SocketLoop* const loop_;
+  ServerHost* const host_;
+  PeerSocket socket_;
+  RequestReader reader_;
+  std::string in_;                   // read, and not understood yet
+  HttpExchange* current_ = nullptr;  // being read
+  std::deque<HttpExchange*> queue_;  // read, in order, not written yet
+  std::uint64_t requests_ = 0;
+  // What is written next, in this order.
+  std::string out_;
+  SharedBytes body_;
+  std::string_view end_;           // of the chunk that body_ is
+  std::size_t written_ = 0;        // of all three
+  std::size_t answers_bytes_ = 0;  // of ServerLimits::max_bodies_bytes, for what is in out_
+  Instant active_;                 // when the last answer was ready, or the connection began
+  Instant stuck_since_;            // writing; zero: it is not
+  std::size_t progress_ = 0;       // bytes written since then
+  Instant lingers_since_;
+  std::size_t lingered_bytes_ = 0;
+  bool continued_ = false;  // "100 Continue" was said for current_
+  bool reading_ = false;    // what is watched for
+  bool writing_ = false;
+  bool pulls_ = false;      // the stream is asked soon, or will wake us
+  bool head_sent_ = false;  // of the stream
+  bool last_ = false;       // no more requests: linger when all is written
+  bool torn_ = false;       // a body is not whole: close when all is written
+  bool client_ended_ = false;
+  bool lingering_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace carillon

@@ -1,0 +1,95 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/status.h"
+#include "net/http/server_host.h"
+#include "net/http/socket_address.h"
+#include "net/http/socket_loop.h"
+
+namespace carillon {
+
+// A connection that was accepted.
+class Connection : public LoopMember {
+ public:
+  ~Connection() override {
+    if (counter_ != nullptr) counter_->fetch_sub(1);
+  }
+  // On its loop's thread.
+  virtual void Start() = 0;
+
+ private:
+  friend class SocketServer;
+  std::atomic<std::size_t>* counter_ = nullptr;  // of its loop's connections
+};
+
+// What becomes of the connections of one loop.
+class LoopService {
+ public:
+  virtual ~LoopService() = default;
+  // Takes over the descriptor and a slot of the host's connections. Any thread.
+  virtual std::shared_ptr<Connection> NewConnection(int descriptor) = 0;
+  // What is said to those for whom there is no room.
+  virtual std::string_view refusal() const { return {}; }
+};
+
+struct SocketServerOptions {
+  std::string address;      // IP:PORT; port 0 picks one
+  std::size_t threads = 0;  // 1..256; 0: as many as there are cores
+  int backlog = 8192;       // the kernel's net.core.somaxconn may be less
+  // One thread accepts for all, in the order in which clients come. Else each does, which is
+  // quicker.
+  bool in_order = false;
+};
+
+// Threads that accept connections at one address and serve them. Each has a loop, a service, and,
+// unless they come in order, a listening socket of its own (SO_REUSEPORT). The kernel spreads many
+// connections well, and a few badly: a thread that has more than its share hands new ones to
+// another.
+//
+// Threads: Open, Start, and Stop one caller, the rest any.
+class SocketServer {
+ public:
+  using MakeService = std::function<std::unique_ptr<LoopService>(SocketLoop* loop)>;
+
+  // Binds and listens; nobody is served before Start. `make` is called once for each thread. `host`
+  // outlives it. INVALID_ARGUMENT: an option. UNAVAILABLE: the address is taken.
+  static StatusOr<std::unique_ptr<SocketServer>> Open(const SocketServerOptions& options,
+                                                      ServerHost* host, const MakeService& make);
+  ~SocketServer();
+  SocketServer(const SocketServer&) = delete;
+  SocketServer& operator=(const SocketServer&) = delete;
+
+  // What was bound.
+  const SocketAddress& address() const { return address_; }
+  // The first, for further members before Start.
+  SocketLoop* loop() { return &lanes_.front()->loop; }
+
+  void Start();
+  // Takes no more connections, answers what is under way, closes each connection after its answer,
+  // and those that are left after `grace`. What others hold is waited for in any case.
+  void Stop(Duration grace);
+
+ private:
+  // One thread.
+  struct Lane {
+    std::unique_ptr<LoopService> service;
+    std::atomic<std::size_t> connections{0};
+    SocketLoop loop;  // ends before the others
+  };
+  explicit SocketServer(ServerHost* host) : host_(host) {}
+  void Serve(Lane* lane, int descriptor);
+
+  ServerHost* const host_;
+  SocketAddress address_;
+  std::vector<std::unique_ptr<Lane>> lanes_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,188 @@
+#include "net/tls/authority.h"
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+#include <array>
+#include <cstdint>
+#include <memory>
+
+#include <fmt/ranges.h>
+
+namespace carillon {
+namespace {
+
+template <auto Free>
+struct Freer {
+  template <typename T>
+  void operator()(T* one) const {
+    Free(one);
+  }
+};
+using Bio = std::unique_ptr<BIO, Freer<::BIO_free>>;
+using PrivateKey = std::unique_ptr<EVP_PKEY, Freer<::EVP_PKEY_free>>;
+using Certificate = std::unique_ptr<X509, Freer<::X509_free>>;
+
+constexpr long kDaySeconds = 86'400;
+constexpr long kClockSlackSeconds = 3600;  // other machines' clocks may be behind
+
+Status Failed(std::string_view what) {
+  const char* reason = ::ERR_reason_error_string(::ERR_peek_error());
+  ::ERR_clear_error();
+  return InvalidArgument("{}: {}", what, reason == nullptr ? "OpenSSL does not say why" : reason);
+}
+
+std::string TextOf(BIO* bio) {
+  char* bytes = nullptr;
+  const long size = BIO_get_mem_data(bio, &bytes);
+  return {bytes, static_cast<std::size_t>(size)};
+}
+
+Bio Reader(const std::string& text) {
+  return Bio(::BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+Certificate Parse(const std::string& certificate) {
+  return Certificate(::PEM_read_bio_X509(Reader(certificate).get(), nullptr, nullptr, nullptr));
+}
+
+// "IP:10.0.0.1" or "DNS:db1", as X.509 writes alternative names.
+StatusOr<std::string> AlternativeName(const std::string& host) {
+  const std::unique_ptr<ASN1_OCTET_STRING, Freer<::ASN1_OCTET_STRING_free>> ip(
+      ::a2i_IPADDRESS(host.c_str()));
+  if (ip != nullptr) return "IP:" + host;
+  ::ERR_clear_error();
+  constexpr std::string_view kLetters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._*";
+  if (host.empty() || host.find_first_not_of(kLetters) != std::string::npos) {
+    return InvalidArgument("'{}' is neither the name of a host nor an IP", host);
+  }
+  return "DNS:" + host;
+}
+
+Status Extend(X509* certificate, X509* issuer, int what, const std::string& value) {
+  X509V3_CTX context;
+  X509V3_set_ctx_nodb(&context);
+  ::X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
+  const std::unique_ptr<X509_EXTENSION, Freer<::X509_EXTENSION_free>> extension(
+      ::X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()));
+  if (extension == nullptr || ::X509_add_ext(certificate, extension.get(), -1) != 1) {
+    return Failed(fmt::format("'{}' in a certificate", value));
+  }
+  return OkStatus();
+}
+
+Status Name(X509* certificate, const std::string& name) {
+  X509_NAME* subject = ::X509_get_subject_name(certificate);
+  const auto* bytes = reinterpret_cast<const unsigned char*>(name.data());
+  if (::X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, bytes,
+                                   static_cast<int>(name.size()), -1, 0) != 1) {
+    return Failed(fmt::format("the name '{}'", name));
+  }
+  return OkStatus();
+}
+
+// Everything but who signs it.
+StatusOr<Certificate> Draft(const CertificateOrder& order, EVP_PKEY* key) {
+  Certificate made(::X509_new());
+  std::array<unsigned char, 16> serial{};
+  if (made == nullptr || ::RAND_bytes(serial.data(), serial.size()) != 1) return Failed("a draft");
+  serial.front() &= 0x7f;  // it is a positive number
+  const std::unique_ptr<BIGNUM, Freer<::BN_free>> number(
+      ::BN_bin2bn(serial.data(), serial.size(), nullptr));
+  ::BN_to_ASN1_INTEGER(number.get(), ::X509_get_serialNumber(made.get()));
+  ::X509_set_version(made.get(), X509_VERSION_3);
+  ::X509_gmtime_adj(::X509_getm_notBefore(made.get()), -kClockSlackSeconds);
+  ::X509_gmtime_adj(::X509_getm_notAfter(made.get()), order.days * kDaySeconds);
+  ::X509_set_pubkey(made.get(), key);
+  RETURN_IF_ERROR(Name(made.get(), order.name));
+  return made;
+}
+
+StatusOr<KeyPair> Finish(X509* certificate, EVP_PKEY* key, EVP_PKEY* signer) {
+  if (::X509_sign(certificate, signer, ::EVP_sha256()) <= 0) return Failed("signing");
+  const Bio public_part(::BIO_new(::BIO_s_mem()));
+  const Bio private_part(::BIO_new(::BIO_s_mem()));
+  if (::PEM_write_bio_X509(public_part.get(), certificate) != 1 ||
+      ::PEM_write_bio_PrivateKey(private_part.get(), key, nullptr, nullptr, 0, nullptr, nullptr) !=
+          1) {
+    return Failed("writing PEM");
+  }
+  return KeyPair{.certificate = TextOf(public_part.get()), .key = TextOf(private_part.get())};
+}
+
+}  // namespace
+
+StatusOr<KeyPair> MakeAuthority(const CertificateOrder& order) {
+  const PrivateKey key(::EVP_EC_gen("P-256"));
+  if (key == nullptr) return Failed("making a key");
+  ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
+  ::X509_set_issuer_name(made.get(), ::X509_get_subject_name(made.get()));
+  for (const auto& [what, value] : {std::pair(NID_basic_constraints, "critical,CA:TRUE,pathlen:0"),
+                                    {NID_key_usage, "critical,keyCertSign,cRLSign"},
+                                    {NID_subject_key_identifier, "hash"}}) {
+    RETURN_IF_ERROR(Extend(made.get(), made.get(), what, value));
+  }
+  return Finish(made.get(), key.get(), key.get());
+}
+
+StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateOrder& order) {
+  const Certificate issuer = Parse(authority.certificate);
+  const PrivateKey signer(
+      ::PEM_read_bio_PrivateKey(Reader(authority.key).get(), nullptr, nullptr, nullptr));
+  if (issuer == nullptr || signer == nullptr) return Failed("the authority's certificate or key");
+  if (::X509_check_private_key(issuer.get(), signer.get()) != 1) {
+    return Failed("the authority's certificate and key");
+  }
+  const PrivateKey key(::EVP_EC_gen("P-256"));
+  if (key == nullptr) return Failed("making a key");
+  ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
+  ::X509_set_issuer_name(made.get(), ::X509_get_subject_name(issuer.get()));
+  std::vector<std::string> names;
+  for (const std::string& host : order.hosts) {
+    ASSIGN_OR_RETURN(names.emplace_back(), AlternativeName(host));
+  }
+  std::vector<std::pair<int, std::string>> extensions = {
+      {NID_basic_constraints, "critical,CA:FALSE"},
+      {NID_key_usage, "critical,digitalSignature"},
+      {NID_ext_key_usage, names.empty() ? "clientAuth" : "serverAuth,clientAuth"},
+      {NID_subject_key_identifier, "hash"},
+      {NID_authority_key_identifier, "keyid"}};
+  if (!names.empty()) {
+    extensions.emplace_back(NID_subject_alt_name, fmt::format("{}", fmt::join(names, ",")));
+  }
+  for (const auto& [what, value] : extensions) {
+    RETURN_IF_ERROR(Extend(made.get(), issuer.get(), what, value));
+  }
+  return Finish(made.get(), key.get(), signer.get());
+}
+
+StatusOr<CertificateFacts> Describe(const std::string& certificate) {
+  const Certificate one = Parse(certificate);
+  if (one == nullptr) return Failed("no certificate in PEM");
+  CertificateFacts facts;
+  std::array<char, 256> name{};
+  ::X509_NAME_get_text_by_NID(::X509_get_subject_name(one.get()), NID_commonName, name.data(),
+                              name.size());
+  facts.name = name.data();
+  const int place = ::X509_get_ext_by_NID(one.get(), NID_subject_alt_name, -1);
+  if (place >= 0) {
+    const Bio text(::BIO_new(::BIO_s_mem()));
+    ::X509V3_EXT_print(text.get(), ::X509_get_ext(one.get(), place), 0, 0);
+    facts.hosts = TextOf(text.get());
+  }
+  int days = 0;
+  int seconds = 0;
+  ::ASN1_TIME_diff(&days, &seconds, nullptr, ::X509_get0_notAfter(one.get()));
+  facts.days_left = seconds < 0 ? days - 1 : days;
+  std::tm end{};
+  ::ASN1_TIME_to_tm(::X509_get0_notAfter(one.get()), &end);
+  facts.expires = fmt::format("{:04}-{:02}-{:02}", end.tm_year + 1900, end.tm_mon + 1, end.tm_mday);
+  return facts;
+}
+
+}  // namespace carillon

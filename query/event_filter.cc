@@ -1,0 +1,34 @@
+#include "query/event_filter.h"
+
+#include <chrono>
+
+#include "base/clock.h"
+#include "query/compute.h"
+
+namespace carillon {
+
+StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition) {
+  const auto now = SystemClock().WallNow().time_since_epoch();
+  const auto now_us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+  ASSIGN_OR_RETURN(auto query,
+                   sql::ParseSql("SELECT event FROM events WHERE " + condition, {now_us}));
+  if (query->groups || !query->order.empty() || query->wanted_rows() != sql::Query::kNoLimit) {
+    return InvalidArgument("want a condition alone; carillon sql answers questions");
+  }
+  return std::unique_ptr<EventFilter>(new EventFilter(std::move(query)));
+}
+
+StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const {
+  sql::Partial partial(query_.get());
+  sql::Scan scan(query_.get(), &partial);
+  RETURN_IF_ERROR(scan.Add(key, events));
+  ASSIGN_OR_RETURN(const sql::Result result, partial.Finish());
+  Bytes chosen;
+  for (const std::vector<sql::Value>& row : result.rows) {
+    chosen += row[0].text;
+    chosen += '\n';
+  }
+  return chosen;
+}
+
+}  // namespace carillon

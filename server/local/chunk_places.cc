@@ -1,0 +1,30 @@
+#include "server/local/chunk_places.h"
+
+#include "ring/hash_ring.h"
+#include "ring/preference_list.h"
+
+namespace carillon {
+namespace {
+
+std::vector<bool> WhoIsUp(const ClusterView& view) {
+  std::vector<bool> up;
+  for (const MemberHealth& health : view.health) up.push_back(IsWell(health));
+  return up;
+}
+
+}  // namespace
+
+ChunkPlaces::ChunkPlaces(const ClusterView& view, const NodeId& self)
+    : state_(view.state), up_(WhoIsUp(view)), self_(self) {}
+
+std::size_t ChunkPlaces::Of(const std::string& bucket, const ChunkKey& key) const {
+  const PartitionId partition = PartitionOf(HashKey(bucket, ToString(key)), state_->partition_bits);
+  const std::uint32_t n_val = RulesOf(*state_, bucket).now.n_val;
+  const std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition.value()], n_val);
+  for (std::size_t i = 0; i < homes.size() && i < n_val; ++i) {
+    if (up_[homes[i]] || IsSelf(homes[i])) return homes[i];
+  }
+  return kNobody;
+}
+
+}  // namespace carillon

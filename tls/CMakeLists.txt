@@ -1,2 +1,0 @@
-# tls: certificates, ours and whose we believe, for every connection that is encrypted.
-carillon_library(tls base OpenSSL::SSL)

@@ -1,0 +1,102 @@
+#include "tools/postgres/options.h"
+
+#include <string_view>
+
+namespace carillon::postgres {
+namespace {
+
+constexpr char kDefaultNodes[] = "127.0.0.1:7481";
+
+struct Option {
+  std::string_view name;
+  Oid catalog;  // where it may stand
+};
+constexpr Option kOptions[] = {
+    {"certs", ForeignServerRelationId}, {"token", UserMappingRelationId},
+    {"nodes", ForeignServerRelationId}, {"bucket", ForeignServerRelationId},
+    {"bucket", ForeignTableRelationId}, {"type", ForeignTableRelationId},
+    {"view", ForeignTableRelationId},   {"field", AttributeRelationId},
+};
+
+const char* Find(List* options, std::string_view name) {
+  ListCell* cell = nullptr;
+  foreach (cell, options) {
+    auto* option = static_cast<DefElem*>(lfirst(cell));
+    if (name == option->defname) return defGetString(option);
+  }
+  return nullptr;
+}
+
+// Of HOST:PORT,HOST:PORT: they become a part of a URL.
+bool AreNodes(std::string_view nodes) {
+  return !nodes.empty() && nodes.find_first_not_of(
+                               "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                               "0123456789.-_:[],") == std::string_view::npos;
+}
+
+void Check(const DefElem* option, Oid catalog) {
+  const std::string_view name = option->defname;
+  bool is_known = false;
+  for (const Option& known : kOptions) {
+    is_known = is_known || (known.name == name && known.catalog == catalog);
+  }
+  if (!is_known) {
+    ereport(
+        ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
+        errmsg("\"%s\" is no option here", option->defname),
+        errhint(
+            "Servers have nodes, bucket, and certs, users token, tables bucket, type, and view, "
+            "columns field."));
+  }
+  if (name == "nodes" && !AreNodes(defGetString(const_cast<DefElem*>(option)))) {
+    ereport(ERROR, errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
+            errmsg("nodes are written HOST:PORT, with commas between them"));
+  }
+}
+
+}  // namespace
+
+TableOptions OptionsOfTable(Oid table) {
+  ForeignTable* foreign = GetForeignTable(table);
+  TableOptions options{.bucket = BucketOfServer(foreign->serverid)};
+  if (const char* bucket = Find(foreign->options, "bucket")) options.bucket = bucket;
+  options.type = Find(foreign->options, "type");
+  options.view = Find(foreign->options, "view");
+  return options;
+}
+
+NodeDoor DoorOfServer(Oid server) {
+  List* options = GetForeignServer(server)->options;
+  const auto text = [](const char* option) { return option == nullptr ? "" : option; };
+  const char* nodes = Find(options, "nodes");
+  NodeDoor door{.nodes = nodes == nullptr ? kDefaultNodes : nodes,
+                .certs = text(Find(options, "certs"))};
+  const Datum of_server = ObjectIdGetDatum(server);
+  const bool has_mapping =
+      SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(GetUserId()), of_server) ||
+      SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(InvalidOid), of_server);
+  if (has_mapping) door.token = text(Find(GetUserMapping(GetUserId(), server)->options, "token"));
+  return door;
+}
+
+const char* BucketOfServer(Oid server) {
+  const char* bucket = Find(GetForeignServer(server)->options, "bucket");
+  return bucket == nullptr ? "events" : bucket;
+}
+
+const char* FieldOfColumn(Oid table, AttrNumber column) {
+  return Find(GetForeignColumnOptions(table, column), "field");
+}
+
+extern "C" {
+PG_FUNCTION_INFO_V1(carillon_validator);
+Datum carillon_validator(PG_FUNCTION_ARGS) {
+  ListCell* cell = nullptr;
+  foreach (cell, untransformRelOptions(PG_GETARG_DATUM(0))) {
+    Check(static_cast<DefElem*>(lfirst(cell)), PG_GETARG_OID(1));
+  }
+  PG_RETURN_VOID();
+}
+}
+
+}  // namespace carillon::postgres

@@ -1,0 +1,24 @@
+#pragma once
+
+#include "tools/postgres/rows/node_door.h"
+
+#include "tools/postgres/pg.h"
+
+// What CREATE SERVER, CREATE FOREIGN TABLE, and their columns say (OPTIONS).
+namespace carillon::postgres {
+
+struct TableOptions {
+  const char* bucket = nullptr;
+  const char* type = nullptr;  // of the events; nullptr: all
+  const char* view = nullptr;  // of `carillon view`, whose rows these are, instead of events
+};
+
+TableOptions OptionsOfTable(Oid table);
+// With the token of CREATE USER MAPPING, if whoever asks has one.
+NodeDoor DoorOfServer(Oid server);
+const char* BucketOfServer(Oid server);
+// Where in an event a column's value stands, as SQL writes it: "tuning"."wallclock". nullptr: the
+// column is one that every event has, or a field of its name.
+const char* FieldOfColumn(Oid table, AttrNumber column);
+
+}  // namespace carillon::postgres

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdio>
+#include <exception>
+#include <type_traits>
+
+#include "tools/postgres/pg.h"
+
+namespace carillon::postgres {
+
+// Calls C++ that may throw, which PostgreSQL must not see: it becomes an error of the statement.
+// `call` must not call PostgreSQL.
+template <typename Call>
+auto Protected(const Call& call) -> decltype(call()) {
+  char why[200];
+  try {
+    return call();
+  } catch (const std::exception& error) {
+    strlcpy(why, error.what(), sizeof(why));
+  }
+  ereport(ERROR, errcode(ERRCODE_FDW_ERROR), errmsg("carillon: %s", why));
+}
+
+// What `make` returns a pointer to; it is deleted with the memory of `context`, also after an
+// error.
+template <typename Make>
+auto NewIn(MemoryContext context, const Make& make) -> decltype(make()) {
+  using Object = std::remove_pointer_t<decltype(make())>;
+  auto* callback = static_cast<MemoryContextCallback*>(
+      MemoryContextAllocZero(context, sizeof(MemoryContextCallback)));
+  callback->func = [](void* object) { delete static_cast<Object*>(object); };
+  callback->arg = Protected(make);
+  MemoryContextRegisterResetCallback(context, callback);
+  return static_cast<Object*>(callback->arg);
+}
+
+}  // namespace carillon::postgres

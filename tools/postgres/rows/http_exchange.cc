@@ -1,0 +1,224 @@
+#include "tools/postgres/rows/http_exchange.h"
+
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/loopback.h"
+
+namespace carillon::postgres {
+namespace {
+
+constexpr long kConnectTimeoutMs = 3000;
+constexpr long kAgainMs = 100;
+constexpr long kAliveAfterSeconds = 30;  // so that a node that has vanished is noticed
+
+std::uint32_t EpollOf(int what) {
+  std::uint32_t events = 0;
+  if ((what & CURL_POLL_IN) != 0) events |= EPOLLIN;
+  if ((what & CURL_POLL_OUT) != 0) events |= EPOLLOUT;
+  return events;
+}
+
+std::vector<std::string> Split(std::string_view nodes) {
+  std::vector<std::string> all(1);
+  for (const char c : nodes) {
+    if (c == ',') {
+      all.emplace_back();
+    } else {
+      all.back().push_back(c);
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+HttpExchange::HttpExchange(const NodeDoor& door)
+    : nodes_(Split(door.nodes)), has_tls_(!door.certs.empty()) {
+  events_ = epoll_create1(EPOLL_CLOEXEC);
+  timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  multi_ = curl_multi_init();
+  request_ = curl_easy_init();
+  epoll_event event{.events = EPOLLIN, .data = {.fd = timer_}};
+  if (events_ < 0 || timer_ < 0 || multi_ == nullptr || request_ == nullptr ||
+      epoll_ctl(events_, EPOLL_CTL_ADD, timer_, &event) != 0) {
+    Fail("no descriptors or no memory left for a connection");
+    return;
+  }
+  curl_multi_setopt(multi_, CURLMOPT_SOCKETFUNCTION, &HttpExchange::WatchSocket);
+  curl_multi_setopt(multi_, CURLMOPT_SOCKETDATA, this);
+  curl_multi_setopt(multi_, CURLMOPT_TIMERFUNCTION, &HttpExchange::HearOfTimer);
+  curl_multi_setopt(multi_, CURLMOPT_TIMERDATA, this);
+  // No "Expect: 100-continue", which would cost a second.
+  headers_ = curl_slist_append(nullptr, "Content-Type: application/json");
+  headers_ = curl_slist_append(headers_, "Expect:");
+  SetDoor(door);
+  curl_easy_setopt(request_, CURLOPT_HTTPHEADER, headers_);
+  curl_easy_setopt(request_, CURLOPT_WRITEFUNCTION, &HttpExchange::Receive);
+  curl_easy_setopt(request_, CURLOPT_WRITEDATA, this);
+  curl_easy_setopt(request_, CURLOPT_PROXY, "");  // http_proxy is not for nodes
+  curl_easy_setopt(request_, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(request_, CURLOPT_CONNECTTIMEOUT_MS, kConnectTimeoutMs);
+  curl_easy_setopt(request_, CURLOPT_TCP_KEEPALIVE, 1L);
+  curl_easy_setopt(request_, CURLOPT_TCP_KEEPIDLE, kAliveAfterSeconds);
+}
+
+void HttpExchange::SetDoor(const NodeDoor& door) {
+  if (has_tls_) {
+    const std::string certs(door.certs);
+    curl_easy_setopt(request_, CURLOPT_CAINFO, (certs + "/ca.crt").c_str());
+    const std::string user = certs + "/user";
+    if (access((user + ".crt").c_str(), R_OK) == 0) {
+      curl_easy_setopt(request_, CURLOPT_SSLCERT, (user + ".crt").c_str());
+      curl_easy_setopt(request_, CURLOPT_SSLKEY, (user + ".key").c_str());
+    }
+  }
+  const bool may_tell = has_tls_ || std::all_of(nodes_.begin(), nodes_.end(), IsLoopback);
+  if (door.token.empty() || !may_tell) return;
+  const std::string header = "Authorization: Bearer " + std::string(door.token);
+  headers_ = curl_slist_append(headers_, header.c_str());
+}
+
+HttpExchange::~HttpExchange() {
+  Stop();
+  if (request_ != nullptr) curl_easy_cleanup(request_);
+  if (multi_ != nullptr) curl_multi_cleanup(multi_);
+  curl_slist_free_all(headers_);
+  if (timer_ >= 0) close(timer_);
+  if (events_ >= 0) close(events_);
+}
+
+int HttpExchange::WatchSocket(CURL* /*request*/, curl_socket_t socket, int what, void* self,
+                              void* /*known*/) {
+  const int events = static_cast<HttpExchange*>(self)->events_;
+  epoll_event event{.events = EpollOf(what), .data = {.fd = socket}};
+  if (what == CURL_POLL_REMOVE) {
+    epoll_ctl(events, EPOLL_CTL_DEL, socket, &event);
+  } else if (epoll_ctl(events, EPOLL_CTL_MOD, socket, &event) != 0) {
+    epoll_ctl(events, EPOLL_CTL_ADD, socket, &event);
+  }
+  return 0;
+}
+
+int HttpExchange::HearOfTimer(CURLM* /*multi*/, long milliseconds, void* self) {
+  static_cast<HttpExchange*>(self)->SetTimer(milliseconds);
+  return 0;
+}
+
+void HttpExchange::SetTimer(long milliseconds) {
+  itimerspec when{};  // zero stops it
+  if (milliseconds >= 0) {
+    when.it_value.tv_sec = milliseconds / 1000;
+    when.it_value.tv_nsec = milliseconds % 1000 * 1'000'000 + 1;
+  }
+  timerfd_settime(timer_, 0, &when, nullptr);
+}
+
+std::size_t HttpExchange::Receive(const char* bytes, std::size_t /*size*/, std::size_t count,
+                                  void* self) {
+  auto* exchange = static_cast<HttpExchange*>(self);
+  if (exchange->is_paused_) return CURL_WRITEFUNC_PAUSE;
+  exchange->received_.append(bytes, count);
+  return count;
+}
+
+void HttpExchange::Ask(std::string body) {
+  if (state_ == State::kFailed) return;
+  body_ = std::move(body);
+  tried_ = 0;
+  Start();
+}
+
+void HttpExchange::AskAgain() {
+  received_.clear();
+  state_ = State::kUnderWay;
+  waits_ = true;
+  SetTimer(kAgainMs);  // libcurl needs none now
+}
+
+void HttpExchange::Stop() {
+  waits_ = false;
+  if (is_added_) curl_multi_remove_handle(multi_, request_);
+  is_added_ = false;
+  if (multi_ != nullptr && state_ != State::kFailed) state_ = State::kIdle;
+}
+
+void HttpExchange::Start() {
+  const std::string url = (has_tls_ ? "https://" : "http://") + nodes_[node_] + "/v1/query";
+  curl_easy_setopt(request_, CURLOPT_URL, url.c_str());
+  curl_easy_setopt(request_, CURLOPT_POSTFIELDS, body_.data());
+  curl_easy_setopt(request_, CURLOPT_POSTFIELDSIZE, static_cast<long>(body_.size()));
+  state_ = State::kUnderWay;
+  is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
+  if (!is_added_) return Fail("libcurl does not take the request");
+  int running = 0;
+  curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
+  TakeResult();
+}
+
+void HttpExchange::Work() {
+  if (state_ != State::kUnderWay) return;
+  std::array<epoll_event, 8> events{};
+  const int count = epoll_wait(events_, events.data(), events.size(), 0);
+  int running = 0;
+  for (int i = 0; i < count; ++i) {
+    const epoll_event& event = events[static_cast<std::size_t>(i)];
+    if (event.data.fd == timer_) {
+      std::uint64_t times = 0;
+      (void)!read(timer_, &times, sizeof(times));  // only so that it is no longer readable
+      if (std::exchange(waits_, false)) return Start();
+      curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
+      continue;
+    }
+    const int what = ((event.events & EPOLLIN) != 0 ? CURL_CSELECT_IN : 0) |
+                     ((event.events & EPOLLOUT) != 0 ? CURL_CSELECT_OUT : 0) |
+                     ((event.events & (EPOLLERR | EPOLLHUP)) != 0 ? CURL_CSELECT_ERR : 0);
+    curl_multi_socket_action(multi_, event.data.fd, what, &running);
+  }
+  TakeResult();
+}
+
+void HttpExchange::TakeResult() {
+  int left = 0;
+  while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
+    if (message->msg != CURLMSG_DONE) continue;
+    const CURLcode result = message->data.result;
+    curl_multi_remove_handle(multi_, request_);
+    is_added_ = false;
+    if (result == CURLE_OK) {
+      state_ = State::kDone;
+      return;
+    }
+    const bool is_away = result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST ||
+                         (result == CURLE_OPERATION_TIMEDOUT && received_.empty());
+    if (!is_away || ++tried_ >= nodes_.size()) return Fail(curl_easy_strerror(result));
+    node_ = (node_ + 1) % nodes_.size();
+    return Start();
+  }
+}
+
+void HttpExchange::Fail(const std::string& why) {
+  state_ = State::kFailed;
+  error_ = "node " + nodes_[node_] + ": " + why;
+}
+
+void HttpExchange::SetPaused(bool paused) {
+  if (paused == is_paused_) return;
+  is_paused_ = paused;
+  // What libcurl has kept meanwhile comes from within this call.
+  if (!paused && is_added_) curl_easy_pause(request_, CURLPAUSE_CONT);
+  if (!paused && is_added_) TakeResult();
+}
+
+long HttpExchange::status() const {
+  long status = 0;
+  curl_easy_getinfo(request_, CURLINFO_RESPONSE_CODE, &status);
+  return status;
+}
+
+}  // namespace carillon::postgres

@@ -1,0 +1,72 @@
+#pragma once
+
+#include <curl/curl.h>
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "tools/postgres/rows/node_door.h"
+
+namespace carillon::postgres {
+
+// Sends one request after the other to a node and takes in the answers, without ever waiting. One
+// caller at a time; no threads but those in which libcurl looks names up.
+class HttpExchange {
+ public:
+  static constexpr std::size_t kMostWaiting = std::size_t{1} << 20;  // bytes, then it pauses
+
+  enum class State : unsigned char { kIdle, kUnderWay, kDone, kFailed };
+
+  explicit HttpExchange(const NodeDoor& door);
+  ~HttpExchange();  // as Stop
+  HttpExchange(const HttpExchange&) = delete;
+  HttpExchange& operator=(const HttpExchange&) = delete;
+
+  // POST /v1/query. Requires: nothing is under way.
+  void Ask(std::string body);
+  // The same again, in a moment. Requires: it has ended.
+  void AskAgain();
+  void Stop();  // closes the connection if the answer is not whole
+  // Does what can be done now.
+  void Work();
+  // Readable as soon as Work has something to do.
+  int descriptor() const { return events_; }
+
+  State state() const { return state_; }
+  // What has come and was not taken: with status 200 the answer, else why there is none.
+  std::string* received() { return &received_; }
+  // Whoever is slow to take it holds the node up.
+  void SetPaused(bool paused);
+  long status() const;                                 // of HTTP, as soon as something has come
+  const std::string& error() const { return error_; }  // kFailed: with the node's address
+
+ private:
+  static int WatchSocket(CURL* request, curl_socket_t socket, int what, void* self, void* known);
+  static int HearOfTimer(CURLM* multi, long milliseconds, void* self);
+  static std::size_t Receive(const char* bytes, std::size_t size, std::size_t count, void* self);
+  void SetTimer(long milliseconds);
+  void SetDoor(const NodeDoor& door);
+  void Start();
+  void Fail(const std::string& why);
+  void TakeResult();
+
+  const std::vector<std::string> nodes_;
+  const bool has_tls_;
+  std::size_t node_ = 0;
+  std::size_t tried_ = 0;
+  int events_ = -1;  // epoll, of all of libcurl's sockets and the timer
+  int timer_ = -1;
+  CURLM* multi_ = nullptr;
+  CURL* request_ = nullptr;
+  curl_slist* headers_ = nullptr;
+  State state_ = State::kIdle;
+  bool is_added_ = false;
+  bool waits_ = false;  // to ask again
+  bool is_paused_ = false;
+  std::string body_;
+  std::string received_;
+  std::string error_;
+};
+
+}  // namespace carillon::postgres

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/postgres/rows/http_exchange.h"
+#include "tools/postgres/rows/pages.h"
+
+namespace carillon::postgres {
+
+// What is asked of a node: SQL without what Pages adds, and the values of $1, $2, ... as JSON.
+struct Question {
+  std::string sql;
+  bool has_conditions = false;
+  std::string parameters;  // "[1,\"a\"]"
+  Reading reading = Reading::kGroups;
+  std::uint64_t wanted = 0;  // rows, as Pages wants to know it
+};
+
+// The rows of a question, page after page, without ever waiting. One caller at a time.
+class NodeRows {
+ public:
+  enum class State : unsigned char { kRow, kWaiting, kEnd, kFailed };
+
+  explicit NodeRows(const NodeDoor& door) : exchange_(door) {}
+
+  // Asks, and gives up what was asked before.
+  void Ask(Question question);
+  void Stop();  // the node gives up, too
+  // kRow: `row` is a JSON list, which stays until the next call; 64 bytes behind it may be read.
+  // kWaiting: call again when descriptor() is readable.
+  State Next(std::string_view* row);
+  int descriptor() const { return exchange_.descriptor(); }
+
+  bool HasEnded() const { return state_ == State::kEnd || state_ == State::kFailed; }
+  const std::string& error() const { return error_; }
+  int http_status() const { return static_cast<int>(exchange_.status()); }  // kFailed: 0, or why
+  std::uint64_t requests() const { return requests_; }
+  std::uint64_t rows() const { return rows_; }  // that have come
+  const Question& question() const { return question_; }
+  const std::vector<std::string>& columns() const { return columns_; }  // once a row has come
+
+ private:
+  struct Line {
+    std::size_t at = 0;  // in text_
+    std::size_t size = 0;
+  };
+  void AskPage();
+  void TakeLines();
+  void AddRow(std::string_view row);
+  void EndPage();
+  void Fail(std::string error);
+  void DropTaken();
+
+  HttpExchange exchange_;
+  Question question_;
+  Pages pages_{Reading::kGroups, 0};
+  State state_ = State::kEnd;
+  std::vector<std::string> columns_;
+  std::string text_;  // of the rows
+  std::deque<Line> lines_;
+  std::size_t taken_ = 0;  // bytes of text_ that are no longer needed
+  bool is_first_line_ = true;
+  bool has_last_line_ = false;
+  bool has_more_ = false;  // pages, which are asked for when rows run out
+  bool is_asking_ = false;
+  int refusals_ = 0;  // of this page
+  std::uint64_t requests_ = 0;
+  std::uint64_t rows_ = 0;
+  std::string error_;
+};
+
+}  // namespace carillon::postgres

@@ -1,0 +1,20 @@
+#pragma once
+
+#include "tools/postgres/pg.h"
+
+// The executor's callbacks.
+namespace carillon::postgres {
+
+void BeginScan(ForeignScanState* node, int flags);
+TupleTableSlot* NextRow(ForeignScanState* node);
+void ScanAgain(ForeignScanState* node);
+void EndScan(ForeignScanState* node);
+void ExplainScan(ForeignScanState* node, ExplainState* explain);
+
+// For scans that run at once: UNION ALL.
+bool CanRunAtOnce(ForeignPath* path);
+void RequestRow(AsyncRequest* request);
+void AddWait(AsyncRequest* request);
+void HearOfRow(AsyncRequest* request);
+
+}  // namespace carillon::postgres

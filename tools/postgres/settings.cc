@@ -1,0 +1,29 @@
+#include "tools/postgres/settings.h"
+
+namespace carillon::postgres {
+namespace {
+
+bool pushes_down = true;
+bool allows_near = false;
+
+}  // namespace
+
+void DefineSettings() {
+  DefineCustomBoolVariable("carillon.push_down",
+                           "Nodes compute what they can; off, PostgreSQL does, over all rows.",
+                           nullptr, &pushes_down, true, PGC_USERSET, 0, nullptr, nullptr, nullptr);
+  DefineCustomBoolVariable(
+      "carillon.approximate",
+      "Nodes compute percentile_cont and count(DISTINCT), which are near for many values.", nullptr,
+      &allows_near, false, PGC_USERSET, 0, nullptr, nullptr, nullptr);
+  MarkGUCPrefixReserved("carillon");
+}
+
+bool PushesDown() {
+  return pushes_down;
+}
+bool AllowsNear() {
+  return allows_near;
+}
+
+}  // namespace carillon::postgres

@@ -1,0 +1,136 @@
+// carillon_views(server) and carillon_survey_view(server, view): the views of a ring, and the
+// columns of one, for carillon_refresh (carillon--1.0.sql).
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/json_writer.h"
+#include "tools/postgres/rows/cells.h"
+#include "tools/postgres/rows/node_rows.h"
+#include "tools/postgres/rows/table_column.h"
+// After the headers of C++
+#include "tools/postgres/options.h"
+#include "tools/postgres/protected.h"
+#include "tools/postgres/waiting.h"
+
+namespace carillon::postgres {
+namespace {
+
+constexpr int kNotFound = 404;
+
+struct Views {
+  explicit Views(const NodeDoor& door) : rows(door) {}
+  NodeRows rows;
+  CellReader cells;
+  FieldSurvey fields;
+};
+
+Views* NewViews(FunctionCallInfo fcinfo) {
+  ForeignServer* server = GetForeignServerByName(text_to_cstring(PG_GETARG_TEXT_PP(0)), false);
+  InitMaterializedSRF(fcinfo, 0);
+  const NodeDoor door = DoorOfServer(server->serverid);
+  return NewIn(CurrentMemoryContext, [&] { return new Views(door); });
+}
+
+void AddRow(FunctionCallInfo fcinfo, const char* first, const char* second,
+            const char* third = "") {
+  auto* result = reinterpret_cast<ReturnSetInfo*>(fcinfo->resultinfo);
+  Datum values[] = {CStringGetTextDatum(first), CStringGetTextDatum(second),
+                    CStringGetTextDatum(third)};
+  bool nulls[] = {false, false, false};
+  tuplestore_putvalues(result->setResult, result->setDesc, values, nulls);
+}
+
+// What a row of a view would be as an event, whose fields can be surveyed.
+std::string EventOf(const std::vector<std::string>& names, const std::vector<Cell>& cells) {
+  std::string event = "{";
+  for (std::size_t i = 0; i < std::min(names.size(), cells.size()); ++i) {
+    const bool is_text = cells[i].kind == Cell::Kind::kText;
+    event += i == 0 ? "\"" : ",\"";
+    AppendJsonEscaped(&event, names[i]);
+    event += is_text ? "\":\"" : "\":";
+    if (is_text) {
+      AppendJsonEscaped(&event, cells[i].text);
+      event += '"';
+    } else {
+      event += cells[i].kind == Cell::Kind::kNull ? "null" : cells[i].text;
+    }
+  }
+  return event + "}";
+}
+
+// As nodes write times: "2026-12-24T02:42:31Z", in quotes.
+bool IsTime(std::string_view example) {
+  return example.size() >= 22 && example[5] == '-' && example[11] == 'T' &&
+         example.ends_with("Z\"");
+}
+
+// A path of one field without the quotes of SQL.
+std::string NameOf(std::string_view path) {
+  if (!path.starts_with('"')) return std::string(path);
+  std::string name;
+  for (std::size_t i = 1; i + 1 < path.size(); ++i) {
+    name += path[i];
+    if (path[i] == '"') ++i;
+  }
+  return name;
+}
+
+}  // namespace
+
+extern "C" {
+PG_FUNCTION_INFO_V1(carillon_views);
+Datum carillon_views(PG_FUNCTION_ARGS) {
+  Views* views = NewViews(fcinfo);
+  Protected([&] {
+    views->rows.Ask({.sql = R"(SELECT "event"."name"::text FROM views WHERE epoch = 0)",
+                     .has_conditions = true,
+                     .parameters = "[]"});
+  });
+  std::string_view row;
+  while (TryAwaitRow(&views->rows, &row)) {
+    const std::vector<Cell>* cells = Protected([&] { return views->cells.Read(row); });
+    if (cells == nullptr || cells->at(0).kind != Cell::Kind::kText) continue;
+    const char* view = pnstrdup(cells->at(0).text.data(), cells->at(0).text.size());
+    char table[NAMEDATALEN];
+    Protected([&] { strlcpy(table, PlainName(view).c_str(), sizeof(table)); });
+    AddRow(fcinfo, view, table);
+  }
+  // The first view makes the bucket of views.
+  if (!views->rows.error().empty() && views->rows.http_status() != kNotFound) Report(views->rows);
+  return 0;
+}
+
+PG_FUNCTION_INFO_V1(carillon_survey_view);
+Datum carillon_survey_view(PG_FUNCTION_ARGS) {
+  Views* views = NewViews(fcinfo);
+  const char* name = quote_identifier(text_to_cstring(PG_GETARG_TEXT_PP(1)));
+  Protected([&] {
+    views->rows.Ask({.sql = "SELECT * FROM " + std::string(name) + " LIMIT 1000",
+                     .has_conditions = false,
+                     .parameters = "[]"});
+  });
+  std::string_view row;
+  while (AwaitRow(&views->rows, &row)) {
+    Protected([&] {
+      const std::vector<Cell>* cells = views->cells.Read(row);
+      if (cells != nullptr) views->fields.Add(EventOf(views->rows.columns(), *cells));
+    });
+  }
+  for (const std::string& column : views->rows.columns()) {
+    char plain[NAMEDATALEN];
+    const char* type = Protected([&] {
+      strlcpy(plain, PlainName(column).c_str(), sizeof(plain));
+      for (const auto& [path, field] : views->fields.fields()) {
+        if (NameOf(path) != column) continue;
+        return IsTime(field.example) ? "timestamptz" : ColumnTypeOf(field).data();
+      }
+      return "";
+    });
+    AddRow(fcinfo, plain, *type == '\0' ? "text" : type, column.c_str());
+  }
+  return 0;
+}
+}
+
+}  // namespace carillon::postgres

@@ -1,0 +1,35 @@
+#include "tools/postgres/waiting.h"
+
+#include "tools/postgres/protected.h"
+
+namespace carillon::postgres {
+
+void WaitFor(const NodeRows& rows) {
+  WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_SOCKET_READABLE | WL_EXIT_ON_PM_DEATH,
+                    rows.descriptor(), 0, PG_WAIT_EXTENSION);
+  ResetLatch(MyLatch);
+  CHECK_FOR_INTERRUPTS();  // an error closes the connection, and the node gives up
+}
+
+void Report(const NodeRows& rows) {
+  constexpr int kOk = 200;  // but what followed was not whole
+  const bool is_refusal = rows.http_status() != 0 && rows.http_status() != kOk;
+  ereport(ERROR, errcode(is_refusal ? ERRCODE_FDW_ERROR : ERRCODE_CONNECTION_FAILURE),
+          errmsg("%s", rows.error().c_str()));
+}
+
+bool TryAwaitRow(NodeRows* rows, std::string_view* row) {
+  while (true) {
+    const NodeRows::State state = Protected([&] { return rows->Next(row); });
+    if (state != NodeRows::State::kWaiting) return state == NodeRows::State::kRow;
+    WaitFor(*rows);
+  }
+}
+
+bool AwaitRow(NodeRows* rows, std::string_view* row) {
+  const bool has_row = TryAwaitRow(rows, row);
+  if (!has_row && !rows->error().empty()) Report(*rows);
+  return has_row;
+}
+
+}  // namespace carillon::postgres

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string_view>
+
+#include "tools/postgres/rows/node_rows.h"
+
+#include "tools/postgres/pg.h"
+
+namespace carillon::postgres {
+
+// Until the node has something to say, or the statement is cancelled.
+void WaitFor(const NodeRows& rows);
+
+// Raises the error with which a question has failed.
+[[noreturn]] void Report(const NodeRows& rows);
+
+// The next row, for which it waits; false: there is none, which an error may be the reason of.
+bool TryAwaitRow(NodeRows* rows, std::string_view* row);
+// The same; raises the error.
+bool AwaitRow(NodeRows* rows, std::string_view* row);
+
+}  // namespace carillon::postgres
