@@ -20,5 +20,5 @@ add_executable(claim_bench EXCLUDE_FROM_ALL claim_bench.cc)
 target_link_libraries(claim_bench PRIVATE carillon_options client)
 add_subdirectory(peers)
 # What a login costs a put and a get.
-add_executable(login_bench EXCLUDE_FROM_ALL login_bench.cc ../doors/whole_node.cc)
+add_executable(login_bench EXCLUDE_FROM_ALL login_bench.cc ../unit/server/whole_node.cc)
 target_link_libraries(login_bench PRIVATE carillon_options api http client GTest::gtest)

@@ -3,8 +3,8 @@
 
 #include "collector/dialects/dialect.h"
 #include "collector/dialects/forward_session.h"
-#include "tests/dialects/dialect_fixture.h"
-#include "tests/dialects/msgpack_samples.h"
+#include "tests/unit/collector/dialects/dialect_fixture.h"
+#include "tests/unit/collector/dialects/msgpack_samples.h"
 
 namespace carillon {
 namespace {

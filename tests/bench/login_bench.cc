@@ -11,7 +11,7 @@
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "ring/user_change.h"
-#include "tests/doors/whole_node.h"
+#include "tests/unit/server/whole_node.h"
 
 namespace carillon {
 namespace {

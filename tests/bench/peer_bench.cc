@@ -14,7 +14,7 @@
 #include "base/process_usage.h"
 #include "server/peer/peer_client.h"
 #include "server/peer/peer_server.h"
-#include "tests/peer/peer_samples.h"
+#include "tests/unit/server/peer/peer_samples.h"
 
 namespace carillon {
 namespace {

@@ -16,7 +16,7 @@
 #include "collector/pipeline/spool_format.h"
 #include "collector/pipeline/spool_log.h"
 #include "storage/segment_format.h"
-#include "tests/pipeline/pipeline_fixture.h"
+#include "tests/unit/collector/pipeline/pipeline_fixture.h"
 
 namespace carillon {
 namespace {

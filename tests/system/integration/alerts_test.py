@@ -1,0 +1,99 @@
+"""The alerts that we suggest for Prometheus ask for metrics that there are, and verbs that run."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import collector
+import support
+
+RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
+PROMTOOL = shutil.which("promtool", path=support.PEERS + os.pathsep + os.environ["PATH"])
+
+# What a member that dies after ten minutes does to the metrics of the two others, and which alerts
+# that makes when.
+TRIAL = """
+rule_files: [RULES]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'carillon_ring_warnings{kind="away", instance="n1"}'
+        values: '0x9 1x30'
+      - series: 'carillon_ring_warnings{kind="away", instance="n2"}'
+        values: '0x9 1x30'
+      - series: 'carillon_ring_warnings{kind="moves", instance="n1"}'
+        values: '1x40'
+      - series: 'carillon_slow_requests_total{instance="n1"}'
+        values: '0x9 0+60x30'
+    alert_rule_test:
+      - {eval_time: 9m, alertname: CarillonMemberAway}
+      - eval_time: 20m
+        alertname: CarillonMemberAway
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: "1 members of the ring do not answer; others stand in for them"
+              next: "carillon ring status"
+      - {eval_time: 20m, alertname: CarillonMovesForLong}
+      - eval_time: 30m
+        alertname: CarillonRequestsSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: n1}
+            exp_annotations:
+              summary: "n1 answers requests slowly; its log says what they wait for"
+              next: "carillon top"
+"""
+
+
+class AlertsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        with open(RULES, encoding="utf-8") as file:
+            self.rules = file.read()
+
+    def test_every_metric_is_there(self):
+        node = self.start()
+        taker = collector.Collector(os.path.join(self.root, "spool"), node.grpc, "--open", "demo",
+                                    "--archive", os.path.join(self.root, "files"))
+        self.addCleanup(taker.kill)
+        there = ""
+        for one in (node, taker):
+            with one.client() as client:
+                there += client.get("/metrics").body.decode()
+        asked = set(re.findall(r"\b(?:carillon|process)_[a-z_]+", self.rules))
+        self.assertGreater(len(asked), 10, "metrics in the rules")
+        told = set(re.findall(r"^# TYPE (\S+)", there, re.MULTILINE))
+        self.assertEqual(asked - told, set())
+
+    def test_every_verb_is_there(self):
+        verbs = re.findall(r"carillon ((?:ring|bucket|segment|tenant) [a-z]+)", self.rules)
+        for verb in set(verbs):
+            self.assert_done(support.run_cli(*verb.split(), "--help"))
+
+    def test_prometheus_takes_them_and_they_go_off(self):
+        if not PROMTOOL:
+            self.assertNotIn("CI", os.environ, "install_peers has not brought promtool")
+            self.skipTest("no promtool: tests/system/install_peers")
+        subprocess.run([PROMTOOL, "check", "rules", RULES], check=True)
+        trial = os.path.join(self.root, "trial.yml")
+        with open(trial, "w", encoding="utf-8") as file:
+            file.write(TRIAL.replace("RULES", RULES))
+        subprocess.run([PROMTOOL, "test", "rules", trial], check=True)
+
+    def test_every_warning_of_the_ring_has_an_alert(self):
+        node = self.start()
+        with node.client() as client:
+            there = client.get("/metrics").body.decode()
+        kinds = set(re.findall(r'^carillon_ring_warnings{kind="([a-z_]+)"} 0$', there,
+                               re.MULTILINE))
+        asked = {kind for kinds in re.findall(r'ring_warnings{kind=~?"([a-z_|]+)"}', self.rules)
+                 for kind in kinds.split("|")}
+        # These have metrics of their own; who is suspect is well or away within seconds.
+        self.assertEqual(kinds - asked, {"clock", "duplicate", "refused", "suspect"})
+        self.assertEqual(asked - kinds, set())
+
+
+if __name__ == "__main__":
+    support.main()

@@ -1,0 +1,204 @@
+"""carillon export: files in a folder and in S3 that hold what the store has."""
+
+import glob
+import json
+import os
+import subprocess
+import time
+import unittest
+
+import peers
+import s3_server
+import support
+
+
+class SignatureTest(unittest.TestCase):
+    """The server of these tests signs as Amazon's documentation of S3 does in its examples."""
+
+    def test_published_examples(self):
+        scope = ["20130524", "us-east-1", "s3", "aws4_request"]
+        empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+        common = {"host": "examplebucket.s3.amazonaws.com", "x-amz-date": "20130524T000000Z"}
+        got = s3_server.sign(
+            s3_server.SECRET, "GET", "/test.txt", "",
+            {**common, "range": "bytes=0-9", "x-amz-content-sha256": empty},
+            ["host", "range", "x-amz-content-sha256", "x-amz-date"], empty, scope)
+        self.assertEqual(got, "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41")
+        welcome = "44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072"
+        got = s3_server.sign(
+            s3_server.SECRET, "PUT", "/test%24file.text", "",
+            {**common, "date": "Fri, 24 May 2013 00:00:00 GMT", "x-amz-content-sha256": welcome,
+             "x-amz-storage-class": "REDUCED_REDUNDANCY"},
+            ["date", "host", "x-amz-content-sha256", "x-amz-date", "x-amz-storage-class"],
+            welcome, scope)
+        self.assertEqual(got, "98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd")
+        got = s3_server.sign(
+            s3_server.SECRET, "GET", "/", "max-keys=2&prefix=J",
+            {**common, "x-amz-content-sha256": empty},
+            ["host", "x-amz-content-sha256", "x-amz-date"], empty, scope)
+        self.assertEqual(got, "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7")
+
+
+class ExportTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.first = int(time.time()) // 600 * 600 - 3600
+        self.number = 0
+
+    def load(self, count, second=0, kind="WEB"):
+        numbers = range(self.number, self.number + count)
+        self.number += count
+        lines = "".join(json.dumps({"timestamp": self.first + second + n % 1500, "type": kind,
+                                    "n": n}) + "\n" for n in numbers)
+        self.assert_done(self.node.cli("load", "-", stdin=lines.encode()))
+        return set(numbers)
+
+    def export(self, destination, *options, environment=None):
+        return self.node.cli("export", destination, "--from", str(self.first), "--to",
+                             str(self.first + 3000), *options,
+                             environment=environment)
+
+    def read_folder(self, folder):
+        """The numbers in all files, and the files by name."""
+        files = {}
+        for path in glob.glob(folder + "/**/*.ndjson.*", recursive=True):
+            with open(path, "rb") as file:
+                files[os.path.basename(path)] = file.read()
+        numbers = sorted(event["n"] for name, data in files.items()
+                         for event in peers.events_of(data, name))
+        return numbers, files
+
+    def manifests(self, folder):
+        paths = sorted(glob.glob(folder + "/**/*.manifest.json", recursive=True))
+        result = []
+        for path in paths:
+            with open(path, encoding="utf-8") as file:
+                result.append(json.load(file))
+        return result
+
+    def test_a_folder_follows_the_store(self):
+        folder = os.path.join(self.root, "files")
+        wanted = self.load(3000)
+        first = self.assert_done(self.export(folder)).stdout.decode()
+        self.assertIn("3,000 events in 3 files", first)
+        numbers, before = self.read_folder(folder)
+        self.assertEqual(numbers, sorted(wanted))
+        manifests = self.manifests(folder)
+        self.assertEqual([one["events"] for one in manifests], [1200, 1200, 600])
+
+        self.assertIn("0 events in 0 files", self.assert_done(self.export(folder)).stdout.decode())
+        late = self.load(10)
+        self.assertIn("10 events in", self.assert_done(self.export(folder)).stdout.decode())
+        numbers, files = self.read_folder(folder)
+        self.assertEqual(numbers, sorted(wanted | late))
+        self.assertLessEqual(before.items(), files.items())  # none of them has changed
+        self.assertTrue(self.manifests(folder)[0]["files"][1]["late"])
+
+        self.assert_done(self.node.cli("delete", "--from", str(self.first), "--to",
+                                       str(self.first + 600), "--where", "n % 100 = 7", "--yes"))
+        self.assert_done(self.export(folder))
+        numbers, files = self.read_folder(folder)
+        kept = sorted(n for n in wanted | late if n % 1500 >= 600 or n % 100 != 7)
+        self.assertEqual(numbers, kept)
+        unchanged = {name for name, data in before.items() if files[name] == data}
+        self.assertEqual(len(unchanged), 2)
+        self.assertEqual(sum(one["events"] for one in self.manifests(folder)), len(kept))
+
+    def test_a_service_does_not_wait_for_writers_that_have_gone(self):
+        folder = os.path.join(self.root, "files")
+        self.first = int(time.time()) - 30
+        wanted = self.load(5)
+        service = subprocess.Popen(
+            [support.CLI, "--endpoint", self.node.grpc, "export", folder, "--every", "10s",
+             "--from", str(self.first)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            preexec_fn=support.die_with_parent)
+        self.addCleanup(service.wait)
+        self.addCleanup(service.kill)
+
+        def check():
+            self.wait_until(lambda: sum(one["events"] for one in self.manifests(folder))
+                            >= len(wanted), "all are written", seconds=100)
+            self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+
+        check()
+        wanted |= self.load(5)  # late ones, in the last windows that it has written
+        check()
+
+    def test_one_place_has_one_export_of_the_same_events(self):
+        folder = os.path.join(self.root, "files")
+        wanted = self.load(100)
+        self.assert_done(self.export(folder))
+        self.assertIn("0 events in 0 files", self.assert_done(
+            self.export(folder + "/")).stdout.decode())
+        for other in (["--every", "1h"], ["--type", "WEB"], ["--packing", "gzip"]):
+            self.assertIn(b"group remove", self.assert_done(
+                self.export(folder, *other), 1).stderr)
+        self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+
+    def test_a_place_that_takes_nothing_ends_it(self):
+        self.load(10)
+        path = os.path.join(self.root, "file")
+        with open(path, "w", encoding="utf-8"):
+            pass
+        self.assertIn(b"Not a directory", self.assert_done(self.export(path), 1).stderr)
+        self.assertIn(b"no groups", self.node.cli("group", "list").stdout)
+
+    def test_types_and_gzip(self):
+        folder = os.path.join(self.root, "files")
+        self.load(50, kind="API")
+        wanted = self.load(100)
+        self.assert_done(self.export(folder, "--type", "WEB", "--packing", "gzip"))
+        numbers, files = self.read_folder(folder)
+        self.assertEqual(numbers, sorted(wanted))
+        self.assertTrue(all("~WEB-" in name and name.endswith(".gz") for name in files))
+
+    def test_s3_that_fails_gets_everything_once(self):
+        wanted = self.load(2000)
+        server = s3_server.S3Server(s3_server.seeded_faults(support.SEED))
+        self.addCleanup(server.stop)
+        self.assert_done(self.export("s3://logs/dt=1/web", "--every", "1m",
+                                     environment=server.environment))
+        files = {name: data for name, data in server.objects.items() if "manifest" not in name}
+        self.assertGreater(len(files), 20)
+        self.assertTrue(all(name.startswith("/logs/dt%3D1/web/20") for name in files))
+        numbers = sorted(event["n"] for name, data in files.items()
+                         for event in peers.events_of(data, name))
+        self.assertEqual(numbers, sorted(wanted))
+        self.assertEqual(server.refused, 0)
+
+    def test_a_wrong_secret_is_told_at_once(self):
+        self.load(10)
+        server = s3_server.S3Server()
+        self.addCleanup(server.stop)
+        result = self.export("s3://logs/web", environment={**server.environment,
+                                                           "AWS_SECRET_ACCESS_KEY": "wrong"})
+        self.assertEqual(result.returncode, 1)
+        self.assertIn(b"SignatureDoesNotMatch", result.stderr)
+        self.assertEqual(server.objects, {})
+
+    @unittest.skipUnless(peers.WEED, "no weed: tests/system/install_peers")
+    def test_seaweedfs_takes_it(self):
+        wanted = self.load(500)
+        weed = peers.SeaweedFs(self)
+        self.assert_done(self.export("s3://logs/a b/dt=1", environment=weed.environment))
+        files = weed.files()
+        numbers = [event["n"] for name, data in files.items() if name.endswith(".zst")
+                   for event in peers.events_of(data, name)]
+        self.assertTrue(all(name.startswith("a b/dt=1/20") for name in files), files.keys())
+        self.assertEqual(sorted(numbers), sorted(wanted))
+
+    @unittest.skipUnless(peers.DUCKDB, "no duckdb: tests/system/install_peers")
+    def test_duckdb_makes_parquet_of_it(self):
+        folder = os.path.join(self.root, "files")
+        wanted = self.load(3000)
+        self.assert_done(self.export(folder))
+        parquet = os.path.join(self.root, "all.parquet")
+        answer = peers.ask_duckdb(
+            f"COPY (FROM read_json('{folder}/**/*.ndjson.zst')) TO '{parquet}' (FORMAT parquet);"
+            f"SELECT count(*), count(DISTINCT n), sum(n) FROM '{parquet}'")
+        self.assertIn(f"3000,3000,{sum(wanted)}", answer)
+
+
+if __name__ == "__main__":
+    support.main()

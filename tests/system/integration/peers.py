@@ -1,0 +1,82 @@
+"""Programs that judge what we export, if ../install_peers has installed them: DuckDB reads it,
+and SeaweedFS is an S3."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import time
+import urllib.parse
+
+import s3_server
+import support
+
+PATH = support.PEERS + os.pathsep + os.environ["PATH"]
+DUCKDB, WEED = (shutil.which(name, path=PATH) for name in ("duckdb", "weed"))
+
+
+def events_of(data, name):
+    """The events in the bytes of a file."""
+    tool = ["zstd", "-dc"] if name.endswith(".zst") else ["gzip", "-dc"]
+    lines = subprocess.run(tool, input=data, stdout=subprocess.PIPE, check=True).stdout
+    return [json.loads(line) for line in lines.splitlines()]
+
+
+def ask_duckdb(sql):
+    """The answer as CSV without names."""
+    return subprocess.run([DUCKDB, "-csv", "-noheader", "-c", sql], stdout=subprocess.PIPE,
+                          check=True).stdout.decode()
+
+
+class SeaweedFs:
+    """A real S3 with the bucket "logs", which ends with its test. `environment` leads to it."""
+
+    PARTS = ("master", "volume", "filer", "s3")
+
+    def __init__(self, test):
+        config = os.path.join(test.root, "s3.json")
+        rights = {"name": "test", "actions": ["Admin", "Read", "List", "Write"], "credentials": [
+            {"accessKey": s3_server.KEY_ID, "secretKey": s3_server.SECRET}]}
+        with open(config, "w", encoding="utf-8") as file:
+            json.dump({"identities": [rights]}, file)
+        ports = {name: support.free_port() for part in self.PARTS
+                 for name in (f"{part}.port", f"{part}.port.grpc")}
+        folder = os.path.join(test.root, "weed")
+        os.mkdir(folder)
+        process = subprocess.Popen(
+            [WEED, "server", f"-dir={folder}", "-s3", f"-s3.config={config}", "-ip=127.0.0.1",
+             "-ip.bind=127.0.0.1", "-volume.max=8", "-master.volumeSizeLimitMB=64",
+             *(f"-{name}={port}" for name, port in ports.items())],
+            preexec_fn=support.die_with_parent, stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL, cwd=test.root)
+        for port in ports.values():  # it leaves its sockets
+            for part in self.PARTS:
+                for kind in (part, f"{part}-grpc"):
+                    socket_file = pathlib.Path(f"/tmp/seaweedfs-{kind}-{port}.sock")
+                    test.addCleanup(socket_file.unlink, missing_ok=True)
+        test.addCleanup(process.wait)
+        test.addCleanup(process.kill)
+        self.url = f"http://127.0.0.1:{ports['s3.port']}"
+        self.environment = {"AWS_ACCESS_KEY_ID": s3_server.KEY_ID, "no_proxy": "127.0.0.1",
+                            "AWS_SECRET_ACCESS_KEY": s3_server.SECRET,
+                            "AWS_ENDPOINT_URL": self.url}
+        for _ in range(120):
+            if self.ask("-X", "PUT", f"{self.url}/logs").returncode == 0:
+                return
+            time.sleep(0.5)
+        raise TimeoutError("SeaweedFS does not answer")
+
+    @staticmethod
+    def ask(*arguments):
+        return subprocess.run(
+            ["curl", "--silent", "--fail", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
+             "--user", f"{s3_server.KEY_ID}:{s3_server.SECRET}", *arguments],
+            stdout=subprocess.PIPE, check=False)
+
+    def files(self):
+        """What the bucket has, by name."""
+        listed = self.ask(f"{self.url}/logs?list-type=2").stdout.decode()
+        names = [part.split("</Key>")[0] for part in listed.split("<Key>")[1:]]
+        return {name: self.ask(f"{self.url}/logs/{urllib.parse.quote(name)}").stdout
+                for name in names}

@@ -1,0 +1,46 @@
+#include "tests/unit/query/answer.h"
+
+#include "query/compute.h"
+
+namespace carillon::sql {
+namespace {
+
+StatusOr<Result> Compute(std::string_view sql, const std::vector<TestChunk>& chunks,
+                         std::vector<Value> parameters) {
+  const SqlOptions options{.now_us = (kTestSecond + 3600) * 1'000'000,
+                           .parameters = std::move(parameters)};
+  ASSIGN_OR_RETURN(const auto query, ParseSql(sql, options));
+  const Query& source = SourceOf(*query);
+  Partial all(&source);
+  for (const TestChunk& chunk : chunks) {
+    Partial part(&source);
+    Scan scan(&source, &part);
+    RETURN_IF_ERROR(scan.Add(*ParseChunkKey(chunk.key), chunk.events));
+    RETURN_IF_ERROR(all.Merge(part.Encode()));
+  }
+  return Finish(*query, all);
+}
+
+}  // namespace
+
+std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
+                   std::vector<Value> parameters) {
+  const StatusOr<Result> result = Compute(sql, chunks, std::move(parameters));
+  if (!result.ok()) return "error: " + std::string(Message(result.status()));
+  std::string text;
+  for (const std::vector<Value>& row : result->rows) {
+    if (!text.empty()) text += '\n';
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      if (i > 0) text += '|';
+      if (row[i].is_null()) text += '-';
+      AppendText(row[i], &text);
+    }
+  }
+  return text;
+}
+
+std::string Answer(std::string_view sql, std::string_view events) {
+  return Answer(sql, {{.events = std::string(events)}});
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,108 @@
+#include "query/partial.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
+
+#include "query/compute.h"
+#include "tests/unit/query/answer.h"
+
+namespace carillon::sql {
+namespace {
+
+// One aggregate of each kind of state.
+constexpr std::string_view kSql =
+    "SELECT page, count(*), sum(ms), min(page), stddev(ms), count(DISTINCT ms), median(ms) "
+    "FROM events GROUP BY page";
+constexpr std::string_view kEvents =
+    "{\"page\":\"home\",\"ms\":10}\n{\"page\":\"home\",\"ms\":2.5}\n{\"ms\":7}\n";
+
+Bytes PartOf(const Query& query, std::string_view events) {
+  Partial partial(&query);
+  Scan scan(&query, &partial);
+  EXPECT_TRUE(scan.Add(*ParseChunkKey(TestChunk().key), events).ok());
+  return partial.Encode();
+}
+
+TEST(PartialTest, KeepsItsBytes) {
+  const auto query = ParseSql(kSql, {});
+  ASSERT_TRUE(query.ok());
+  const std::string path = CARILLON_TEST_DATA "/golden/partial_v1";
+  const Bytes part = PartOf(**query, kEvents);
+  if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(path) << part;
+  std::ifstream file(path);
+  EXPECT_EQ(part, Bytes(std::istreambuf_iterator<char>(file), {}));
+}
+
+TEST(PartialTest, RefusesWhatIsCutOrLonger) {
+  const auto query = ParseSql(kSql, {});
+  ASSERT_TRUE(query.ok());
+  const Bytes part = PartOf(**query, kEvents);
+  for (std::size_t size = 0; size < part.size(); ++size) {
+    Partial all(&**query);
+    EXPECT_EQ(all.Merge(part.substr(0, size)).code(), StatusCode::kDataLoss) << size;
+  }
+  Partial all(&**query);
+  EXPECT_EQ(all.Merge(part + "x").code(), StatusCode::kDataLoss);
+}
+
+TEST(PartialTest, SaysWhenAnAnswerIsTooLarge) {
+  const auto query = ParseSql("SELECT n, count(*) FROM events GROUP BY n", {});
+  ASSERT_TRUE(query.ok());
+  std::string events;
+  for (int i = 0; i < 10'000; ++i) events += fmt::format("{{\"n\":{}}}\n", i);
+  Partial partial(&**query, {.memory = 1 << 20});
+  Scan scan(&**query, &partial);
+  const Status status = scan.Add(*ParseChunkKey(TestChunk().key), events);
+  EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
+  EXPECT_THAT(std::string(Message(status)), ::testing::HasSubstr("group more coarsely"));
+}
+
+// Groups are remembered by a text for as long as a chunk lasts.
+TEST(PartialTest, GroupsByWhatDiffersInAChunkAndWhatDoesNot) {
+  const auto query = ParseSql(
+      "SELECT date_bin('2 s', time) AS t, v, type, count(*) FROM events GROUP BY 1, 2, 3 "
+      "ORDER BY 1, 2, 3",
+      {});
+  ASSERT_TRUE(query.ok());
+  Partial partial(&**query);
+  Scan scan(&**query, &partial);
+  constexpr std::string_view kOfAll =
+      "{\"v\":\"1\"}\n{\"v\":1}\n{\"v\":\"1\"}\n{}\n{\"v\":\"\"}\n{\"v\":\"21\"}\n{\"v\":\"1\"}\n";
+  for (const char* key : {"1700000000:1:0:web:click:chunk0", "1700000001:1:0:web:click:chunk1",
+                          "1700000002:1:0:web:click:chunk2", "1700000002:1:0:api:click:chunk3"}) {
+    ASSERT_TRUE(scan.Add(*ParseChunkKey(key), kOfAll).ok());
+  }
+  EXPECT_EQ(partial.groups(), 15);  // three chunks' worth: the first two share their bin
+  const auto result = partial.Finish();
+  ASSERT_TRUE(result.ok());
+  std::string counts;
+  for (const auto& row : result->rows) counts += fmt::format("{} ", row[3].integer);
+  // Of each: the number 1, then the texts "", "1", "21", then none.
+  EXPECT_EQ(counts, "2 2 6 2 2 1 1 1 1 3 3 1 1 1 1 ");
+}
+
+// Whatever the order of the parts, and however many there are: also where sketches take over.
+TEST(PartialTest, MergesToTheSameInAnyOrder) {
+  const std::string sql =
+      "SELECT count(DISTINCT n), percentile_cont(0.9) WITHIN GROUP (ORDER BY n), sum(x), "
+      "stddev(x) FROM events";
+  std::vector<TestChunk> chunks;
+  for (int i = 0; i < 20; ++i) {
+    TestChunk chunk{.key = fmt::format("{}:1:0:web:click:chunk{}", kTestSecond + i, i)};
+    for (int j = 0; j < 500; ++j) {
+      chunk.events += fmt::format("{{\"n\":{},\"x\":{}}}\n", i * 500 + j, 0.1 * j * i);
+    }
+    chunks.push_back(chunk);
+  }
+  const std::string answer = Answer(sql, chunks);
+  std::reverse(chunks.begin(), chunks.end());
+  EXPECT_EQ(Answer(sql, chunks), answer);
+  std::swap(chunks[3], chunks[11]);
+  EXPECT_EQ(Answer(sql, chunks), answer);
+}
+
+}  // namespace
+}  // namespace carillon::sql

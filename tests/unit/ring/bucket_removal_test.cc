@@ -1,0 +1,54 @@
+// A bucket goes in steps: ring/bucket_change.h.
+#include <gtest/gtest.h>
+
+#include "ring/bucket_change.h"
+#include "ring/ring_upgrade.h"
+#include "tests/unit/ring/ring_builder.h"
+
+namespace carillon {
+namespace {
+
+class BucketRemovalTest : public testing::Test {
+ protected:
+  void Step(const StatusOr<ClusterState>& next) {
+    ASSERT_TRUE(next.ok()) << ToString(next.status());
+    const Status legal = ValidateStep(state_, *next);
+    ASSERT_TRUE(legal.ok()) << ToString(legal);
+    state_ = *DecodeClusterState(EncodeClusterState(*next));
+    ASSERT_EQ(state_, *next);
+  }
+  ClusterState state_ = *WithLevel(RingOf(3), kLevel2);
+};
+
+TEST_F(BucketRemovalTest, ABucketIsClosedAndThenTakenOut) {
+  EXPECT_EQ(WithoutBucket(state_, "events").status().code(), StatusCode::kFailedPrecondition);
+  Step(WithBucketClosed(state_, "events"));
+  const BucketProperties& bucket = *state_.FindBucket("events");
+  EXPECT_EQ(CheckOpen("events", bucket).code(), StatusCode::kFailedPrecondition);
+  // What was sent before is refused.
+  for (const PartitionHomes& one : state_.placement) EXPECT_EQ(one.changed, state_.version);
+  EXPECT_EQ(WithBucketClosed(state_, "events").status().code(), StatusCode::kAlreadyExists);
+  EXPECT_EQ(WithBucketChanged(state_, "events", {.max_chunk_bytes = 1000}).status().code(),
+            StatusCode::kFailedPrecondition);
+  Step(WithoutBucket(state_, "events"));
+  EXPECT_EQ(state_.FindBucket("events"), nullptr);
+  EXPECT_EQ(WithoutBucket(state_, "events").status().code(), StatusCode::kNotFound);
+  Step(WithNewBucket(state_, "events", {}));
+  EXPECT_TRUE(CheckOpen("events", *state_.FindBucket("events")).ok());
+}
+
+TEST_F(BucketRemovalTest, NoBucketIsClosedBeforeTheUpgradeIsFinished) {
+  EXPECT_EQ(WithBucketClosed(RingOf(3), "events").status().code(), StatusCode::kFailedPrecondition);
+  ClusterState closed = RingOf(3);
+  closed.buckets["events"].max_chunk_bytes = 0;
+  EXPECT_FALSE(Validate(closed).ok());
+}
+
+TEST_F(BucketRemovalTest, OneWhoseRuleSettlesWaits) {
+  Step(WithBucketChanged(state_, "events", {.n_val = 2}));
+  Step(WithBucketClosed(state_, "events"));
+  EXPECT_EQ(WithoutBucket(state_, "events").status().code(), StatusCode::kFailedPrecondition);
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,80 @@
+#include "server/http/follow_stream.h"
+
+#include <gmock/gmock.h>
+
+#include "tests/unit/server/http/http_fixture.h"
+
+namespace carillon {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+
+class FollowTest : public HttpTest {
+ protected:
+  // Asks, and reads the head.
+  static std::string Begin(RawClient* client, std::string_view query) {
+    client->Send(fmt::format("GET /v1/events?follow=1{} HTTP/1.1\r\nHost: test\r\n\r\n", query));
+    return client->ReadHead();
+  }
+};
+
+TEST_F(FollowTest, SendsTheHeadAtOnceAndEachEventWhenItIsCommitted) {
+  RawClient client(port());
+  EXPECT_THAT(Begin(&client, "&with=key"),
+              AllOf(HasSubstr("200 OK"), HasSubstr("X-Accel-Buffering: no")));
+  const std::uint64_t epoch = now();
+  Store(epoch, 0, "{\"n\":1}\n");
+  EXPECT_EQ(
+      client.ReadChunk(),
+      fmt::format("{{\"epoch\":{},\"key\":\"{}\",\"event\":{{\"n\":1}}}}\n", epoch, Key(epoch, 0)));
+  Store(epoch, 1, "{\"n\":2}\n");
+  EXPECT_THAT(client.ReadChunk(), HasSubstr("{\"n\":2}"));
+}
+
+TEST_F(FollowTest, SendsOnlyWhatIsAskedForAndEndsAtTheLimit) {
+  RawClient client(port());
+  Begin(&client, "&type=API&where=ms+>+5&limit=2");
+  Store(now(), 0, "{\"ms\":9}\n", "WEB");
+  Store(now(), 1, "{\"ms\":1}\n{\"ms\":7}\n", "API");
+  EXPECT_EQ(client.ReadChunk(), "{\"ms\":7}\n");
+  Store(now(), 2, "{\"ms\":8}\n{\"ms\":10}\n", "API");
+  EXPECT_EQ(client.ReadChunk(), "{\"ms\":8}\n");
+  EXPECT_EQ(client.ReadChunk(), "") << "the last chunk";
+}
+
+TEST_F(FollowTest, SaysWhatIsWrongBeforeItBegins) {
+  RawClient client(port());
+  EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&bucket=none").status, 404);
+  EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&where=ms+>").status, 400);
+}
+
+TEST_F(FollowTest, GivesItsPlaceBackWhenTheClientGoes) {
+  HttpLimits limits;
+  limits.max_followers = 1;
+  StartServer(limits);
+  RawClient other(port());
+  {
+    RawClient first(port());
+    Begin(&first, "");
+    EXPECT_EQ(other.Ask("GET", "/v1/events?follow=1").status, 429);
+  }
+  // Nothing is committed: that the client has gone shows all the same.
+  std::string head;
+  while (head.find("200 OK") == std::string::npos) {
+    RawClient next(port());
+    head = Begin(&next, "");
+  }
+}
+
+TEST_F(FollowTest, EndsWhenTheServerStops) {
+  RawClient client(port());
+  Begin(&client, "");
+  const Instant began = SystemClock().Now();
+  server_->Stop();
+  EXPECT_TRUE(client.IsClosedByServer());
+  EXPECT_LT(SystemClock().Now() - began, std::chrono::seconds(4));
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,246 @@
+// Chunks that are removed: by a commit, for readers, and after a crash in the middle.
+#include "base/checksum.h"
+#include "base/removed_chunk.h"
+#include "tests/unit/server/node/three_nodes_fixture.h"
+
+namespace carillon {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::SizeIs;
+
+class RemovalTest : public ThreeNodesFixture {
+ protected:
+  RemovalTest() { StartOn(kLevel2); }
+
+  void StartOn(RingLevel level) {
+    ClusterState state = State();
+    state.level = level;
+    ThreeNodesFixture::Start({.state = Share(state), .acceptor = {}, .lives = {54, 55}});
+    effects_.clear();
+  }
+
+  static ChunkKey KeyOf(int number) {
+    return *ParseChunkKey(fmt::format("{}:1:c:WEB:app:chunk{}", kNow - 5, number));
+  }
+  static ChunkInfo InfoOf(int number) {
+    return {.key = KeyOf(number), .events = 1, .raw_bytes = 9, .value_bytes = 4, .value_crc = 7};
+  }
+  void Commit(std::vector<ChunkInfo> chunks) {
+    Step(CommitInput{
+        .request = RequestId(1),
+        .route = {},
+        .commit = {
+            .bucket = "events", .epoch = Epoch(kNow - 5), .dc = "1", .chunks = std::move(chunks)}});
+  }
+  void StoreManifest() {
+    for (const StoreCommit& store : Take<StoreCommit>()) {
+      Step(WriteDone{.operation = store.operation, .status = OkStatus()});
+    }
+    for (const AskPeer& asked : TakeAsked<ReplicaCommit>()) Reply(asked, WriteReply{});
+  }
+  // Of each home one, all empty; they are not answered yet.
+  struct Removals {
+    std::vector<StoreChunk> own;
+    std::vector<AskPeer> others;
+  };
+  Removals TakeRemovals() {
+    Removals removals{.own = Take<StoreChunk>(), .others = TakeAsked<ReplicaPut>()};
+    for (const StoreChunk& one : removals.own) EXPECT_EQ(one.value.size(), 0u);
+    for (const AskPeer& one : removals.others) {
+      EXPECT_EQ(std::get<ReplicaPut>(one.message).value.size(), 0u);
+    }
+    return removals;
+  }
+  void End(const Removals& removals) {
+    for (const StoreChunk& one : removals.own) {
+      Step(WriteDone{.operation = one.operation, .status = OkStatus()});
+    }
+    for (const AskPeer& one : removals.others) Reply(one, WriteReply{});
+  }
+  void AnswerStats(const std::vector<std::optional<ChunkFound>>& found) {
+    for (const StatChunks& stat : Take<StatChunks>()) {
+      Step(StatDone{.operation = stat.operation, .status = OkStatus(), .found = found});
+    }
+    for (const AskPeer& asked : TakeAsked<ReplicaStat>()) Reply(asked, StatReply{.found = found});
+  }
+  std::optional<StatusCode> TakeAnswer() {
+    const auto answers = Take<Answer>();
+    if (answers.empty()) return std::nullopt;
+    return answers[0].status.code();
+  }
+  void AnswerScans(const Second& second) {
+    for (const ScanSeconds& scan : Take<ScanSeconds>()) {
+      Step(ScanDone{.operation = scan.operation, .status = OkStatus(), .seconds = {second}});
+    }
+    for (const AskPeer& asked : TakeAsked<ReplicaScan>()) Reply(asked, ScanReply{});
+  }
+  SecondsAnswer Page(const std::vector<ChunkInfo>& lines, const ChunkFilter& filter = {}) {
+    Step(ListSecondsInput{.request = RequestId(2),
+                          .bucket = "events",
+                          .range = {Epoch(kNow - 10), Epoch(kNow)},
+                          .filter = filter});
+    AnswerScans({.epoch = Epoch(kNow - 5), .dc = "1", .chunks = lines});
+    const auto answers = Take<Answer>();
+    EXPECT_THAT(answers, SizeIs(1));
+    return std::get<SecondsAnswer>(answers.at(0).value);
+  }
+  Second List(const std::vector<ChunkInfo>& lines, const ChunkFilter& filter = {}) {
+    const std::vector<Second> seconds = Page(lines, filter).seconds;
+    return seconds.empty() ? Second() : seconds.front();
+  }
+};
+
+TEST_F(RemovalTest, ACommitRemovesChunksAtTheirHomesWhenTheManifestSaysSo) {
+  Commit({RemovalLine(KeyOf(1))});
+  EXPECT_THAT(Take<StoreChunk>(), IsEmpty());
+  StoreManifest();
+  EXPECT_EQ(TakeAnswer(), std::nullopt);
+  const Removals removals = TakeRemovals();
+  ASSERT_THAT(removals.own, SizeIs(1));
+  EXPECT_EQ(removals.own[0].key, KeyOf(1));
+  EXPECT_THAT(removals.others, SizeIs(2));
+  End(removals);
+  EXPECT_EQ(TakeAnswer(), StatusCode::kOk);
+}
+
+TEST_F(RemovalTest, WhatTakesTheirPlaceIsInTheSameCommit) {
+  Commit({InfoOf(2), RemovalLine(KeyOf(1))});
+  const auto stats = Take<StatChunks>();
+  ASSERT_THAT(stats, SizeIs(1));
+  EXPECT_THAT(stats[0].chunks, SizeIs(1));  // what is removed is not asked for
+  Step(StatDone{.operation = stats[0].operation,
+                .status = OkStatus(),
+                .found = {ChunkFound{.value_bytes = 4, .value_crc = 7}}});
+  for (const AskPeer& asked : TakeAsked<ReplicaStat>()) {
+    Reply(asked, StatReply{.found = {ChunkFound{.value_bytes = 4, .value_crc = 7}}});
+  }
+  const auto stores = Take<StoreCommit>();
+  ASSERT_THAT(stores, SizeIs(1));
+  EXPECT_THAT(stores[0].commit.chunks, ElementsAre(InfoOf(2), RemovalLine(KeyOf(1))));
+}
+
+TEST_F(RemovalTest, ManyChunksAreRemovedAFewAtATime) {
+  std::vector<ChunkInfo> lines;
+  for (int i = 0; i < 200; ++i) lines.push_back(RemovalLine(KeyOf(i)));
+  Commit(lines);
+  StoreManifest();
+  std::size_t removed = 0;
+  for (Removals some = TakeRemovals(); !some.own.empty(); some = TakeRemovals()) {
+    EXPECT_LE(some.own.size(), ChunkRemovals::kAtOnce);
+    removed += some.own.size();
+    EXPECT_EQ(TakeAnswer(), std::nullopt);
+    End(some);
+  }
+  EXPECT_EQ(removed, lines.size());
+  EXPECT_EQ(TakeAnswer(), StatusCode::kOk);
+}
+
+TEST_F(RemovalTest, BeforeTheUpgradeIsFinishedNothingIsRemoved) {
+  StartOn(kLevel1);
+  Commit({RemovalLine(KeyOf(1))});
+  const auto answers = Take<Answer>();
+  ASSERT_THAT(answers, SizeIs(1));
+  EXPECT_EQ(answers[0].status.code(), StatusCode::kFailedPrecondition);
+  EXPECT_THAT(Message(answers[0].status), testing::HasSubstr("carillon ring upgrade --finish"));
+  EXPECT_THAT(Take<StoreCommit>(), IsEmpty());
+}
+
+TEST_F(RemovalTest, ListsLeaveOutWhatIsRemovedAndTheRevisionTells) {
+  const std::vector<ChunkInfo> before = {InfoOf(1), InfoOf(2)};
+  const std::vector<ChunkInfo> after = {InfoOf(1), InfoOf(2), RemovalLine(KeyOf(1))};
+  const Second whole = List(before);
+  const Second rest = List(after);
+  EXPECT_EQ(whole.chunks, before);
+  EXPECT_THAT(rest.chunks, ElementsAre(InfoOf(2)));
+  EXPECT_NE(whole.revision, rest.revision);
+  // A second stays when all that matches is gone, and is not there when nothing ever matched.
+  const Second none = List({InfoOf(1), RemovalLine(KeyOf(1))}, {.type = "WEB"});
+  EXPECT_EQ(none.epoch, Epoch(kNow - 5));
+  EXPECT_THAT(none.chunks, IsEmpty());
+  EXPECT_EQ(List(after, {.type = "OTHER"}).epoch, Epoch());
+}
+
+TEST_F(RemovalTest, AListTellsWhatWasRemoved) {
+  const std::vector<ChunkInfo> lines = {InfoOf(1), InfoOf(2), RemovalLine(KeyOf(1))};
+  EXPECT_THAT(Page(lines).removed, ElementsAre(KeyOf(1)));
+  EXPECT_THAT(Page(lines, {.type = "OTHER"}).removed, IsEmpty());
+}
+
+TEST_F(RemovalTest, AGetBelievesTheFirstHomeThatSaysRemoved) {
+  GetChunksInput get{.request = RequestId(1), .bucket = "events", .keys = {}, .credit = 1};
+  get.keys = {ToString(KeyOf(1))};
+  Step(get);
+  const auto reads = Take<ReadChunk>();
+  ASSERT_THAT(reads, SizeIs(1));
+  Step(ReadDone{.operation = reads[0].operation, .status = OkStatus(), .value = {}});
+  EXPECT_THAT(TakeAsked<ReplicaRead>(), IsEmpty());
+  const auto items = Take<StreamItem>();
+  ASSERT_THAT(items, SizeIs(1));
+  EXPECT_TRUE(SaysRemoved(items[0].status)) << ToString(items[0].status);
+}
+
+// And has what took its place.
+TEST_F(RemovalTest, ARangeLeavesOutWhatIsRemovedWhileItIsRead) {
+  Step(ReadRangeInput{.request = RequestId(1),
+                      .bucket = "events",
+                      .range = {Epoch(kNow - 10), Epoch(kNow)},
+                      .filter = {}});
+  Step(CreditInput{.request = RequestId(1), .items = 10});
+  AnswerScans({.epoch = Epoch(kNow - 5), .dc = "1", .chunks = {InfoOf(1)}});
+  const auto reads = Take<ReadChunk>();
+  effects_.clear();
+  for (const ReadChunk& read : reads) {
+    Step(ReadDone{.operation = read.operation, .status = OkStatus(), .value = {}});
+  }
+  EXPECT_THAT(Take<StreamItem>(), IsEmpty());
+  AnswerScans({.epoch = Epoch(kNow - 5), .dc = "1", .chunks = {InfoOf(1), InfoOf(2)}});
+  const auto late = Take<ReadChunk>();
+  ASSERT_THAT(late, SizeIs(1));
+  EXPECT_EQ(late[0].chunk.key, KeyOf(2));
+  const SharedBytes value(Bytes("abcd"));
+  Step(ReadDone{.operation = late[0].operation,
+                .status = OkStatus(),
+                .value = value,
+                .value_crc = InfoOf(2).value_crc});
+  const auto items = Take<StreamItem>();
+  ASSERT_THAT(items, SizeIs(2));
+  EXPECT_EQ(items[0].key, ToString(KeyOf(2)));
+  EXPECT_EQ(items[1].kind, StreamItem::Kind::kSecondEnd);
+  EXPECT_THAT(Take<StreamEnd>(), SizeIs(1));
+}
+
+TEST_F(RemovalTest, WhatACrashLeftOpenIsRemovedLater) {
+  GoTo(time_.now + RemovalUpkeep::kPause);
+  Step(TickInput{});
+  const auto looks = Take<ListRemovals>();
+  ASSERT_THAT(looks, SizeIs(1));
+  effects_.clear();
+  const OpenRemoval open{.bucket = "events", .chunk = KeyOf(1)};
+  Step(RemovalsDone{.operation = looks[0].operation, .status = OkStatus(), .open = {open}});
+  AnswerStats({ChunkFound{.value_bytes = 4, .value_crc = 7}});
+  const Removals removals = TakeRemovals();
+  EXPECT_THAT(removals.own, SizeIs(1));
+  EXPECT_THAT(removals.others, SizeIs(2));
+  EXPECT_THAT(Take<ListRemovals>(), IsEmpty());
+  End(removals);
+  const auto next = Take<ListRemovals>();
+  ASSERT_THAT(next, SizeIs(1));
+  EXPECT_THAT(next[0].done, ElementsAre(open));
+}
+
+TEST_F(RemovalTest, WhatHomesHaveRemovedIsNotWrittenAgain) {
+  GoTo(time_.now + RemovalUpkeep::kPause);
+  Step(TickInput{});
+  const auto look = Take<ListRemovals>().at(0);
+  effects_.clear();
+  const OpenRemoval open{.bucket = "events", .chunk = KeyOf(1)};
+  Step(RemovalsDone{.operation = look.operation, .status = OkStatus(), .open = {open}});
+  AnswerStats({ChunkFound()});
+  EXPECT_THAT(Take<StoreChunk>(), IsEmpty());
+  EXPECT_THAT(Take<ListRemovals>().at(0).done, ElementsAre(open));
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,198 @@
+#include <map>
+
+#include "tests/unit/server/node/three_nodes_fixture.h"
+
+namespace carillon {
+namespace {
+
+using std::chrono::milliseconds;
+
+// The first node of five lists; each partition has three homes of them.
+class WholeListTest : public ThreeNodesFixture {
+ protected:
+  WholeListTest() {
+    ClusterState state = State();
+    for (const std::uint8_t number : {4, 5}) state.members.push_back(MemberOf(number));
+    for (std::uint16_t p = 0; p < 8; ++p) {
+      state.placement[p].homes.clear();
+      for (std::uint16_t i = 0; i < 3; ++i) {
+        state.placement[p].homes.push_back(static_cast<std::uint16_t>((p + i) % 5));
+      }
+    }
+    Start({.state = Share(std::move(state)), .acceptor = {}, .lives = {54, 55}});
+    FindNothingForeign();
+  }
+
+  void List(const std::map<std::uint8_t, ScanReply>& replies) {
+    replies_ = replies;
+    Step(ListSecondsInput{.request = RequestId(1),
+                          .bucket = "events",
+                          .range = {Epoch(kNow - 10), Epoch(kNow)},
+                          .filter = {},
+                          .allow_partial = true});
+    AnswerAll();
+  }
+  // Who has no reply is silent.
+  void AnswerAll() {
+    while (true) {
+      const auto own = Take<ScanSeconds>();
+      const auto others = TakeAsked<ReplicaScan>();
+      if (own.empty() && others.empty()) return;
+      for (const ScanSeconds& scan : own) {
+        Step(ScanDone{.operation = scan.operation, .status = OkStatus()});
+      }
+      for (const AskPeer& asked : others) {
+        for (const auto& [number, reply] : replies_) {
+          if (asked.to == NodeOf(number)) Reply(asked, reply);
+        }
+        if (!replies_.contains(NumberOf(asked.to))) silent_.push_back(asked);
+      }
+    }
+  }
+  static std::uint8_t NumberOf(const NodeId& node) { return node.value().bytes[0]; }
+  std::optional<SecondsAnswer> Listed() {
+    const auto answers = Take<Answer>();
+    if (answers.size() != 1 || !answers[0].status.ok()) return std::nullopt;
+    return std::get<SecondsAnswer>(answers[0].value);
+  }
+  static ScanReply WithLine() {
+    const ChunkInfo chunk{.key = *ParseChunkKey(fmt::format("{}:1:c:WEB:app:chunk1", kNow - 5)),
+                          .events = 1,
+                          .raw_bytes = 10,
+                          .value_bytes = 5,
+                          .value_crc = 42};
+    return {.seconds = {{.epoch = Epoch(kNow - 5), .dc = "1", .chunks = {chunk}}}};
+  }
+  static ScanReply Lost(std::uint16_t partition) {
+    return {.gaps = {.lost = {PartitionId(partition)}}};
+  }
+
+  std::map<std::uint8_t, ScanReply> replies_;
+  std::vector<AskPeer> silent_;  // asked, and not answered
+};
+
+TEST_F(WholeListTest, HasALineThatOnlyAFallbackTook) {
+  List({{2, {}}, {3, {}}, {4, {}}, {5, WithLine()}});
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_EQ(list->seconds.size(), 1u);
+  EXPECT_FALSE(list->partial);
+}
+
+TEST_F(WholeListTest, NeedsNoSilentNodeWhenAllHomesOfTheOtherPartitionsAnswer) {
+  List({{2, {}}, {3, {}}, {4, {}}});
+  EXPECT_FALSE(Listed());  // it may come yet
+  Pass(milliseconds(150));
+  AnswerAll();
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_FALSE(list->partial);
+}
+
+// The two could have acknowledged a commit between them.
+TEST_F(WholeListTest, IsPartialWhenTwoNodesDoNotAnswer) {
+  List({{2, {}}, {3, {}}});
+  Pass(milliseconds(150));
+  AnswerAll();
+  EXPECT_FALSE(Listed());
+  while (!silent_.empty()) {  // those who are asked in their place may be silent too
+    for (const AskPeer& asked : std::exchange(silent_, {})) ReplyWith(asked, Unavailable("away"));
+    AnswerAll();
+  }
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_TRUE(list->partial);
+}
+
+TEST_F(WholeListTest, NeedsAnotherHomeInThePlaceOfOneThatHasLostLines) {
+  // Partition 1 has the homes 2, 3, and 4.
+  List({{2, Lost(1)}, {3, {}}, {4, {}}, {5, {}}});
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_FALSE(list->partial);
+}
+
+TEST_F(WholeListTest, IsPartialWhenTwoHomesHaveLostLines) {
+  List({{2, Lost(1)}, {3, Lost(1)}, {4, {}}, {5, {}}});
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_TRUE(list->partial);
+}
+
+TEST_F(WholeListTest, NeedsTheThirdHomeOfWhatWasGivenAwayWhileItWasMade) {
+  ScanReply given;
+  given.gaps.given_away = {{PartitionId(1), Duration(0)}};  // by node 5, who is no home of it
+  List({{2, {}}, {3, {}}, {4, Lost(1)}, {5, given}});
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_TRUE(list->partial);
+}
+
+TEST_F(WholeListTest, CountsANodeThatDoesNotKnowYetWhatItHoldsForOthersAsSilent) {
+  ScanReply fresh;
+  fresh.gaps.hints_unknown = true;
+  List({{2, {}}, {3, {}}, {4, {}}, {5, fresh}});
+  auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_FALSE(list->partial);  // every home of the other partitions was asked
+  List({{2, {}}, {3, {}}, {4, fresh}, {5, fresh}});
+  list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_TRUE(list->partial);
+}
+
+// What the store of a ring of one has lost.
+class LossesTest : public ThreeNodesFixture {
+ protected:
+  static LostHere Everything() { return {.bucket = "events", .ranges = {{.number = 1}}}; }
+  static ClusterState StateOfOne() { return FirstState(NodeOf(9).value(), MemberOf(1), 3); }
+};
+
+TEST_F(LossesTest, AreGotBackFromAllOtherHomes) {
+  const ClusterState state = State();
+  Losses losses;
+  EXPECT_TRUE(losses.Hear(1));
+  EXPECT_FALSE(losses.Hear(1));
+  EXPECT_EQ(losses.StillLost(Everything(), state, NodeOf(1)).size(), 8u);
+  for (std::uint16_t p = 0; p < 8; ++p) losses.HandlePulled(PartitionId(p), NodeOf(2), 1);
+  losses.HandlePulled(PartitionId(3), NodeOf(3), 0);  // begun before the loss was known
+  EXPECT_EQ(losses.StillLost(Everything(), state, NodeOf(1)).size(), 8u);
+  losses.HandlePulled(PartitionId(3), NodeOf(3), 1);
+  EXPECT_EQ(losses.StillLost(Everything(), state, NodeOf(1)).size(), 7u);
+  EXPECT_TRUE(losses.StillLost({}, state, NodeOf(1)).empty());
+}
+
+TEST_F(LossesTest, OfARingOfOneStay) {
+  EXPECT_EQ(Losses().StillLost(Everything(), StateOfOne(), NodeOf(1)).size(), 8u);
+}
+
+TEST_F(LossesTest, MakeAListOfARingOfOnePartialAndAMissingChunkDataLoss) {
+  Start({.state = Share(StateOfOne()), .acceptor = {}, .lives = {54, 55}});
+  effects_.clear();
+  Step(ListSecondsInput{.request = RequestId(1),
+                        .bucket = "events",
+                        .range = {Epoch(kNow - 10), Epoch(kNow)},
+                        .filter = {}});
+  for (const ScanSeconds& scan : Take<ScanSeconds>()) {
+    Step(ScanDone{.operation = scan.operation, .status = OkStatus(), .lost = Everything()});
+  }
+  const auto answers = Take<Answer>();
+  ASSERT_EQ(answers.size(), 1u);
+  EXPECT_EQ(answers[0].status.code(), StatusCode::kUnavailable);
+  EXPECT_THAT(std::string(Message(answers[0].status)), testing::HasSubstr("segment losses"));
+
+  Step(GetChunksInput{.request = RequestId(2),
+                      .bucket = "events",
+                      .keys = {fmt::format("{}:1:c:WEB:app:chunk0", kNow)}});
+  Step(CreditInput{.request = RequestId(2), .items = 1});
+  for (const ReadChunk& read : Take<ReadChunk>()) {
+    Step(ReadDone{
+        .operation = read.operation, .status = NotFound("no chunk"), .lost = Everything()});
+  }
+  const auto items = Take<StreamItem>();
+  ASSERT_EQ(items.size(), 1u);
+  EXPECT_EQ(items[0].status.code(), StatusCode::kDataLoss);
+}
+
+}  // namespace
+}  // namespace carillon

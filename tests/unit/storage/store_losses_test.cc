@@ -1,0 +1,69 @@
+#include <algorithm>
+
+#include "tests/unit/storage/store_fixture.h"
+
+namespace carillon {
+namespace {
+
+class StoreLossesTest : public StoreFixture {
+ protected:
+  // A chunk and its commit.
+  ChunkWrite Write(std::uint64_t number) {
+    const ChunkWrite chunk = TestChunk(number, Bytes(100, 'x'));
+    EXPECT_TRUE(Put(chunk).status.ok());
+    EXPECT_TRUE(Commit(TestCommit({chunk})).status.ok());
+    return chunk;
+  }
+  void RemoveSegments() {
+    const auto names = options_.files->List(SegmentsOf(0));
+    for (const std::string& name : names.value()) {
+      EXPECT_TRUE(options_.files->Remove(SegmentsOf(0) + "/" + name).ok());
+    }
+  }
+};
+
+TEST_P(StoreLossesTest, AMissingSegmentIsALossUntilItIsAccepted) {
+  Open();
+  EXPECT_TRUE(store_->Losses().empty());
+  const ChunkWrite chunk = Write(1);
+  ASSERT_TRUE(store_->Close().ok());
+  store_.reset();
+  RemoveSegments();
+  Open();
+  const auto losses = store_->Losses();
+  ASSERT_EQ(losses.size(), 1u);
+  EXPECT_LE(losses[0].seconds.first, Epoch(kTestNow));
+  EXPECT_GT(losses[0].seconds.limit, Epoch(kTestNow));
+  EXPECT_EQ(store_->Losses()[0].number, losses[0].number);
+  EXPECT_EQ(ReadCode(chunk), StatusCode::kDataLoss);
+  ASSERT_TRUE(store_->AcceptLosses().ok());
+  EXPECT_TRUE(store_->Losses().empty());
+  EXPECT_EQ(ReadCode(chunk), StatusCode::kNotFound);
+  EXPECT_EQ(store_->stats().segments_missing, 0u);
+  Reopen();
+  EXPECT_TRUE(store_->Losses().empty());
+}
+
+TEST_P(StoreLossesTest, ADataDirectoryThatIsNotGivenAnyMoreIsALoss) {
+  const std::string first = options_.directories.front();
+  options_.directories.push_back(first + "2");
+  Open();
+  Reopen();
+  EXPECT_TRUE(store_->Losses().empty());
+  ASSERT_TRUE(store_->Close().ok());
+  options_.directories = {first, first + "3"};  // an empty disk in its place
+  options_.random_seed = 7;                     // it gets an id of its own
+  Open();
+  EXPECT_EQ(store_->Losses().size(), 1u);
+  Reopen();
+  EXPECT_EQ(store_->Losses().size(), 1u);
+  ASSERT_TRUE(store_->AcceptLosses().ok());
+  Reopen();
+  EXPECT_TRUE(store_->Losses().empty());
+}
+
+INSTANTIATE_TEST_SUITE_P(Losses, StoreLossesTest,
+                         testing::Values(Ground::kSimulated, Ground::kMachine), GroundName);
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,50 @@
+#include "tools/carillon/ring/upgrade_report.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/tools/carillon/ring_samples.h"
+
+namespace carillon {
+namespace {
+
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Not;
+
+ClusterView ViewOfLevels(std::vector<RingLevel> levels) {
+  ClusterView view = ViewOfState(SampleState());
+  for (std::size_t i = 0; i < levels.size(); ++i) view.health[i].level = levels[i];
+  return view;
+}
+
+TEST(UpgradeReportTest, SaysWhoIsMissing) {
+  const ClusterView view = ViewOfLevels({kLevel2, kLevel1, kLevel2});
+  const std::string text = UpgradeText(view);
+  EXPECT_THAT(text, HasSubstr("n2      0.1      alive\n"));
+  EXPECT_THAT(text, HasSubstr("works as version 0.1: every member can go back to it\n"));
+  EXPECT_THAT(text, HasSubstr("missing: n2 runs version 0.1\n"));
+  EXPECT_THAT(text, Not(HasSubstr("--finish")));
+  EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("missing":["n2 runs version 0.1"])"));
+  EXPECT_THAT(UpgradeHint(view), HasSubstr("2 of 3 members"));
+}
+
+TEST(UpgradeReportTest, SaysWhatIsNext) {
+  ClusterView view = ViewOfLevels({kLevel2, kLevel2, kLevel2});
+  EXPECT_THAT(UpgradeText(view), HasSubstr("next: carillon ring upgrade --finish"));
+  ClusterState done = *view.state;
+  done.level = kLevel2;
+  view.state = std::make_shared<const ClusterState>(done);
+  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.2: nothing is to be done"));
+  EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("finished":true)"));
+  EXPECT_THAT(UpgradeHint(view), IsEmpty());
+}
+
+TEST(UpgradeReportTest, AnOldViewerKnowsOnlyItself) {
+  const ClusterView view = ViewOfLevels({kLevel1, kLevelUnknown, kLevelUnknown});
+  EXPECT_THAT(UpgradeText(view), HasSubstr("n1 does not know what the others run"));
+  EXPECT_THAT(UpgradeHint(view), IsEmpty());
+}
+
+}  // namespace
+}  // namespace carillon
