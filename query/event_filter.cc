@@ -2,14 +2,14 @@
 
 #include <chrono>
 
-#include "base/clock.h"
 #include "query/compute.h"
 
 namespace carillon {
 
-StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition) {
-  const auto now = SystemClock().WallNow().time_since_epoch();
-  const auto now_us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition,
+                                                         WallTime now) {
+  const auto now_us =
+      std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
   ASSIGN_OR_RETURN(auto query,
                    sql::ParseSql("SELECT event FROM events WHERE " + condition, {now_us}));
   if (query->groups || !query->order.empty() || query->wanted_rows() != sql::Query::kNoLimit) {

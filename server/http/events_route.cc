@@ -14,7 +14,7 @@ namespace {
 StatusOr<EventLines> ParseLines(const QueryString& parameters) {
   EventLines lines;
   if (const auto where = parameters.Find("where")) {
-    auto filter = EventFilter::Make(*where);
+    auto filter = EventFilter::Make(*where, SystemClock().WallNow());
     if (!filter.ok()) return Annotate(filter.status(), "where");
     lines.where = *std::move(filter);
   }

@@ -20,7 +20,7 @@ TEST(EventLinesTest, SaysSecondAndKeyOfEachEvent) {
 }
 
 TEST(EventLinesTest, KeepsOnlyEventsThatMeetTheCondition) {
-  auto where = EventFilter::Make("ms > 5 AND type = 'WEB'");
+  auto where = EventFilter::Make("ms > 5 AND type = 'WEB'", WallTime());
   ASSERT_TRUE(where.ok()) << ToString(where.status());
   const EventLines lines{.where = *std::move(where)};
   EXPECT_EQ(*lines.Of(kKey, "{\"ms\":7}\n{\"ms\":3}\n{\"ms\":9}\n"), "{\"ms\":7}\n{\"ms\":9}\n");

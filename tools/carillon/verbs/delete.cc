@@ -156,8 +156,10 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
         "{} is a view: it follows its events, and single groups cannot be deleted", query.bucket);
   }
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(others, EventFilter::Make(options.where));
-    ASSIGN_OR_USAGE(others, EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", options.where)));
+    const WallTime now = SystemClock().WallNow();
+    ASSIGN_OR_USAGE(others, EventFilter::Make(options.where, now));
+    ASSIGN_OR_USAGE(others,
+                    EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", options.where), now));
   }
   ASSIGN_OR_RETURN(const Content content, others == nullptr
                                               ? Look(client, query, &hint)

@@ -132,7 +132,7 @@ Outcome RunRead(Session* session, const ReadOptions& options) {
   ASSIGN_OR_USAGE(const Filter filter, options.range.MakeFilter());
   std::unique_ptr<EventFilter> where;
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(where, EventFilter::Make(options.where));
+    ASSIGN_OR_USAGE(where, EventFilter::Make(options.where, SystemClock().WallNow()));
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   if (options.newest > 0) return PrintNewest(session, client, options, range, filter);

@@ -129,7 +129,7 @@ Outcome RunTail(Session* session, const TailOptions& options) {
                     TailWindow(from, {.look_back_seconds = options.look_back}));
   if (options.with_second) follower.AddSecond();
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(auto where, EventFilter::Make(options.where));
+    ASSIGN_OR_USAGE(auto where, EventFilter::Make(options.where, SystemClock().WallNow()));
     follower.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
