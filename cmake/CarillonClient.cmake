@@ -1,4 +1,4 @@
-# Carillon::client, the C++ client for other projects (docs/SENDING.md): by add_subdirectory or
+# Carillon::client, the C++ client for other projects (docs/using/SENDING.md): by add_subdirectory or
 # FetchContent. Nothing else of ours is built then, and none of our flags reaches the user.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)

@@ -11,7 +11,7 @@
 
 namespace carillon {
 
-// What carillon-collector can be told, by flags or by a TOML file (docs/COLLECTORS.md).
+// What carillon-collector can be told, by flags or by a TOML file (docs/operating/COLLECTORS.md).
 struct CollectorConfig {
   std::vector<std::string> endpoint = {"127.0.0.1:7480"};  // of the ring: HOST:PORT each; "": none
   std::string certs;                    // a folder for TLS to the ring; empty: none

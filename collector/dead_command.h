@@ -9,7 +9,8 @@ namespace carillon {
 
 struct CollectorConfig;
 
-// carillon-collector dead: what the store refused for good (docs/COLLECTORS.md, "Dead letters").
+// carillon-collector dead: what the store refused for good (docs/operating/COLLECTORS.md, "Dead
+// letters").
 struct DeadCommand {
   enum class Verb { kList, kShow, kRetry, kDrop } verb = Verb::kList;
   std::vector<std::string> keys;  // of chunks; of kShow one

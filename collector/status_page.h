@@ -32,7 +32,7 @@ struct ArchiveState {
   Status trouble;              // with the last file
 };
 
-// GET /status: how a collector fares, as one JSON object (docs/COLLECTORS.md).
+// GET /status: how a collector fares, as one JSON object (docs/operating/COLLECTORS.md).
 // Rates are of the last kWindow. Threads: any.
 class StatusPage {
  public:

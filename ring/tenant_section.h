@@ -31,7 +31,7 @@ inline constexpr std::size_t kKeyIdDigits = 12;
 inline constexpr std::size_t kLeastKeyIdDigits = 4;
 
 struct TenantDocument {
-  std::string text;      // TOML (docs/COLLECTORS.md, "Tenants and keys"); collectors read it
+  std::string text;  // TOML (docs/operating/COLLECTORS.md, "Tenants and keys"); collectors read it
   StateVersion changed;  // the version of the state that made it so
   friend bool operator==(const TenantDocument&, const TenantDocument&) = default;
 };

@@ -9,8 +9,8 @@
 
 namespace carillon {
 
-// What carillond can be told, by flags or by a TOML file (docs/CLUSTER.md). Defaults run a node
-// on loopback.
+// What carillond can be told, by flags or by a TOML file (docs/operating/CLUSTER.md). Defaults run
+// a node on loopback.
 struct ServerConfig {
   std::vector<std::string> data;  // directories; at least one
   std::string listen = "127.0.0.1:7480";

@@ -16,8 +16,9 @@ namespace carillon {
 class CopyService;
 class Mirror;
 
-// What clients may do; each limit has an answer of its own (docs/COLLECTORS.md). Headers are long:
-// clients of Mixpanel, Snowplow, and Treasure Data put whole events into the target of a GET.
+// What clients may do; each limit has an answer of its own (docs/operating/COLLECTORS.md). Headers
+// are long: clients of Mixpanel, Snowplow, and Treasure Data put whole events into the target of a
+// GET.
 struct EdgeLimits : ServerLimits {
   std::size_t max_unpacked_bytes = std::size_t{32} << 20;  // 413
   std::size_t max_unpack_ratio = 1000;                     // beyond kFreeUnpackedBytes: 413

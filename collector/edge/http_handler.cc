@@ -24,7 +24,7 @@ std::string NothingHere(const EdgeRequest& request) {
   return fmt::format(
       "nothing is taken by {} {}: send events by POST /v1/events (one JSON object, an array, or "
       "one "
-      "a line), or as a client does whose dialect is spoken here (docs/DIALECTS.md)",
+      "a line), or as a client does whose dialect is spoken here (docs/using/DIALECTS.md)",
       request.method.substr(0, kMaxShownPathBytes), request.path.substr(0, kMaxShownPathBytes));
 }
 

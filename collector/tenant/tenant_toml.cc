@@ -1,4 +1,4 @@
-// TenantTable::Parse: tenants from TOML (docs/COLLECTORS.md, "Tenants and keys").
+// TenantTable::Parse: tenants from TOML (docs/operating/COLLECTORS.md, "Tenants and keys").
 #include <chrono>
 #include <cmath>
 #include <functional>

@@ -7,9 +7,9 @@
 
 namespace carillon {
 
-// What a node is busy with, and for whom, as an object of JSON (docs/READING.md, /v1/activity).
-// Numbers in `_us` and of `uses` only grow, so that two looks tell what happened in between.
-// `name`: the node's; `directories`: of its data. Cost: a look at each request under way.
+// What a node is busy with, and for whom, as an object of JSON (docs/using/READING.md,
+// /v1/activity). Numbers in `_us` and of `uses` only grow, so that two looks tell what happened in
+// between. `name`: the node's; `directories`: of its data. Cost: a look at each request under way.
 std::string ActivityJson(ServerCore* core, const std::string& name,
                          const std::vector<std::string>& directories);
 

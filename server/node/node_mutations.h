@@ -1,7 +1,7 @@
 #pragma once
 
 // Rules of the node that can be broken, one at a time, to prove that the simulator notices
-// (tests/sim/cluster, docs/CONTRIBUTING.md). Only tests set any.
+// (tests/sim/cluster, docs/internals/CONTRIBUTING.md). Only tests set any.
 namespace carillon {
 
 struct NodeMutations {

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 # A folder may include itself, its subfolders that have no line here, and these
-# (docs/ARCHITECTURE.md, "Layers").
+# (docs/internals/ARCHITECTURE.md, "Layers").
 BELOW_SERVER = ["base", "proto", "net/tls", "net/login", "net/frames", "net/http", "ring", "storage",
                 "query", "feed"]
 SHELL = ["server/access", "server/node", "server/shell"]

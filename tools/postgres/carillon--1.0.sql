@@ -1,4 +1,4 @@
--- Events of a Carillon store as tables (docs/POSTGRESQL.md). An empty line ends each statement, and
+-- Events of a Carillon store as tables (docs/using/POSTGRESQL.md). An empty line ends each statement, and
 -- stands in none (private-server).
 
 CREATE FUNCTION carillon_handler() RETURNS fdw_handler

@@ -1,5 +1,5 @@
 # Alerts of nodes and collectors for Prometheus: name this file under `rule_files`.
-# Each says what to do next; docs/CLUSTER.md explains what nodes warn of.
+# Each says what to do next; docs/operating/CLUSTER.md explains what nodes warn of.
 groups:
   - name: carillon-ring  # what `carillon ring status` warns of, whichever node says it
     rules:

@@ -1,4 +1,4 @@
-"""Hosts become a ring as docs/CLUSTER.md tells it, and as compose.yaml does: each host is a network
+"""Hosts become a ring as docs/operating/CLUSTER.md tells it, and as compose.yaml does: each host is a network
 namespace."""
 
 import os
@@ -13,7 +13,7 @@ import namespaces
 import support
 
 COMPOSE = os.path.join(support.REPOSITORY, "compose.yaml")
-PAGE = os.path.join(support.REPOSITORY, "docs", "CLUSTER.md")
+PAGE = os.path.join(support.REPOSITORY, "docs/operating/CLUSTER.md")
 START_SECONDS = 20
 MOST_COMMANDS = 9
 

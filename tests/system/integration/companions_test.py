@@ -1,4 +1,4 @@
-"""The examples of docs/HOOKS.md beside a real node, and a view's numbers in Graphite's carbon."""
+"""The examples of docs/using/HOOKS.md beside a real node, and a view's numbers in Graphite's carbon."""
 
 import http.server
 import json

@@ -9,7 +9,7 @@ import unittest
 import support
 
 BUILD = os.path.dirname(support.BINARIES)
-SENDING = os.path.join(support.REPOSITORY, "docs", "SENDING.md")
+SENDING = os.path.join(support.REPOSITORY, "docs/using/SENDING.md")
 WARNINGS = "-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror"
 COMPILE_SECONDS = 140
 

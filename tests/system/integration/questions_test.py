@@ -1,4 +1,4 @@
-"""The examples of docs/QUERIES.md: each is asked, and has the columns that the page shows.
+"""The examples of docs/using/QUERIES.md: each is asked, and has the columns that the page shows.
 
 CARILLON_SHOW=1 prints the answers of this minute, for the page."""
 
@@ -10,7 +10,7 @@ import time
 
 import support
 
-PAGE = os.path.join(support.REPOSITORY, "docs", "QUERIES.md")
+PAGE = os.path.join(support.REPOSITORY, "docs/using/QUERIES.md")
 EVENTS = 20_000
 HOURS = 26
 

@@ -119,7 +119,7 @@ class ReadmeTest(support.NodeTest):
 
     def test_examples_of_sending_store_their_events(self):
         started = [block for block in blocks("sh") if not block.startswith(BUILT_BY)]
-        page = "docs/SENDING.md"
+        page = "docs/using/SENDING.md"
         python, reader = blocks("python", page)
         (script,) = blocks("js", page)
         (program,) = blocks("go", page)
@@ -142,7 +142,7 @@ class ReadmeTest(support.NodeTest):
                      "there is no python3-zstandard")
     def test_example_of_reading_decodes_chunks(self):
         (start, *_) = [block for block in blocks("sh") if not block.startswith(BUILT_BY)]
-        (python,) = blocks("python", "docs/READING.md")
+        (python,) = blocks("python", "docs/using/READING.md")
         printed = self.type([start, f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"])
         self.assertEqual(printed.count('{"type":"WEB","user":7}'), 2, "of carillon and of Python")
 

@@ -1,4 +1,4 @@
-"""The examples of docs/POSTGRESQL.md, by psql, psycopg, pandas, node-postgres, and JDBC."""
+"""The examples of docs/using/POSTGRESQL.md, by psql, psycopg, pandas, node-postgres, and JDBC."""
 
 import glob
 import json
@@ -10,7 +10,7 @@ import time
 import server
 import support
 
-PAGE = os.path.join(support.REPOSITORY, "docs", "POSTGRESQL.md")
+PAGE = os.path.join(support.REPOSITORY, "docs/using/POSTGRESQL.md")
 MODULES = os.path.join(support.REPOSITORY, "build", "postgres-clients")
 JDBC = "/usr/share/java/postgresql.jar"
 PAGES = {"home": 40, "search": 30, "hotel": 20}

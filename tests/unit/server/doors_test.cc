@@ -119,7 +119,7 @@ bool Expected(const std::string& role, Need need) {
   return allowed.at(need).contains(role);
 }
 
-// docs/RIGHTS.md: who may do what, as the gate decides it.
+// docs/operating/RIGHTS.md: who may do what, as the gate decides it.
 std::string RightsPage() {
   UserSection section;
   for (const Role& role : kRoles) {
@@ -165,7 +165,7 @@ std::string RightsPage() {
 }
 
 TEST(AccessTableTest, IsDocumented) {
-  constexpr char kPage[] = "docs/RIGHTS.md";
+  constexpr char kPage[] = "docs/operating/RIGHTS.md";
   const std::string page = RightsPage();
   if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(kPage) << page;
   std::ifstream file(kPage);

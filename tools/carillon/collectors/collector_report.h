@@ -14,7 +14,7 @@ namespace carillon {
 // "127.0.0.1:7491", "http://HOST:PORT/", "https://HOST": where its status is.
 std::string StatusUrl(std::string_view collector);
 
-// A collector's answer to GET /status (docs/COLLECTORS.md).
+// A collector's answer to GET /status (docs/operating/COLLECTORS.md).
 struct CollectorStatus {
   std::string version;
   double uptime_seconds = 0;

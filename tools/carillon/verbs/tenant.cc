@@ -20,7 +20,8 @@ const VerbText kTenantText = {
     .description = "Create, show, change, and remove tenants of the collectors",
     .examples =
         "A tenant's FILE is TOML: quota, streams, rules, enrich, and so on, as it would stand in\n"
-        "[tenants.NAME] of a collector's file, without the keys (see docs/COLLECTORS.md).\n"
+        "[tenants.NAME] of a collector's file, without the keys (see "
+        "docs/operating/COLLECTORS.md).\n"
         "Collectors hear of a change within seconds.\n\n"
         "  carillon tenant create shop\n"
         "  carillon tenant show shop > shop.toml\n"
