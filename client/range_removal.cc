@@ -78,7 +78,7 @@ Status CheckBucket(const std::string& bucket) {
 // Stores `lines` under the numbers that follow `number`.
 Status Store(Client* client, const std::string& bucket, const ChunkInfo& before, ByteSpan lines,
              std::size_t max_chunk_bytes, std::vector<ChunkInfo>* stored) {
-  constexpr int kMostTries = 64;
+  constexpr int kMaxTries = 64;
   ChunkKey key = before.key;
   for (EncodedChunk& chunk : EncodeLines(lines, max_chunk_bytes)) {
     ChunkInfo info{.key = {},
@@ -88,7 +88,7 @@ Status Store(Client* client, const std::string& bucket, const ChunkInfo& before,
                    .value_crc = Crc32c(chunk.value)};
     const SharedBytes value(std::move(chunk.value));
     Status status;
-    for (int i = 0; i < kMostTries; ++i) {
+    for (int i = 0; i < kMaxTries; ++i) {
       key.number = NextChunkNumber(key.number);
       status = client->PutChunk(bucket, key, value).status();
       if (status.code() != StatusCode::kAlreadyExists) break;

@@ -22,10 +22,10 @@ std::vector<std::size_t> RunsOf(std::span<const ColumnBlock::Chunk> chunks) {
 
 Bytes EncodeFilters(const std::vector<std::vector<std::uint64_t>>& words, std::size_t room) {
   constexpr std::size_t kLeastBits = 7;  // of a word
-  constexpr std::size_t kMostBits = 16;
+  constexpr std::size_t kMaxBits = 16;
   std::size_t all = 0;
   for (const std::vector<std::uint64_t>& run : words) all += run.size();
-  const std::size_t bits = all == 0 ? kMostBits : std::min(room * 8 / all, kMostBits);
+  const std::size_t bits = all == 0 ? kMaxBits : std::min(room * 8 / all, kMaxBits);
   if (bits < kLeastBits) return {};
   const auto blocks_of = [&](const std::vector<std::uint64_t>& run) {
     const std::size_t blocks = run.size() * bits / 8 / kFilterBlockBytes;

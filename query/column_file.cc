@@ -100,8 +100,8 @@ bool IsSound(const ColumnBlock& block, std::uint64_t file_bytes) {
     return part.size <= file_bytes && part.offset <= file_bytes - part.size;
   };
   // As many as all lines of kMaxRawChunkBytes in a chunk, and a full block before it.
-  constexpr std::size_t kMostEvents = std::size_t{16} << 20;
-  return block.events() <= kMostEvents && is_inside(block.times) && is_inside(block.filters) &&
+  constexpr std::size_t kMaxEvents = std::size_t{16} << 20;
+  return block.events() <= kMaxEvents && is_inside(block.times) && is_inside(block.filters) &&
          std::all_of(block.fields.begin(), block.fields.end(),
                      [&](const ColumnBlock::Field& field) {
                        return !field.path.empty() && is_inside(field.part) &&

@@ -16,7 +16,7 @@ namespace carillon::sql {
 namespace {
 
 constexpr std::size_t kMostFields = 2000;  // of a block, objects included
-constexpr int kMostDepth = 32;
+constexpr int kMaxDepth = 32;
 constexpr std::size_t kCostShare = 4;     // of what the chunks take: one part in so many
 constexpr std::size_t kRecordBytes = 48;  // of a chunk on disk, beside its key and value
 constexpr std::size_t kChunkBytes = 16;   // of a chunk in the directory
@@ -112,7 +112,7 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
 }
 
 bool ColumnMaker::State::ReadObject(JsonScanner* json, Member* object, int depth) {
-  if (!json->Take('{') || depth > kMostDepth) return false;
+  if (!json->Take('{') || depth > kMaxDepth) return false;
   if (json->Take('}')) return true;
   object->next = 0;
   do {
@@ -169,7 +169,7 @@ bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
 }
 
 bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
-  if (ndjson.size() > kMostRawBytes) return false;
+  if (ndjson.size() > kMaxRawBytes) return false;
   const std::size_t before = state_->rows;
   const auto second = static_cast<std::int64_t>(chunk.key.epoch.value()) * kSecondUs;
   while (!ndjson.empty()) {

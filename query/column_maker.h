@@ -20,7 +20,7 @@ class ColumnMaker {
   // A block ends with the chunk that makes it so large.
   static constexpr std::size_t kBlockEvents = 65'536;
   // Larger chunks are not taken, so that the memory is bounded.
-  static constexpr std::size_t kMostRawBytes = std::size_t{32} << 20;
+  static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
   ColumnMaker();
   ~ColumnMaker();

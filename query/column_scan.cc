@@ -436,12 +436,12 @@ Status ColumnScan::Rows::AddEach() {
 
 // False: the keys have too many values together, or are other in each row.
 bool ColumnScan::Rows::MakeLanes() {
-  constexpr std::size_t kMostWidth = 1 << 16;
+  constexpr std::size_t kMaxWidth = 1 << 16;
   for (const Expression& key : query_.keys) {
     keys_.push_back(LaneOf(key));
     if (keys_.back().mode == Lane::Mode::kOfRow) return false;
     width_ *= std::max<std::size_t>(keys_.back().of_words.size(), 1);
-    if (width_ > kMostWidth) return false;
+    if (width_ > kMaxWidth) return false;
   }
   for (const Aggregate& aggregate : query_.aggregates) {
     auto& [filter, argument] = aggregates_.emplace_back();

@@ -12,7 +12,7 @@
 namespace carillon::sql {
 namespace {
 
-constexpr double kMostExact = 1e15;  // up to it a quotient by a power of ten is the nearest double
+constexpr double kMaxExact = 1e15;  // up to it a quotient by a power of ten is the nearest double
 
 // Unlike Encode, 12.0 stays a double.
 void PutExactly(const Value& value, Bytes* out) {
@@ -59,11 +59,11 @@ bool ColumnValues::FindScaling(std::span<const Value> values, Scaling* scaling) 
     has_whole_doubles = has_whole_doubles || IsWhole(value.number);
     const auto is_scaled = [&] {
       const auto power = static_cast<double>(kPowers[scaling->scale]);
-      return std::abs(value.number * power) < kMostExact &&
+      return std::abs(value.number * power) < kMaxExact &&
              std::round(value.number * power) / power == value.number;
     };
     while (!is_scaled()) {
-      if (scaling->scale == kMostDigits) return false;
+      if (scaling->scale == kMaxDigits) return false;
       ++scaling->scale;
     }
   }
@@ -124,7 +124,7 @@ StatusOr<ColumnValues> ColumnValues::Decode(Form form, Bytes bytes, std::size_t 
     values.scaling_.wholes_are_integers = decoder.Fixed<std::uint8_t>() != 0;
     values.scaling_.least = UnZigZag(decoder.Varint());
     values.scaling_.step = decoder.Varint();
-    if (decoder.failed() || values.scaling_.scale > kMostDigits) return malformed();
+    if (decoder.failed() || values.scaling_.scale > kMaxDigits) return malformed();
     ASSIGN_OR_RETURN(values.numbers_,
                      UnpackNumbers<std::uint64_t>(decoder.Take(decoder.remaining()), rows));
     return values;

@@ -55,9 +55,9 @@ class ColumnValues {
     std::int64_t least = 0;
     std::uint64_t step = 1;
   };
-  static constexpr std::size_t kMostDigits = 6;
-  static constexpr std::int64_t kPowers[kMostDigits + 1] = {1,      10,      100,      1'000,
-                                                            10'000, 100'000, 1'000'000};
+  static constexpr std::size_t kMaxDigits = 6;
+  static constexpr std::int64_t kPowers[kMaxDigits + 1] = {1,      10,      100,      1'000,
+                                                           10'000, 100'000, 1'000'000};
   static bool FindScaling(std::span<const Value> values, Scaling* scaling);
   static Value Unscale(const Scaling& scaling, std::int64_t number) {
     const std::int64_t power = kPowers[scaling.scale];

@@ -205,14 +205,14 @@ bool EventReader::State::ReadAsLast(JsonScanner json, Wanted* wanted, std::span<
 // Ends behind the object, unless all that is wanted was found before.
 bool EventReader::State::ReadObject(JsonScanner* json, Wanted* wanted, std::span<Value> values) {
   constexpr int kLearnEvery = 16;
-  constexpr int kMostLuck = 8;
+  constexpr int kMaxLuck = 8;
   constexpr int kBadLuck = -64;
   if (!wanted->steps.empty() && ++wanted->luck > 0) {
     if (ReadAsLast(*json, wanted, values)) {
-      wanted->luck = std::min(wanted->luck, kMostLuck);
+      wanted->luck = std::min(wanted->luck, kMaxLuck);
       return true;
     }
-    wanted->luck -= kMostLuck / 2;
+    wanted->luck -= kMaxLuck / 2;
     if (wanted->luck <= 0) wanted->luck = kBadLuck;
   }
   if (!json->Take('{')) return false;

@@ -90,7 +90,7 @@ bool FieldColumn::AddCode(std::string_view token) {
     }
   }
   codes_.push_back(last_code_);
-  if (values_.size() > kMostValues || text_bytes_ > kMostTextBytes) LeaveCodes();
+  if (values_.size() > kMaxValues || text_bytes_ > kMostTextBytes) LeaveCodes();
   return true;
 }
 

@@ -40,7 +40,7 @@ class FieldColumn {
   struct TokenHash {
     std::size_t operator()(std::string_view token) const { return Hash64(token); }
   };
-  static constexpr std::size_t kMostValues = 8192;
+  static constexpr std::size_t kMaxValues = 8192;
   static constexpr std::size_t kMostTextBytes = std::size_t{1} << 20;
   enum class State : std::uint8_t { kCodes, kNumbers, kHashes };
 

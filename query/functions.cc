@@ -42,8 +42,8 @@ std::int64_t AddMonths(std::int64_t micros, std::int32_t months) {
 }
 
 Value Shift(const Value& time, const Value& interval, int sign) {
-  constexpr std::int32_t kMostMonths = 100'000;
-  if (std::abs(std::int64_t{interval.months}) > kMostMonths) return Value::Null();
+  constexpr std::int32_t kMaxMonths = 100'000;
+  if (std::abs(std::int64_t{interval.months}) > kMaxMonths) return Value::Null();
   const std::int64_t shifted =
       interval.months == 0 ? time.integer : AddMonths(time.integer, sign * interval.months);
   const Int128 micros = Int128{shifted} + Int128{interval.integer} * sign;

@@ -47,7 +47,7 @@ Status ArchiveLog::Keep(std::span<const SharedBytes> records) {
     OutboxChunk& chunk = record.chunk;
     const bool is_full = IsFull(more + bytes.size());
     left_out += is_full ? 1 : 0;
-    if (held + slots.size() >= kMostChunks) {
+    if (held + slots.size() >= kMaxChunks) {
       if (spare_bytes_) continue;
       return ResourceExhausted("archive: {} chunks wait for their files", held);
     }

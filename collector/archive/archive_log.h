@@ -35,10 +35,10 @@ struct ArchivedChunk {
 // Threads: any, at once. Memory: about 300 bytes a chunk.
 class ArchiveLog final : public ChunkArchive {
  public:
-  static constexpr std::size_t kMostChunks = 1'000'000;
+  static constexpr std::size_t kMaxChunks = 1'000'000;
 
   // `spare_bytes`: the ring has the events, too, so that beyond this size chunks are kept without
-  // their value, and beyond kMostChunks not at all: the log never holds up the outbox. nullopt:
+  // their value, and beyond kMaxChunks not at all: the log never holds up the outbox. nullopt:
   // nothing is left out. Errors: as SpoolLog::Open.
   static StatusOr<std::unique_ptr<ArchiveLog>> Open(SpoolLogOptions options,
                                                     std::optional<std::uint64_t> spare_bytes);

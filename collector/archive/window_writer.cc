@@ -130,7 +130,7 @@ StatusOr<Bytes> WindowWriter::EventsOf(const std::string& bucket, const std::str
 
 StatusOr<std::string> WindowWriter::MakeFile(const ArchiveWindow& window, const GroupBatch& batch,
                                              const Chunks& chunks) {
-  const std::unique_ptr<EventFile> events = EventFile::Make(EventFile::Packing::kZstd);
+  const std::unique_ptr<EventFile> events = EventFile::Make(EventFile::Compression::kZstd);
   std::uint64_t lost = 0;
   for (const std::string& key : batch.chunks) {
     const StatusOr<Bytes> lines = EventsOf(window.bucket, key, chunks);
@@ -176,7 +176,7 @@ WindowFiles WindowWriter::NamesOf(const ArchiveWindow& window) const {
   return {.bucket = window.bucket,
           .types = "",
           .window = window.range(),
-          .ending = std::string(EndingOf(EventFile::Packing::kZstd)),
+          .ending = std::string(EndingOf(EventFile::Compression::kZstd)),
           .source = options_.source + part};
 }
 

@@ -57,8 +57,7 @@ Section ReadProfile(const std::string& file, const std::string& name) {
   return section;
 }
 
-Status AskProcess(const AwsSurroundings& around, const std::string& command,
-                  AwsSettings* settings) {
+Status AskProcess(const AwsEnvironment& around, const std::string& command, AwsSettings* settings) {
   ASSIGN_OR_RETURN(const std::string answer, around.run(command));
   simdjson::dom::parser parser;
   const auto object = parser.parse(answer);
@@ -106,7 +105,7 @@ Status Check(const AwsSettings& settings) {
 }
 
 // The credentials of a profile. NOT_FOUND: it has none.
-Status FindCredentials(const AwsSurroundings& around, Section* found, AwsSettings* settings) {
+Status FindCredentials(const AwsEnvironment& around, Section* found, AwsSettings* settings) {
   settings->key_id = (*found)["aws_access_key_id"];
   settings->secret = (*found)["aws_secret_access_key"];
   settings->token = (*found)["aws_session_token"];
@@ -121,7 +120,7 @@ Status FindCredentials(const AwsSurroundings& around, Section* found, AwsSetting
 
 }  // namespace
 
-StatusOr<AwsSettings> FindAwsSettings(const AwsSurroundings& around) {
+StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around) {
   const auto first_of = [&](std::initializer_list<const char*> names) {
     for (const char* name : names) {
       if (std::string value = around.environment(name); !value.empty()) return value;

@@ -31,11 +31,11 @@ struct AwsSettings {
 StatusOr<AwsSettings> FindAwsSettings();
 
 // The same, with what it needs of the machine. Threads: any.
-struct AwsSurroundings {
+struct AwsEnvironment {
   std::function<std::string(const char*)> environment;           // empty: not set
   std::function<std::string(const std::string&)> read_file;      // empty: none
   std::function<StatusOr<std::string>(const std::string&)> run;  // its output
 };
-StatusOr<AwsSettings> FindAwsSettings(const AwsSurroundings& around);
+StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around);
 
 }  // namespace carillon

@@ -72,8 +72,8 @@ class GzipFile final : public EventFile {
 
 }  // namespace
 
-std::unique_ptr<EventFile> EventFile::Make(Packing packing) {
-  if (packing == Packing::kGzip) return std::make_unique<GzipFile>();
+std::unique_ptr<EventFile> EventFile::Make(Compression packing) {
+  if (packing == Compression::kGzip) return std::make_unique<GzipFile>();
   return std::make_unique<ZstdFile>();
 }
 
@@ -91,8 +91,8 @@ Bytes EventFile::Take() {
   return std::move(bytes_);
 }
 
-std::string_view EndingOf(EventFile::Packing packing) {
-  return packing == EventFile::Packing::kGzip ? "gz" : "zst";
+std::string_view EndingOf(EventFile::Compression packing) {
+  return packing == EventFile::Compression::kGzip ? "gz" : "zst";
 }
 
 std::string Sha256(ByteSpan bytes) {

@@ -13,9 +13,9 @@ namespace carillon {
 // bytes. Threads: one caller at a time.
 class EventFile {
  public:
-  enum class Packing { kZstd, kGzip };
+  enum class Compression { kZstd, kGzip };
 
-  static std::unique_ptr<EventFile> Make(Packing packing);
+  static std::unique_ptr<EventFile> Make(Compression packing);
   virtual ~EventFile() = default;
 
   // Whole lines, each ending in '\n'.
@@ -36,7 +36,7 @@ class EventFile {
 };
 
 // "zst" or "gz"
-std::string_view EndingOf(EventFile::Packing packing);
+std::string_view EndingOf(EventFile::Compression packing);
 
 // 32 bytes, and two ways to write them.
 std::string Sha256(ByteSpan bytes);

@@ -17,7 +17,7 @@ inline constexpr char kGroupType[] = "group";
 inline constexpr char kGroupRangeType[] = "range";
 inline constexpr char kGroupWindowType[] = "window";
 
-inline constexpr std::size_t kMostGroups = 256;
+inline constexpr std::size_t kMaxGroups = 256;
 
 struct Group {
   static constexpr std::uint64_t kNever = ~std::uint64_t{0} >> 1;

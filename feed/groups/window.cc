@@ -13,7 +13,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kMostRemoved = 10'000;  // in a batch
+constexpr std::size_t kMaxRemoved = 10'000;  // in a batch
 
 std::string EncodeBatch(const GroupBatch& batch) {
   JsonWriter json;
@@ -168,7 +168,7 @@ bool GroupWindow::IsDone(const std::string& key) const {
 void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gone, Chunks* fresh) {
   GroupBatch* batch = nullptr;
   for (const std::string& key : gone) {
-    const bool is_full = batch != nullptr && (batch->removed.size() >= kMostRemoved ||
+    const bool is_full = batch != nullptr && (batch->removed.size() >= kMaxRemoved ||
                                               batch->bytes >= group.batch_bytes);
     if (batch == nullptr || is_full) batch = NewBatch(true);
     batch->removed.push_back(key);

@@ -5,8 +5,8 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kMostRefusals = 3;   // of one second, before it is put off
-constexpr std::uint64_t kMostFailures = 20;  // the same
+constexpr std::uint64_t kMaxRefusals = 3;   // of one second, before it is put off
+constexpr std::uint64_t kMaxFailures = 20;  // the same
 
 }  // namespace
 
@@ -23,7 +23,7 @@ bool HookBackoff::HandleFailure(std::uint64_t epoch, Failure failure) {
     put_off_in_haste_ = true;
     return true;
   }
-  return of_epoch_ >= (failure == Failure::kRefused ? kMostRefusals : kMostFailures);
+  return of_epoch_ >= (failure == Failure::kRefused ? kMaxRefusals : kMaxFailures);
 }
 
 bool HookBackoff::HandleSuccess() {

@@ -20,7 +20,7 @@ inline constexpr char kDeliveredType[] = "delivered";
 // Of the chunks with the answers of a hook, whose name is their subtype.
 inline constexpr char kAnswerCell[] = "hook";
 
-inline constexpr std::size_t kMostHooks = 32;  // of a ring
+inline constexpr std::size_t kMaxHooks = 32;  // of a ring
 
 struct Hook {
   std::string name;

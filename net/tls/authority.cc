@@ -87,7 +87,7 @@ Status Name(X509* certificate, const std::string& name) {
 }
 
 // Everything but who signs it.
-StatusOr<Certificate> Draft(const CertificateOrder& order, EVP_PKEY* key) {
+StatusOr<Certificate> Draft(const CertificateRequest& order, EVP_PKEY* key) {
   Certificate made(::X509_new());
   std::array<unsigned char, 16> serial{};
   if (made == nullptr || ::RAND_bytes(serial.data(), serial.size()) != 1) return Failed("a draft");
@@ -117,7 +117,7 @@ StatusOr<KeyPair> Finish(X509* certificate, EVP_PKEY* key, EVP_PKEY* signer) {
 
 }  // namespace
 
-StatusOr<KeyPair> MakeAuthority(const CertificateOrder& order) {
+StatusOr<KeyPair> MakeAuthority(const CertificateRequest& order) {
   const PrivateKey key(::EVP_EC_gen("P-256"));
   if (key == nullptr) return Failed("making a key");
   ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
@@ -130,7 +130,7 @@ StatusOr<KeyPair> MakeAuthority(const CertificateOrder& order) {
   return Finish(made.get(), key.get(), key.get());
 }
 
-StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateOrder& order) {
+StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateRequest& order) {
   const Certificate issuer = Parse(authority.certificate);
   const PrivateKey signer(
       ::PEM_read_bio_PrivateKey(Reader(authority.key).get(), nullptr, nullptr, nullptr));

@@ -14,16 +14,16 @@ struct KeyPair {
   std::string key;
 };
 
-struct CertificateOrder {
+struct CertificateRequest {
   std::string name;                // what stands in it: "node:n1", "user:ann"
   std::vector<std::string> hosts;  // names and IPs for which it is to be believed
   int days = 0;                    // from now on
 };
 
 // An authority that signs what this cluster's ends show.
-StatusOr<KeyPair> MakeAuthority(const CertificateOrder& order);
+StatusOr<KeyPair> MakeAuthority(const CertificateRequest& order);
 // INVALID_ARGUMENT: `authority` is no key pair; or a host is neither a name nor an IP.
-StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateOrder& order);
+StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateRequest& order);
 
 // What a certificate says of itself.
 struct CertificateFacts {

@@ -13,9 +13,9 @@
 #include "ring/cluster_state.h"
 #include "server/access/audit_log.h"
 #include "server/access/caller.h"
+#include "server/access/failed_logins.h"
 #include "server/access/known_logins.h"
 #include "server/access/request_log.h"
-#include "server/access/wrong_logins.h"
 
 namespace carillon {
 
@@ -102,7 +102,7 @@ class AccessGate {
   std::mutex checking_;            // one password at a time: guesses never take more than one core
   std::mutex mutex_;               // of what follows
   KnownLogins known_;
-  WrongLogins wrong_;
+  FailedLogins wrong_;
 };
 
 }  // namespace carillon

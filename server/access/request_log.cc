@@ -12,7 +12,7 @@ namespace carillon {
 namespace {
 
 constexpr auto kShown = std::chrono::milliseconds(10);  // whoever looks is not seen
-constexpr std::size_t kMostSubject = 300;               // bytes of a key or SQL in a line
+constexpr std::size_t kMaxSubject = 300;                // bytes of a key or SQL in a line
 
 }  // namespace
 
@@ -52,7 +52,7 @@ RequestReport RequestLog::ReportOf(const RequestTrace& trace, Instant now) const
                        .is_open_ended = trace.is_open_ended_};
   const std::lock_guard lock(trace.mutex_);
   report.object = trace.object_;
-  report.subject = trace.subject_.substr(0, kMostSubject);
+  report.subject = trace.subject_.substr(0, kMaxSubject);
   if (trace.range_.limit.value() > 0) {
     report.subject = fmt::format("{} to {}", trace.range_.first, trace.range_.limit);
   }

@@ -85,7 +85,7 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
              const Visit& visit) {
     self_ = shared_from_this();
     const auto texts = std::make_shared<std::deque<std::string>>();
-    QueryOrder order{.sql = request.sql(), .texts = texts};
+    QueryRequest order{.sql = request.sql(), .texts = texts};
     order.all = request.all();
     order.allow_partial = request.allow_partial();
     if (visit.trace != nullptr) visit.trace->SetSubject(order.sql);

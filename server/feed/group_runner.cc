@@ -14,16 +14,16 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kHour = 3600;
-constexpr std::uint64_t kDelay = 2;                  // seconds, for what is on its way
-constexpr std::uint64_t kRecent = 60;                // seconds that are listed each time
-constexpr std::uint64_t kMostBack = 9 * 24 * kHour;  // for late events
-constexpr std::uint64_t kPatience = 600;             // seconds, for writers that do not seal
-constexpr std::size_t kMostOpen = 64;                // batches; more are made when these are done
+constexpr std::uint64_t kDelay = 2;                 // seconds, for what is on its way
+constexpr std::uint64_t kRecent = 60;               // seconds that are listed each time
+constexpr std::uint64_t kMaxBack = 9 * 24 * kHour;  // for late events
+constexpr std::uint64_t kPatience = 600;            // seconds, for writers that do not seal
+constexpr std::size_t kMaxOpen = 64;                // batches; more are made when these are done
 constexpr auto kTick = std::chrono::milliseconds(200);
 constexpr auto kLookEvery = std::chrono::seconds(1);
 constexpr auto kLongestWait = std::chrono::seconds(10);
-constexpr std::size_t kMostAtOnce = 100;   // batches of one answer
-constexpr std::size_t kMostTrouble = 300;  // bytes of what a member says is wrong
+constexpr std::size_t kMostAtOnce = 100;  // batches of one answer
+constexpr std::size_t kMaxTrouble = 300;  // bytes of what a member says is wrong
 
 // When an hour is listed again, in seconds, so long after its end. A list takes some 20 ms.
 std::uint64_t LookAtHourAfter(std::uint64_t age) {
@@ -33,7 +33,7 @@ std::uint64_t LookAtHourAfter(std::uint64_t age) {
 
 }  // namespace
 
-GroupRunner::GroupRunner(const QueryParts& parts, Group group)
+GroupRunner::GroupRunner(const NodeContext& parts, Group group)
     : parts_(parts),
       group_(std::move(group)),
       versions_(parts.node, kGroupsBucket),
@@ -85,8 +85,8 @@ void GroupRunner::Loop() {
 
 // UNAVAILABLE: another node shares the group's batches.
 Status GroupRunner::Prepare() {
-  const bool is_ours = IsFirstHome(parts_, kGroupsBucket,
-                                   {Epoch(0), "1", "group", kGroupWindowType, group_.name, 0});
+  const bool is_ours = IsFirstReplica(parts_, kGroupsBucket,
+                                      {Epoch(0), "1", "group", kGroupWindowType, group_.name, 0});
   if (!is_ours) {
     is_loaded_ = false;
     leases_ = {};
@@ -137,16 +137,15 @@ std::uint64_t GroupRunner::OldestRecord(std::uint64_t now) const {
   constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
   const std::optional<std::uint64_t> ttl = Ttl();
   if (!ttl) return 0;
-  return now - std::min(now, std::max(*ttl, kMostBack) + kMargin + kHour);  // no window is longer
+  return now - std::min(now, std::max(*ttl, kMaxBack) + kMargin + kHour);  // no window is longer
 }
 
-// Nobody looks farther back than kMostBack, but for an export, which may be asked for a range
+// Nobody looks farther back than kMaxBack, but for an export, which may be asked for a range
 // again. The newest record stays, and those just before it: by them the group knows where it is.
 std::uint64_t GroupRunner::OldestNeeded(std::uint64_t now) const {
   const std::uint64_t oldest = OldestRecord(now);
   if (group_.files || windows_.empty()) return oldest;
-  const std::uint64_t looked_at =
-      std::min(now - std::min(now, kMostBack), windows_.rbegin()->first);
+  const std::uint64_t looked_at = std::min(now - std::min(now, kMaxBack), windows_.rbegin()->first);
   return std::max(oldest, looked_at - std::min(looked_at, kHour));
 }
 
@@ -257,7 +256,7 @@ GroupRunner::Waiting GroupRunner::Hear(GroupCall call) {
   if (!request.member().empty()) {
     leases_.Hear(
         request.member(), now,
-        {.text = request.trouble().substr(0, kMostTrouble), .since = request.trouble_since()});
+        {.text = request.trouble().substr(0, kMaxTrouble), .since = request.trouble_since()});
   }
   if (request.leaves()) leases_.Leave(request.member());
   waiting.call = std::move(call);
@@ -358,12 +357,12 @@ Status GroupRunner::Look() {
   RETURN_IF_ERROR(LookBack(now));
   RETURN_IF_ERROR(LookAtRanges());
   RETURN_IF_ERROR(Forget(OldestNeeded(now)));
-  for (auto& [start, held] : windows_) LetGo(start, &held);
+  for (auto& [start, held] : windows_) Evict(start, &held);
   return OkStatus();
 }
 
 // What is done and old is read again when it is needed.
-void GroupRunner::LetGo(std::uint64_t start, Held* held) const {
+void GroupRunner::Evict(std::uint64_t start, Held* held) const {
   const bool is_old = start + group_.window + kRecent < end_ || end_ == Group::kNever;
   if (held->window != nullptr && is_old && !held->is_changed && !held->window->HasOpen(group_)) {
     held->window.reset();
@@ -420,7 +419,7 @@ StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
 // For what was added late, and for what was removed.
 Status GroupRunner::LookBack(std::uint64_t now) {
   if (end_ == Group::kNever) return OkStatus();
-  const std::uint64_t oldest = std::max(now - std::min(now, kMostBack), group_.since);
+  const std::uint64_t oldest = std::max(now - std::min(now, kMaxBack), group_.since);
   const auto next_window = [&](std::uint64_t epoch) {
     return group_.WindowOf(epoch + group_.window - 1);
   };
@@ -488,7 +487,7 @@ Status GroupRunner::Forget(std::uint64_t oldest) {
 StatusOr<std::uint64_t> GroupRunner::Compare(const EpochRange& range, std::uint64_t on_time) {
   std::uint64_t at = range.first.value();
   while (at < range.limit.value()) {
-    if (OpenBatches() >= kMostOpen) return at;
+    if (OpenBatches() >= kMaxOpen) return at;
     std::map<std::uint64_t, Listed> windows;
     std::uint64_t end = at;  // whole windows are listed up to here
     for (std::optional<Epoch> from(at); end == at;) {
@@ -514,7 +513,7 @@ StatusOr<std::uint64_t> GroupRunner::Compare(const EpochRange& range, std::uint6
       const EpochRange part{.first = std::max(range.first, Epoch(start)),
                             .limit = std::min(range.limit, Epoch(start + group_.window))};
       ASSIGN_OR_RETURN(const bool has_new, CompareWindow(part, on_time, listed));
-      if (has_new && OpenBatches() >= kMostOpen) return part.limit.value();
+      if (has_new && OpenBatches() >= kMaxOpen) return part.limit.value();
     }
     at = end;
   }
@@ -540,7 +539,7 @@ StatusOr<bool> GroupRunner::CompareWindow(const EpochRange& range, std::uint64_t
   held.is_changed = held.is_changed || has_new;
   if (has_new) RETURN_IF_ERROR(Save());
   held.digest = digest;
-  LetGo(start, &held);
+  Evict(start, &held);
   return has_new;
 }
 

@@ -35,7 +35,7 @@ struct GroupCall {
 class GroupRunner {
  public:
   // All of `parts` outlives it.
-  GroupRunner(const QueryParts& parts, Group group);
+  GroupRunner(const NodeContext& parts, Group group);
   ~GroupRunner();  // answers what waits with UNAVAILABLE
 
   const Group& group() const { return group_; }
@@ -89,15 +89,15 @@ class GroupRunner {
   // True: it has new batches.
   StatusOr<bool> CompareWindow(const EpochRange& range, std::uint64_t on_time,
                                const Listed& listed);
-  void LetGo(std::uint64_t start, Held* held) const;
+  void Evict(std::uint64_t start, Held* held) const;
   StatusOr<bool> IsComplete(const EpochRange& range);
   std::size_t OpenBatches() const;
 
-  const QueryParts parts_;
+  const NodeContext parts_;
   const Group group_;
 
   // Of its thread.
-  LineVersions versions_;
+  VersionedDocument versions_;
   bool is_loaded_ = false;
   std::map<std::uint64_t, Held> windows_;              // by their first second
   std::map<std::uint64_t, std::uint64_t> look_again_;  // hours, and when

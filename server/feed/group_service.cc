@@ -41,7 +41,7 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
   if (parts_.node->state()->FindBucket(kGroupsBucket) == nullptr) {
     return done(NotFound("no group '{}'", request.group()));
   }
-  const std::optional<Member> node = FirstHomeOf(
+  const std::optional<Member> node = FirstReplicaOf(
       parts_, kGroupsBucket, {Epoch(0), "1", "group", kGroupWindowType, request.group(), 0});
   if (!node) return done(Unavailable("all nodes that know group {} are away", request.group()));
   if (node->node == parts_.self) return Dispatch({std::move(request), std::move(done)});
@@ -110,7 +110,7 @@ void GroupService::Loop() {
 }
 
 Status GroupService::Follow() {
-  ASSIGN_OR_RETURN(const LineCache::Lines lines, definitions_.Read());
+  ASSIGN_OR_RETURN(const DefinitionCache::Lines lines, definitions_.Read());
   if (lines == followed_) return OkStatus();
   std::map<std::string, Group> groups;
   std::map<std::string, std::map<ChunkKey, EpochRange>> ranges;
@@ -122,7 +122,7 @@ Status GroupService::Follow() {
     if (one.key.type != kGroupType) continue;
     StatusOr<Group> group = DecodeGroup(one.line);
     if (!group.ok()) LogWarning("{}: {}", ToString(one.key), Message(group.status()));
-    if (!group.ok() || !Validate(*group).ok() || groups.size() >= kMostGroups) continue;
+    if (!group.ok() || !Validate(*group).ok() || groups.size() >= kMaxGroups) continue;
     Group& known = groups[group->name];  // of two definitions the later one counts
     if (known.name.empty() || known.generation < group->generation) known = *std::move(group);
   }

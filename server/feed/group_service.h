@@ -20,7 +20,7 @@ class GroupService {
   static constexpr std::size_t kMaxResultBytes = 1000;  // of a batch that is done
 
   // All of `parts` outlives it.
-  explicit GroupService(const QueryParts& parts)
+  explicit GroupService(const NodeContext& parts)
       : parts_(parts), definitions_(parts.node, kGroupsBucket) {}
   ~GroupService() { Stop(); }
 
@@ -41,14 +41,14 @@ class GroupService {
   Status Follow();
   void Dispatch(GroupCall call);
 
-  const QueryParts parts_;
+  const NodeContext parts_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::map<std::string, std::unique_ptr<GroupRunner>> runners_;
   std::vector<GroupCall> unknown_;  // their groups may be defined by now
   bool stopping_ = false;
-  LineCache definitions_;
-  LineCache::Lines followed_;  // what the runners are by
+  DefinitionCache definitions_;
+  DefinitionCache::Lines followed_;  // what the runners are by
   std::thread thread_;
 };
 

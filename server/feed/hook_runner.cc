@@ -18,7 +18,7 @@ namespace {
 constexpr std::uint64_t kDelay = 2;      // seconds, for what is on its way
 constexpr std::uint64_t kSaveEvery = 5;  // seconds
 constexpr std::uint64_t kRecent = 60;    // seconds that are listed each time, for late events
-constexpr std::uint64_t kMostBack = 9 * ViewPiece::kDay;
+constexpr std::uint64_t kMaxBack = 9 * ViewPiece::kDay;
 
 HookBackoff::Failure FailureOf(const HookAnswer& answer) {
   switch (answer.kind) {
@@ -61,7 +61,7 @@ StatusOr<std::vector<ChunkKey>> VersionsOf(NodeLoop* node, const std::string& bu
 
 }  // namespace
 
-HookRunner::HookRunner(const QueryParts& parts, LineCache* lines, Hook hook)
+HookRunner::HookRunner(const NodeContext& parts, DefinitionCache* lines, Hook hook)
     : parts_(parts),
       lines_(lines),
       hook_(std::move(hook)),
@@ -111,12 +111,13 @@ void HookRunner::Run() {
 }
 
 bool HookRunner::IsOurs() const {
-  return IsFirstHome(parts_, kHooksBucket, {Epoch(0), "1", "hook", kDeliveredType, hook_.name, 0});
+  return IsFirstReplica(parts_, kHooksBucket,
+                        {Epoch(0), "1", "hook", kDeliveredType, hook_.name, 0});
 }
 
 Status HookRunner::Load() {
   const std::uint64_t now = WallSeconds(parts_.clock->WallNow());
-  const Epoch first(now - std::min(now, kMostBack));
+  const Epoch first(now - std::min(now, kMaxBack));
   ASSIGN_OR_RETURN(const std::vector<StoredLine> lines,
                    ReadLines(parts_.node, kHooksBucket, {.first = first, .limit = Epoch(now + 1)},
                              kDeliveredType, hook_.name));
@@ -166,7 +167,7 @@ Status HookRunner::DeliverNew(std::uint64_t now) {
 
 // For events that come late, and for seconds that were put off.
 Status HookRunner::LookBack(std::uint64_t now) {
-  RETURN_IF_ERROR(Forget(now - std::min(now, kMostBack)));
+  RETURN_IF_ERROR(Forget(now - std::min(now, kMaxBack)));
   for (auto& [first, hour] : hours_) {
     // The rest of the hour that has begun is listed each second.
     const std::uint64_t limit = std::min(first + Delivered::kHour, end_ - std::min(end_, kRecent));
@@ -206,7 +207,7 @@ Status HookRunner::RetryPutOff() {
 }
 
 Status HookRunner::DoReplays() {
-  ASSIGN_OR_RETURN(const LineCache::Lines lines, lines_->Read(kHookLinesAge));
+  ASSIGN_OR_RETURN(const DefinitionCache::Lines lines, lines_->Read(kHookLinesAge));
   for (const StoredLine& one : *lines) {
     if (one.key.type != kReplayType || one.key.subtype != hook_.name) continue;
     ASSIGN_OR_RETURN(const Replay replay, DecodeReplay(one.line));
@@ -316,12 +317,12 @@ StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
 // answer to a second that has changed takes the place of the one before. A node that died before it
 // had committed an answer has left a number that is taken: the next one is used.
 Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, ByteSpan lines) {
-  constexpr int kMostTries = 10;
+  constexpr int kMaxTries = 10;
   const std::string bucket = hook_.StoreBucket();
   ChunkKey key = AnswerKeyOf(hook_, epoch);
   key.number = Hash64(fmt::format("{} {} {}", hook_.name, epoch, revision)) >> 2;
   Status status;
-  for (int i = 0; i < kMostTries; ++i, key.number = NextChunkNumber(key.number)) {
+  for (int i = 0; i < kMaxTries; ++i, key.number = NextChunkNumber(key.number)) {
     ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, VersionsOf(parts_.node, bucket, key));
     if (std::find(before.begin(), before.end(), key) != before.end()) return OkStatus();
     status = StoreLine(parts_.node, bucket, key, lines, before);

@@ -27,7 +27,7 @@ inline constexpr auto kHookLinesAge = std::chrono::seconds(3);
 class HookRunner {
  public:
   // All of `parts`, and `lines`, outlive it. `lines`: of kHooksBucket.
-  HookRunner(const QueryParts& parts, LineCache* lines, Hook hook);
+  HookRunner(const NodeContext& parts, DefinitionCache* lines, Hook hook);
   ~HookRunner();  // waits for the request under way, and writes down how far it came
 
   const Hook& hook() const { return hook_; }
@@ -64,11 +64,11 @@ class HookRunner {
   bool Pause(Duration time);
   bool IsStopping();
 
-  const QueryParts parts_;
-  LineCache* const lines_;
+  const NodeContext parts_;
+  DefinitionCache* const lines_;
   const Hook hook_;
   ChunkOpener opener_;
-  LineVersions versions_;
+  VersionedDocument versions_;
   bool is_loaded_ = false;
   std::map<std::uint64_t, Hour> hours_;  // by their first second
   std::uint64_t end_ = 0;                // all before it is delivered or put off

@@ -14,7 +14,7 @@ constexpr auto kTidyAfter = 3 * kHookLinesAge;
 
 }  // namespace
 
-HookService::HookService(const QueryParts& parts)
+HookService::HookService(const NodeContext& parts)
     : parts_(parts), lines_(parts.node, kHooksBucket), thread_([this] { Loop(); }) {}
 
 HookService::~HookService() {
@@ -38,12 +38,12 @@ void HookService::Loop() {
 }
 
 Status HookService::Follow() {
-  ASSIGN_OR_RETURN(const LineCache::Lines lines, lines_.Read(kHookLinesAge));
+  ASSIGN_OR_RETURN(const DefinitionCache::Lines lines, lines_.Read(kHookLinesAge));
   std::map<std::string, Hook> hooks;
   for (const StoredLine& one : *lines) {
     if (one.key.type != kHookType) continue;
     StatusOr<Hook> hook = DecodeHook(one.line);  // one that is unreadable hinders no other
-    if (!hook.ok() || !Validate(*hook).ok() || hooks.size() >= kMostHooks) continue;
+    if (!hook.ok() || !Validate(*hook).ok() || hooks.size() >= kMaxHooks) continue;
     std::string name = hook->name;
     hooks[std::move(name)] = *std::move(hook);
   }
@@ -66,14 +66,14 @@ Status HookService::Follow() {
 
 // The definitions are read after the list: so they have the hook of each record that is new.
 Status HookService::RemoveLeftRecords() {
-  if (!IsFirstHome(parts_, kHooksBucket, {Epoch(0), "1", "hook", kDeliveredType, "", 0})) {
+  if (!IsFirstReplica(parts_, kHooksBucket, {Epoch(0), "1", "hook", kDeliveredType, "", 0})) {
     return OkStatus();
   }
   const Epoch limit(WallSeconds(parts_.clock->WallNow()) + 1);
   for (std::optional<Epoch> from = Epoch(1); from;) {
     ASSIGN_OR_RETURN(const SecondsAnswer page,
                      ListSeconds(parts_.node, kHooksBucket, {.first = *from, .limit = limit}));
-    ASSIGN_OR_RETURN(const LineCache::Lines lines, lines_.Read());
+    ASSIGN_OR_RETURN(const DefinitionCache::Lines lines, lines_.Read());
     const auto is_defined = [&](const std::string& name) {
       return std::any_of(lines->begin(), lines->end(), [&](const StoredLine& one) {
         return one.key.type == kHookType && one.key.subtype == name;

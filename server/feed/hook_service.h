@@ -18,7 +18,7 @@ namespace carillon {
 class HookService {
  public:
   // All of `parts` outlives it. Requires: the node has started.
-  explicit HookService(const QueryParts& parts);
+  explicit HookService(const NodeContext& parts);
   ~HookService();  // waits for requests under way, 30 s at most
 
  private:
@@ -26,10 +26,10 @@ class HookService {
   Status Follow();
   Status RemoveLeftRecords();
 
-  const QueryParts parts_;
-  LineCache lines_;  // definitions and replays
+  const NodeContext parts_;
+  DefinitionCache lines_;  // definitions and replays
   std::map<std::string, std::unique_ptr<HookRunner>> runners_;
-  LineCache::Lines followed_;
+  DefinitionCache::Lines followed_;
   std::optional<Instant> tidy_at_;  // when RemoveLeftRecords is due
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -20,8 +20,8 @@ constexpr std::uint64_t kLongestPast = 400 * ViewPiece::kDay;
 constexpr std::uint64_t kMargin = 10;  // seconds before events expire
 
 // From `since` on. Those that cannot be read are of a later version, whose members keep them.
-std::vector<KeptView> ParseViews(const sql::Views& defined) {
-  std::vector<KeptView> views;
+std::vector<MaintainedView> ParseViews(const sql::Views& defined) {
+  std::vector<MaintainedView> views;
   for (const auto& [name, view] : defined) {
     const auto query = sql::ParseSql(view.sql, {});
     if (!query.ok()) continue;
@@ -32,8 +32,8 @@ std::vector<KeptView> ParseViews(const sql::Views& defined) {
 }
 
 // nullopt: one of its buckets is not there.
-std::optional<KeptView> WithoutExpired(KeptView view, const ClusterState& state,
-                                       std::uint64_t now) {
+std::optional<MaintainedView> WithoutExpired(MaintainedView view, const ClusterState& state,
+                                             std::uint64_t now) {
   const BucketProperties* const events = state.FindBucket(view.bucket);
   const BucketProperties* const own = state.FindBucket(view.name);
   if (events == nullptr || own == nullptr) return std::nullopt;
@@ -47,7 +47,7 @@ std::optional<KeptView> WithoutExpired(KeptView view, const ClusterState& state,
 
 }  // namespace
 
-ViewKeeper::ViewKeeper(const QueryParts& parts, ChangedHours* told)
+ViewKeeper::ViewKeeper(const NodeContext& parts, ChangedHours* told)
     : parts_(parts), told_(told), thread_([this] { Loop(); }) {}
 
 ViewKeeper::~ViewKeeper() {
@@ -89,7 +89,7 @@ StatusOr<bool> ViewKeeper::KeepAll() {
     HearChanges();
     const auto is_ours = [this](const ViewUpkeep::Piece& piece) {
       const std::size_t owner = places_->Of(piece.view, KeyOf(piece.piece, 0, 0));
-      return owner != ChunkPlaces::kNobody && places_->IsSelf(owner);
+      return owner != ChunkOwners::kNobody && places_->IsSelf(owner);
     };
     const std::optional<ViewUpkeep::Piece> piece = upkeep_.Next(Now(), is_ours);
     if (!piece) break;
@@ -99,12 +99,12 @@ StatusOr<bool> ViewKeeper::KeepAll() {
 }
 
 Status ViewKeeper::FollowDefinitions() {
-  ASSIGN_OR_RETURN(LineCache::Lines lines, parts_.views->Read(kDefinitionsAge));
+  ASSIGN_OR_RETURN(DefinitionCache::Lines lines, parts_.views->Read(kDefinitionsAge));
   if (lines != definitions_) defined_ = ParseViews(ViewsOf(*lines));
   definitions_ = std::move(lines);
   const SharedState state = parts_.node->state();
   views_.clear();
-  for (const KeptView& view : defined_) {
+  for (const MaintainedView& view : defined_) {
     if (auto kept = WithoutExpired(view, *state, Now())) views_.push_back(*std::move(kept));
   }
   upkeep_.SetViews(views_);
@@ -112,7 +112,7 @@ Status ViewKeeper::FollowDefinitions() {
 }
 
 void ViewKeeper::FollowRing() {
-  ChunkPlaces places = PlacesNow(parts_);
+  ChunkOwners places = CurrentOwners(parts_);
   if (places_ && !places.IsSameAs(*places_)) upkeep_.HandleNewHomes();
   places_ = std::move(places);
 }
@@ -127,7 +127,7 @@ void ViewKeeper::HearChanges() {
       to_tell[places_->Of(piece.view, KeyOf(piece.piece, 0, 0))].insert(hour);
     }
   }
-  to_tell.erase(ChunkPlaces::kNobody);
+  to_tell.erase(ChunkOwners::kNobody);
   for (const auto& [member, hours] : to_tell) {
     if (places_->IsSelf(member)) {
       for (const HourName& hour : hours) upkeep_.HandleChange(hour);
@@ -154,21 +154,21 @@ void ViewKeeper::LookAt(const ViewUpkeep::Piece& piece) {
   upkeep_.HandleLooked(piece, status, Now(), static_cast<std::uint64_t>(took.count()));
 }
 
-Status ViewKeeper::CarryOut(const KeptView& view, const ViewPiece& piece) {
-  PieceLook look(view, piece);
-  PieceLook::Step step = look.Start();
+Status ViewKeeper::CarryOut(const MaintainedView& view, const ViewPiece& piece) {
+  ViewRefresh look(view, piece);
+  ViewRefresh::Step step = look.Start();
   while (true) {
-    if (const auto* list = std::get_if<PieceLook::List>(&step)) {
+    if (const auto* list = std::get_if<ViewRefresh::List>(&step)) {
       step = look.HandleListed(ListSeconds(parts_.node, list->bucket, list->range));
-    } else if (const auto* make = std::get_if<PieceLook::Make>(&step)) {
+    } else if (const auto* make = std::get_if<ViewRefresh::Make>(&step)) {
       step = look.HandleMade(Make(view, make->range));
-    } else if (const auto* merge = std::get_if<PieceLook::Merge>(&step)) {
+    } else if (const auto* merge = std::get_if<ViewRefresh::Merge>(&step)) {
       QueryRun run(parts_, {.sql = view.sql, .all = true}, stopping_, {});
       StatusOr<Bytes> partial = run.MergeParts(view.name, merge->kept);
-      using Made = PieceLook::Made;
+      using Made = ViewRefresh::Made;
       step = look.HandleMade(partial.ok() ? StatusOr<Made>(Made{.partial = *std::move(partial)})
                                           : StatusOr<Made>(partial.status()));
-    } else if (const auto* store = std::get_if<PieceLook::Store>(&step)) {
+    } else if (const auto* store = std::get_if<ViewRefresh::Store>(&step)) {
       step = look.HandleStored(
           StoreLine(parts_.node, view.name, store->key, store->partial.view(), store->replaced));
     } else {
@@ -177,10 +177,10 @@ Status ViewKeeper::CarryOut(const KeptView& view, const ViewPiece& piece) {
   }
 }
 
-StatusOr<PieceLook::Made> ViewKeeper::Make(const KeptView& view, const EpochRange& range) {
+StatusOr<ViewRefresh::Made> ViewKeeper::Make(const MaintainedView& view, const EpochRange& range) {
   QueryRun run(parts_, {.sql = view.sql, .all = true}, stopping_, {});
   ASSIGN_OR_RETURN(QueryRun::Part part, run.MakePart(range));
-  return PieceLook::Made{.partial = std::move(part.partial), .listed = part.listed};
+  return ViewRefresh::Made{.partial = std::move(part.partial), .listed = part.listed};
 }
 
 // The seconds since the last time. Once a minute also those before, for events that came late: the
@@ -193,9 +193,9 @@ void ViewKeeper::WarmUp(std::uint64_t now) {
   const std::uint64_t first =
       std::max(begun.start, is_new_minute ? (now - kWarmSeconds) / 60 * 60 : warmed);
   if (limit <= first) return;
-  for (const KeptView& view : views_) {
+  for (const MaintainedView& view : views_) {
     const std::size_t owner = places_->Of(view.name, KeyOf(begun, 0, 0));
-    if (owner == ChunkPlaces::kNobody || !places_->IsSelf(owner)) continue;
+    if (owner == ChunkOwners::kNobody || !places_->IsSelf(owner)) continue;
     (void)Make(view, {.first = Epoch(first), .limit = Epoch(limit)});
   }
 }

@@ -7,14 +7,14 @@
 #include <string>
 #include <thread>
 
-#include "server/feed/piece_look.h"
+#include "server/feed/view_refresh.h"
 #include "server/feed/view_upkeep.h"
 #include "server/local/node_calls.h"
 #include "server/query/query_run.h"
 
 namespace carillon {
 
-// Keeps the groups of views: one thread that does what ViewUpkeep and PieceLook decide. It tells
+// Keeps the groups of views: one thread that does what ViewUpkeep and ViewRefresh decide. It tells
 // members of the hours of their pieces that have changed here.
 //
 // It also asks for the hour that has begun now and then, so that the members have most of it in
@@ -22,7 +22,7 @@ namespace carillon {
 class ViewKeeper {
  public:
   // All of `parts`, and `told`, outlive it. `told`: what other members say has changed.
-  ViewKeeper(const QueryParts& parts, ChangedHours* told);
+  ViewKeeper(const NodeContext& parts, ChangedHours* told);
   ~ViewKeeper();  // Stop
   void Stop();
 
@@ -34,19 +34,19 @@ class ViewKeeper {
   void FollowRing();
   void HearChanges();
   void LookAt(const ViewUpkeep::Piece& piece);
-  Status CarryOut(const KeptView& view, const ViewPiece& piece);
-  StatusOr<PieceLook::Made> Make(const KeptView& view, const EpochRange& range);
+  Status CarryOut(const MaintainedView& view, const ViewPiece& piece);
+  StatusOr<ViewRefresh::Made> Make(const MaintainedView& view, const EpochRange& range);
   void WarmUp(std::uint64_t now);
   std::uint64_t Now() const { return WallSeconds(parts_.clock->WallNow()); }
 
-  const QueryParts parts_;
+  const NodeContext parts_;
   ChangedHours* const told_;
   const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);
   ViewUpkeep upkeep_;
-  LineCache::Lines definitions_;
-  std::vector<KeptView> defined_;  // of them
-  std::vector<KeptView> views_;    // those that can be kept now
-  std::optional<ChunkPlaces> places_;
+  DefinitionCache::Lines definitions_;
+  std::vector<MaintainedView> defined_;  // of them
+  std::vector<MaintainedView> views_;    // those that can be kept now
+  std::optional<ChunkOwners> places_;
   std::set<std::string> warned_;  // of whose trouble the log has told
   std::uint64_t warmed_ = 0;      // the second until which WarmUp has asked
   std::mutex mutex_;

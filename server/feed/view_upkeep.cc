@@ -19,16 +19,16 @@ bool IsWorthRetrying(const Status& status) {
 }
 
 // Where its first piece of so many seconds begins.
-std::uint64_t FirstOf(const KeptView& view, std::uint64_t seconds) {
+std::uint64_t FirstOf(const MaintainedView& view, std::uint64_t seconds) {
   return (view.first + seconds - 1) / seconds * seconds;
 }
 
 }  // namespace
 
-void ViewUpkeep::SetViews(const std::vector<KeptView>& views) {
-  std::map<std::string, KeptView> before = std::exchange(views_, {});
+void ViewUpkeep::SetViews(const std::vector<MaintainedView>& views) {
+  std::map<std::string, MaintainedView> before = std::exchange(views_, {});
   bool has_same_pieces = before.size() == views.size();
-  for (const KeptView& view : views) {
+  for (const MaintainedView& view : views) {
     const auto old = before.find(view.name);
     has_same_pieces = has_same_pieces && old != before.end() &&
                       FirstOf(old->second, ViewPiece::kHour) == FirstOf(view, ViewPiece::kHour);
@@ -37,14 +37,14 @@ void ViewUpkeep::SetViews(const std::vector<KeptView>& views) {
   if (has_same_pieces) return;
   next_round_ = 0;
   const auto is_gone = [this](const Piece& piece) {
-    const KeptView* const view = Find(piece.view);
+    const MaintainedView* const view = Find(piece.view);
     return view == nullptr || piece.piece.start < view->first;
   };
   std::erase_if(turns_, [&](const auto& one) { return is_gone(one.first); });
   std::erase_if(changed_, is_gone);
 }
 
-const KeptView* ViewUpkeep::Find(const std::string& view) const {
+const MaintainedView* ViewUpkeep::Find(const std::string& view) const {
   const auto found = views_.find(view);
   return found == views_.end() ? nullptr : &found->second;
 }

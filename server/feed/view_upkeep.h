@@ -14,12 +14,12 @@
 namespace carillon {
 
 // A view, as far as its groups are to be kept.
-struct KeptView {
+struct MaintainedView {
   std::string name;
   std::string sql;
   std::string bucket;       // whose events it groups
   std::uint64_t first = 0;  // events before it are partly gone: nothing right can be made of them
-  friend bool operator==(const KeptView&, const KeptView&) = default;
+  friend bool operator==(const MaintainedView&, const MaintainedView&) = default;
 };
 
 // Rules that can be broken, one at a time, to prove that the simulator notices. Only tests set any.
@@ -47,8 +47,8 @@ class ViewUpkeep {
   explicit ViewUpkeep(const ViewMutations& mutations = {}) : mutations_(mutations) {}
 
   // All that there are now.
-  void SetViews(const std::vector<KeptView>& views);
-  const KeptView* Find(const std::string& view) const;
+  void SetViews(const std::vector<MaintainedView>& views);
+  const MaintainedView* Find(const std::string& view) const;
   bool empty() const { return views_.empty(); }
 
   // What is to be looked at after a change: the hour, and its day when the kept hours changed.
@@ -75,7 +75,7 @@ class ViewUpkeep {
   void FillRound(std::uint64_t now);
 
   const ViewMutations mutations_;
-  std::map<std::string, KeptView> views_;
+  std::map<std::string, MaintainedView> views_;
   std::map<Piece, Turn> turns_;
   std::set<Piece> changed_;
   std::vector<Piece> round_;      // the next one last

@@ -10,9 +10,9 @@
 namespace carillon {
 namespace {
 
-class RightfulStream final : public BodyStream {
+class AuthorizedStream final : public BodyStream {
  public:
-  RightfulStream(std::unique_ptr<BodyStream> stream, StandingRight right)
+  AuthorizedStream(std::unique_ptr<BodyStream> stream, StandingRight right)
       : stream_(std::move(stream)), right_(std::move(right)) {}
 
   Piece Next(std::function<void()> wake) override {
@@ -56,8 +56,8 @@ Reply Watched(const AccessGate* gate, Visit visit, Reply reply) {
     gate->Report(visit, status);
     if (response.stream) {
       if (visit.trace != nullptr) visit.trace->SetOpenEnded();
-      response.stream =
-          std::make_unique<RightfulStream>(std::move(response.stream), StandingRight(gate, visit));
+      response.stream = std::make_unique<AuthorizedStream>(std::move(response.stream),
+                                                           StandingRight(gate, visit));
     }
     reply(std::move(response));
   };

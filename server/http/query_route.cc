@@ -65,8 +65,8 @@ HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept) {
 
 }  // namespace
 
-StatusOr<QueryOrder> ParseQueryOrder(ByteSpan body) {
-  QueryOrder order;
+StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body) {
+  QueryRequest order;
   const auto texts = std::make_shared<std::deque<std::string>>();
   RETURN_IF_ERROR(ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
     if (name == "sql") {
@@ -107,7 +107,7 @@ std::optional<std::size_t> PositionIn(std::string_view sql, std::string_view mes
 
 void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) {
   if (context.queries == nullptr) return reply(Problem(Unimplemented("this node answers no SQL")));
-  auto order = ParseQueryOrder(request.body);
+  auto order = ParseQueryRequest(request.body);
   if (!order.ok()) return reply(Problem(order.status()));
   const std::string sql = order->sql;
   if (request.visit.trace != nullptr) request.visit.trace->SetSubject(sql);

@@ -9,7 +9,7 @@ inline constexpr std::size_t kMaxQueryBodyBytes = std::size_t{1} << 20;
 
 // The body of POST /v1/query: {"sql": "...", "parameters": [...], "all": false, "partial": false}.
 // INVALID_ARGUMENT names the member.
-StatusOr<QueryOrder> ParseQueryOrder(ByteSpan body);
+StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body);
 
 // How many characters of `sql` stand before the place that an error names ("at character 8", which
 // counts bytes from 1). nullopt: it names none.

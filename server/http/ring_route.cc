@@ -63,8 +63,8 @@ StatusOr<bool> ParsePlanOrder(ByteSpan body) {
 
 }  // namespace
 
-StatusOr<StageOrder> ParseStageOrder(ByteSpan body) {
-  StageOrder order;
+StatusOr<StageRequest> ParseStageRequest(ByteSpan body) {
+  StageRequest order;
   RETURN_IF_ERROR(ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
     if (name == "verb") {
       ASSIGN_OR_RETURN(order.verb, JsonText(name, value));
@@ -111,7 +111,7 @@ void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply r
 }
 
 void HandleRingStage(const RouteContext& context, HttpRequest request, Reply reply) {
-  auto order = ParseStageOrder(request.body);
+  auto order = ParseStageRequest(request.body);
   if (!order.ok()) return reply(Problem(order.status()));
   Change(
       context,

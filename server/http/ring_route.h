@@ -24,11 +24,11 @@ void HandleRingResume(const RouteContext& context, HttpRequest request, Reply re
 void HandleRingAbort(const RouteContext& context, HttpRequest request, Reply reply);
 
 // Bodies of HandleRingStage and HandleRingCommit. INVALID_ARGUMENT names what is wrong.
-struct StageOrder {
+struct StageRequest {
   std::string verb;
   std::vector<std::string> words;
 };
-StatusOr<StageOrder> ParseStageOrder(ByteSpan body);
+StatusOr<StageRequest> ParseStageRequest(ByteSpan body);
 StatusOr<std::string> ParseCommitOrder(ByteSpan body);
 
 }  // namespace carillon

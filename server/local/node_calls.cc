@@ -100,8 +100,8 @@ Status StoreLine(NodeLoop* node, const std::string& bucket, const ChunkKey& key,
   return CommitSecond(node, std::move(commit));
 }
 
-StatusOr<ChunkKey> LineVersions::Store(ChunkKey key, ByteSpan lines,
-                                       const std::vector<ChunkKey>& stored) {
+StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
+                                            const std::vector<ChunkKey>& stored) {
   key.number = 0;
   const ChunkKey name = key;
   std::vector<ChunkKey> replaced = stored;
@@ -124,7 +124,7 @@ StatusOr<ChunkKey> LineVersions::Store(ChunkKey key, ByteSpan lines,
   return key;
 }
 
-StatusOr<LineCache::Lines> LineCache::Read(Duration max_age) {
+StatusOr<DefinitionCache::Lines> DefinitionCache::Read(Duration max_age) {
   constexpr EpochRange kFirstSecond{.first = Epoch(0), .limit = Epoch(1)};
   const std::lock_guard lock(mutex_);
   const Instant now = SystemClock().Now();
@@ -154,8 +154,8 @@ sql::Views ViewsOf(const std::vector<StoredLine>& lines) {
   return views;
 }
 
-StatusOr<sql::Views> ReadViews(LineCache* lines, Duration max_age) {
-  ASSIGN_OR_RETURN(const LineCache::Lines all, lines->Read(max_age));
+StatusOr<sql::Views> ReadViews(DefinitionCache* lines, Duration max_age) {
+  ASSIGN_OR_RETURN(const DefinitionCache::Lines all, lines->Read(max_age));
   return ViewsOf(*all);
 }
 

@@ -38,10 +38,10 @@ Status StoreLine(NodeLoop* node, const std::string& bucket, const ChunkKey& key,
 // A document that one node after another keeps up to date, as chunks whose numbers count its
 // versions. Two nodes that both think that it is theirs write the same number, and one of them
 // fails. Threads: one caller at a time.
-class LineVersions {
+class VersionedDocument {
  public:
   // `node` outlives it.
-  LineVersions(NodeLoop* node, std::string bucket) : node_(node), bucket_(std::move(bucket)) {}
+  VersionedDocument(NodeLoop* node, std::string bucket) : node_(node), bucket_(std::move(bucket)) {}
 
   // Stores `lines` in the place of `stored`, the versions that there are, the newest last. `key`:
   // of all versions; its number does not matter. Returns the new version's key. ABORTED: another
@@ -56,12 +56,12 @@ class LineVersions {
 
 // The small documents of a bucket's second 0 in dc 1, where definitions are. They are read again
 // when the second has changed; else a list is all that a look costs. Threads: any, at once.
-class LineCache {
+class DefinitionCache {
  public:
   using Lines = std::shared_ptr<const std::vector<StoredLine>>;
 
   // `node` outlives it.
-  LineCache(NodeLoop* node, std::string bucket) : node_(node), bucket_(std::move(bucket)) {}
+  DefinitionCache(NodeLoop* node, std::string bucket) : node_(node), bucket_(std::move(bucket)) {}
 
   // None before there is the bucket. `max_age`: what was listed so lately counts.
   StatusOr<Lines> Read(Duration max_age = {});
@@ -77,6 +77,6 @@ class LineCache {
 
 // All that are defined in kViewsBucket.
 sql::Views ViewsOf(const std::vector<StoredLine>& lines);
-StatusOr<sql::Views> ReadViews(LineCache* lines, Duration max_age = {});
+StatusOr<sql::Views> ReadViews(DefinitionCache* lines, Duration max_age = {});
 
 }  // namespace carillon

@@ -9,7 +9,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kMostRequests = 20;  // the oldest
+constexpr std::size_t kMaxRequests = 20;  // the oldest
 
 std::uint64_t Microseconds(Duration time) {
   return static_cast<std::uint64_t>(
@@ -66,7 +66,7 @@ std::string ActivityJson(ServerCore* core, const std::string& name,
   json.Key("disk_full").Bool(stats.disk_full).Key("disk_failed").Bool(stats.failed);
   json.Field("requests_under_way", core->node()->counters().in_flight);
   if (core->requests() != nullptr) {
-    const RequestLog::Activity activity = core->requests()->Look(kMostRequests);
+    const RequestLog::Activity activity = core->requests()->Look(kMaxRequests);
     AddUses(activity.uses, &json);
     AddRequests(activity.requests, &json);
   }

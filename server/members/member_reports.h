@@ -11,8 +11,8 @@
 
 #include "net/frames/frame_links.h"
 #include "server/members/bucket_sizes.h"
+#include "server/members/cached_value.h"
 #include "server/members/collector_reports.h"
-#include "server/members/kept_value.h"
 #include "server/members/process_use.h"
 #include "server/members/transfer_report.h"
 #include "server/shell/server_core.h"
@@ -79,8 +79,8 @@ class MemberReports {
   GrowthRate cpu_;
   GrowthRate pulled_;
   BucketSizes bucket_sizes_;  // of sizes_' thread
-  KeptValue<SizesByBucket> sizes_;
-  KeptValue<BytesByPartition> partitions_;
+  CachedValue<SizesByBucket> sizes_;
+  CachedValue<BytesByPartition> partitions_;
   FrameLinks links_;
 };
 

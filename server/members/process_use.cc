@@ -12,7 +12,7 @@ namespace carillon {
 namespace {
 
 constexpr auto kLeastSpan = std::chrono::seconds(4);
-constexpr auto kMostSpan = std::chrono::seconds(60);
+constexpr auto kMaxSpan = std::chrono::seconds(60);
 
 }  // namespace
 
@@ -23,7 +23,7 @@ std::optional<double> GrowthRate::PerSecond(double total, Instant now) {
     before_ = last_;
     last_ = {.at = now, .total = total};
   }
-  if (before_ && now - before_->at > kMostSpan) before_.reset();
+  if (before_ && now - before_->at > kMaxSpan) before_.reset();
   if (!before_) return std::nullopt;
   return (total - before_->total) / std::chrono::duration<double>(now - before_->at).count();
 }

@@ -164,7 +164,7 @@ StartStep NodeStart::GoOnWithNothing() {
 
 StartStep NodeStart::Claim() {
   claimed_ = true;
-  return LookAtDirectories{.claim = true};
+  return InspectDirectories{.claim = true};
 }
 
 StartStep NodeStart::Found(std::string note) {
@@ -187,7 +187,7 @@ StartStep NodeStart::Ask(Duration after) {
   ++asked_;
   Member self = options_.self;
   self.node = NodeId(identity_.node);
-  return AskToBeLetIn{.self = std::move(self), .after = after};
+  return RequestJoin{.self = std::move(self), .after = after};
 }
 
 Status NodeStart::StateLost(const DirectoryFacts& directory) const {
@@ -233,7 +233,7 @@ StartStep NodeStart::HandleAnswer(const StatusOr<SharedState>& answer) {
   Status status = answer.ok() ? CheckAnswer(**answer) : answer.status();
   const bool again =
       status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded;
-  if (again && asked_ < kMostAsks) return Ask(kAskAgain);
+  if (again && asked_ < kMaxAsks) return Ask(kAskAgain);
   if (!status.ok()) return RefuseToStart{std::move(status)};
   state_ = *answer;
   return Save();

@@ -32,8 +32,8 @@ struct DirectoryFacts {
 };
 
 // What the caller does next. It hands the outcome to the function named here.
-struct LookAtDirectories {  // HandleLook
-  bool claim = false;       // make them if need be, and lock them until the store is opened
+struct InspectDirectories {  // HandleLook
+  bool claim = false;        // make them if need be, and lock them until the store is opened
 };
 struct WriteIdentity {  // HandleWritten; durable when done
   std::size_t directory = 0;
@@ -43,7 +43,7 @@ struct SaveFirstState {  // HandleWritten; durable when done
   std::size_t directory = 0;
   SharedState state;
 };
-struct AskToBeLetIn {  // HandleAnswer
+struct RequestJoin {  // HandleAnswer
   Member self;
   Duration after{0};  // wait so long before
 };
@@ -56,7 +56,7 @@ struct OpenNode {  // the last step: whose the store is, and where the files of 
 struct RefuseToStart {  // the last step
   Status why;
 };
-using StartStep = std::variant<LookAtDirectories, WriteIdentity, SaveFirstState, AskToBeLetIn,
+using StartStep = std::variant<InspectDirectories, WriteIdentity, SaveFirstState, RequestJoin,
                                OpenNode, RefuseToStart>;
 
 // Rules that can be broken, one at a time, to prove that the simulator notices (`first-start` in
@@ -93,13 +93,13 @@ struct NodeStartOptions {
 // Pure. One owner at a time; one step is under way at a time.
 class NodeStart {
  public:
-  static constexpr int kMostAsks = 60;
+  static constexpr int kMaxAsks = 60;
   static constexpr Duration kAskAgain = std::chrono::seconds(1);
 
   explicit NodeStart(NodeStartOptions options) : options_(std::move(options)) {}
 
   // The first step. Call once.
-  StartStep Begin() { return LookAtDirectories{}; }
+  StartStep Begin() { return InspectDirectories{}; }
   // Requires: one for each directory, in order, at least one.
   StartStep HandleLook(std::vector<DirectoryFacts> directories);
   StartStep HandleWritten(const Status& status);

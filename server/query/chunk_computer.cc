@@ -163,8 +163,8 @@ class ChunkComputer::Job {
     }
     mine->counts.Add(counts);
     // What has more groups than this is seldom asked again, and costs to keep.
-    constexpr std::size_t kMostGroups = 10'000;
-    if (piece.is_whole && missing == mine->missing.size() && partial.groups() <= kMostGroups) {
+    constexpr std::size_t kMaxGroups = 10'000;
+    if (piece.is_whole && missing == mine->missing.size() && partial.groups() <= kMaxGroups) {
       computer_->kept_.Keep(key, {.partial = partial.Encode(), .counts = counts});
     }
     return mine->partial->Merge(partial);

@@ -20,11 +20,11 @@ constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothin
 constexpr int kRestsPerLook = 100;  // what a look at all hours takes is so small a part of the time
 // Of an hour's chunks. A quarter of it is a block of the disk, which a file takes at least.
 constexpr std::uint64_t kLeastBytes = 16 << 10;
-constexpr std::uint64_t kMostLacking = 10;  // one part in so many of a file: more is made anew
+constexpr std::uint64_t kMaxLacking = 10;  // one part in so many of a file: more is made anew
 
 }  // namespace
 
-ColumnKeeper::ColumnKeeper(const QueryParts& parts, const Store* store, ColumnFiles* files,
+ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
                            const Options& options)
     : parts_(parts),
       store_(store),
@@ -147,7 +147,7 @@ Status ColumnKeeper::ForEachChunk(const HourName& hour,
 
 // After an error, and when a chunk was removed, the hour has no file.
 StatusOr<ColumnUpkeep::Looked> ColumnKeeper::LookAt(const HourName& hour, const Digest& state) {
-  const ChunkPlaces places = PlacesNow(parts_);
+  const ChunkOwners places = CurrentOwners(parts_);
   if (const auto file = files_->Find(hour)) {
     ASSIGN_OR_RETURN(const Coverage coverage, Compare(hour, *file, places));
     switch (coverage) {
@@ -165,7 +165,7 @@ StatusOr<ColumnUpkeep::Looked> ColumnKeeper::LookAt(const HourName& hour, const 
 
 StatusOr<ColumnKeeper::Coverage> ColumnKeeper::Compare(const HourName& hour,
                                                        const OpenColumnFile& file,
-                                                       const ChunkPlaces& places) {
+                                                       const ChunkOwners& places) {
   std::uint64_t bytes = 0;
   std::uint64_t lacking = 0;
   std::size_t found = 0;
@@ -182,13 +182,13 @@ StatusOr<ColumnKeeper::Coverage> ColumnKeeper::Compare(const HourName& hour,
     return OkStatus();
   }));
   if (found < file.chunks()) return Coverage::kHasRemoved;
-  const std::uint64_t fits = file.content().left_out + bytes / kMostLacking;
+  const std::uint64_t fits = file.content().left_out + bytes / kMaxLacking;
   return lacking <= fits ? Coverage::kGood : Coverage::kLacksMany;
 }
 
-bool ColumnKeeper::IsOurs(const HourName& hour, const ChunkInfo& chunk, const ChunkPlaces& places) {
+bool ColumnKeeper::IsOurs(const HourName& hour, const ChunkInfo& chunk, const ChunkOwners& places) {
   const std::size_t member = places.Of(hour.bucket, chunk.key);
-  return member != ChunkPlaces::kNobody && places.IsSelf(member);
+  return member != ChunkOwners::kNobody && places.IsSelf(member);
 }
 
 // False: the chunk cannot be read, or has no events that columns can keep. Questions read it.
@@ -201,7 +201,7 @@ bool ColumnKeeper::Take(const HourName& hour, const ChunkInfo& chunk) {
 }
 
 StatusOr<ColumnUpkeep::Looked> ColumnKeeper::Make(const HourName& hour, const Digest& state,
-                                                  const ChunkPlaces& places) {
+                                                  const ChunkOwners& places) {
   sql::ColumnFile content{.bucket = hour.bucket, .hour = hour.hour, .state = EncodeDigest(state)};
   std::unique_ptr<ColumnFiles::Writer> writer;
   const auto end_block = [&]() -> Status {

@@ -22,7 +22,7 @@ class ColumnKeeper {
   };
 
   // All of `parts`, `store`, and `files` outlive it.
-  ColumnKeeper(const QueryParts& parts, const Store* store, ColumnFiles* files,
+  ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
                const Options& options);
   ~ColumnKeeper();  // Stop
   void Stop();
@@ -37,16 +37,16 @@ class ColumnKeeper {
   // What a file has of its hour.
   enum class Coverage : std::uint8_t { kGood, kLacksMany, kHasRemoved };
   StatusOr<Coverage> Compare(const HourName& hour, const OpenColumnFile& file,
-                             const ChunkPlaces& places);
-  static bool IsOurs(const HourName& hour, const ChunkInfo& chunk, const ChunkPlaces& places);
+                             const ChunkOwners& places);
+  static bool IsOurs(const HourName& hour, const ChunkInfo& chunk, const ChunkOwners& places);
   StatusOr<ColumnUpkeep::Looked> Make(const HourName& hour, const Digest& state,
-                                      const ChunkPlaces& places);
+                                      const ChunkOwners& places);
   bool Take(const HourName& hour, const ChunkInfo& chunk);
   // Calls `visit` with each chunk of the hour.
   Status ForEachChunk(const HourName& hour, const std::function<Status(const ChunkInfo&)>& visit);
   std::uint64_t Now() const { return WallSeconds(parts_.clock->WallNow()); }
 
-  const QueryParts parts_;
+  const NodeContext parts_;
   const Store* const store_;
   ColumnFiles* const files_;
   const Options options_;

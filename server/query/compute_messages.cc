@@ -28,7 +28,7 @@ StatusOr<std::set<HourName>> DecodeHours(ByteSpan bytes) {
   return hours;
 }
 
-Bytes Encode(const ComputeOrder& order) {
+Bytes Encode(const ComputeRequest& order) {
   Bytes out;
   PutString(&out, order.sql);
   PutFixed(&out, static_cast<std::uint64_t>(order.now_us));
@@ -44,9 +44,9 @@ Bytes Encode(const ComputeOrder& order) {
   return out;
 }
 
-StatusOr<ComputeOrder> DecodeComputeOrder(ByteSpan bytes) {
+StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
   Decoder decoder(bytes);
-  ComputeOrder order;
+  ComputeRequest order;
   order.sql = decoder.String();
   order.now_us = static_cast<std::int64_t>(decoder.Fixed<std::uint64_t>());
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {

@@ -16,7 +16,7 @@
 namespace carillon {
 
 // The SQL goes as it came, with what now() was: both ends make the same plan of it.
-struct ComputeOrder {
+struct ComputeRequest {
   std::string sql;
   std::int64_t now_us = 0;
   std::vector<sql::Value> parameters;  // their texts live elsewhere
@@ -51,9 +51,9 @@ Bytes Encode(const std::set<HourName>& hours);
 // INVALID_ARGUMENT: malformed.
 StatusOr<std::set<HourName>> DecodeHours(ByteSpan bytes);
 
-Bytes Encode(const ComputeOrder& order);
+Bytes Encode(const ComputeRequest& order);
 // Its texts point into `bytes`. INVALID_ARGUMENT: malformed.
-StatusOr<ComputeOrder> DecodeComputeOrder(ByteSpan bytes);
+StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes);
 Bytes Encode(const ComputeReply& reply);
 // DATA_LOSS: malformed.
 StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes);

@@ -20,9 +20,9 @@ constexpr auto kTellEvery = std::chrono::milliseconds(500);  // whoever asks giv
 // What is read first where the newest rows are wanted.
 constexpr std::uint64_t kFirstWindowSeconds = 32;
 constexpr std::size_t kFirstChunks = 64;
-constexpr std::uint64_t kFirstBytes = 1 << 20;         // of values, where any rows will do
-constexpr std::uint64_t kMostBytesAtOnce = 128 << 20;  // of values
-constexpr std::uint64_t kManyChunks = 50'000;          // of a window: the next is no longer
+constexpr std::uint64_t kFirstBytes = 1 << 20;        // of values, where any rows will do
+constexpr std::uint64_t kMaxBytesAtOnce = 128 << 20;  // of values
+constexpr std::uint64_t kManyChunks = 50'000;         // of a window: the next is no longer
 
 // Takes the chunks out that are of `epoch` or later. Chunks are by epoch.
 std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chunks) {
@@ -35,7 +35,7 @@ std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chu
 }
 
 // As ListSeconds, for `order`.
-StatusOr<SecondsAnswer> ListFor(const QueryOrder& order, const QueryParts& parts,
+StatusOr<SecondsAnswer> ListFor(const QueryRequest& order, const NodeContext& parts,
                                 const std::string& bucket, const EpochRange& range) {
   constexpr char kWhat[] = "the list of seconds";
   const Instant began = parts.clock->Now();
@@ -47,24 +47,24 @@ StatusOr<SecondsAnswer> ListFor(const QueryOrder& order, const QueryParts& parts
 
 }  // namespace
 
-ChunkPlaces PlacesNow(const QueryParts& parts) {
-  std::optional<ChunkPlaces> places;
+ChunkOwners CurrentOwners(const NodeContext& parts) {
+  std::optional<ChunkOwners> places;
   parts.node->Look(
       [&](const Node& node) { places.emplace(ViewOf(node, parts.clock->Now(), 0), parts.self); });
   return *std::move(places);
 }
 
-std::optional<Member> FirstHomeOf(const QueryParts& parts, const std::string& bucket,
-                                  const ChunkKey& key) {
+std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
+                                     const ChunkKey& key) {
   if (parts.node->state()->FindBucket(bucket) == nullptr) return std::nullopt;
-  const ChunkPlaces places = PlacesNow(parts);
+  const ChunkOwners places = CurrentOwners(parts);
   const std::size_t first = places.Of(bucket, key);
-  if (first == ChunkPlaces::kNobody) return std::nullopt;
+  if (first == ChunkOwners::kNobody) return std::nullopt;
   return places.MemberOf(first);
 }
 
-bool IsFirstHome(const QueryParts& parts, const std::string& bucket, const ChunkKey& key) {
-  const std::optional<Member> first = FirstHomeOf(parts, bucket, key);
+bool IsFirstReplica(const NodeContext& parts, const std::string& bucket, const ChunkKey& key) {
+  const std::optional<Member> first = FirstReplicaOf(parts, bucket, key);
   return first && first->node == parts.self;
 }
 
@@ -81,7 +81,7 @@ struct QueryRun::Share {
   }
 };
 
-QueryRun::QueryRun(const QueryParts& parts, QueryOrder order, CancelFlag cancelled,
+QueryRun::QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag cancelled,
                    QueryService::Progress progress)
     : parts_(parts),
       time_({.now = parts.clock->Now(), .wall = parts.clock->WallNow()}),
@@ -129,7 +129,7 @@ Status QueryRun::Plan() {
         "WHERE time > now() - interval '1 hour', or ask for all (--all, or \"all\": true)",
         source_->bucket);
   }
-  places_ = std::make_unique<ChunkPlaces>(*view, parts_.self);
+  places_ = std::make_unique<ChunkOwners>(*view, parts_.self);
   return OkStatus();
 }
 
@@ -162,7 +162,7 @@ Status QueryRun::ReadAll() {
 // Hours and days that are kept, and the events of the rest.
 Status QueryRun::ReadView(EpochRange range) {
   range.first = Epoch(range.first.value() / ViewPiece::kHour * ViewPiece::kHour);
-  KeptPieces pieces(Hash64(shared_sql_));
+  StoredPieces pieces(Hash64(shared_sql_));
   std::optional<Epoch> from = Epoch(range.first.value() / ViewPiece::kDay * ViewPiece::kDay);
   while (from && *from < range.limit) {
     ASSIGN_OR_RETURN(SecondsAnswer page, ListFor(order_, parts_, source_->view,
@@ -177,8 +177,8 @@ Status QueryRun::ReadView(EpochRange range) {
     const std::vector<ChunkInfo> kept = pieces.CoverOf(first_day).kept;
     if (kept.size() == 1 && IsDay(kept[0].key)) range.first = day;
   }
-  const KeptPieces::Cover cover = pieces.CoverOf(range);
-  kept_ = std::make_unique<KeptGroups>(parts_, source_->view, query_.get(), cancelled_);
+  const StoredPieces::Cover cover = pieces.CoverOf(range);
+  kept_ = std::make_unique<StoredGroups>(parts_, source_->view, query_.get(), cancelled_);
   const Status status = kept_->Read(cover.kept, partial_.get());
   met_removal_ = status.code() == StatusCode::kNotFound;
   RETURN_IF_ERROR(status);
@@ -195,21 +195,21 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
   RETURN_IF_ERROR(Plan());
-  RETURN_IF_ERROR(KeptGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
+  RETURN_IF_ERROR(StoredGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
   return partial_->Encode();
 }
 
 // Events that are deleted between the list and their turn make it begin anew: what was computed is
 // in memory, so the next time is shorter.
 StatusOr<QueryAnswer> QueryRun::Answer() {
-  constexpr int kMostAttempts = 50;
+  constexpr int kMaxAttempts = 50;
   for (int attempt = 1;; ++attempt) {
     met_removal_ = false;
     answer_ = {};
     explanation_ = {};
     kept_.reset();
     StatusOr<QueryAnswer> answer = AnswerOnce();
-    if (answer.ok() || !met_removal_ || attempt == kMostAttempts) return answer;
+    if (answer.ok() || !met_removal_ || attempt == kMaxAttempts) return answer;
   }
 }
 
@@ -262,7 +262,7 @@ Status QueryRun::Read(const EpochRange& range) {
 Status QueryRun::ComputeInOrder(const Chunks& chunks) {
   const auto minute = [&](std::size_t i) { return chunks[i].key.epoch.value() / 60; };
   const bool in_order = source_->order.empty();
-  std::uint64_t at_once = in_order && !source_->groups ? kFirstBytes : kMostBytesAtOnce;
+  std::uint64_t at_once = in_order && !source_->groups ? kFirstBytes : kMaxBytesAtOnce;
   for (std::size_t first = 0, limit = 0; first < chunks.size(); first = limit) {
     RETURN_IF_ERROR(CheckCancelled());
     if (in_order && HasEnough()) return OkStatus();
@@ -273,7 +273,7 @@ Status QueryRun::ComputeInOrder(const Chunks& chunks) {
     RETURN_IF_ERROR(Compute({chunks.begin() + static_cast<std::ptrdiff_t>(first),
                              chunks.begin() + static_cast<std::ptrdiff_t>(limit)}));
     if (progress_) progress_(answer_.progress);
-    at_once = std::min(at_once * 4, kMostBytesAtOnce);
+    at_once = std::min(at_once * 4, kMaxBytesAtOnce);
   }
   return OkStatus();
 }
@@ -330,11 +330,11 @@ void QueryRun::StartShare(const std::shared_ptr<Share>& share) {
                                           .missing = std::move(computed->missing)});
         });
   }
-  const Bytes order = Encode(ComputeOrder{.sql = shared_sql_,
-                                          .now_us = now_us_,
-                                          .parameters = order_.parameters,
-                                          .bucket = source_->bucket,
-                                          .chunks = share->chunks});
+  const Bytes order = Encode(ComputeRequest{.sql = shared_sql_,
+                                            .now_us = now_us_,
+                                            .parameters = order_.parameters,
+                                            .bucket = source_->bucket,
+                                            .chunks = share->chunks});
   const Member& member = places_->MemberOf(share->member);
   parts_.links->Ask(
       member.address, 0, FrameKind::kCall, EncodeCall(CallMethod::kComputeChunks, Rope(order)),
@@ -351,7 +351,7 @@ Status QueryRun::Compute(Chunks chunks) {
   Chunks left;  // for this thread
   for (ChunkInfo& chunk : chunks) {
     const std::size_t member = places_->Of(source_->bucket, chunk.key);
-    if (member == ChunkPlaces::kNobody) {
+    if (member == ChunkOwners::kNobody) {
       left.push_back(std::move(chunk));
       continue;
     }

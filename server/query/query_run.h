@@ -1,26 +1,26 @@
 #pragma once
 
-#include "server/local/chunk_places.h"
+#include "server/local/chunk_owners.h"
 #include "server/query/explanation.h"
-#include "server/query/kept_groups.h"
 #include "server/query/query_service.h"
+#include "server/query/stored_groups.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {
 
 // What this node sees of the ring now. Cost: O(members).
-ChunkPlaces PlacesNow(const QueryParts& parts);
+ChunkOwners CurrentOwners(const NodeContext& parts);
 
 // The first of a key's homes that is up, which does what one node is to do. nullopt: no such
 // bucket, or none is up.
-std::optional<Member> FirstHomeOf(const QueryParts& parts, const std::string& bucket,
-                                  const ChunkKey& key);
-bool IsFirstHome(const QueryParts& parts, const std::string& bucket, const ChunkKey& key);
+std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
+                                     const ChunkKey& key);
+bool IsFirstReplica(const NodeContext& parts, const std::string& bucket, const ChunkKey& key);
 
 // One question from its SQL to its answer, on one thread that waits for all others.
 class QueryRun {
  public:
-  QueryRun(const QueryParts& parts, QueryOrder order, CancelFlag cancelled,
+  QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag cancelled,
            QueryService::Progress progress);
 
   StatusOr<QueryAnswer> Answer();
@@ -53,10 +53,10 @@ class QueryRun {
   Status ComputeHere(const Chunks& chunks);
   Status CheckCancelled() const;
 
-  const QueryParts parts_;
+  const NodeContext parts_;
   const NodeTime time_;  // when it was asked
   const std::int64_t now_us_;
-  const QueryOrder order_;
+  const QueryRequest order_;
   const CancelFlag cancelled_;
   const QueryService::Progress progress_;
   sql::Views views_;
@@ -66,9 +66,9 @@ class QueryRun {
   std::shared_ptr<const sql::Query> shared_query_;
   const sql::Query* source_ = nullptr;
   std::unique_ptr<sql::Partial> partial_;
-  std::unique_ptr<KeptGroups> kept_;  // of the view that is asked
-  bool newest_first_ = false;         // the first rows are wanted, the newest first
-  std::unique_ptr<ChunkPlaces> places_;
+  std::unique_ptr<StoredGroups> kept_;  // of the view that is asked
+  bool newest_first_ = false;           // the first rows are wanted, the newest first
+  std::unique_ptr<ChunkOwners> places_;
   ChunkOpener opener_;
   QueryAnswer answer_;
   Explanation explanation_;

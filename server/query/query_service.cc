@@ -28,7 +28,7 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
       computer_(node, store, options.column_percent == 0 ? nullptr : columns_.get(),
                 ThreadsOf(options), options.limits),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
-      views_(std::make_unique<LineCache>(node, kViewsBucket)),
+      views_(std::make_unique<DefinitionCache>(node, kViewsBucket)),
       parts_({.node = node,
               .computer = &computer_,
               .links = &links_,
@@ -42,7 +42,7 @@ QueryService::~QueryService() {
   Stop();
 }
 
-CancelFlag QueryService::Ask(QueryOrder order, Progress progress, Done done) {
+CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
   if (stopping_ || waiting_.size() >= options_.max_queries) {
@@ -85,7 +85,7 @@ void QueryService::Loop() {
 }
 
 void QueryService::Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done) {
-  const StatusOr<ComputeOrder> decoded = DecodeComputeOrder(order.view());
+  const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(order.view());
   if (!decoded.ok()) return done(decoded.status());
   auto query = sql::ParseSql(decoded->sql, {decoded->now_us, decoded->parameters});
   if (!query.ok()) return done(query.status());

@@ -19,10 +19,10 @@ namespace carillon {
 
 class ColumnFiles;
 class ColumnKeeper;
-class LineCache;
+class DefinitionCache;
 
 // A question in SQL, as it came.
-struct QueryOrder {
+struct QueryRequest {
   std::string sql;
   std::vector<sql::Value> parameters = {};  // $1, ...; their texts are those of `texts`
   std::shared_ptr<const std::deque<std::string>> texts = {};
@@ -61,12 +61,12 @@ struct QueryOptions {
 };
 
 // What a question needs of its node. All of it outlives the question.
-struct QueryParts {
+struct NodeContext {
   NodeLoop* node = nullptr;
   ChunkComputer* computer = nullptr;
   FrameLinks* links = nullptr;
-  LineCache* views = nullptr;    // their definitions
-  PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
+  DefinitionCache* views = nullptr;  // their definitions
+  PartialCache* days = nullptr;      // of views: finished rows of days, groups of hours
   NodeId self;
   const Clock* clock = nullptr;
   sql::Limits limits;
@@ -90,9 +90,9 @@ class QueryService {
   // `done` is called once. INVALID_ARGUMENT: the SQL, no lower bound of time, or too large an
   // answer. NOT_FOUND: no such bucket. RESOURCE_EXHAUSTED: too many questions at once.
   // Setting the flag that it returns gives up.
-  CancelFlag Ask(QueryOrder order, Progress progress, Done done);
+  CancelFlag Ask(QueryRequest order, Progress progress, Done done);
 
-  // The share of this node in another one's question (ComputeOrder, ComputeReply).
+  // The share of this node in another one's question (ComputeRequest, ComputeReply).
   void Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done);
 
   // What other nodes say of hours that have changed (Encode of compute_messages.h).
@@ -106,12 +106,12 @@ class QueryService {
 
   void Stop();
 
-  const QueryParts& parts() const { return parts_; }
+  const NodeContext& parts() const { return parts_; }
   std::uint64_t column_bytes() const;  // of all column files
 
  private:
   struct Waiting {
-    QueryOrder order;
+    QueryRequest order;
     CancelFlag cancelled;
     Progress progress;
     Done done;
@@ -123,9 +123,9 @@ class QueryService {
   const std::unique_ptr<ColumnFiles> columns_;
   ChunkComputer computer_;
   FrameLinks links_;
-  const std::unique_ptr<LineCache> views_;
+  const std::unique_ptr<DefinitionCache> views_;
   PartialCache days_{std::size_t{32} << 20};
-  const QueryParts parts_;
+  const NodeContext parts_;
   ChangedHours changed_hours_;  // that others have told of
   std::unique_ptr<ColumnKeeper> column_keeper_;
 

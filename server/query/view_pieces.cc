@@ -37,15 +37,15 @@ bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest) {
   return (key.number & kDigestMask) == (digest & kDigestMask);
 }
 
-KeptPieces::KeptPieces(std::uint64_t of_sql)
+StoredPieces::StoredPieces(std::uint64_t of_sql)
     : of_sql_(of_sql), subtype_(KeyOf({}, 0, 0, of_sql).subtype) {}
 
 // Groups without a subtype were stored before there was one.
-bool KeptPieces::IsForeign(const ChunkKey& key) const {
+bool StoredPieces::IsForeign(const ChunkKey& key) const {
   return !key.subtype.empty() && key.subtype != subtype_;
 }
 
-void KeptPieces::Add(Second second) {
+void StoredPieces::Add(Second second) {
   for (ChunkInfo& chunk : second.chunks) {
     const bool is_day = IsDay(chunk.key);
     if (IsForeign(chunk.key) || (!is_day && chunk.key.type != kHourType)) continue;
@@ -58,13 +58,13 @@ void KeptPieces::Add(Second second) {
   }
 }
 
-const std::vector<ChunkInfo>& KeptPieces::Of(const ViewPiece& piece) const {
+const std::vector<ChunkInfo>& StoredPieces::Of(const ViewPiece& piece) const {
   static const std::vector<ChunkInfo> kNone;
   const auto found = pieces_.find({piece.start, piece.seconds});
   return found == pieces_.end() ? kNone : found->second;
 }
 
-std::vector<ChunkInfo> KeptPieces::HoursOf(const ViewPiece& day) const {
+std::vector<ChunkInfo> StoredPieces::HoursOf(const ViewPiece& day) const {
   std::vector<ChunkInfo> hours;
   for (std::uint64_t start = day.start; start < day.end(); start += ViewPiece::kHour) {
     const std::vector<ChunkInfo>& hour = Of({.start = start});
@@ -73,7 +73,7 @@ std::vector<ChunkInfo> KeptPieces::HoursOf(const ViewPiece& day) const {
   return hours;
 }
 
-std::optional<std::uint64_t> KeptPieces::DigestOfHours(const ViewPiece& day) const {
+std::optional<std::uint64_t> StoredPieces::DigestOfHours(const ViewPiece& day) const {
   std::uint64_t digest = of_sql_;
   std::string text;
   for (std::uint64_t start = day.start; start < day.end(); start += ViewPiece::kHour) {
@@ -85,7 +85,7 @@ std::optional<std::uint64_t> KeptPieces::DigestOfHours(const ViewPiece& day) con
   return digest;
 }
 
-KeptPieces::Cover KeptPieces::CoverOf(const EpochRange& range) const {
+StoredPieces::Cover StoredPieces::CoverOf(const EpochRange& range) const {
   Cover cover;
   const std::uint64_t limit = range.limit.value();
   std::uint64_t at = range.first.value();

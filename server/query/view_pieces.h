@@ -42,9 +42,9 @@ std::uint64_t VersionOf(const ChunkKey& key);
 bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest);
 
 // What is listed of a view's bucket: the groups of one SELECT, as of KeyOf.
-class KeptPieces {
+class StoredPieces {
  public:
-  explicit KeptPieces(std::uint64_t of_sql);
+  explicit StoredPieces(std::uint64_t of_sql);
 
   void Add(Second second);
   // Whether it has groups of another SELECT, which Add leaves out.

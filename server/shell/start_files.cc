@@ -43,7 +43,7 @@ DirectoryFacts StartFiles::Look(const std::string& path) {
 }
 
 StartStep StartFiles::CarryOut(const StartStep& step, NodeStart* start) {
-  if (const auto* look = std::get_if<LookAtDirectories>(&step)) {
+  if (const auto* look = std::get_if<InspectDirectories>(&step)) {
     if (look->claim) {
       if (Status claimed = Claim(); !claimed.ok()) return RefuseToStart{std::move(claimed)};
     }
@@ -69,7 +69,7 @@ StatusOr<OpenNode> RunStart(FileSystem* files, const std::vector<std::string>& d
   for (StartStep step = start.Begin();;) {
     if (auto* open = std::get_if<OpenNode>(&step)) return std::move(*open);
     if (auto* refusal = std::get_if<RefuseToStart>(&step)) return std::move(refusal->why);
-    const auto* question = std::get_if<AskToBeLetIn>(&step);
+    const auto* question = std::get_if<RequestJoin>(&step);
     if (question != nullptr) std::this_thread::sleep_for(question->after);
     step = question != nullptr ? start.HandleAnswer(ask(question->self))
                                : disks.CarryOut(step, &start);

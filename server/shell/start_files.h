@@ -20,7 +20,7 @@ class StartFiles {
              std::function<Uuid()> new_uuid);
 
   // Carries out `step`, tells `start` how that ended, and returns the next step.
-  // Requires: a step of disks: LookAtDirectories, WriteIdentity, or SaveFirstState.
+  // Requires: a step of disks: InspectDirectories, WriteIdentity, or SaveFirstState.
   StartStep CarryOut(const StartStep& step, NodeStart* start);
 
  private:

@@ -17,7 +17,7 @@ namespace {
 // A chunk that is gone since the list may have a successor: the second is then listed again.
 Status ReadSecond(Client* client, const std::string& bucket, Second second, std::string_view type,
                   std::vector<Definition>* all) {
-  constexpr int kMostLists = 10;
+  constexpr int kMaxLists = 10;
   std::map<ChunkKey, Bytes> lines;  // that were read, of any list
   for (int lists = 1;; ++lists) {
     bool is_whole = true;
@@ -31,7 +31,7 @@ Status ReadSecond(Client* client, const std::string& bucket, Second second, std:
       RETURN_IF_ERROR(value.status());
       ASSIGN_OR_RETURN(lines[chunk.key], DecodeChunkValue(*value));
     }
-    if (is_whole || lists == kMostLists) break;
+    if (is_whole || lists == kMaxLists) break;
     ASSIGN_OR_RETURN(SecondsPage page,
                      client->ListSeconds({.bucket = bucket,
                                           .range = {.first = second.epoch,

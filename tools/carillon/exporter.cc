@@ -7,7 +7,7 @@
 
 namespace carillon {
 
-Exporter::Exporter(Client* client, const Group& group, EventFile::Packing packing,
+Exporter::Exporter(Client* client, const Group& group, EventFile::Compression packing,
                    Destination* destination, GroupMember* member, ExportCounts* counts)
     : group_(group),
       packing_(packing),

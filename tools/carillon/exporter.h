@@ -27,8 +27,8 @@ struct ExportCounts {
 class Exporter {
  public:
   // All outlive it.
-  Exporter(Client* client, const Group& group, EventFile::Packing packing, Destination* destination,
-           GroupMember* member, ExportCounts* counts);
+  Exporter(Client* client, const Group& group, EventFile::Compression packing,
+           Destination* destination, GroupMember* member, ExportCounts* counts);
 
   // Waits a moment for a batch, and makes its file. False: there was none. UNAVAILABLE: it comes
   // again. FAILED_PRECONDITION: the destination does not take it.
@@ -40,7 +40,7 @@ class Exporter {
   StatusOr<std::string> MakeManifest(const TakenBatch& batch);
 
   const Group group_;
-  const EventFile::Packing packing_;
+  const EventFile::Compression packing_;
   Destination* const destination_;
   GroupMember* const member_;
   ExportCounts* const counts_;

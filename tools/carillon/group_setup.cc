@@ -53,7 +53,7 @@ Status DefineGroup(Client* client, const Group& group) {
   const bool is_new = std::none_of(all.begin(), all.end(), [&](const DefinedGroup& one) {
     return one.group.name == group.name;
   });
-  if (is_new && all.size() >= kMostGroups) {
+  if (is_new && all.size() >= kMaxGroups) {
     return ResourceExhausted(
         "there are {} groups, and no more are possible: carillon group list, carillon group remove",
         all.size());

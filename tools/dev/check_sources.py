@@ -53,9 +53,9 @@ LAYERS = {
 # Decisions only: they take time and chance as arguments.
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "feed/tail_window", "server/node/",
-        "server/local/chunk_places", "server/feed/piece_look", "server/query/view_pieces", "server/feed/view_upkeep",
+        "server/local/chunk_owners", "server/feed/view_refresh", "server/query/view_pieces", "server/feed/view_upkeep",
         "server/query/column_upkeep",
-        "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/wrong_logins",
+        "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/failed_logins",
         "client/retry.", "client/commit_ledger", "client/range_cursor",
         "client/second_batcher", "client/router.", "client/node_health.", "client/throttle.", "net/frames/frame.", "net/frames/call.",
         "collector/dialects/", "collector/user_agent/user_agent_cache", "collector/tenant/",

@@ -65,12 +65,12 @@ TableOptions OptionsOfTable(Oid table) {
   return options;
 }
 
-NodeDoor DoorOfServer(Oid server) {
+NodeEndpoint DoorOfServer(Oid server) {
   List* options = GetForeignServer(server)->options;
   const auto text = [](const char* option) { return option == nullptr ? "" : option; };
   const char* nodes = Find(options, "nodes");
-  NodeDoor door{.nodes = nodes == nullptr ? kDefaultNodes : nodes,
-                .certs = text(Find(options, "certs"))};
+  NodeEndpoint door{.nodes = nodes == nullptr ? kDefaultNodes : nodes,
+                    .certs = text(Find(options, "certs"))};
   const Datum of_server = ObjectIdGetDatum(server);
   const bool has_mapping =
       SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(GetUserId()), of_server) ||

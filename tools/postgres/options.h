@@ -1,6 +1,6 @@
 #pragma once
 
-#include "tools/postgres/rows/node_door.h"
+#include "tools/postgres/rows/node_endpoint.h"
 
 #include "tools/postgres/pg.h"
 
@@ -15,7 +15,7 @@ struct TableOptions {
 
 TableOptions OptionsOfTable(Oid table);
 // With the token of CREATE USER MAPPING, if whoever asks has one.
-NodeDoor DoorOfServer(Oid server);
+NodeEndpoint DoorOfServer(Oid server);
 const char* BucketOfServer(Oid server);
 // Where in an event a column's value stands, as SQL writes it: "tuning"."wallclock". nullptr: the
 // column is one that every event has, or a field of its name.

@@ -18,7 +18,7 @@ namespace {
 
 // What C++ has of a scan. It goes with the query's memory, also after an error.
 struct Source {
-  explicit Source(const NodeDoor& door) : rows(door) {}
+  explicit Source(const NodeEndpoint& door) : rows(door) {}
   NodeRows rows;
   CellReader cells;
 };
@@ -129,7 +129,7 @@ void BeginScan(ForeignScanState* node, int flags) {
   node->fdw_state = scan;
   scan->plan = Unpack(plan->fdw_private);
   if ((flags & EXEC_FLAG_EXPLAIN_ONLY) != 0) return;
-  const NodeDoor door = DoorOfServer(plan->fs_server);
+  const NodeEndpoint door = DoorOfServer(plan->fs_server);
   scan->source = NewIn(node->ss.ps.state->es_query_cxt, [&] { return new Source(door); });
   scan->parameters = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
   scan->row = AllocSetContextCreate(node->ss.ps.state->es_query_cxt, "carillon row",

@@ -17,12 +17,12 @@
 namespace carillon::postgres {
 namespace {
 
-constexpr int kEvents = 2'000;             // of each type
-constexpr char kAllTypes[] = "";           // of the table with all events
-constexpr std::size_t kMostColumns = 500;  // of a table; PostgreSQL has room for 1,600
+constexpr int kEvents = 2'000;            // of each type
+constexpr char kAllTypes[] = "";          // of the table with all events
+constexpr std::size_t kMaxColumns = 500;  // of a table; PostgreSQL has room for 1,600
 
 struct Survey {
-  explicit Survey(const NodeDoor& door) : rows(door) {}
+  explicit Survey(const NodeEndpoint& door) : rows(door) {}
   NodeRows rows;
   CellReader cells;
   long long from = 0;  // second
@@ -55,7 +55,7 @@ std::vector<Column> ColumnsOf(const Survey& survey) {
     std::stable_sort(
         columns.begin() + static_cast<std::ptrdiff_t>(first), columns.end(),
         [](const Column& a, const Column& b) { return a.seen->events > b.seen->events; });
-    columns.resize(std::min(columns.size(), first + kMostColumns));
+    columns.resize(std::min(columns.size(), first + kMaxColumns));
   }
   return columns;
 }
@@ -108,7 +108,7 @@ Datum carillon_survey(PG_FUNCTION_ARGS) {
   const char* bucket = quote_identifier(BucketOfServer(server->serverid));
   InitMaterializedSRF(fcinfo, 0);
   auto* result = reinterpret_cast<ReturnSetInfo*>(fcinfo->resultinfo);
-  const NodeDoor door = DoorOfServer(server->serverid);
+  const NodeEndpoint door = DoorOfServer(server->serverid);
   Survey* survey = NewIn(CurrentMemoryContext, [&] { return new Survey(door); });
 
   std::string_view row;

@@ -19,7 +19,7 @@ namespace {
 constexpr int kNotFound = 404;
 
 struct Views {
-  explicit Views(const NodeDoor& door) : rows(door) {}
+  explicit Views(const NodeEndpoint& door) : rows(door) {}
   NodeRows rows;
   CellReader cells;
   FieldSurvey fields;
@@ -28,7 +28,7 @@ struct Views {
 Views* NewViews(FunctionCallInfo fcinfo) {
   ForeignServer* server = GetForeignServerByName(text_to_cstring(PG_GETARG_TEXT_PP(0)), false);
   InitMaterializedSRF(fcinfo, 0);
-  const NodeDoor door = DoorOfServer(server->serverid);
+  const NodeEndpoint door = DoorOfServer(server->serverid);
   return NewIn(CurrentMemoryContext, [&] { return new Views(door); });
 }
 

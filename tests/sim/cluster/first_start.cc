@@ -33,7 +33,7 @@ void FirstStart::Go(const StartStep& step) {
   if (node_->machine()->files.stopped()) return Kill();
   if (const auto* refusal = std::get_if<RefuseToStart>(&step)) return End(refusal->why);
   if (const auto* open = std::get_if<OpenNode>(&step)) return Open(*open);
-  if (const auto* question = std::get_if<AskToBeLetIn>(&step)) {
+  if (const auto* question = std::get_if<RequestJoin>(&step)) {
     const auto pause = std::chrono::ceil<std::chrono::microseconds>(question->after).count();
     return After(static_cast<std::uint64_t>(pause),
                  [this, question = *question] { Ask(question); });
@@ -45,7 +45,7 @@ bool FirstStart::IsKilledByMessage() {
   return messages_++ == kill_at_;
 }
 
-void FirstStart::Ask(const AskToBeLetIn& question) {
+void FirstStart::Ask(const RequestJoin& question) {
   ClusterNode* seed = seed_();
   if (seed == nullptr) return Go(start_->HandleAnswer(Unavailable("nobody is there")));
   const bool dies = IsKilledByMessage();

@@ -31,7 +31,7 @@ class FirstStart {
 
  private:
   void Go(const StartStep& step);
-  void Ask(const AskToBeLetIn& question);
+  void Ask(const RequestJoin& question);
   void Open(const OpenNode& open);
   void End(Status status);
   void Kill();

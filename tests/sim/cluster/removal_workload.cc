@@ -12,7 +12,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kMostTries = 12;
+constexpr std::uint64_t kMaxTries = 12;
 constexpr std::uint64_t kPause = 300 * kMillisecond;  // between two tries, about
 constexpr std::uint64_t kWriter = std::uint64_t{1} << 32;
 
@@ -91,7 +91,7 @@ void RemovalWorkload::TryUntilDone(std::function<Input(RequestId)> input, std::u
   const RequestId request = node->NewRequest();
   if (tries == 0) ++under_way_;
   node->Ask(request, input(request), [this, input, tries, then](const Answer& answer) {
-    if (IsWorthAnotherTry(answer.status) && tries < kMostTries) {
+    if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
       return shared_->events.After(shared_->random.Below(2 * kPause), [this, input, tries, then] {
         TryUntilDone(input, tries + 1, then);
       });

@@ -9,7 +9,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kMostTries = 12;
+constexpr std::uint64_t kMaxTries = 12;
 constexpr std::uint64_t kPause = 300 * kMillisecond;  // between two tries, about
 
 bool IsWorthAnotherTry(const Status& status) {
@@ -80,7 +80,7 @@ void RivalWorkload::Put(const std::string& key, int writer, std::uint64_t tries)
   node->Ask(request, std::move(input), [this, key, writer, tries](const Answer& answer) {
     shared_->Tell("PUT {} by {}: {}", key, writer, ToString(answer.status));
     if (answer.status.ok()) return Commit(key, writer, 0);
-    if (IsWorthAnotherTry(answer.status) && tries < kMostTries) {
+    if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
       return shared_->events.After(shared_->random.Below(2 * kPause),
                                    [this, key, writer, tries] { Put(key, writer, tries + 1); });
     }
@@ -107,7 +107,7 @@ void RivalWorkload::Commit(const std::string& key, int writer, std::uint64_t tri
     shared_->Tell("COMMIT {} by {}: {}", key, writer, ToString(answer.status));
     if (answer.status.ok()) {
       HandleCommitted(key, writer);
-    } else if (IsWorthAnotherTry(answer.status) && tries < kMostTries) {
+    } else if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
       return shared_->events.After(shared_->random.Below(2 * kPause),
                                    [this, key, writer, tries] { Commit(key, writer, tries + 1); });
     }

@@ -60,7 +60,7 @@ void ViewWorld::TakeTurn(ClusterNode* node) {
     keeper->upkeep.SetViews({view_});
   }
   if (node->node().state().FindMember(node->id()) == nullptr) return;
-  ChunkPlaces places(ViewOf(node->node(), node->machine()->clock.Now(), 0), node->id());
+  ChunkOwners places(ViewOf(node->node(), node->machine()->clock.Now(), 0), node->id());
   if (keeper->places && !places.IsSameAs(*keeper->places)) keeper->upkeep.HandleNewHomes();
   keeper->places = std::move(places);
   HearChanges(node, keeper.get());
@@ -72,7 +72,7 @@ void ViewWorld::HearChanges(ClusterNode* node, Keeper* keeper) {
   for (const HourName& hour : node->changed_hours()->Take()) {
     for (const ViewUpkeep::Piece& piece : keeper->upkeep.PiecesOf(hour)) {
       const std::size_t owner = keeper->places->Of(piece.view, KeyOf(piece.piece, 0, 0));
-      if (owner == ChunkPlaces::kNobody) continue;
+      if (owner == ChunkOwners::kNobody) continue;
       const NodeId& id = keeper->places->MemberOf(owner).node;
       const auto to = std::find_if(nodes_->begin(), nodes_->end(),
                                    [&](const auto& one) { return one->id() == id; });
@@ -92,7 +92,7 @@ void ViewWorld::GoOn(ClusterNode* node, const SharedKeeper& keeper) {
   if (keeper->piece || stopped_) return;
   keeper->piece = keeper->upkeep.Next(Now(), [&](const ViewUpkeep::Piece& piece) {
     const std::size_t owner = keeper->places->Of(piece.view, KeyOf(piece.piece, 0, 0));
-    return owner != ChunkPlaces::kNobody && keeper->places->IsSelf(owner);
+    return owner != ChunkOwners::kNobody && keeper->places->IsSelf(owner);
   });
   if (!keeper->piece) return;
   keeper->began = Now();
@@ -108,33 +108,33 @@ ViewWorld::Then<T> ViewWorld::Unless(ClusterNode* node, const SharedKeeper& keep
   };
 }
 
-void ViewWorld::CarryOut(ClusterNode* node, const SharedKeeper& keeper, PieceLook::Step step) {
-  if (const auto* list = std::get_if<PieceLook::List>(&step)) {
+void ViewWorld::CarryOut(ClusterNode* node, const SharedKeeper& keeper, ViewRefresh::Step step) {
+  if (const auto* list = std::get_if<ViewRefresh::List>(&step)) {
     return List(node, list->bucket, list->range,
-                Unless<SecondsAnswer>(node, keeper, [](PieceLook* look, auto page) {
+                Unless<SecondsAnswer>(node, keeper, [](ViewRefresh* look, auto page) {
                   return look->HandleListed(page);
                 }));
   }
-  const auto handle_made = Unless<PieceLook::Made>(
-      node, keeper, [](PieceLook* look, auto made) { return look->HandleMade(std::move(made)); });
+  const auto handle_made = Unless<ViewRefresh::Made>(
+      node, keeper, [](ViewRefresh* look, auto made) { return look->HandleMade(std::move(made)); });
   const auto partial = std::make_shared<sql::Partial>(query_.get());
-  if (const auto* make = std::get_if<PieceLook::Make>(&step)) {
+  if (const auto* make = std::get_if<ViewRefresh::Make>(&step)) {
     return AddEvents(
         node, {make->range}, 0, partial, {},
         [partial, handle_made](StatusOr<ListedSeconds> listed) {
           if (!listed.ok()) return handle_made(listed.status());
-          handle_made(PieceLook::Made{.partial = partial->Encode(), .listed = *listed});
+          handle_made(ViewRefresh::Made{.partial = partial->Encode(), .listed = *listed});
         });
   }
-  if (const auto* merge = std::get_if<PieceLook::Merge>(&step)) {
+  if (const auto* merge = std::get_if<ViewRefresh::Merge>(&step)) {
     return AddKept(node, merge->kept, partial, [partial, handle_made](const Status& status) {
       if (!status.ok()) return handle_made(status);
-      handle_made(PieceLook::Made{.partial = partial->Encode()});
+      handle_made(ViewRefresh::Made{.partial = partial->Encode()});
     });
   }
-  if (const auto* store = std::get_if<PieceLook::Store>(&step)) {
+  if (const auto* store = std::get_if<ViewRefresh::Store>(&step)) {
     ++made_;
-    const auto stored = Unless<int>(node, keeper, [](PieceLook* look, const auto& result) {
+    const auto stored = Unless<int>(node, keeper, [](ViewRefresh* look, const auto& result) {
       return look->HandleStored(result.status());
     });
     return StoreChunk(node, *store, [stored](const Status& status) {
@@ -205,7 +205,7 @@ void ViewWorld::Read(ClusterNode* node, const std::string& bucket,
                   }});
 }
 
-void ViewWorld::StoreChunk(ClusterNode* node, const PieceLook::Store& store,
+void ViewWorld::StoreChunk(ClusterNode* node, const ViewRefresh::Store& store,
                            std::function<void(const Status&)> then) {
   Bytes value = EncodeChunkValue(store.partial.view());
   const ChunkInfo info{.key = store.key,
@@ -275,13 +275,13 @@ void ViewWorld::AddKept(ClusterNode* node, const std::vector<ChunkInfo>& kept,
 void ViewWorld::AskView(ClusterNode* node, const EpochRange& range, Then<std::string> then) {
   ListAll(node, kSimBucketOfView, range, {}, [=, this](const StatusOr<std::vector<Second>>& own) {
     if (!own.ok()) return then(own.status());
-    KeptPieces kept(Hash64(view_.sql));
+    StoredPieces kept(Hash64(view_.sql));
     for (const Second& second : *own) kept.Add(second);
     doubled_.clear();
     for (std::uint64_t start = kFirst; start < range.limit.value(); start += ViewPiece::kHour) {
       if (kept.Of({.start = start}).size() > 1) doubled_ = fmt::format("hour {}", start);
     }
-    const KeptPieces::Cover cover = kept.CoverOf(range);
+    const StoredPieces::Cover cover = kept.CoverOf(range);
     const auto partial = std::make_shared<sql::Partial>(query_.get());
     AddKept(node, cover.kept, partial, [=, this](const Status& status) {
       if (!status.ok()) return then(status);

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "query/compute.h"
-#include "server/feed/piece_look.h"
+#include "server/feed/view_refresh.h"
 #include "server/feed/view_upkeep.h"
-#include "server/local/chunk_places.h"
+#include "server/local/chunk_owners.h"
 #include "tests/sim/cluster/cluster_node.h"
 
 namespace carillon {
@@ -46,9 +46,9 @@ class ViewWorld {
     explicit Keeper(const ViewMutations& mutations) : upkeep(mutations) {}
     std::uint64_t incarnation = 0;
     ViewUpkeep upkeep;
-    std::optional<ChunkPlaces> places;
+    std::optional<ChunkOwners> places;
     std::optional<ViewUpkeep::Piece> piece;  // that is being looked at
-    std::optional<PieceLook> look;
+    std::optional<ViewRefresh> look;
     std::uint64_t began = 0;
   };
   using SharedKeeper = std::shared_ptr<Keeper>;
@@ -57,7 +57,7 @@ class ViewWorld {
   void TakeTurn(ClusterNode* node);
   void HearChanges(ClusterNode* node, Keeper* keeper);
   void GoOn(ClusterNode* node, const SharedKeeper& keeper);
-  void CarryOut(ClusterNode* node, const SharedKeeper& keeper, PieceLook::Step step);
+  void CarryOut(ClusterNode* node, const SharedKeeper& keeper, ViewRefresh::Step step);
   // `then`, unless the node's process ended meanwhile.
   template <typename T, typename Handle>
   Then<T> Unless(ClusterNode* node, const SharedKeeper& keeper, Handle handle);
@@ -68,7 +68,7 @@ class ViewWorld {
                       std::vector<Second> before, Then<std::vector<Second>> then);
   static void Read(ClusterNode* node, const std::string& bucket,
                    const std::vector<ChunkInfo>& chunks, Then<std::vector<Bytes>> then);
-  static void StoreChunk(ClusterNode* node, const PieceLook::Store& store,
+  static void StoreChunk(ClusterNode* node, const ViewRefresh::Store& store,
                          std::function<void(const Status&)> then);
   void AddEvents(ClusterNode* node, const std::vector<EpochRange>& ranges, std::size_t next,
                  std::shared_ptr<sql::Partial> to, ListedSeconds listed, Then<ListedSeconds> then);
@@ -80,7 +80,7 @@ class ViewWorld {
 
   ClusterShared* const shared_;
   const Nodes* const nodes_;
-  const KeptView view_;
+  const MaintainedView view_;
   std::shared_ptr<const sql::Query> query_;
   std::vector<SharedKeeper> keepers_;  // by the node's number
   std::optional<std::string> wrong_;

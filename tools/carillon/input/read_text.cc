@@ -14,17 +14,17 @@ namespace {
 
 using namespace std::string_view_literals;
 
-constexpr std::size_t kHeadBytes = 4;        // tell most
-constexpr std::size_t kMostHeadBytes = 512;  // tell tar, as far as they come at once
+constexpr std::size_t kHeadBytes = 4;       // tell most
+constexpr std::size_t kMaxHeadBytes = 512;  // tell tar, as far as they come at once
 constexpr std::size_t kBlockBytes = 64 << 10;
-constexpr int kMostLayers = 4;  // logs.tar.xz with app.log.gz in it are three
+constexpr int kMaxLayers = 4;  // logs.tar.xz with app.log.gz in it are three
 
-struct Packing {
+struct Compression {
   std::string_view magic;
   std::string_view name;
   std::string_view command;
 };
-constexpr std::array<Packing, 3> kForeign = {
+constexpr std::array<Compression, 3> kForeign = {
     {{"7z\xBC\xAF", "7-Zip", "7z x -so FILE"},
      {"Rar!", "RAR", "unrar p -inul FILE"},
      {"PAR1", "Parquet", "duckdb -c \"COPY (FROM 'FILE') TO '/dev/stdout' (FORMAT json)\""}}};
@@ -56,7 +56,7 @@ constexpr std::array<Encoding, 4> kEncodings = {{{"\xFF\xFE\0\0"sv, "UTF-32LE"},
 class HeadSource final : public ByteSource {
  public:
   explicit HeadSource(std::unique_ptr<ByteSource> source) : source_(std::move(source)) {
-    std::array<char, kMostHeadBytes> bytes{};
+    std::array<char, kMaxHeadBytes> bytes{};
     while (head_.size() < kHeadBytes && failure_.ok()) {
       StatusOr<std::size_t> got = source_->Read(bytes.data(), bytes.size());
       failure_ = got.status();
@@ -140,7 +140,7 @@ StatusOr<std::unique_ptr<ByteSource>> Decode(std::unique_ptr<HeadSource> source)
 StatusOr<std::unique_ptr<ByteSource>> Open(std::unique_ptr<ByteSource> source, int layers) {
   auto file = std::make_unique<HeadSource>(std::move(source));
   const std::string_view head = file->head();
-  for (const Packing& packing : kForeign) {
+  for (const Compression& packing : kForeign) {
     if (head.starts_with(packing.magic)) {
       return InvalidArgument("is packed with {}: {} | carillon load --source FILE -", packing.name,
                              packing.command);
@@ -150,7 +150,7 @@ StatusOr<std::unique_ptr<ByteSource>> Open(std::unique_ptr<ByteSource> source, i
   const bool is_zstd = head.starts_with("\x28\xB5\x2F\xFD");
   const bool is_archive = IsArchive(head);
   if (!is_gzip && !is_zstd && !is_archive) return Decode(std::move(file));
-  if (layers == 0) return InvalidArgument("is packed more than {} times", kMostLayers);
+  if (layers == 0) return InvalidArgument("is packed more than {} times", kMaxLayers);
   if (is_gzip) return Open(Gunzip(std::move(file)), layers - 1);
   if (is_zstd) return Open(Unzstd(std::move(file)), layers - 1);
   return Unarchive(std::move(file), [layers](std::unique_ptr<ByteSource> entry) {
@@ -161,7 +161,7 @@ StatusOr<std::unique_ptr<ByteSource>> Open(std::unique_ptr<ByteSource> source, i
 }  // namespace
 
 StatusOr<std::unique_ptr<ByteSource>> ReadText(std::unique_ptr<ByteSource> source) {
-  return Open(std::move(source), kMostLayers);
+  return Open(std::move(source), kMaxLayers);
 }
 
 }  // namespace carillon

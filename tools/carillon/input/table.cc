@@ -103,12 +103,12 @@ bool BeginsTable(std::string_view text, char separator, bool whole) {
 }
 
 bool IsNumber(std::string_view text) {
-  constexpr std::size_t kMostDigits = 18;
+  constexpr std::size_t kMaxDigits = 18;
   if (text.starts_with('-')) text.remove_prefix(1);
   const std::size_t point = std::min(text.find('.'), text.size());
   const std::string_view whole = text.substr(0, point);
   const std::string_view fraction = text.substr(std::min(point + 1, text.size()));
-  return !whole.empty() && text.size() <= kMostDigits && (whole.front() != '0' || whole == "0") &&
+  return !whole.empty() && text.size() <= kMaxDigits && (whole.front() != '0' || whole == "0") &&
          fraction.empty() == (point == text.size()) &&
          std::all_of(whole.begin(), whole.end(), IsDigit) &&
          std::all_of(fraction.begin(), fraction.end(), IsDigit);

@@ -79,7 +79,7 @@ std::string GraphitePickle(const std::vector<GraphitePoint>& points) {
   for (const GraphitePoint& point : points) {
     constexpr std::size_t kBesidePath = 21;
     const std::size_t size = point.path.size() + kBesidePath;
-    if (body.size() > kBegin.size() && body.size() + size + kEnd.size() > kMostPickleBytes) {
+    if (body.size() > kBegin.size() && body.size() + size + kEnd.size() > kMaxPickleBytes) {
       finish();
     }
     body += 'X';  // text

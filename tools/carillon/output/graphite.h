@@ -8,7 +8,7 @@
 // What Graphite's carbon takes. Pure.
 namespace carillon {
 
-inline constexpr std::size_t kMostPickleBytes = std::size_t{1} << 20;  // of a message
+inline constexpr std::size_t kMaxPickleBytes = std::size_t{1} << 20;  // of a message
 inline constexpr std::size_t kMostNameBytes = 200;  // carbon makes a file or folder of each
 
 struct GraphitePoint {

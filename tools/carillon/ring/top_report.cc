@@ -17,7 +17,7 @@ namespace {
 
 namespace dom = simdjson::dom;
 
-constexpr std::size_t kMostRows = 10;  // of what clients do, where the screen does not say
+constexpr std::size_t kMaxRows = 10;   // of what clients do, where the screen does not say
 constexpr double kMicroseconds = 1e6;  // of a second
 
 double NumberOf(const dom::object& object, std::string_view name) {
@@ -314,8 +314,8 @@ std::string TopText(const TopView& view, const Screen& screen) {
   constexpr std::size_t kTitles = 2;  // and the empty line before them
   const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
   const std::size_t left = lines > used + 2 * kTitles + 2 ? lines - used - 2 * kTitles - 1 : 2;
-  const std::size_t slow = std::min(top.requests.size(), lines == 0 ? kMostRows : left / 2);
-  const std::size_t busy = std::min(top.uses.size(), lines == 0 ? kMostRows : left - slow);
+  const std::size_t slow = std::min(top.requests.size(), lines == 0 ? kMaxRows : left / 2);
+  const std::size_t busy = std::min(top.uses.size(), lines == 0 ? kMaxRows : left - slow);
   Table uses({{"who"},
               {"does"},
               {"in"},

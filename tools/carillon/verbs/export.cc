@@ -53,7 +53,7 @@ struct Plan {
   Group group;
   bool once = true;
   EpochRange range;  // of once
-  EventFile::Packing packing = EventFile::Packing::kZstd;
+  EventFile::Compression packing = EventFile::Compression::kZstd;
 };
 
 std::set<std::string> NamesIn(std::string_view types) {
@@ -89,7 +89,7 @@ StatusOr<Plan> MakePlan(const Session& session, const ExportOptions& options,
   }
   ASSIGN_OR_RETURN(const double window,
                    ParseSecondsArgument("--every", options.every.empty() ? kUsual : options.every));
-  if (options.packing == "gzip") plan.packing = EventFile::Packing::kGzip;
+  if (options.packing == "gzip") plan.packing = EventFile::Compression::kGzip;
   // In order, and each once: the same types are the same export.
   const std::string types = fmt::format("{}", fmt::join(NamesIn(options.types), ","));
   const std::string all =
@@ -277,14 +277,14 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
     RETURN_IF_ERROR(Define(client, kGroupsBucket, kGroupRangeType, plan.group.name,
                            EncodeGroupRange(plan.range)));
   }
-  constexpr std::uint64_t kMostParallel = 64;
+  constexpr std::uint64_t kMaxParallel = 64;
   std::string summary;
   bool is_partial = false;
   bool has_written = false;
   Status status;
   {
     ExportRun run(session, client, plan, destination.get());
-    status = run.Run(std::clamp<std::uint64_t>(options.parallel, 1, kMostParallel));
+    status = run.Run(std::clamp<std::uint64_t>(options.parallel, 1, kMaxParallel));
     summary = run.Summary();
     is_partial = run.is_partial();
     has_written = run.has_written();

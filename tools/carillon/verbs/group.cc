@@ -30,7 +30,7 @@ struct Lag {
 };
 
 StatusOr<Lag> ReadLag(Client* client, const Group& group) {
-  constexpr int kMostPages = 100;  // of a group that is far behind, the size is a lower bound
+  constexpr int kMaxPages = 100;  // of a group that is far behind, the size is a lower bound
   ASSIGN_OR_RETURN(BatchAnswer answer, client->TakeBatches({.group = group.name}));
   Lag lag{.status = std::move(answer.status)};
   lag.bytes = lag.status.open_bytes;
@@ -43,7 +43,7 @@ StatusOr<Lag> ReadLag(Client* client, const Group& group) {
   ListQuery query{.bucket = group.bucket,
                   .range = {.first = lag.status.position, .limit = Epoch(now.value() + 1)},
                   .filter = {.type = group.types}};
-  for (int i = 0; i < kMostPages && query.range.first < query.range.limit; ++i) {
+  for (int i = 0; i < kMaxPages && query.range.first < query.range.limit; ++i) {
     ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
     for (const Second& second : page.seconds) {
       for (const ChunkInfo& chunk : second.chunks) lag.bytes += chunk.value_bytes;

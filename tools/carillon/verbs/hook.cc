@@ -81,8 +81,8 @@ Outcome RunCreate(Session* session, const HookOptions& options) {
   for (const Defined& one : all) {
     if (one.hook.name == hook.name) return AlreadyExists("there is a hook '{}'", hook.name);
   }
-  if (all.size() >= kMostHooks) {
-    return FailedPrecondition("a ring has at most {} hooks: carillon hook remove", kMostHooks);
+  if (all.size() >= kMaxHooks) {
+    return FailedPrecondition("a ring has at most {} hooks: carillon hook remove", kMaxHooks);
   }
   constexpr std::uint64_t kIds = std::uint64_t{1} << 53;  // any reader of JSON keeps them whole
   hook.id = RandomSeed() % kIds;

@@ -83,13 +83,13 @@ long long FirstNumberOf(std::string_view row) {
 }
 
 std::string DetailOf(std::string_view body) {
-  constexpr std::size_t kMostShown = 300;
+  constexpr std::size_t kMaxShown = 300;
   simdjson::dom::parser parser;
   std::string_view detail;
   if (parser.parse(simdjson::padded_string(body))["detail"].get(detail) == simdjson::SUCCESS) {
     return std::string(detail);
   }
-  return std::string(body.substr(0, kMostShown));
+  return std::string(body.substr(0, kMaxShown));
 }
 
 std::string_view CleanJson(std::string_view json, std::string* scratch) {

@@ -38,7 +38,7 @@ std::vector<std::string> Split(std::string_view nodes) {
 
 }  // namespace
 
-HttpExchange::HttpExchange(const NodeDoor& door)
+HttpExchange::HttpExchange(const NodeEndpoint& door)
     : nodes_(Split(door.nodes)), has_tls_(!door.certs.empty()) {
   events_ = epoll_create1(EPOLL_CLOEXEC);
   timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -68,7 +68,7 @@ HttpExchange::HttpExchange(const NodeDoor& door)
   curl_easy_setopt(request_, CURLOPT_TCP_KEEPIDLE, kAliveAfterSeconds);
 }
 
-void HttpExchange::SetDoor(const NodeDoor& door) {
+void HttpExchange::SetDoor(const NodeEndpoint& door) {
   if (has_tls_) {
     const std::string certs(door.certs);
     curl_easy_setopt(request_, CURLOPT_CAINFO, (certs + "/ca.crt").c_str());

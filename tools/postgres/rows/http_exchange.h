@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/postgres/rows/node_door.h"
+#include "tools/postgres/rows/node_endpoint.h"
 
 namespace carillon::postgres {
 
@@ -18,7 +18,7 @@ class HttpExchange {
 
   enum class State : unsigned char { kIdle, kUnderWay, kDone, kFailed };
 
-  explicit HttpExchange(const NodeDoor& door);
+  explicit HttpExchange(const NodeEndpoint& door);
   ~HttpExchange();  // as Stop
   HttpExchange(const HttpExchange&) = delete;
   HttpExchange& operator=(const HttpExchange&) = delete;
@@ -46,7 +46,7 @@ class HttpExchange {
   static int HearOfTimer(CURLM* multi, long milliseconds, void* self);
   static std::size_t Receive(const char* bytes, std::size_t size, std::size_t count, void* self);
   void SetTimer(long milliseconds);
-  void SetDoor(const NodeDoor& door);
+  void SetDoor(const NodeEndpoint& door);
   void Start();
   void Fail(const std::string& why);
   void TakeResult();

@@ -8,13 +8,13 @@
 namespace carillon::postgres {
 namespace {
 
-constexpr std::size_t kReadBehind = 64;                  // what simdjson reads behind a row
-constexpr std::size_t kMostText = std::size_t{2} << 20;  // of rows that may be taken; then it waits
+constexpr std::size_t kReadBehind = 64;                 // what simdjson reads behind a row
+constexpr std::size_t kMaxText = std::size_t{2} << 20;  // of rows that may be taken; then it waits
 constexpr long kOk = 200;
 // A node answers a few questions at once and refuses others: a page of a dashboard has many.
 constexpr long kTooMany = 429;
 constexpr long kUnavailable = 503;
-constexpr int kMostRefusals = 100;  // for ten seconds
+constexpr int kMaxRefusals = 100;  // for ten seconds
 
 }  // namespace
 
@@ -76,7 +76,7 @@ NodeRows::State NodeRows::Next(std::string_view* row) {
 }
 
 void NodeRows::DropTaken() {
-  if (taken_ < kMostText) return;
+  if (taken_ < kMaxText) return;
   text_.erase(0, taken_);
   for (Line& line : lines_) line.at -= taken_;
   taken_ = 0;
@@ -99,7 +99,7 @@ void NodeRows::TakeLines() {
   if (exchange_.status() != kOk) {
     if (!has_ended) return;
     const bool is_busy = exchange_.status() == kTooMany || exchange_.status() == kUnavailable;
-    if (!is_busy || ++refusals_ > kMostRefusals) return Fail(DetailOf(*received));
+    if (!is_busy || ++refusals_ > kMaxRefusals) return Fail(DetailOf(*received));
     return exchange_.AskAgain();
   }
   std::size_t begin = 0;
@@ -113,7 +113,7 @@ void NodeRows::TakeLines() {
   }
   received->erase(0, begin);
   if (has_ended) return EndPage();
-  exchange_.SetPaused(text_.size() - taken_ > kMostText && lines_.size() > pages_.held());
+  exchange_.SetPaused(text_.size() - taken_ > kMaxText && lines_.size() > pages_.held());
 }
 
 void NodeRows::EndPage() {

@@ -25,7 +25,7 @@ class NodeRows {
  public:
   enum class State : unsigned char { kRow, kWaiting, kEnd, kFailed };
 
-  explicit NodeRows(const NodeDoor& door) : exchange_(door) {}
+  explicit NodeRows(const NodeEndpoint& door) : exchange_(door) {}
 
   // Asks, and gives up what was asked before.
   void Ask(Question question);

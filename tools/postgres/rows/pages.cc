@@ -8,15 +8,15 @@ namespace carillon::postgres {
 namespace {
 
 constexpr std::uint64_t kFirstRows = 2'000;  // little, as LIMIT is not always known
-constexpr std::uint64_t kMostRows = 128'000;
+constexpr std::uint64_t kMaxRows = 128'000;
 constexpr std::uint64_t kGrowth = 8;
-constexpr std::uint64_t kMostRowsOfNode = 1'000'000;  // docs/using/QUERIES.md, "rows of an answer"
+constexpr std::uint64_t kMaxRowsOfNode = 1'000'000;  // docs/using/QUERIES.md, "rows of an answer"
 
 }  // namespace
 
 Pages::Pages(Reading reading, std::uint64_t wanted)
     : reading_(reading),
-      has_all_wanted_(wanted > 0 && wanted <= kMostRows),
+      has_all_wanted_(wanted > 0 && wanted <= kMaxRows),
       limit_(has_all_wanted_ ? wanted : kFirstRows) {}
 
 std::string Pages::Tail(bool has_conditions) const {
@@ -58,12 +58,12 @@ Pages::End Pages::Finish() {
     const bool is_one_second = seen_ == rows_;
     end.drop = held_;
     end.is_wanted = true;
-    end.is_stuck = is_one_second && limit_ == kMostRowsOfNode;
+    end.is_stuck = is_one_second && limit_ == kMaxRowsOfNode;
     if (is_one_second) {
-      limit_ = std::min(limit_ * kGrowth, kMostRowsOfNode);
+      limit_ = std::min(limit_ * kGrowth, kMaxRowsOfNode);
     } else {
       skip_ = 0;
-      limit_ = std::max(limit_, std::min(limit_ * kGrowth, kMostRows));
+      limit_ = std::max(limit_, std::min(limit_ * kGrowth, kMaxRows));
     }
   }
   rows_ = 0;

@@ -28,7 +28,7 @@ std::string ManyLines(int count) {
 
 TEST(EventFileTest, IsOneZstdFrameWithAllLines) {
   const std::string lines = ManyLines(50'000);
-  const auto file = EventFile::Make(EventFile::Packing::kZstd);
+  const auto file = EventFile::Make(EventFile::Compression::kZstd);
   file->Add(ByteSpan(lines).substr(0, 700'000));
   file->Add(ByteSpan(lines).substr(700'000));
   const Bytes bytes = file->Take();
@@ -42,7 +42,7 @@ TEST(EventFileTest, IsOneZstdFrameWithAllLines) {
 
 TEST(EventFileTest, IsGzipWithAllLines) {
   const std::string lines = ManyLines(50'000);
-  const auto file = EventFile::Make(EventFile::Packing::kGzip);
+  const auto file = EventFile::Make(EventFile::Compression::kGzip);
   file->Add(lines);
   const Bytes bytes = file->Take();
   z_stream stream{};

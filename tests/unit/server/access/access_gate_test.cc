@@ -54,18 +54,18 @@ TEST_F(AccessGateTest, TellsNobodyWhetherThereIsSuchAUser) {
 }
 
 TEST_F(AccessGateTest, SlowsDownGuessesAndNobodyElse) {
-  for (int i = 0; i < WrongLogins::kBurst; ++i) {
+  for (int i = 0; i < FailedLogins::kBurst; ++i) {
     EXPECT_EQ(LogIn(Basic("ann", fmt::format("guess{}", i))).code(), StatusCode::kUnauthenticated);
   }
   const Status slowed = LogIn(Basic("ann", "one more"));
   EXPECT_EQ(slowed.code(), StatusCode::kResourceExhausted);
-  EXPECT_EQ(RetryHintOf(slowed), WrongLogins::kEvery);
+  EXPECT_EQ(RetryHintOf(slowed), FailedLogins::kEvery);
   // The same from elsewhere, and others from there.
   EXPECT_TRUE(LogIn(Basic("ann", "correct"), "10.0.0.8:1").ok());
   EXPECT_EQ(LogIn(Basic("bob", "x")).code(), StatusCode::kUnauthenticated);
   // Who is known is not looked at again: also from the address of the guesses.
   EXPECT_TRUE(LogIn(Basic("ann", "correct")).ok());
-  clock_.passed += WrongLogins::kEvery;
+  clock_.passed += FailedLogins::kEvery;
   EXPECT_EQ(LogIn(Basic("ann", "another")).code(), StatusCode::kUnauthenticated);
 }
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/feed/piece_look.h"
+#include "server/feed/view_refresh.h"
 
 namespace carillon {
 namespace {
@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t kHour = ViewPiece::kHour;
 constexpr std::uint64_t kDay = ViewPiece::kDay;
 constexpr std::uint64_t kFirst = 100 * kDay;
-const KeptView kPages{.name = "pages", .sql = "SELECT", .bucket = "events", .first = kFirst};
+const MaintainedView kPages{.name = "pages", .sql = "SELECT", .bucket = "events", .first = kFirst};
 
 HourName HourOf(const std::string& bucket, std::uint64_t epoch) {
   return {.bucket = bucket, .hour = epoch / kHour};
@@ -48,7 +48,7 @@ TEST_F(ViewUpkeepTest, LooksAtAnHourAndAtANewViewWithoutWaitingForOtherTurns) {
   EXPECT_EQ(LookAtAll(), "");
   ++now_;
   EXPECT_EQ(LookAtAll(), "hour 0, ");
-  KeptView other = kPages;
+  MaintainedView other = kPages;
   other.name = "other";
   upkeep_.SetViews({kPages, other});
   EXPECT_EQ(LookAtAll(), "hour 0, ");
@@ -103,17 +103,17 @@ TEST_F(ViewUpkeepTest, LooksAtWhatBecameItsOwn) {
   EXPECT_EQ(LookAtAll(), "hour 1, hour 0, ");
 }
 
-class PieceLookTest : public testing::Test {
+class ViewRefreshTest : public testing::Test {
  protected:
   static SecondsAnswer Listed(std::uint64_t revision) {
     return {.seconds = {{.epoch = Epoch(kFirst), .dc = "1", .revision = revision}}};
   }
-  PieceLook::Store MakeFrom(PieceLook* look, std::uint64_t revision) {
-    EXPECT_TRUE(std::holds_alternative<PieceLook::Make>(look->HandleListed(Listed(revision))));
-    return std::get<PieceLook::Store>(look->HandleMade(MadeOf(Listed(revision))));
+  ViewRefresh::Store MakeFrom(ViewRefresh* look, std::uint64_t revision) {
+    EXPECT_TRUE(std::holds_alternative<ViewRefresh::Make>(look->HandleListed(Listed(revision))));
+    return std::get<ViewRefresh::Store>(look->HandleMade(MadeOf(Listed(revision))));
   }
-  static PieceLook::Made MadeOf(const SecondsAnswer& page) {
-    PieceLook::Made made{.partial = "groups"};
+  static ViewRefresh::Made MadeOf(const SecondsAnswer& page) {
+    ViewRefresh::Made made{.partial = "groups"};
     for (const Second& second : page.seconds) made.listed.Add(second);
     return made;
   }
@@ -127,41 +127,41 @@ class PieceLookTest : public testing::Test {
   // Whether an hour of the seconds 10 and 20 is replaced when `listed` are there, and `made` a
   // moment later.
   bool IsReplaced(const SecondsAnswer& listed, const SecondsAnswer& made) {
-    PieceLook first(kPages, hour_);
+    ViewRefresh first(kPages, hour_);
     (void)first.HandleListed(SecondsAnswer{});
     (void)first.HandleListed(Seconds({10, 20}));
     const ChunkKey kept =
-        std::get<PieceLook::Store>(first.HandleMade(MadeOf(Seconds({10, 20})))).key;
-    PieceLook look(kPages, hour_);
+        std::get<ViewRefresh::Store>(first.HandleMade(MadeOf(Seconds({10, 20})))).key;
+    ViewRefresh look(kPages, hour_);
     (void)look.HandleListed(
         SecondsAnswer{.seconds = {{.epoch = Epoch(kFirst), .dc = "1", .chunks = {{.key = kept}}}}});
-    return std::holds_alternative<PieceLook::Make>(look.HandleListed(listed)) &&
-           std::holds_alternative<PieceLook::Store>(look.HandleMade(MadeOf(made)));
+    return std::holds_alternative<ViewRefresh::Make>(look.HandleListed(listed)) &&
+           std::holds_alternative<ViewRefresh::Store>(look.HandleMade(MadeOf(made)));
   }
   const ViewPiece hour_{.start = kFirst};
 };
 
-TEST_F(PieceLookTest, MakesAnHourOnceForEachRevision) {
-  PieceLook first(kPages, hour_);
-  EXPECT_EQ(std::get<PieceLook::List>(first.Start()).bucket, "pages");
-  EXPECT_EQ(std::get<PieceLook::List>(first.HandleListed(SecondsAnswer{})).bucket, "events");
-  const PieceLook::Store stored = MakeFrom(&first, 1);
+TEST_F(ViewRefreshTest, MakesAnHourOnceForEachRevision) {
+  ViewRefresh first(kPages, hour_);
+  EXPECT_EQ(std::get<ViewRefresh::List>(first.Start()).bucket, "pages");
+  EXPECT_EQ(std::get<ViewRefresh::List>(first.HandleListed(SecondsAnswer{})).bucket, "events");
+  const ViewRefresh::Store stored = MakeFrom(&first, 1);
   EXPECT_TRUE(stored.replaced.empty());
   EXPECT_TRUE(std::get<Status>(first.HandleStored(OkStatus())).ok());
 
   const SecondsAnswer own{
       .seconds = {{.epoch = Epoch(kFirst), .dc = "1", .chunks = {{.key = stored.key}}}}};
-  PieceLook second(kPages, hour_);
+  ViewRefresh second(kPages, hour_);
   (void)second.HandleListed(own);
   EXPECT_TRUE(std::get<Status>(second.HandleListed(Listed(1))).ok());
-  PieceLook third(kPages, hour_);
+  ViewRefresh third(kPages, hour_);
   (void)third.HandleListed(own);
-  const PieceLook::Store replacing = MakeFrom(&third, 2);
+  const ViewRefresh::Store replacing = MakeFrom(&third, 2);
   EXPECT_EQ(replacing.replaced, std::vector{stored.key});
   EXPECT_EQ(VersionOf(replacing.key), VersionOf(stored.key) + 1);
 }
 
-TEST_F(PieceLookTest, AnHourOutlivesItsEvents) {
+TEST_F(ViewRefreshTest, AnHourOutlivesItsEvents) {
   const SecondsAnswer more = Seconds({5, 10, 20});
   EXPECT_TRUE(IsReplaced(more, more));
   for (const SecondsAnswer& left : {Seconds({}), Seconds({10}), Seconds({20, 30, 40})}) {
@@ -170,20 +170,20 @@ TEST_F(PieceLookTest, AnHourOutlivesItsEvents) {
   }
 }
 
-TEST_F(PieceLookTest, ReplacesGroupsOfAnotherSelect) {
+TEST_F(ViewRefreshTest, ReplacesGroupsOfAnotherSelect) {
   const ChunkKey other = KeyOf(hour_, 1, 0xabc, 0xdef);
-  PieceLook look(kPages, hour_);
+  ViewRefresh look(kPages, hour_);
   (void)look.HandleListed(
       SecondsAnswer{.seconds = {{.epoch = Epoch(kFirst), .dc = "1", .chunks = {{.key = other}}}}});
   EXPECT_EQ(MakeFrom(&look, 1).replaced, std::vector{other});
 }
 
 // Somebody stored other bytes under the number and did not commit them: groups have no order.
-TEST_F(PieceLookTest, PassesOverNumbersThatAreTaken) {
-  PieceLook look(kPages, hour_);
+TEST_F(ViewRefreshTest, PassesOverNumbersThatAreTaken) {
+  ViewRefresh look(kPages, hour_);
   (void)look.HandleListed(SecondsAnswer{});
-  const PieceLook::Store first = MakeFrom(&look, 1);
-  const auto next = std::get<PieceLook::Store>(look.HandleStored(AlreadyExists("other bytes")));
+  const ViewRefresh::Store first = MakeFrom(&look, 1);
+  const auto next = std::get<ViewRefresh::Store>(look.HandleStored(AlreadyExists("other bytes")));
   EXPECT_EQ(VersionOf(next.key), VersionOf(first.key) + 1);
   EXPECT_EQ(next.partial.view(), "groups");
 }

@@ -30,7 +30,7 @@ class NodeStartTest : public testing::Test {
   StartStep Begin(const std::vector<DirectoryFacts>& directories, NodeStartOptions options) {
     start_.emplace(std::move(options));
     StartStep step = start_->Begin();
-    while (std::holds_alternative<LookAtDirectories>(step)) step = start_->HandleLook(directories);
+    while (std::holds_alternative<InspectDirectories>(step)) step = start_->HandleLook(directories);
     return step;
   }
   StartStep Written() { return start_->HandleWritten(OkStatus()); }
@@ -72,7 +72,7 @@ TEST_F(NodeStartTest, GoesOnWithAFoundingThatWasStopped) {
 TEST_F(NodeStartTest, HasAnIdentityBeforeItAsksAndTheStateBeforeItsIdentityIsWhole) {
   const auto draft = As<WriteIdentity>(Begin({{.path = "/a"}}, "h10:1"));
   EXPECT_EQ(draft.identity, (NodeIdentity{.cluster = {}, .node = TestUuid(50)}));
-  const auto question = As<AskToBeLetIn>(Written());
+  const auto question = As<RequestJoin>(Written());
   EXPECT_EQ(question.self.node, TestNode(50));
   const ClusterState joined = *WithJoining(RingOf(2), TestMember(50));
   EXPECT_EQ(*As<SaveFirstState>(Answer(joined)).state, joined);
@@ -83,7 +83,7 @@ TEST_F(NodeStartTest, HasAnIdentityBeforeItAsksAndTheStateBeforeItsIdentityIsWho
 
 TEST_F(NodeStartTest, AsksAgainUnderTheSameIdAfterItWasStopped) {
   const std::vector<DirectoryFacts> drafted = {{.path = "/a", .identity = kDraft}};
-  EXPECT_EQ(As<AskToBeLetIn>(Begin(drafted, "h10:1")).self.node, TestNode(20));
+  EXPECT_EQ(As<RequestJoin>(Begin(drafted, "h10:1")).self.node, TestNode(20));
   EXPECT_THAT(WhyNot(Begin(drafted)), HasSubstr("--join"));
 }
 
@@ -93,9 +93,9 @@ TEST_F(NodeStartTest, AsksAgainThoughItHadAnAnswerAndOnlyTheSameRing) {
   const std::vector<DirectoryFacts> saved = {
       {.path = "/a", .identity = draft, .state = Share(joined)}};
   EXPECT_EQ(As<WriteIdentity>(Begin(saved)).identity.cluster, TestUuid(1));
-  As<AskToBeLetIn>(Begin(saved, "h10:1"));
+  As<RequestJoin>(Begin(saved, "h10:1"));
   As<SaveFirstState>(Answer(NextVersionOf(joined, "newer")));
-  As<AskToBeLetIn>(Begin(saved, "h10:1"));
+  As<RequestJoin>(Begin(saved, "h10:1"));
   ClusterState other = joined;
   other.cluster = TestUuid(8);
   EXPECT_THAT(WhyNot(Answer(other)), HasSubstr("empty the data directories"));
@@ -103,9 +103,9 @@ TEST_F(NodeStartTest, AsksAgainThoughItHadAnAnswerAndOnlyTheSameRing) {
 
 TEST_F(NodeStartTest, AsksAgainWhileNobodyAnswersAndNotForEver) {
   StartStep step = Begin({{.path = "/a", .identity = kDraft}}, "h10:1");
-  for (int i = 1; i < NodeStart::kMostAsks; ++i) {
+  for (int i = 1; i < NodeStart::kMaxAsks; ++i) {
     step = start_->HandleAnswer(Unavailable("nobody"));
-    EXPECT_EQ(As<AskToBeLetIn>(step).after, NodeStart::kAskAgain);
+    EXPECT_EQ(As<RequestJoin>(step).after, NodeStart::kAskAgain);
   }
   EXPECT_THAT(WhyNot(start_->HandleAnswer(Unavailable("nobody"))), HasSubstr("nobody"));
 }
@@ -146,14 +146,14 @@ TEST_F(NodeStartTest, GetsItsStateBackFromTheRingWhileItKnowsItsVotes) {
   const std::vector<DirectoryFacts> deleted = {
       {.path = "/a", .identity = kNamed, .has_boots = true, .voted = StateVersion(2)}};
   EXPECT_THAT(WhyNot(Begin(deleted)), HasSubstr("Bring them back"));
-  EXPECT_EQ(As<AskToBeLetIn>(Begin(deleted, "h10:1")).self.node, TestNode(20));
+  EXPECT_EQ(As<RequestJoin>(Begin(deleted, "h10:1")).self.node, TestNode(20));
   EXPECT_TRUE(As<SaveFirstState>(Answer(RingOf(3))).state);
   EXPECT_EQ(As<OpenNode>(Written()).identity, kNamed);
 }
 
 TEST_F(NodeStartTest, WaitsForAStateAsNewAsItsVotes) {
   Begin({{.path = "/a", .identity = kNamed, .has_boots = true, .voted = StateVersion(3)}}, "h10:1");
-  As<AskToBeLetIn>(Answer(RingOf(3)));
+  As<RequestJoin>(Answer(RingOf(3)));
   As<SaveFirstState>(Answer(NextVersionOf(RingOf(3), "newer")));
 }
 

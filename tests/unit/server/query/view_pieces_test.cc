@@ -42,7 +42,7 @@ class ViewPiecesTest : public testing::Test {
     return text;
   }
 
-  KeptPieces pieces_{kSql};
+  StoredPieces pieces_{kSql};
 };
 
 // Days that are stored have it in their keys.
@@ -72,7 +72,7 @@ TEST_F(ViewPiecesTest, ADayWhoseHoursHaveChangedDoesNotCount) {
 
 // A view was removed, and another got its name, while a member still stored groups of the first.
 TEST_F(ViewPiecesTest, GroupsOfAnotherSelectDoNotCount) {
-  KeptPieces pieces(kSql);
+  StoredPieces pieces(kSql);
   for (const std::uint64_t of_sql : {kSql, kSql + 1, std::uint64_t{0}}) {
     const ViewPiece hour{.start = kFirst + of_sql * kHour};
     pieces.Add({.epoch = Epoch(hour.start),

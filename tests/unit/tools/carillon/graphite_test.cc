@@ -45,7 +45,7 @@ TEST(GraphiteTest, FillsMessagesOfPickle) {
   for (; at < messages.size(); ++count) {
     std::size_t size = 0;
     for (int i = 0; i < 4; ++i) size = size << 8 | static_cast<unsigned char>(messages[at + i]);
-    EXPECT_LE(size, kMostPickleBytes);
+    EXPECT_LE(size, kMaxPickleBytes);
     at += 4 + size;
   }
   EXPECT_EQ(at, messages.size());

@@ -12,9 +12,9 @@ namespace carillon {
 
 // Which member holds a chunk, and so is to compute or make something of it, as one node sees the
 // ring at a moment. Pure.
-class ChunkPlaces {
+class ChunkOwners {
  public:
-  ChunkPlaces(const ClusterView& view, const NodeId& self);
+  ChunkOwners(const ClusterView& view, const NodeId& self);
 
   // The first of a chunk's homes that is up. kNobody: none is.
   static constexpr std::size_t kNobody = ~std::size_t{0};
@@ -23,7 +23,7 @@ class ChunkPlaces {
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }
   // Requires: they are of the same node. Else the first homes of some chunks are others.
-  bool IsSameAs(const ChunkPlaces& other) const {
+  bool IsSameAs(const ChunkOwners& other) const {
     return state_ == other.state_ && up_ == other.up_;
   }
 

@@ -22,11 +22,11 @@ namespace carillon {
 // Each is named by the keys that it was made from, and a stored piece never changes under its key.
 // Errors: NOT_FOUND, a piece was made anew since it was listed; INVALID_ARGUMENT, too many groups;
 // CANCELLED. Threads: one caller at a time, which waits for the members.
-class KeptGroups {
+class StoredGroups {
  public:
   // `parts` and `query` outlive it. The source of `query` is the view's SELECT.
-  KeptGroups(const QueryParts& parts, std::string view, const sql::Query* query,
-             CancelFlag cancelled);
+  StoredGroups(const NodeContext& parts, std::string view, const sql::Query* query,
+               CancelFlag cancelled);
 
   // Adds all groups of `pieces` to `source`, and remembers nothing.
   Status Merge(const std::vector<ChunkInfo>& pieces, sql::Partial* source) const;
@@ -50,7 +50,7 @@ class KeptGroups {
   PartialCache::Key KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const;
   SharedPart Keep(const PartialCache::Key& key, Bytes bytes) const;
 
-  const QueryParts& parts_;
+  const NodeContext& parts_;
   const std::string view_;
   const sql::Query* const query_;
   const sql::Query& source_;

@@ -19,7 +19,7 @@ namespace carillon {
 // it. What is kept is a function of the lists, so that any number of nodes may look at once, and
 // any of them may stop anywhere. An hour of which events have expired stays as it is, whatever the
 // ttl of their bucket says now. Pure. One caller at a time.
-class PieceLook {
+class ViewRefresh {
  public:
   struct List {  // -> HandleListed
     std::string bucket;
@@ -43,7 +43,7 @@ class PieceLook {
     ListedSeconds listed = {};  // for it
   };
 
-  PieceLook(KeptView view, const ViewPiece& piece, const ViewMutations& mutations = {});
+  ViewRefresh(MaintainedView view, const ViewPiece& piece, const ViewMutations& mutations = {});
 
   Step Start() const;
   Step HandleListed(const StatusOr<SecondsAnswer>& page);
@@ -58,11 +58,11 @@ class PieceLook {
   Step HandleKept();
   Step StoreNext();
 
-  const KeptView view_;
+  const MaintainedView view_;
   const ViewPiece piece_;
   const ViewMutations mutations_;
   const std::uint64_t of_sql_;
-  KeptPieces kept_;
+  StoredPieces kept_;
   std::vector<ChunkKey> foreign_;  // in this piece's place, of another SELECT
   bool knows_kept_ = false;
   ListedSeconds listed_;                 // of the events

@@ -1,16 +1,16 @@
-#include "server/access/wrong_logins.h"
+#include "server/access/failed_logins.h"
 
 #include <algorithm>
 
 namespace carillon {
 
-Duration WrongLogins::WaitOf(const std::string& who, Instant now) const {
+Duration FailedLogins::WaitOf(const std::string& who, Instant now) const {
   const auto found = paid_up_.find(who);
   if (found == paid_up_.end()) return Duration::zero();
   return std::max(Duration::zero(), found->second - now - (kBurst - 1) * kEvery);
 }
 
-void WrongLogins::Count(const std::string& who, Instant now) {
+void FailedLogins::Count(const std::string& who, Instant now) {
   if (paid_up_.size() >= kMaxKnown) {
     std::erase_if(paid_up_, [now](const auto& one) { return one.second <= now; });
   }

@@ -1,4 +1,4 @@
-#include "server/query/kept_groups.h"
+#include "server/query/stored_groups.h"
 
 #include <utility>
 
@@ -11,21 +11,21 @@
 
 namespace carillon {
 
-KeptGroups::KeptGroups(const QueryParts& parts, std::string view, const sql::Query* query,
-                       CancelFlag cancelled)
+StoredGroups::StoredGroups(const NodeContext& parts, std::string view, const sql::Query* query,
+                           CancelFlag cancelled)
     : parts_(parts),
       view_(std::move(view)),
       query_(query),
       source_(sql::SourceOf(*query)),
       cancelled_(std::move(cancelled)) {}
 
-Status KeptGroups::Merge(const Pieces& pieces, sql::Partial* source) const {
+Status StoredGroups::Merge(const Pieces& pieces, sql::Partial* source) const {
   ChunkValues values(parts_.node, view_, pieces);
   for (std::size_t i = 0; i < pieces.size(); ++i) RETURN_IF_ERROR(MergeNext(&values, source));
   return OkStatus();
 }
 
-Status KeptGroups::Read(const Pieces& pieces, sql::Partial* source) {
+Status StoredGroups::Read(const Pieces& pieces, sql::Partial* source) {
   if (!sql::GroupsWithinDays(source_)) return Merge(pieces, source);
   Pieces hours;
   Pieces whole_days;
@@ -45,7 +45,7 @@ Status KeptGroups::Read(const Pieces& pieces, sql::Partial* source) {
   return ReadHours(hours, source);
 }
 
-sql::Finished KeptGroups::finished() const {
+sql::Finished StoredGroups::finished() const {
   sql::Finished finished;
   for (const SharedPart& day : rows_) finished.rows.emplace_back(day->partial);
   if (grouped_ != nullptr) finished.grouped = grouped_->partial;
@@ -53,7 +53,7 @@ sql::Finished KeptGroups::finished() const {
 }
 
 // Those of a day that is not over are asked for again and again, with one more each hour.
-Status KeptGroups::ReadHours(const Pieces& hours, sql::Partial* source) const {
+Status StoredGroups::ReadHours(const Pieces& hours, sql::Partial* source) const {
   if (hours.empty()) return OkStatus();
   const std::vector<bool> wanted = sql::OutputsReadBy(sql::ReaderOf(*query_));
   Bytes what = "hours" + sql::FingerprintOfRows(source_);
@@ -65,7 +65,7 @@ Status KeptGroups::ReadHours(const Pieces& hours, sql::Partial* source) const {
   return OkStatus();
 }
 
-Status KeptGroups::GroupDays(const Pieces& days) {
+Status StoredGroups::GroupDays(const Pieces& days) {
   if (days.empty()) return OkStatus();
   const sql::Query& reader = sql::ReaderOf(*query_);
   const PartialCache::Key key =
@@ -80,7 +80,7 @@ Status KeptGroups::GroupDays(const Pieces& days) {
   return OkStatus();
 }
 
-Status KeptGroups::ReadRows(const Pieces& days) {
+Status StoredGroups::ReadRows(const Pieces& days) {
   std::size_t memory = 0;
   return ForEachDay(days, [&](SharedPart rows) {
     memory += rows->partial.size();
@@ -91,7 +91,7 @@ Status KeptGroups::ReadRows(const Pieces& days) {
   });
 }
 
-Status KeptGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) const {
+Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) const {
   const Bytes what = "rows" + sql::FingerprintOfRows(source_);
   std::vector<SharedPart> known;
   Pieces unknown;
@@ -112,21 +112,21 @@ Status KeptGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) cons
   return OkStatus();
 }
 
-Status KeptGroups::MergeNext(ChunkValues* values, sql::Partial* source) const {
+Status StoredGroups::MergeNext(ChunkValues* values, sql::Partial* source) const {
   if (cancelled_->load()) return Cancelled("nobody waits for the answer");
   ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
   ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
   return source->Merge(ByteSpan(groups));
 }
 
-PartialCache::Key KeptGroups::KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const {
+PartialCache::Key StoredGroups::KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const {
   what.append("\n").append(view_);
   for (const ChunkInfo& piece : pieces) what.append("\n").append(ToString(piece.key));
   const Hash128Value hash = Hash128(what);
   return {hash.low, hash.high};
 }
 
-KeptGroups::SharedPart KeptGroups::Keep(const PartialCache::Key& key, Bytes bytes) const {
+StoredGroups::SharedPart StoredGroups::Keep(const PartialCache::Key& key, Bytes bytes) const {
   PartialCache::Part part{.partial = std::move(bytes), .counts = {}};
   parts_.days->Keep(key, part);
   return std::make_shared<const PartialCache::Part>(std::move(part));

@@ -1,4 +1,4 @@
-#include "server/feed/piece_look.h"
+#include "server/feed/view_refresh.h"
 
 #include "base/hash.h"
 
@@ -6,27 +6,28 @@ namespace carillon {
 namespace {
 
 // Numbers that are taken by what others began to store and did not commit.
-constexpr int kMostRefusals = 20;
+constexpr int kMaxRefusals = 20;
 
 }  // namespace
 
-PieceLook::PieceLook(KeptView view, const ViewPiece& piece, const ViewMutations& mutations)
+ViewRefresh::ViewRefresh(MaintainedView view, const ViewPiece& piece,
+                         const ViewMutations& mutations)
     : view_(std::move(view)),
       piece_(piece),
       mutations_(mutations),
       of_sql_(Hash64(view_.sql)),
       kept_(of_sql_) {}
 
-PieceLook::Step PieceLook::Start() const {
+ViewRefresh::Step ViewRefresh::Start() const {
   return ListFrom(piece_.range().first);
 }
 
-PieceLook::Step PieceLook::ListFrom(Epoch first) const {
+ViewRefresh::Step ViewRefresh::ListFrom(Epoch first) const {
   return List{.bucket = knows_kept_ ? view_.bucket : view_.name,
               .range = {.first = first, .limit = piece_.range().limit}};
 }
 
-PieceLook::Step PieceLook::HandleListed(const StatusOr<SecondsAnswer>& page) {
+ViewRefresh::Step ViewRefresh::HandleListed(const StatusOr<SecondsAnswer>& page) {
   if (!page.ok()) return page.status();
   for (const Second& second : page->seconds) {
     if (knows_kept_) {
@@ -42,7 +43,7 @@ PieceLook::Step PieceLook::HandleListed(const StatusOr<SecondsAnswer>& page) {
   return Make{.range = piece_.range()};
 }
 
-void PieceLook::NoteForeign(const Second& second) {
+void ViewRefresh::NoteForeign(const Second& second) {
   const ChunkKey ours = KeyOf(piece_, 0, 0);
   for (const ChunkInfo& chunk : second.chunks) {
     const bool is_here = chunk.key.epoch == ours.epoch && chunk.key.type == ours.type;
@@ -50,7 +51,7 @@ void PieceLook::NoteForeign(const Second& second) {
   }
 }
 
-PieceLook::Step PieceLook::HandleKept() {
+ViewRefresh::Step ViewRefresh::HandleKept() {
   knows_kept_ = true;
   if (piece_.seconds == ViewPiece::kHour) return ListFrom(piece_.range().first);
   of_day_ = kept_.DigestOfHours(piece_);
@@ -59,18 +60,18 @@ PieceLook::Step PieceLook::HandleKept() {
   return Merge{.kept = kept_.HoursOf(piece_)};
 }
 
-bool PieceLook::IsRight(std::uint64_t digest) const {
+bool ViewRefresh::IsRight(std::uint64_t digest) const {
   const std::vector<ChunkInfo>& versions = kept_.Of(piece_);
   if (mutations_.keeps_what_is_there && !versions.empty()) return true;
   return versions.size() == 1 && foreign_.empty() && IsMadeFrom(versions[0].key, digest);
 }
 
-bool PieceLook::HasOutlivedEvents() const {
+bool ViewRefresh::HasOutlivedEvents() const {
   const std::vector<ChunkInfo>& versions = kept_.Of(piece_);
   return !versions.empty() && listed_.LacksSomeOf(versions.back().key);
 }
 
-PieceLook::Step PieceLook::HandleMade(StatusOr<Made> made) {
+ViewRefresh::Step ViewRefresh::HandleMade(StatusOr<Made> made) {
   if (!made.ok()) return made.status();
   // What was committed since the list is in it, and what has expired since is not.
   listed_ = made->listed;
@@ -82,7 +83,7 @@ PieceLook::Step PieceLook::HandleMade(StatusOr<Made> made) {
   return StoreNext();
 }
 
-PieceLook::Step PieceLook::StoreNext() {
+ViewRefresh::Step ViewRefresh::StoreNext() {
   ++version_;
   Store store{
       .key = KeyOf(piece_, version_, digest_, of_sql_), .partial = partial_, .replaced = foreign_};
@@ -92,9 +93,9 @@ PieceLook::Step PieceLook::StoreNext() {
   return store;
 }
 
-PieceLook::Step PieceLook::HandleStored(const Status& status) {
+ViewRefresh::Step ViewRefresh::HandleStored(const Status& status) {
   const bool is_taken = status.code() == StatusCode::kAlreadyExists;
-  return is_taken && ++refusals_ < kMostRefusals ? StoreNext() : Step(status);
+  return is_taken && ++refusals_ < kMaxRefusals ? StoreNext() : Step(status);
 }
 
 }  // namespace carillon

@@ -10,7 +10,7 @@ namespace carillon {
 
 // Slows down whoever guesses passwords: after kBurst wrong ones, one more is looked at every
 // kEvery. Pure. Threads: one caller at a time.
-class WrongLogins {
+class FailedLogins {
  public:
   static constexpr int kBurst = 10;
   static constexpr Duration kEvery = std::chrono::seconds(3);

@@ -143,7 +143,7 @@ std::string RightsPage() {
       "Who may do what with a bucket, by the rights on it "
       "([CLUSTER](CLUSTER.md#users-and-logins)). "
       "The\ntests make this page of the code: `CARILLON_WRITE_GOLDEN=1 "
-      "build/release/bin/doors_test`.\n\n"
+      "build/release/bin/access_test`.\n\n"
       "Calls that name no bucket at first, such as questions in SQL, are checked again when they "
       "do.\n"
       "Users may also change their own password and tokens.\n\n";

@@ -1,4 +1,4 @@
-#include "server/local/chunk_places.h"
+#include "server/local/chunk_owners.h"
 
 #include "ring/hash_ring.h"
 #include "ring/preference_list.h"
@@ -14,10 +14,10 @@ std::vector<bool> WhoIsUp(const ClusterView& view) {
 
 }  // namespace
 
-ChunkPlaces::ChunkPlaces(const ClusterView& view, const NodeId& self)
+ChunkOwners::ChunkOwners(const ClusterView& view, const NodeId& self)
     : state_(view.state), up_(WhoIsUp(view)), self_(self) {}
 
-std::size_t ChunkPlaces::Of(const std::string& bucket, const ChunkKey& key) const {
+std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key) const {
   const PartitionId partition = PartitionOf(HashKey(bucket, ToString(key)), state_->partition_bits);
   const std::uint32_t n_val = RulesOf(*state_, bucket).now.n_val;
   const std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition.value()], n_val);

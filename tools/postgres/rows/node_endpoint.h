@@ -5,7 +5,7 @@
 namespace carillon::postgres {
 
 // Where nodes are, and what they want to see.
-struct NodeDoor {
+struct NodeEndpoint {
   // HOST:PORT each, with commas between them; the first that answers is asked.
   std::string_view nodes;
   std::string_view certs;  // a folder with ca.crt, and maybe user.crt and user.key; empty: no TLS

@@ -17,16 +17,16 @@ namespace carillon {
 // while. Making it takes a twentieth of the time at most, however often it is asked for.
 // Threads: any.
 template <typename T>
-class KeptValue {
+class CachedValue {
  public:
   using Value = std::shared_ptr<const T>;
   using Done = std::function<void(const Value&)>;
   static constexpr int kRestsPerRun = 20;
 
   // `make` returns null when it cannot: then the value before stays.
-  KeptValue(std::function<Value()> make, Duration keep_for)
+  CachedValue(std::function<Value()> make, Duration keep_for)
       : make_(std::move(make)), keep_for_(keep_for) {}
-  ~KeptValue() { Stop(); }
+  ~CachedValue() { Stop(); }
 
   // The newest there is; null: none yet. Has another one made if it is old.
   Value Newest();
@@ -52,7 +52,7 @@ class KeptValue {
 };
 
 template <typename T>
-void KeptValue<T>::Refresh() {
+void CachedValue<T>::Refresh() {
   if (stopping_ || is_wanted_ || SystemClock().Now() < fresh_until_) return;
   is_wanted_ = true;
   if (!thread_.joinable()) thread_ = std::thread([this] { Loop(); });
@@ -60,14 +60,14 @@ void KeptValue<T>::Refresh() {
 }
 
 template <typename T>
-KeptValue<T>::Value KeptValue<T>::Newest() {
+CachedValue<T>::Value CachedValue<T>::Newest() {
   const std::lock_guard lock(mutex_);
   Refresh();
   return value_;
 }
 
 template <typename T>
-void KeptValue<T>::Ask(Done done) {
+void CachedValue<T>::Ask(Done done) {
   Value value;
   {
     const std::lock_guard lock(mutex_);
@@ -82,7 +82,7 @@ void KeptValue<T>::Ask(Done done) {
 }
 
 template <typename T>
-void KeptValue<T>::Loop() {
+void CachedValue<T>::Loop() {
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || is_wanted_; });
@@ -104,7 +104,7 @@ void KeptValue<T>::Loop() {
 }
 
 template <typename T>
-void KeptValue<T>::Stop() {
+void CachedValue<T>::Stop() {
   std::thread thread;
   std::vector<Done> waiting;
   {

@@ -1,4 +1,4 @@
-#include "server/members/kept_value.h"
+#include "server/members/cached_value.h"
 
 #include <gtest/gtest.h>
 
@@ -8,11 +8,11 @@
 namespace carillon {
 namespace {
 
-TEST(KeptValueTest, IsMadeOnceForAllWhoAskMeanwhile) {
+TEST(CachedValueTest, IsMadeOnceForAllWhoAskMeanwhile) {
   std::promise<void> go;
   const std::shared_future<void> may_go = go.get_future().share();
   std::atomic<int> made = 0;
-  KeptValue<int> value(
+  CachedValue<int> value(
       [&] {
         may_go.wait();
         return std::make_shared<const int>(++made);
@@ -30,8 +30,8 @@ TEST(KeptValueTest, IsMadeOnceForAllWhoAskMeanwhile) {
   EXPECT_EQ(made, 1);
 }
 
-TEST(KeptValueTest, GivesNothingWhenItCannotBeMade) {
-  KeptValue<int> value([] { return nullptr; }, std::chrono::hours(1));
+TEST(CachedValueTest, GivesNothingWhenItCannotBeMade) {
+  CachedValue<int> value([] { return nullptr; }, std::chrono::hours(1));
   std::promise<bool> is_null;
   value.Ask([&](const auto& it) { is_null.set_value(it == nullptr); });
   EXPECT_TRUE(is_null.get_future().get());
