@@ -10,8 +10,7 @@ import os
 import subprocess
 import time
 
-import cluster
-import support
+from harness import cluster, support
 
 CHUNKS = int(os.environ.get("CARILLON_AGREE_CHUNKS", "1000000"))
 ROUNDS = 5

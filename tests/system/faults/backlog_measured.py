@@ -10,9 +10,8 @@ makes the backlog. Run it alone on the machine.
 import os
 import time
 
-import cluster
 import collector_load
-import support
+from harness import cluster, support
 from collector_probe import Probe, quantile, readable
 
 OUTAGE = int(os.environ.get("CARILLON_OUTAGE", "600"))

@@ -3,8 +3,7 @@
 import json
 import threading
 
-import cluster
-import support
+from harness import cluster, support
 
 LOADED_SECONDS = 6
 # Bytes pulled against the least possible. It is 2 today: pulls of one partition from several homes

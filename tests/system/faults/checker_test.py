@@ -1,6 +1,6 @@
 """The checker of the other tests notices what it is there for."""
 
-import cluster
+from harness import cluster
 
 
 class CheckerTest(cluster.ClusterTest):

@@ -1,8 +1,7 @@
 """The wall clock of a node jumps while it runs, or is off when it starts: writes, reads, and what is
 kept survive."""
 
-import cluster
-import shim
+from harness import cluster, shim
 
 JUMP_SECONDS = 3600
 WEEKS_SECONDS = 30 * 86400  # longer than the bucket keeps anything

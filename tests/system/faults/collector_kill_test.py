@@ -7,9 +7,8 @@ CARILLON_KILLS (10): how many; the seed says of whom and when.
 import collections
 import os
 
-import cluster
 import collector_load
-import support
+from harness import cluster, support
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "10"))
 # Until then an event waits for a word on its id. So long that none goes on unchecked while a node

@@ -14,16 +14,11 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import time
 import zlib
 
-import cluster
-import support
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-import collector  # noqa: E402
+from harness import cluster, collector, support
 
 REQUEST_SECONDS = 5  # without an answer; then it is sent again
 AGAIN_SECONDS = 0.05

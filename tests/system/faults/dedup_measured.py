@@ -11,15 +11,10 @@ import os
 import random
 import re
 import subprocess
-import sys
 import threading
 import time
 
-import cluster
-import support
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-import collector  # noqa: E402
+from harness import cluster, collector, support
 
 IDS = int(os.environ.get("CARILLON_DEDUP_IDS", "1000000"))
 KILLS = int(os.environ.get("CARILLON_DEDUP_KILLS", "0"))

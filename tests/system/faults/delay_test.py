@@ -3,8 +3,7 @@
 The test itself reaches each node at once.
 """
 
-import cluster
-import relay
+from harness import cluster, relay
 
 FAR = (0.020, 0.060)  # one way
 SLOW = (0.200, 0.400)

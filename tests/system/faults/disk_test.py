@@ -6,9 +6,7 @@ import subprocess
 import time
 import unittest
 
-import cluster
-import shim
-import support
+from harness import cluster, shim, support
 
 FAULT_SECONDS = 5
 QUIET_SECONDS = 2

@@ -6,9 +6,7 @@ import os
 import random
 import shutil
 
-import cluster
-import shim
-import support
+from harness import cluster, shim, support
 
 KILL_SECONDS = 90 * cluster.ROUNDS  # of a test: time for every call on a machine that is not busy
 LEAST_KILLS = 5

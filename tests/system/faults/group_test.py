@@ -8,9 +8,7 @@ import subprocess
 import threading
 import time
 
-import cluster
-import s3_server
-import support
+from harness import cluster, s3_server, support
 
 EVENTS = 1500
 SEEDS = int(os.environ.get("CARILLON_GROUP_SEEDS", "1"))

@@ -4,8 +4,8 @@ import json
 import signal
 import time
 
-import cluster
-from hook_program import Program
+from harness import cluster
+from harness.hook_program import Program
 
 
 class HookTest(cluster.ClusterTest):

@@ -8,9 +8,7 @@ import shutil
 import subprocess
 import time
 
-import cluster
-import namespaces
-import support
+from harness import cluster, namespaces, support
 
 COMPOSE = os.path.join(support.REPOSITORY, "compose.yaml")
 PAGE = os.path.join(support.REPOSITORY, "docs/operating/CLUSTER.md")

@@ -7,8 +7,7 @@ import signal
 import time
 import unittest
 
-import cluster
-import support
+from harness import cluster, support
 
 NO_MORE = "this one serves no more"
 MOVE_SECONDS = 3  # what a new address may cost a start

@@ -13,9 +13,8 @@ import collections
 import os
 import time
 
-import cluster
 import collector_load
-import support
+from harness import cluster, support
 from collector_probe import Probe, quantile, readable
 
 ROUNDS = int(os.environ.get("CARILLON_ISOLATION_ROUNDS", "3"))

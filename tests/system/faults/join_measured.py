@@ -10,8 +10,7 @@ import subprocess
 import threading
 import time
 
-import cluster
-import support
+from harness import cluster, support
 
 GB = float(os.environ.get("CARILLON_JOIN_GB", "5"))
 SLICE_SECONDS = 8

@@ -2,8 +2,8 @@
 with one node of three gone everything goes on.
 """
 
-import cluster
 import ring_load
+from harness import cluster
 
 LOSSES = 2 * cluster.ROUNDS
 QUIET_SECONDS = 5

@@ -1,7 +1,6 @@
 """Links that lose packets at random, and a cut between two nodes that a third one sees."""
 
-import cluster
-import network
+from harness import cluster, network
 
 LOST_PERCENT = 10
 

@@ -1,8 +1,7 @@
 """Cuts, one-way cuts, and links that lose large packets, between nodes in network namespaces."""
 
-import cluster
-import network
 import ring_load
+from harness import cluster, network
 
 LARGE_BYTES = 600
 RING_RATE = 100  # puts, and gets, a second of the client of C++

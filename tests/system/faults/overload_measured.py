@@ -16,9 +16,8 @@ import subprocess
 import threading
 import time
 
-import cluster
 import ring_load
-import support
+from harness import cluster, support
 
 SECONDS = int(os.environ.get("CARILLON_OVERLOAD_SECONDS", "60"))
 SIZE = int(os.environ.get("CARILLON_OVERLOAD_BYTES", "100000"))

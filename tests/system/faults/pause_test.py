@@ -2,8 +2,7 @@
 
 import signal
 
-import cluster
-import support
+from harness import cluster, support
 
 
 class PauseTest(cluster.ClusterTest):

@@ -8,8 +8,7 @@ import subprocess
 import threading
 import time
 
-import cluster
-import support
+from harness import cluster, support
 
 EVENTS = 1_000_000
 SECONDS = 600

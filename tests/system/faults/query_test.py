@@ -8,8 +8,8 @@ import signal
 import threading
 import time
 
-import cluster
-import sql_judge_test
+from harness import cluster
+from integration import sql_judge_test
 
 EVENTS = 30_000
 QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "5"))  # with a death in each

@@ -2,7 +2,7 @@
 whole rack dies under load.
 """
 
-import cluster
+from harness import cluster
 
 RACKS = {"node1": "a", "node2": "a", "node3": "b", "node4": "b", "node5": "c"}
 QUIET_SECONDS = 3

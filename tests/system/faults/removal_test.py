@@ -4,7 +4,7 @@ import json
 import os
 import time
 
-import cluster
+from harness import cluster
 
 SECONDS = 40
 EVENTS_A_SECOND = 30

@@ -9,9 +9,8 @@ import os
 import signal
 import time
 
-import cluster
 import collector_load
-import support
+from harness import cluster, support
 
 OUTAGE = int(os.environ.get("CARILLON_OUTAGE", "300"))
 RATE = float(os.environ.get("CARILLON_AWAY_RATE", "25"))  # requests/s of each of five senders

@@ -9,8 +9,7 @@ import os
 import subprocess
 import time
 
-import cluster
-import support
+from harness import cluster, support
 
 BUCKET = "bench-n3-w0-always"
 PUT, GET = 0, 2  # as tools/carillon/bench/ring_loads.h counts

@@ -9,7 +9,7 @@ import struct
 import threading
 import time
 
-import cluster
+from harness import cluster
 
 KEYS = 1000
 SECONDS = 5  # of epochs: each commit names one chunk, and a list is short

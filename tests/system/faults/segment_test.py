@@ -5,8 +5,7 @@ wrong is served, the others mend it, and in the end all homes agree.
 import json
 import os
 
-import cluster
-import support
+from harness import cluster, support
 
 STRETCHES = 12  # of so many bytes, in each segment that is hit
 STRETCH_BYTES = 64

@@ -1,6 +1,6 @@
 """The partitions of a cluster are split, twice, while it is under load and while a node is away."""
 
-import cluster
+from harness import cluster
 
 LOADED_SECONDS = 5
 

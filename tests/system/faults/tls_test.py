@@ -2,8 +2,7 @@
 
 import os
 
-import cluster
-import support
+from harness import cluster, support
 
 
 class TlsTest(cluster.ClusterTest):

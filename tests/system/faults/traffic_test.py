@@ -8,10 +8,7 @@ import json
 import re
 import subprocess
 
-import cluster
-import namespaces
-import network
-import support
+from harness import cluster, namespaces, network, support
 
 CHUNK_BYTES = 100_000
 SECONDS = 4

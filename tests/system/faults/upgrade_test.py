@@ -8,9 +8,7 @@ import os
 import subprocess
 import time
 
-import cluster
-import support
-import collector  # from tests/system/integration, which cluster made known
+from harness import cluster, collector, support
 
 RELEASED = "3b61c2c"
 PROGRAMS = os.path.join(support.REPOSITORY, "..", "shared", "released", RELEASED, "bin.tar.zst")

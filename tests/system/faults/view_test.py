@@ -4,7 +4,7 @@ import json
 import signal
 import time
 
-import cluster
+from harness import cluster
 
 HOUR = 3600
 VIEW = ("SELECT date_bin('10 min', time) AS t, page, count(*) AS n, sum(ms) AS ms, "

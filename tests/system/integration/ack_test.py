@@ -3,8 +3,7 @@
 import json
 import time
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 UNAVAILABLE = 503

@@ -10,8 +10,7 @@ import subprocess
 import threading
 import time
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))

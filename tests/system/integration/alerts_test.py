@@ -5,8 +5,7 @@ import re
 import shutil
 import subprocess
 
-import collector
-import support
+from harness import collector, support
 
 RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
 PROMTOOL = shutil.which("promtool", path=support.PEERS + os.pathsep + os.environ["PATH"])

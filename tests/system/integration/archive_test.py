@@ -8,10 +8,7 @@ import threading
 import time
 import unittest
 
-import collector
-import peers
-import s3_server
-import support
+from harness import collector, peers, s3_server, support
 
 
 class ArchiveTest(support.NodeTest):

@@ -15,8 +15,7 @@ import subprocess
 import threading
 import unittest
 
-import collector
-import support
+from harness import collector, support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.join(HERE, "clients")

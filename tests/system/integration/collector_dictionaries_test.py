@@ -11,8 +11,7 @@ import subprocess
 import threading
 import time
 
-import collector
-import support
+from harness import collector, support
 
 SECONDS = 2000  # one chunk each
 WAIT_SECONDS = 60

@@ -14,8 +14,7 @@ import time
 import warnings
 import zlib
 
-import collector
-import support
+from harness import collector, support
 
 FAILED, USAGE = 1, 2
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))

@@ -6,7 +6,7 @@ import os
 import shutil
 import time
 
-import support
+from harness import support
 
 HOUR = 3600
 QUESTIONS = [

@@ -14,7 +14,7 @@ import threading
 import time
 import unittest
 
-import support
+from harness import support
 
 EXAMPLES = os.path.join(support.REPOSITORY, "docs/examples", "hooks")
 CARBON = shutil.which("carbon-cache")

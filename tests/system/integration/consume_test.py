@@ -5,7 +5,7 @@ import os
 import subprocess
 import time
 
-import support
+from harness import support
 
 
 class ConsumeTest(support.NodeTest):

@@ -7,7 +7,7 @@ import struct
 import tempfile
 import time
 
-import support
+from harness import support
 
 SEGMENT_HEADER = 4096
 RECORD_HEADER = 48

@@ -5,8 +5,7 @@ import os
 import subprocess
 import time
 
-import collector
-import support
+from harness import collector, support
 
 DEAD_SECONDS = 60  # four refusals, five seconds apart
 FAILED, USAGE = 1, 2

@@ -7,8 +7,7 @@ import socket
 import threading
 import time
 
-import collector
-import support
+from harness import collector, support
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))
 

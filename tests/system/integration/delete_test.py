@@ -5,7 +5,7 @@ import os
 import threading
 import time
 
-import support
+from harness import support
 
 
 class DeleteTest(support.NodeTest):

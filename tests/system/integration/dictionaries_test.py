@@ -5,7 +5,7 @@ import os
 import time
 import unittest
 
-import support
+from harness import support
 
 SECONDS = 3000
 EVENTS_A_SECOND = 3

@@ -6,7 +6,7 @@ import subprocess
 import time
 import urllib.parse
 
-import support
+from harness import support
 
 FAILED, USAGE = 1, 2
 

@@ -9,9 +9,8 @@ import json
 import os
 import time
 
-import peers
-import support
-from hook_program import Program
+from harness import peers, support
+from harness.hook_program import Program
 
 HOUR = 3600
 EXPIRES, IS_DELETED, STAYS = 1, 2, 3

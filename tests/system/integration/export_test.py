@@ -7,9 +7,7 @@ import subprocess
 import time
 import unittest
 
-import peers
-import s3_server
-import support
+from harness import peers, s3_server, support
 
 
 class SignatureTest(unittest.TestCase):

@@ -10,8 +10,7 @@ import time
 import unittest
 
 import clients_test
-import collector
-import support
+from harness import collector, support
 from send_test import WithAgent
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-import support
+from harness import support
 
 SETTINGS, PING, GOAWAY = 4, 6, 7
 

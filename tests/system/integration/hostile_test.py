@@ -8,7 +8,7 @@ import struct
 import threading
 import time
 
-import support
+from harness import support
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RESET, SETTINGS, PING, CONTINUATION = 0, 1, 3, 4, 6, 9

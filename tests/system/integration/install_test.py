@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-import support
+from harness import support
 
 BUILD = os.path.dirname(support.BINARIES)
 SENDING = os.path.join(support.REPOSITORY, "docs/using/SENDING.md")

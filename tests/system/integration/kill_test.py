@@ -12,7 +12,7 @@ import threading
 import time
 
 import real_data_test
-import support
+from harness import support
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "20"))
 WRITERS = 4

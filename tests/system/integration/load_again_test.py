@@ -15,7 +15,7 @@ import tarfile
 import time
 import zipfile
 
-import support
+from harness import support
 
 EVENTS = 1_000_000
 GROWN_BY = 50_000

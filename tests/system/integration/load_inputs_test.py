@@ -9,7 +9,7 @@ import subprocess
 import termios
 import time
 
-import support
+from harness import support
 
 WAIT_SECONDS = 20
 ORDERED = 60_000

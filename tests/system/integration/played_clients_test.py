@@ -10,8 +10,7 @@ import socket
 import time
 import urllib.parse
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 from streams_test import text
 

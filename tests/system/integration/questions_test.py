@@ -8,7 +8,7 @@ import re
 import subprocess
 import time
 
-import support
+from harness import support
 
 PAGE = os.path.join(support.REPOSITORY, "docs/using/QUERIES.md")
 EVENTS = 20_000

@@ -5,7 +5,7 @@ import socket
 import subprocess
 import unittest
 
-import support
+from harness import support
 
 PORTS = range(20000, 32000)  # below those that the kernel gives away
 

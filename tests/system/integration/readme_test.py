@@ -13,7 +13,7 @@ import socket
 import subprocess
 import unittest
 
-import support
+from harness import support
 
 BUILT_BY = ("tools/setup", "cmake ")  # whoever runs this test has done that
 TEMPORARY = "/tmp/"

@@ -5,7 +5,7 @@ import json
 import os
 import unittest
 
-import support
+from harness import support
 
 SAMPLES = os.path.join(support.REPOSITORY, "tests", "data", "samples")
 FULL = os.path.join(support.REPOSITORY, "..", "shared", "data")

@@ -8,8 +8,7 @@ import struct
 import subprocess
 import time
 
-import collector
-import support
+from harness import collector, support
 
 RELEASED = ("3b61c2c",)
 DATA = os.path.join(support.REPOSITORY, "tests", "data", "released")

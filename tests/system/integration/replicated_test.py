@@ -11,8 +11,7 @@ import subprocess
 import threading
 import time
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 UNAVAILABLE = 503

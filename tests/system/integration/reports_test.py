@@ -3,7 +3,7 @@
 import json
 import time
 
-import support
+from harness import support
 
 HOUR = 3600
 DAY = 24 * HOUR

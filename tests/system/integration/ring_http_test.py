@@ -6,7 +6,7 @@ import threading
 import time
 import unittest
 
-import support
+from harness import support
 
 JSON = {"Content-Type": "application/json"}
 MOVE_SECONDS = 90

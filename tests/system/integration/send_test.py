@@ -6,8 +6,7 @@ import random
 import time
 
 import agent_test
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))

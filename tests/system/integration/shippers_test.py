@@ -9,8 +9,7 @@ import shutil
 import subprocess
 import unittest
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 COUNT = 20

@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 
-import support
+from harness import support
 
 BUILD_SECONDS = 1800
 WARNINGS = "-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror"

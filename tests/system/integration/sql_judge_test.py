@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-import support
+from harness import support
 
 BIN = "/usr/lib/postgresql/15/bin"
 QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "300"))

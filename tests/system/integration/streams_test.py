@@ -4,8 +4,7 @@ import hashlib
 import socket
 import time
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 LINES, RATE = 5000, 500

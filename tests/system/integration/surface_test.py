@@ -13,8 +13,7 @@ import time
 import tomllib
 import unittest
 
-import collector
-import support
+from harness import collector, support
 
 RELEASED = ("3b61c2c",)
 DATA = os.path.join(support.REPOSITORY, "tests", "data", "released")

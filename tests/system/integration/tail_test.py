@@ -7,8 +7,7 @@ import shutil
 import subprocess
 import time
 
-import collector
-import support
+from harness import collector, support
 from collector_test import WithCollector
 
 

@@ -5,8 +5,7 @@ import os
 import subprocess
 import time
 
-import collector
-import support
+from harness import collector, support
 
 FAILED, USAGE, PARTIAL = 1, 2, 3
 HEARD_SECONDS = 5  # what is promised for a key's end

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 
-import support
+from harness import support
 
 QUESTION = "SELECT count(n) FROM events WHERE time > now() - interval '1 hour'"
 

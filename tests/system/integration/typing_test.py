@@ -11,8 +11,7 @@ import tempfile
 import termios
 import time
 
-import collector
-import support
+from harness import collector, support
 
 DONE, FAILED, USAGE = 0, 1, 2
 MINUTE = 60

@@ -8,8 +8,7 @@ import stat
 import time
 import unittest
 
-import collector
-import support
+from harness import collector, support
 
 PASSWORD = "correct horse"
 KEY = f"{int(time.time())}:1:cell0:WEB:app:chunk1"

@@ -7,8 +7,7 @@ import re
 import subprocess
 import time
 
-import server
-import support
+from harness import postgres, support
 
 PAGE = os.path.join(support.REPOSITORY, "docs/using/POSTGRESQL.md")
 MODULES = os.path.join(support.REPOSITORY, "build", "postgres-clients")
@@ -22,7 +21,7 @@ def example(language, containing=""):
     return next(block for block in blocks if containing in block)
 
 
-class ClientsTest(server.PostgresTest):
+class ClientsTest(postgres.PostgresTest):
     def test_examples(self):
         node = self.start()
         now = time.time() - 5

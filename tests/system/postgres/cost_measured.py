@@ -7,8 +7,7 @@ import os
 import subprocess
 import time
 
-import server
-import support
+from harness import postgres, support
 
 EVENTS = int(os.environ.get("CARILLON_EVENTS", "400000"))
 SECONDS = 600
@@ -28,7 +27,7 @@ def cpu_seconds(process):
     return (int(fields[11]) + int(fields[12])) / TICK
 
 
-class CostTest(server.PostgresTest):
+class CostTest(postgres.PostgresTest):
     def setUp(self):
         super().setUp()
         self.node = self.start(config="")

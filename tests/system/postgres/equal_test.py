@@ -11,8 +11,7 @@ import math
 import os
 import time
 
-import server
-import support
+from harness import postgres, support
 
 QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "1000"))
 MOST_SECONDS = 80
@@ -194,7 +193,7 @@ ALL_OF_SQL = [
 ]
 
 
-class EqualTest(server.PostgresTest):
+class EqualTest(postgres.PostgresTest):
     def setUp(self):
         super().setUp()
         events = list(make_events(self.random))

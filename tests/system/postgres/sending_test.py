@@ -11,8 +11,7 @@ import time
 
 import psycopg
 
-import server
-import support
+from harness import postgres, support
 
 EVENTS = 3000
 SECONDS = 1200
@@ -47,7 +46,7 @@ AS_A_WHOLE = {
 }
 
 
-class SendingTest(server.PostgresTest):
+class SendingTest(postgres.PostgresTest):
     def setUp(self):
         super().setUp()
         self.node = self.start()

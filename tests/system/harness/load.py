@@ -9,14 +9,11 @@ import ctypes
 import dataclasses
 import http.client
 import json
-import os
 import random
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-import support  # noqa: E402 (found by the line above)
+from harness import support
 
 BUCKET = "events"
 OPERATION_SECONDS = 10  # within which every operation has to succeed, with retries

@@ -8,7 +8,7 @@ import os
 import shutil
 import subprocess
 
-import support
+from harness import support
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNET = 0x40000000

@@ -9,8 +9,7 @@ import subprocess
 import time
 import urllib.parse
 
-import s3_server
-import support
+from harness import s3_server, support
 
 PATH = support.PEERS + os.pathsep + os.environ["PATH"]
 DUCKDB, WEED = (shutil.which(name, path=PATH) for name in ("duckdb", "weed"))

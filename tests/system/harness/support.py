@@ -21,7 +21,7 @@ import time
 import unittest
 import urllib.parse
 
-REPOSITORY = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
+REPOSITORY = os.path.normpath(os.path.join(os.path.realpath(__file__), "..", "..", "..", ".."))
 BINARIES = os.path.join(REPOSITORY, os.environ.get("CARILLON_BIN", "build/release/bin"))
 DAEMON = os.path.join(BINARIES, "carillond")
 CLI = os.path.join(BINARIES, "carillon")

@@ -3,8 +3,7 @@
 The test reaches all nodes all the time: only what is between the nodes is cut.
 """
 
-import cluster
-import namespaces
+from harness import cluster, namespaces
 
 WHY_NOT = namespaces.why_not()
 

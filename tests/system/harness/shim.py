@@ -6,8 +6,7 @@ import shutil
 import struct
 import subprocess
 
-import cluster
-import support
+from harness import cluster, support
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shim.c")
 PAGE_BYTES = 4096

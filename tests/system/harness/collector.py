@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-import support
+from harness import support
 
 COLLECTOR = os.path.join(support.BINARIES, "carillon-collector")
 COMMIT_SECONDS = 30  # the longest an accepted event may take to be read

@@ -3,14 +3,12 @@
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
 import psycopg
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-import support  # noqa: E402
+from harness import support
 
 START_SECONDS = 60
 

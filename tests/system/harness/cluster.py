@@ -6,12 +6,10 @@ import os
 import random
 import signal
 import socket
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-import support  # noqa: E402 (found by the line above)
-from load import (  # noqa: E402,F401 (tests take them from here)
+from harness import support
+from harness.load import (  # noqa: F401 (tests take them from here)
     BUCKET, History, Load, crc32c, now, pause, quantile,
 )
 
