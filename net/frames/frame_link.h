@@ -16,23 +16,9 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "net/frames/frame_connection.h"
-#include "net/tls/tls_door.h"
+#include "net/frames/frame_security.h"
 
 namespace carillon {
-
-// How other ends are spoken to. Never changes.
-struct FrameSecurity {
-  // For a connection that is made now; empty: no TLS.
-  std::function<std::shared_ptr<const TlsContext>()> tls = {};
-  // To no TLS, where none is spoken: while the nodes of a ring are led to TLS.
-  bool falls_back = false;
-  // What every connection says first (FrameKind::kLogin); empty: nothing. Requires: the other ends
-  // know it, as all do that have users.
-  std::string login = {};
-};
-
-// As a server with that door speaks to others of its kind. `door.files` outlives who is given it.
-FrameSecurity SecurityOf(const TlsDoor& door);
 
 // The way to one node: a connection when something is asked, what is under way on it, and what
 // becomes of that when the node does not answer.

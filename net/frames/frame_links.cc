@@ -3,15 +3,23 @@
 #include <utility>
 #include <vector>
 
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "net/frames/frame_link.h"
 
 namespace carillon {
 
+struct FrameLinks::Loop {
+  boost::asio::io_context io{1};
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
+  boost::asio::steady_timer timer{io};  // of io's thread
+};
+
 FrameLinks::FrameLinks(const Options& options)
-    : options_(options),
-      work_(boost::asio::make_work_guard(io_)),
-      timer_(io_),
-      thread_([this] { io_.run(); }) {}
+    : options_(options), loop_(std::make_unique<Loop>()), thread_([this] { loop_->io.run(); }) {}
 
 FrameLinks::~FrameLinks() {
   Stop();
@@ -34,7 +42,7 @@ StatusOr<std::shared_ptr<FrameLink>> FrameLinks::LinkTo(const std::string& addre
     return ResourceExhausted("{} connections to nodes are in use", links_.size());
   }
   return links_
-      .emplace(key, std::make_shared<FrameLink>(&io_, address, options_.max_reply_bytes,
+      .emplace(key, std::make_shared<FrameLink>(&loop_->io, address, options_.max_reply_bytes,
                                                 &options_.security))
       .first->second;
 }
@@ -53,9 +61,9 @@ bool FrameLinks::DropIdleLink() {
 // While something is under way there is a tick to come. Called after the link has become busy.
 void FrameLinks::KeepTicking() {
   if (ticking_.exchange(true)) return;
-  boost::asio::post(io_, [this] {
-    timer_.expires_after(kTick);
-    timer_.async_wait([this](const boost::system::error_code& error) {
+  boost::asio::post(loop_->io, [this] {
+    loop_->timer.expires_after(kTick);
+    loop_->timer.async_wait([this](const boost::system::error_code& error) {
       if (!error) Tick();
     });
   });
@@ -87,9 +95,9 @@ void FrameLinks::Stop() {
     links.swap(links_);
   }
   for (const auto& [key, link] : links) link->Stop(Unavailable("stopped"));
-  boost::asio::post(io_, [this] {
-    timer_.cancel();
-    work_.reset();
+  boost::asio::post(loop_->io, [this] {
+    loop_->timer.cancel();
+    loop_->work.reset();
   });
   if (thread_.joinable()) thread_.join();
 }

@@ -2,19 +2,22 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
 
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-
-#include "net/frames/frame_link.h"
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "base/status.h"
+#include "net/frames/frame.h"
+#include "net/frames/frame_security.h"
 
 namespace carillon {
+
+class FrameLink;
 
 // The ways to many nodes: a connection an address and lane, made when something is asked there.
 // What is asked on one lane does not stand behind what is under way on another.
@@ -38,7 +41,7 @@ class FrameLinks {
   // of a refusal, or why there is none. RESOURCE_EXHAUSTED: too many links. UNAVAILABLE,
   // DEADLINE_EXCEEDED: no answer.
   void Ask(const std::string& address, int lane, FrameKind kind, Rope body, Duration timeout,
-           FrameLink::Done done, NodeMark wanted = NodeMark::kNone);
+           std::function<void(StatusOr<SharedBytes>)> done, NodeMark wanted = NodeMark::kNone);
 
   // Ends what is under way with UNAVAILABLE, and whatever is asked later. Returns when every
   // `done` has been called.
@@ -47,15 +50,15 @@ class FrameLinks {
   std::size_t size() const;
 
  private:
+  struct Loop;  // keeps Asio out of this header
+
   StatusOr<std::shared_ptr<FrameLink>> LinkTo(const std::string& address, int lane);
   bool DropIdleLink();
   void KeepTicking();
   void Tick();
 
   const Options options_;
-  boost::asio::io_context io_{1};
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_;
-  boost::asio::steady_timer timer_;  // of io_'s thread
+  const std::unique_ptr<Loop> loop_;
   std::atomic<bool> ticking_{false};
 
   mutable std::mutex mutex_;

@@ -5,6 +5,7 @@
 #include "server/api/codec.h"
 #include "server/api/ring_codec.h"
 #include "server/api/unary_call.h"
+#include "server/node/node.h"
 
 namespace carillon {
 namespace {

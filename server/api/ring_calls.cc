@@ -11,6 +11,7 @@
 #include "server/api/ring_change_call.h"
 #include "server/api/ring_codec.h"
 #include "server/api/unary_call.h"
+#include "server/node/node.h"
 #include "server/node/node_view.h"
 
 namespace carillon {

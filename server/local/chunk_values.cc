@@ -1,6 +1,7 @@
 #include "server/local/chunk_values.h"
 
 #include "base/chunk/chunk_codec.h"
+#include "server/shell/node_loop.h"
 
 namespace carillon {
 

@@ -10,9 +10,11 @@
 
 #include "base/chunk/dictionary_cache.h"
 #include "base/chunk_info.h"
-#include "server/shell/node_loop.h"
+#include "server/node/input.h"
 
 namespace carillon {
+
+class NodeLoop;
 
 // Values of chunks, asked of the node and so of whichever member has them. The caller waits.
 class ChunkValues {

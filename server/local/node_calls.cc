@@ -8,6 +8,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/second_digest.h"
 #include "server/local/chunk_values.h"
+#include "server/shell/node_loop.h"
 
 namespace carillon {
 namespace {

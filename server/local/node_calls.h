@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "query/view.h"
-#include "server/shell/node_loop.h"
+#include "server/node/effects.h"
 
 // Calls of this node by threads that may wait for the answer: its clients' calls, without a client.
 namespace carillon {
+
+class NodeLoop;
 
 // `dc`: empty for all.
 StatusOr<SecondsAnswer> ListSeconds(NodeLoop* node, const std::string& bucket,

@@ -8,6 +8,7 @@
 #include "base/json_writer.h"
 #include "net/frames/call.h"
 #include "server/members/activity_report.h"
+#include "server/node/node.h"
 #include "server/node/node_view.h"
 
 namespace carillon {

@@ -24,6 +24,7 @@
 #include "server/node/losses.h"
 #include "server/node/member_clocks.h"
 #include "server/node/node_mutations.h"
+#include "server/node/node_options.h"
 #include "server/node/plan_sizes.h"
 #include "server/node/put_coordinator.h"
 #include "server/node/range_coordinator.h"
@@ -35,22 +36,6 @@
 #include "server/node/watermarks.h"
 
 namespace carillon {
-
-struct NodeOptions {
-  NodeId self;
-  BootId boot{.counter = 1, .id = 1};
-  std::uint64_t random_seed = 1;
-  std::uint64_t max_future_seconds = 300;                // of an epoch that is written
-  std::size_t max_requests = 20'000;                     // at once; beyond: RESOURCE_EXHAUSTED
-  std::size_t max_value_bytes = std::size_t{512} << 20;  // of puts under way
-  AdmissionLimits puts;                                  // of clients
-  std::string address;                                   // of this node; empty: not to be told
-  std::size_t max_moving = 8;                            // partitions between two homes at once
-  RegisterOptions ring;
-  SwimOptions swim;
-  SyncScheduleOptions sync;
-  NodeMutations mutations;  // for tests
-};
 
 struct NodeCounters {
   std::uint64_t requests = 0;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/node/node.h"
+
 namespace carillon {
 namespace {
 

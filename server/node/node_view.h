@@ -2,9 +2,10 @@
 
 #include "ring/change_plan.h"
 #include "ring/cluster_view.h"
-#include "server/node/node.h"
 
 namespace carillon {
+
+class Node;
 
 // What `node` sees of its cluster at `now`, with the newest `history` records. Cost: O(members).
 ClusterView ViewOf(const Node& node, Instant now, std::size_t history);

@@ -4,6 +4,7 @@
 
 #include "base/flush_scope.h"
 #include "base/log.h"
+#include "server/node/node.h"
 #include "server/shell/claim_writes.h"
 
 namespace carillon {

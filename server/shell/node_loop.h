@@ -15,7 +15,8 @@
 
 #include "base/clock.h"
 #include "server/access/request_trace.h"
-#include "server/node/node.h"
+#include "server/node/effects.h"
+#include "server/node/input.h"
 #include "server/shell/changed_hours.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/peer_sink.h"
@@ -24,6 +25,10 @@
 #include "server/shell/store_threads.h"
 
 namespace carillon {
+
+class Node;
+struct NodeCounters;
+struct Transfer;
 
 // Takes the items of a stream. Calls come one at a time, in order, from any thread, and must not
 // block; OnEnd is the last.

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "ring/ring_summary.h"
 #include "ring/ring_warnings.h"
+#include "server/node/node.h"
 #include "server/node/node_view.h"
 #include "server/shell/start_files.h"
 #include "server/shell/store_effects.h"

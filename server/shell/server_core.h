@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "server/access/access_gate.h"
+#include "server/node/node_options.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/node_loop.h"

@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/chunk/chunk_codec.h"
+#include "server/node/node.h"
 #include "tests/unit/server/http/http_fixture.h"
 
 namespace carillon {

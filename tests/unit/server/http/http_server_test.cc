@@ -7,6 +7,7 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_trainer.h"
+#include "server/node/node.h"
 #include "tests/unit/server/http/http_fixture.h"
 
 namespace carillon {

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "server/node/node.h"
 #include "server/shell/node_loop.h"
 #include "tests/unit/storage/memory_store.h"
 

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/ids.h"
+#include "ring/boot_id.h"
+#include "ring/ring_register.h"
+#include "ring/swim.h"
+#include "server/node/admission.h"
+#include "server/node/node_mutations.h"
+#include "server/node/sync_schedule.h"
+
+namespace carillon {
+
+struct NodeOptions {
+  NodeId self;
+  BootId boot{.counter = 1, .id = 1};
+  std::uint64_t random_seed = 1;
+  std::uint64_t max_future_seconds = 300;                // of an epoch that is written
+  std::size_t max_requests = 20'000;                     // at once; beyond: RESOURCE_EXHAUSTED
+  std::size_t max_value_bytes = std::size_t{512} << 20;  // of puts under way
+  AdmissionLimits puts;                                  // of clients
+  std::string address;                                   // of this node; empty: not to be told
+  std::size_t max_moving = 8;                            // partitions between two homes at once
+  RegisterOptions ring;
+  SwimOptions swim;
+  SyncScheduleOptions sync;
+  NodeMutations mutations;  // for tests
+};
+
+}  // namespace carillon
