@@ -31,7 +31,7 @@ Status BatchReader::Read(const TakenBatch& batch,
             failure = each(key, *std::move(value));
           } else if (code == StatusCode::kDataLoss || code == StatusCode::kNotFound) {
             ++*damaged;
-            PrintError(fmt::format("{} is left out: {}", ToString(key), Explain(value.status())));
+            PrintError(fmt::format("skipped {}: {}", ToString(key), Explain(value.status())));
           } else {
             failure = value.status();
           }

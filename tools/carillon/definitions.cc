@@ -65,7 +65,7 @@ StatusOr<std::vector<Definition>> ReadDefinitions(Client* client, const std::str
 Status Define(Client* client, const std::string& bucket, const std::string& type,
               const std::string& subtype, const std::string& line) {
   if (!simdjson::validate_utf8(line)) {
-    return InvalidArgument("{} {} has a text that is not UTF-8", type, subtype);
+    return InvalidArgument("{} {} contains a string that is not valid UTF-8", type, subtype);
   }
   constexpr std::uint64_t kForever = 0;
   const Status made = client->CreateBucket(bucket, {.ttl_seconds = kForever}).status();

@@ -44,7 +44,7 @@ StatusOr<DefinedGroup> FindGroup(Client* client, const std::string& name) {
     names += (names.empty() ? "" : ", ") + one.group.name;
   }
   return NotFound("no group '{}': {}", name,
-                  names.empty() ? "there is none yet" : "there are " + names);
+                  names.empty() ? "no groups exist" : "existing groups: " + names);
 }
 
 Status DefineGroup(Client* client, const Group& group) {
@@ -54,9 +54,8 @@ Status DefineGroup(Client* client, const Group& group) {
     return one.group.name == group.name;
   });
   if (is_new && all.size() >= kMaxGroups) {
-    return ResourceExhausted(
-        "there are {} groups, and no more are possible: carillon group list, carillon group remove",
-        all.size());
+    return ResourceExhausted("too many groups: {} exist; remove one with carillon group remove",
+                             all.size());
   }
   constexpr std::uint64_t kLately = 86'400;  // seconds
   const std::uint64_t now = Now().value();

@@ -8,7 +8,7 @@
 namespace carillon {
 
 StatusOr<std::string> RandomBytes(std::size_t size) {
-  if (sodium_init() < 0) return Unavailable("there are no random bytes");
+  if (sodium_init() < 0) return Unavailable("cannot initialize the random number generator");
   std::string bytes(size, '\0');
   randombytes_buf(bytes.data(), bytes.size());
   return bytes;

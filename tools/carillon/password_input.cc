@@ -64,8 +64,8 @@ StatusOr<std::string> NewPassword(const std::string& user, const std::string& fi
   }
   ASSIGN_OR_RETURN(std::string password, AskPassword(fmt::format("Password for {}: ", user)));
   RETURN_IF_ERROR(CheckNewPassword(password));
-  ASSIGN_OR_RETURN(const std::string again, AskPassword("Once more: "));
-  if (password != again) return InvalidArgument("the two passwords differ");
+  ASSIGN_OR_RETURN(const std::string again, AskPassword("Repeat the password: "));
+  if (password != again) return InvalidArgument("the passwords do not match");
   return password;
 }
 

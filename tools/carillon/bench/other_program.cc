@@ -55,14 +55,14 @@ StatusOr<int> StartProgram(const std::vector<std::string>& arguments, const std:
   pid_t pid = 0;
   const int error = ::posix_spawnp(&pid, argv[0], &files, nullptr, argv.data(), environ);
   (void)::posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return Unavailable("{} cannot be started", arguments.front());
+  if (error != 0) return Unavailable("cannot start {}", arguments.front());
   return pid;
 }
 
 StatusOr<ProgramResult> RunProgram(const std::vector<std::string>& arguments,
                                    const std::string& input, const std::string& log) {
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return Unavailable("no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) return Unavailable("cannot create a pipe");
   const StatusOr<int> pid = StartProgram(arguments, input, ends[1], log);
   (void)::close(ends[1]);
   ProgramResult result;

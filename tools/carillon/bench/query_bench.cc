@@ -231,7 +231,7 @@ StatusOr<QueryFigure> Measure(const Question& question, Answerer* answerer, Coun
     if (right->empty()) *right = answer.counts;
     return answer.counts == *right
                ? OkStatus()
-               : DataLoss("{}: {} counted differently", question.name, answerer->name());
+               : DataLoss("{}: {} returned a different count", question.name, answerer->name());
   };
   RETURN_IF_ERROR(ask(&figure.cpu_seconds, &figure.seconds));
   RETURN_IF_ERROR(ask(&figure.again_cpu_seconds, &figure.again_seconds));
@@ -244,7 +244,7 @@ StatusOr<std::vector<QueryFigure>> RunQueryBench(
     const QueryBenchOptions& options, const std::function<void(std::string_view)>& progress) {
   ASSIGN_OR_RETURN(const auto directory, TemporaryDirectory::Make(options.directory));
   const std::string lines = directory->path() + "/events.ndjson";
-  progress("making events");
+  progress("generating events");
   {
     Random random(1);
     std::ofstream file(lines);
@@ -252,9 +252,9 @@ StatusOr<std::vector<QueryFigure>> RunQueryBench(
     for (std::uint64_t i = 0; i < options.events; ++i) {
       file << MakeEvent(first + i * kSeconds / options.events, &random) << '\n';
     }
-    if (!file.flush()) return Unavailable("{} cannot be written", lines);
+    if (!file.flush()) return Unavailable("cannot write {}", lines);
   }
-  progress("storing them");
+  progress("storing events");
   std::vector<std::unique_ptr<Answerer>> all;
   ASSIGN_OR_RETURN(all.emplace_back(), Nodes::Start(options, lines));
   if (IsOnPath("duckdb")) all.push_back(std::make_unique<DuckDb>(directory->path(), lines));

@@ -33,8 +33,8 @@ StatusOr<LocalZone> LocalZone::Parse(std::string_view text) {
   const std::string name(text);
   if (!IsInDatabase(name)) {
     return InvalidArgument(
-        "zone '{}' is not known here: want +02:00, or a name such as "
-        "Europe/Berlin, which needs the package tzdata",
+        "unknown time zone '{}': use an offset such as +02:00, or a name such as Europe/Berlin "
+        "(names need the package tzdata)",
         text);
   }
   ::setenv("TZ", name.c_str(), 1);

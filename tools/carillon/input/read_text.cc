@@ -99,7 +99,7 @@ class ConvertedSource final : public ByteSource {
       const bool bad = iconv(converter_, &in, &left, &out, &room) == kFailed && errno == EILSEQ;
       waiting_.erase(0, waiting_.size() - left);
       if (room < size) return size - room;
-      if (bad) return DataLoss("no {} before byte {}", encoding_, position());
+      if (bad) return DataLoss("invalid {} before byte {}", encoding_, position());
       const std::size_t rest = waiting_.size();
       waiting_.resize(rest + kBlockBytes);
       const StatusOr<std::size_t> got = source_->Read(waiting_.data() + rest, kBlockBytes);
@@ -107,7 +107,7 @@ class ConvertedSource final : public ByteSource {
       if (!got.ok()) return got;
       if (*got == 0 && rest > 0) {
         waiting_.clear();
-        return DataLoss("{} ends within a character", encoding_);
+        return DataLoss("{} input ends in the middle of a character", encoding_);
       }
       if (*got == 0) return 0;
     }
@@ -127,7 +127,7 @@ StatusOr<std::unique_ptr<ByteSource>> Decode(std::unique_ptr<HeadSource> source)
     if (!source->head().starts_with(encoding.mark)) continue;
     const iconv_t converter = iconv_open("UTF-8", encoding.name);
     if (converter == iconv_t(-1)) {
-      return InvalidArgument("is in {}, which is not known here: iconv -t UTF-8 makes it readable",
+      return InvalidArgument("encoding {} is not supported: convert the file with iconv -t UTF-8",
                              encoding.name);
     }
     source->Skip(encoding.mark.size());
@@ -142,15 +142,15 @@ StatusOr<std::unique_ptr<ByteSource>> Open(std::unique_ptr<ByteSource> source, i
   const std::string_view head = file->head();
   for (const Compression& packing : kForeign) {
     if (head.starts_with(packing.magic)) {
-      return InvalidArgument("is packed with {}: {} | carillon load --source FILE -", packing.name,
-                             packing.command);
+      return InvalidArgument("{} files are not supported: use {} | carillon load --source FILE -",
+                             packing.name, packing.command);
     }
   }
   const bool is_gzip = head.starts_with("\x1F\x8B");
   const bool is_zstd = head.starts_with("\x28\xB5\x2F\xFD");
   const bool is_archive = IsArchive(head);
   if (!is_gzip && !is_zstd && !is_archive) return Decode(std::move(file));
-  if (layers == 0) return InvalidArgument("is packed more than {} times", kMaxLayers);
+  if (layers == 0) return InvalidArgument("more than {} layers of compression", kMaxLayers);
   if (is_gzip) return Open(Gunzip(std::move(file)), layers - 1);
   if (is_zstd) return Open(Unzstd(std::move(file)), layers - 1);
   return Unarchive(std::move(file), [layers](std::unique_ptr<ByteSource> entry) {

@@ -126,9 +126,9 @@ class TableReader final : public RecordReader {
       Record record{.text = *row, .source = *row, .line = row_line_};
       if (Trim(*row).empty()) continue;
       if (too_long_) {
-        record.problem = InvalidArgument("a row of more than {} bytes", kMaxEventBytes);
+        record.problem = InvalidArgument("row is longer than {} bytes", kMaxEventBytes);
       } else if (row_line_ <= shape_.lines_before) {
-        record.problem = InvalidArgument("a line before the names of the columns");
+        record.problem = InvalidArgument("line comes before the header row");
       } else if (names_.empty()) {
         SetNames(*row);
         continue;
@@ -189,7 +189,8 @@ class TableReader final : public RecordReader {
       if (value_.empty()) continue;
       if (column >= names_.size()) {
         json_.append(kTextPadding, '\0');
-        return InvalidArgument("more values than the {} columns have names", names_.size());
+        return InvalidArgument("row has more values than the {} columns of the header",
+                               names_.size());
       }
       if (json_.size() > 1) json_ += ',';
       json_ += names_[column];

@@ -88,7 +88,7 @@ class ArchiveSource final : public ByteSource {
   Status Failure() const {
     if (!failure_.ok()) return failure_;
     const char* why = ::archive_error_string(archive_.get());
-    return DataLoss("cannot be unpacked, before byte {}: {}", position(),
+    return DataLoss("cannot be unpacked before byte {}: {}", position(),
                     why != nullptr ? why : "damaged");
   }
 
@@ -107,7 +107,7 @@ class ArchiveSource final : public ByteSource {
       if (::archive_entry_filetype(entry) != AE_IFREG) continue;
       if (name != nullptr && IsOfAFinder(name)) continue;
       if (name != nullptr && name == std::string_view("[Content_Types].xml")) {
-        return InvalidArgument("is a document of an office program: save its table as CSV");
+        return InvalidArgument("office documents are not supported: save the table as CSV");
       }
       ASSIGN_OR_RETURN(file_, open_(std::make_unique<File>(this)));
       return true;

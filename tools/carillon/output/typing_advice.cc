@@ -135,10 +135,10 @@ class Walk {
     std::optional<std::string> meant = OtherWord(word, verbs);
     if (!meant) meant = AsVerbBelow(word);
     if (!meant) meant = NearestSpelling(word, verbs);
-    const std::string why = fmt::format("{} verb '{}'", HasNo(), word);
+    const std::string why = fmt::format("{} command '{}'", HasNo(), word);
     constexpr std::size_t kFew = 16;
     if (verbs.size() > kFew) return why + Ask(meant);
-    return fmt::format("{}{} It has {}", why, meant ? Ask(meant) : ".", fmt::join(verbs, ", "));
+    return fmt::format("{}{} Commands: {}", why, meant ? Ask(meant) : ".", fmt::join(verbs, ", "));
   }
 
   // `behind`: the words behind it.
@@ -148,8 +148,8 @@ class Walk {
       std::vector<std::string> flags;
       if (verb != nullptr) AppendFlags(*verb, &flags);
       if (Has(flags, flag)) {
-        return fmt::format("{} flag {}: it stands behind its verb, as in {} {}", HasNo(), flag,
-                           word, flag);
+        return fmt::format("{} flag {}: put it after the command, as in {} {}", HasNo(), flag, word,
+                           flag);
       }
     }
     std::vector<std::string> flags;
@@ -184,7 +184,7 @@ std::string_view FlagOf(std::string_view word) {
 std::optional<std::string> AdviseOnWhatIsMissing(const Walk& walk, std::size_t given) {
   const CommandNode& node = walk.node();
   if (node.needs_command) {
-    return fmt::format("{} needs a verb: {}", walk.typed(), fmt::join(VerbsOf(node), ", "));
+    return fmt::format("{} needs a command: {}", walk.typed(), fmt::join(VerbsOf(node), ", "));
   }
   if (given >= node.arguments.size() || !node.arguments[given].required) return std::nullopt;
   const CommandNode::Argument& missing = node.arguments[given];
@@ -235,7 +235,7 @@ std::optional<std::string> AdviseOnTyping(const CommandNode& root,
     } else {
       const auto& places = walk.node().arguments;
       const bool has_place = given < places.size() || (!places.empty() && places.back().repeats);
-      if (!has_place) return fmt::format("{} has no place for '{}'", walk.typed(), word);
+      if (!has_place) return fmt::format("{}: unexpected argument '{}'", walk.typed(), word);
       ++given;
     }
   }

@@ -294,7 +294,7 @@ StatusOr<Activity> ParseActivity(std::string_view json) {
   const simdjson::padded_string padded(json);
   dom::array members;
   if (parser.parse(padded).get(members) != simdjson::SUCCESS) {
-    return DataLoss("what members do is no JSON");
+    return DataLoss("the members' activity report is not valid JSON");
   }
   Activity activity;
   for (const dom::element& element : members) {
@@ -331,7 +331,7 @@ std::string TopText(const TopView& view, const Screen& screen) {
               CountText(rates.requests), EachText(rates), BytesText(rates.bytes_in),
               BytesText(rates.bytes_out)});
   }
-  text += uses.rows() > 0 ? "\n" + uses.Render() : "\nno client asks for anything\n";
+  text += uses.rows() > 0 ? "\n" + uses.Render() : "\nno client requests\n";
   const std::string slowest = SlowestText(top, slow, screen.columns);
   if (!slowest.empty()) text += "\n" + slowest;
   return FitTo(screen, text);

@@ -28,18 +28,21 @@ std::string UpgradeText(const ClusterView& view) {
   const std::string_view works_as = VersionOfLevel(state.level);
   std::string text = table.Render() + "\n";
   if (state.level >= kNewestLevel) {
-    return text + fmt::format("the ring works as version {}: nothing is to be done\n", works_as);
-  }
-  text += fmt::format("the ring works as version {}: every member can go back to it\n", works_as);
-  if (IsOfFirstVersion(view)) {
     return text +
-           fmt::format("{} does not know what the others run: ask a member that is upgraded\n",
-                       NameOf(state, view.viewer));
+           fmt::format("the cluster works as version {}: the upgrade is finished\n", works_as);
+  }
+  text += fmt::format("the cluster works as version {}: every member can be downgraded to it\n",
+                      works_as);
+  if (IsOfFirstVersion(view)) {
+    return text + fmt::format(
+                      "{} does not know the versions of the other members: connect to an upgraded "
+                      "member\n",
+                      NameOf(state, view.viewer));
   }
   const std::vector<std::string> missing = MissingForLevel(view, kNewestLevel);
   for (const std::string& one : missing) text += fmt::format("missing: {}\n", one);
   if (missing.empty()) {
-    text += "next: carillon ring upgrade --finish; after it no member can go back\n";
+    text += "next: carillon ring upgrade --finish; after that, no member can be downgraded\n";
   }
   return text;
 }
@@ -67,8 +70,10 @@ std::string UpgradeHint(const ClusterView& view) {
   std::size_t newer = 0;
   for (const MemberHealth& health : view.health) newer += health.level > state.level ? 1 : 0;
   if (newer == 0) return {};
-  return fmt::format("the ring works as version {}, {} of {} can do more: carillon ring upgrade\n",
-                     VersionOfLevel(state.level), newer, Counted(state.members.size(), "member"));
+  return fmt::format(
+      "the cluster works as version {}, but a newer version is on {} of {}: carillon ring "
+      "upgrade\n",
+      VersionOfLevel(state.level), newer, Counted(state.members.size(), "member"));
 }
 
 }  // namespace carillon

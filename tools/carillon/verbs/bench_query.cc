@@ -43,16 +43,16 @@ std::string InTable(const std::vector<QueryFigure>& figures) {
 void AddBenchQuery(Command* bench, Session* session) {
   auto options = std::make_shared<QueryBenchOptions>();
   Command verb = bench->AddVerb(
-      {"query", "", "Questions in SQL, beside DuckDB and ClickHouse over the same events",
+      {"query", "", "Compare SQL queries with DuckDB and ClickHouse on the same events",
        "  carillon bench query --events 10000000\n\n"
-       "Starts nodes of its own on loopback. `duckdb`, and `clickhouse-server` with its client,\n"
-       "are asked the same if they are on PATH; they read the events as lines of JSON."});
-  verb.Value("--events", &options->events, "how many, of about 270 bytes");
-  verb.Value("--local", &options->nodes, "so many nodes");
-  verb.Value("--dir", &options->directory, "temporary data goes here");
+       "Starts its own nodes on loopback. If `duckdb`, or `clickhouse-server` and its client,\n"
+       "are on PATH, they run the same queries. They read the events as lines of JSON."});
+  verb.Value("--events", &options->events, "number of events, each about 270 bytes");
+  verb.Value("--local", &options->nodes, "number of nodes");
+  verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {
     if (options->events == 0 || options->nodes == 0) {
-      return UsageError(InvalidArgument("a count of 0"));
+      return UsageError(InvalidArgument("--events and --local must be at least 1"));
     }
     const bool terminal = IsTerminal(2);
     const auto progress = [terminal](std::string_view text) {

@@ -32,8 +32,7 @@ Status CheckUnused(ClusterAdmin* admin, const std::string& bucket) {
     return FailedPrecondition("events of other buckets cannot be read without bucket '{}'", bucket);
   }
   if (bucket.starts_with("claims-")) {
-    return FailedPrecondition("collectors remember in bucket '{}' which events they have had",
-                              bucket);
+    return FailedPrecondition("collectors need bucket '{}' to detect duplicate events", bucket);
   }
   ASSIGN_OR_RETURN(const auto tenants, admin->Tenants());
   std::vector<std::string> users;
@@ -90,7 +89,7 @@ Status RemoveChunks(Client* client, const std::string& bucket) {
         RemoveRange(client, {.bucket = bucket, .range = kAllTime}, [](const RemovedSoFar&) {}));
     if (removed.chunks == 0 && !is_first) return OkStatus();
     if (stop.WaitUntil(SystemClock().Now() + kPause)) {
-      return Cancelled("bucket {} is closed, and some of it is removed: do it again", bucket);
+      return Cancelled("bucket {} is closed and partly removed: run the command again", bucket);
     }
   }
 }
@@ -100,7 +99,7 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   RETURN_IF_ERROR(session->FindBucket(name).status());
   const Status as_view = FindView(client, name).status();
-  if (as_view.ok()) return FailedPrecondition("{0} is a view: carillon view remove {0}", name);
+  if (as_view.ok()) return FailedPrecondition("{0} is a view: use carillon view remove {0}", name);
   if (as_view.code() != StatusCode::kNotFound) return as_view;
   // Before the question. RemoveBucket looks again after it.
   RETURN_IF_ERROR(CheckUnused(admin, name));
@@ -111,7 +110,7 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
     if (!IsTerminal(0)) {
       return FailedPrecondition("nothing was removed: add --yes to remove {}", what);
     }
-    if (!Confirm(fmt::format("Remove {}, for good?", what))) {
+    if (!Confirm(fmt::format("Permanently remove {}?", what))) {
       return Cancelled("nothing was removed");
     }
   }
@@ -144,13 +143,13 @@ void AddBucketRemove(Command* bucket, Session* session) {
   };
   auto options = std::make_shared<Options>();
   Command verb = bucket->AddVerb(
-      {"remove", "", "Remove a bucket and all that is in it, for good",
-       "Asks first; in scripts it needs --yes. A bucket that is made anew under its name is "
-       "empty.\n"
-       "When it was interrupted, do it again: until then the bucket takes nothing new.\n\n"
+      {"remove", "", "Permanently remove a bucket and its events",
+       "Asks for confirmation; scripts need --yes. A new bucket with the same name starts\n"
+       "empty. If the command is interrupted, run it again: until then the bucket refuses\n"
+       "writes.\n\n"
        "  carillon bucket remove archive"});
   verb.Positional("NAME", &options->name, "the bucket", Names::kBuckets);
-  verb.Flag("--yes", &options->yes, "do not ask");
+  verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunRemove(session, options->name, options->yes); });
 }
 

@@ -27,15 +27,16 @@ constexpr char kGossipKey[] = "gossip.key";
 const VerbText kCertsText = {
     .name = "certs",
     .group = kForAdmins,
-    .description = "Make the certificates with which nodes and users speak TLS",
+    .description = "Create TLS certificates for nodes and users",
     .examples =
-        "Three nodes, from nothing:\n\n"
+        "To set up a new cluster:\n\n"
         "  carillon certs init\n"
         "  carillon certs node n1 --host 10.0.0.1\n"
         "  scp -r certs/n1 10.0.0.1:certs      and there:  carillond --certs certs ...\n\n"
-        "Each folder has what its owner needs; the authority's key, certs/ca.key, stays where it\n"
-        "was made. A company's own authority works too: a node's certificate is for its hosts and\n"
-        "has the name node:NAME, a user's has user:NAME.",
+        "Each directory contains the files that one node or user needs. Do not copy the key of\n"
+        "the certificate authority, certs/ca.key. You can also use your own authority: a node's\n"
+        "certificate lists its hosts and has the name node:NAME, and a user's certificate has\n"
+        "the name user:NAME.",
 };
 
 struct CertsOptions {
@@ -89,8 +90,9 @@ StatusOr<KeyPair> ReadAuthority(const fs::path& directory) {
   const fs::path certificate = directory / "ca.crt";
   std::error_code ignored;  // what cannot be looked at is not there
   if (!fs::exists(certificate, ignored)) {
-    return FailedPrecondition("{} is missing: carillon certs init makes an authority",
-                              certificate.string());
+    return FailedPrecondition(
+        "{} is missing: create a certificate authority with carillon certs init",
+        certificate.string());
   }
   ASSIGN_OR_RETURN(authority.certificate, Read(certificate));
   ASSIGN_OR_RETURN(authority.key, Read(directory / "ca.key"));
@@ -102,12 +104,12 @@ Status Issue(const CertsOptions& options, const fs::path& folder, const std::str
   const fs::path directory(options.directory);
   ASSIGN_OR_RETURN(const KeyPair authority, ReadAuthority(directory));
   const fs::path certificate = folder / (owner + ".crt");
-  if (options.days == 0) return InvalidArgument("--days: at least 1");
+  if (options.days == 0) return InvalidArgument("--days must be at least 1");
   std::error_code ignored;  // as above
   if (fs::exists(certificate, ignored) && !options.again) {
     return MakeStatus(
         StatusCode::kAlreadyExists,
-        fmt::format("{} is there already: --again makes it anew", certificate.string()));
+        fmt::format("{} already exists: use --again to replace it", certificate.string()));
   }
   ASSIGN_OR_RETURN(const KeyPair made,
                    MakeCertificate(authority, {.name = owner + ":" + options.name,
@@ -123,9 +125,10 @@ Outcome RunInit(Session* session, const CertsOptions& options) {
   const fs::path directory(options.directory);
   std::error_code ignored;  // as above
   if (fs::exists(directory / "ca.crt", ignored)) {
-    return MakeStatus(StatusCode::kAlreadyExists,
-                      fmt::format("{} has an authority already: its nodes would believe no other",
-                                  directory.string()));
+    return MakeStatus(
+        StatusCode::kAlreadyExists,
+        fmt::format("{} already has a certificate authority: its nodes would not trust a new one",
+                    directory.string()));
   }
   ASSIGN_OR_RETURN(
       const KeyPair made,
@@ -137,7 +140,7 @@ Outcome RunInit(Session* session, const CertsOptions& options) {
   const fs::path admin = directory / "user-admin";
   RETURN_IF_ERROR(Issue({.directory = options.directory, .name = "admin"}, admin, "user"));
   return session->out().Write(
-      fmt::format("an authority is in {0}; keep {0}/ca.key to yourself\n"
+      fmt::format("created a certificate authority in {0}; keep {0}/ca.key secret\n"
                   "for you:   export CARILLON_CERTS={1}\n"
                   "a node:    carillon certs node n1 --host HOST\n",
                   directory.string(), admin.string()));
@@ -146,7 +149,8 @@ Outcome RunInit(Session* session, const CertsOptions& options) {
 Outcome RunNode(Session* session, CertsOptions options) {
   if (const Status name = CheckName("NAME", options.name); !name.ok()) return UsageError(name);
   if (options.hosts.empty()) {
-    return UsageError(InvalidArgument("--host: say at which names and addresses it is reached"));
+    return UsageError(
+        InvalidArgument("--host is required: give the node's host names and addresses"));
   }
   // Who is on the machine itself asks there.
   for (const char* own : {"localhost", "127.0.0.1", "::1"}) {
@@ -204,28 +208,29 @@ void AddCerts(CommandParser* parser, Session* session) {
   auto options = std::make_shared<CertsOptions>();
   const auto add = [&](const VerbText& text) {
     Command verb = certs.AddVerb(text);
-    verb.Value("--dir", &options->directory, "folder of the authority (certs)");
+    verb.Value("--dir", &options->directory, "directory of the certificate authority (certs)");
     return verb;
   };
   const auto add_owner = [&](Command* verb) {
-    verb->Positional("NAME", &options->name, "whom it is for");
-    verb->Value("--days", &options->days, fmt::format("how long it is good ({})", kDays));
-    verb->Flag("--again", &options->again, "make anew what is there");
+    verb->Positional("NAME", &options->name, "name of the node or user");
+    verb->Value("--days", &options->days,
+                fmt::format("days until the certificate expires ({})", kDays));
+    verb->Flag("--again", &options->again, "replace an existing certificate");
   };
-  add({"init", "", "Make an authority, which signs for one cluster, and what its admin needs",
+  add({"init", "", "Create a cluster's certificate authority and an admin certificate",
        "  carillon certs init"})
       .OnRun([=] { return RunInit(session, *options); });
-  Command node = add({"node", "", "Make what a node needs",
+  Command node = add({"node", "", "Create a node's certificate and key",
                       "  carillon certs node n1 --host 10.0.0.1 --host n1.example.com"});
   add_owner(&node);
-  node.Values("--host", &options->hosts, "name or IP at which it is reached; again for more");
+  node.Values("--host", &options->hosts, "host name or IP address of the node; repeat for more");
   node.OnRun([=] { return RunNode(session, *options); });
-  Command user = add({"user", "", "Make what a user or a program needs",
-                      "Who shows it is that user, without a password.\n\n"
+  Command user = add({"user", "", "Create a certificate and key for a user or a program",
+                      "A client with this certificate logs in as the user, without a password.\n\n"
                       "  carillon certs user admin"});
   add_owner(&user);
   user.OnRun([=] { return RunUser(session, *options); });
-  add({"list", "", "Show the certificates of a folder, and when they expire",
+  add({"list", "", "List the certificates in a directory, and when they expire",
        "  carillon certs list --dir /etc/carillon/certs"})
       .OnRun([=] { return RunList(session, *options); });
 }

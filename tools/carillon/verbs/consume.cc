@@ -19,18 +19,17 @@ namespace {
 const VerbText kConsumeText = {
     .name = "consume",
     .group = kForDashboards,
-    .description = "Get each event once, shared with the other members of a group",
+    .description = "Read events as a member of a consumer group",
     .examples =
-        "Members of a group share the events of a bucket, two seconds after their second. They "
-        "come\n"
-        "and go; whoever is there goes on where the group is. The first one makes the group.\n\n"
-        "With --exec, CMD gets some events on its standard input, and they are done when it exits\n"
-        "with 0: at least once. Otherwise they are tried again. CARILLON_BATCH is the same each "
-        "time\n"
-        "the same events come. Without --exec, events are done before they are printed: at most "
-        "once.\n\n"
-        "Late events come as soon as they are seen. With --with-key each event has the key of its\n"
-        "chunk, and {\"removed\":\"KEY\"} says that events were deleted.\n\n"
+        "The members of a group share the events of a bucket. Events arrive two seconds after\n"
+        "their second ends. Members can join and leave at any time, and continue from the\n"
+        "group's position. The first member creates the group.\n\n"
+        "With --exec, delivery is at least once. CMD gets a batch of events on its standard\n"
+        "input. The batch is done when CMD exits with 0, and is retried otherwise. A retried\n"
+        "batch has the same CARILLON_BATCH. Without --exec, delivery is at most once: a batch\n"
+        "is done before it is printed.\n\n"
+        "Late events are delivered as soon as they are found. With --with-key, each event has\n"
+        "the key of its chunk, and {\"removed\":\"KEY\"} reports that events were deleted.\n\n"
         "  carillon consume billing --type ORDER --exec ./bill.py\n"
         "  carillon consume billing --from -1d | jq .price",
 };
@@ -139,7 +138,7 @@ class Consumer {
         fmt::format("export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
                     options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
     std::FILE* const to = ::popen(command.c_str(), "w");
-    if (to == nullptr) return Unavailable("a shell cannot be started");
+    if (to == nullptr) return Unavailable("cannot start a shell");
     // A command may end before it has read all: its exit code counts. What stood in a buffer then
     // would make pclose fail.
     (void)std::setvbuf(to, nullptr, _IONBF, 0);
@@ -175,11 +174,11 @@ StatusOr<Group> OpenGroup(Session* session, Client* client, const ConsumeOptions
     }
     if (!options.from.empty()) {
       PrintError(
-          fmt::format("group {} goes on where it is; to begin again: carillon group reset {} "
-                      "--to {}",
+          fmt::format("group {} continues from its position; to change the position: carillon "
+                      "group reset {} --to {}",
                       group.name, group.name, options.from));
     }
-    if (group.files) return InvalidArgument("group {} is one of carillon export", group.name);
+    if (group.files) return InvalidArgument("group {} belongs to carillon export", group.name);
     return group;
   }
   if (found.status().code() != StatusCode::kNotFound) return found.status();
@@ -190,7 +189,7 @@ StatusOr<Group> OpenGroup(Session* session, Client* client, const ConsumeOptions
                     .generation = Now().value(),
                     .since = since.value()};
   RETURN_IF_ERROR(DefineGroup(client, group));
-  PrintError(fmt::format("made group {}", group.name));
+  PrintError(fmt::format("created group {}", group.name));
   return group;
 }
 
@@ -224,13 +223,13 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
 void AddConsume(CommandParser* parser, Session* session) {
   auto options = std::make_shared<ConsumeOptions>();
   Command verb = parser->root().AddVerb(kConsumeText);
-  verb.Positional("GROUP", &options->group, "a name that its members share", Names::kOther);
-  verb.Value("--exec", &options->command, "a shell command that gets the events");
-  verb.Value("--type", &options->types, "of a new group: only these types: web,api");
-  verb.Value("--from", &options->from, "of a new group: the first second (now)");
+  verb.Positional("GROUP", &options->group, "name of the consumer group", Names::kOther);
+  verb.Value("--exec", &options->command, "shell command to run for each batch of events");
+  verb.Value("--type", &options->types, "for a new group: only these types: web,api");
+  verb.Value("--from", &options->from, "for a new group: the first second (now)");
   verb.Value("--where", &options->where, kWhereHelp);
-  verb.Flag("--with-key", &options->with_key, "each event with its second and its chunk's key");
-  verb.Value("--for", &options->run_for, "end after so many seconds");
+  verb.Flag("--with-key", &options->with_key, "add the second and the chunk's key to each event");
+  verb.Value("--for", &options->run_for, "stop after this many seconds");
   verb.OnRun([=] { return RunConsume(session, *options); });
 }
 

@@ -26,11 +26,11 @@ struct DeleteOptions : RangeOptions {
 const VerbText kDeleteText = {
     .name = "delete",
     .group = kForAdmins,
-    .description = "Delete events of a range, for good",
+    .description = "Permanently delete the events of a time range",
     .examples =
-        "Shows what goes, by type, and asks; in scripts it needs --yes. Deleted events never come\n"
-        "back, and their space is free within a minute. They can be loaded again. Events that are\n"
-        "written to the range later stay.\n\n"
+        "Shows the matching events by type and asks for confirmation; scripts need --yes.\n"
+        "Deletion is permanent, and frees the disk space within a minute. You can load the same\n"
+        "events again. Events that are written to the range later are not deleted.\n\n"
         "  carillon delete --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"
         "  carillon delete --bucket shop --from 0 --to -30d --type web,api --yes\n"
         "  carillon delete --from -30d --to now --where \"visitor = 'u12345'\"",
@@ -122,7 +122,7 @@ void TellWhatStays(Session* session, Client* client, const EpochRange& range,
   const auto views = has_expired ? ReadDefinedViews(client) : std::vector<DefinedView>();
   for (const DefinedView& one : views.value_or(std::vector<DefinedView>())) {
     if (!one.IsOf(bucket)) continue;
-    fmt::print(stderr, "carillon: view {} keeps its groups of hours whose events have expired\n",
+    fmt::print(stderr, "carillon: view {} keeps its rows for hours whose events have expired\n",
                one.name);
   }
   bool has_dictionary = false;
@@ -134,18 +134,18 @@ void TellWhatStays(Session* session, Client* client, const EpochRange& range,
   });
   if (!has_dictionary) return;
   fmt::print(stderr,
-             "carillon: the bucket dictionaries keeps samples of the first events of these types: "
+             "carillon: bucket 'dictionaries' keeps samples of the first events of these types: "
              "other chunks need them\n");
 }
 
 Outcome RunDelete(Session* session, const DeleteOptions& options) {
   if (options.from.empty() || options.to.empty()) {
-    return UsageError(InvalidArgument("give --from and --to: what is deleted does not come back"));
+    return UsageError(InvalidArgument("--from and --to are required: deletion is permanent"));
   }
   ASSIGN_OR_USAGE(const EpochRange range, options.Range());
   ASSIGN_OR_USAGE(const Filter filter, options.MakeFilter());
   // Nodes refuse it too, but only after the question.
-  RETURN_IF_ERROR(session->CheckUpgraded("nothing can be deleted"));
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot delete events"));
   ASSIGN_OR_RETURN(Client* const client, session->client());
   const ListQuery query{session->options.bucket, range, filter, 0, false};
   TypeHint hint(filter.type);
@@ -153,7 +153,8 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   std::unique_ptr<EventFilter> others;  // what stays
   if (!options.where.empty() && FindView(client, query.bucket).ok()) {
     return FailedPrecondition(
-        "{} is a view: it follows its events, and single groups cannot be deleted", query.bucket);
+        "{} is a view: its rows are computed from events and cannot be deleted directly",
+        query.bucket);
   }
   if (!options.where.empty()) {
     const WallTime now = SystemClock().WallNow();
@@ -179,7 +180,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   if (!content.empty() && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
     const std::string question =
-        fmt::format("Delete {} of {}, for good?", Counted(all.events, "event"), query.bucket);
+        fmt::format("Permanently delete {} from {}?", Counted(all.events, "event"), query.bucket);
     if (!Confirm(question)) return Cancelled("nothing was deleted");
   }
   RemovedSoFar removed;
@@ -213,7 +214,7 @@ void AddDelete(CommandParser* parser, Session* session) {
   verb.Value("--to", &options->to, "second to stop before; required");
   AddFilter(&verb, options.get());
   verb.Value("--where", &options->where, kWhereHelp);
-  verb.Flag("--yes", &options->yes, "do not ask");
+  verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunDelete(session, *options); });
 }
 

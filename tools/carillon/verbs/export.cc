@@ -25,16 +25,16 @@ constexpr std::uint64_t kFileBytes = 32 << 20;  // of chunks
 const VerbText kExportText = {
     .name = "export",
     .group = kForDashboards,
-    .description = "Write events as files, to a folder or to S3",
+    .description = "Write events as files, to a directory or to S3",
     .examples =
-        "Once for a range, or with --every as a service that goes on until Ctrl-C. Run it on "
-        "several\n"
-        "hosts to share the work: each event is in one file, however often a member is killed.\n\n"
-        "Files are compressed NDJSON, named by their time, with a manifest for each window. Late\n"
-        "events come as files of their own. Export a range again to add what came late, and to\n"
-        "take out what was deleted; nothing else changes.\n\n"
-        "S3 is told by the environment or ~/.aws, as with Amazon's tools: AWS_ACCESS_KEY_ID,\n"
-        "AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.\n\n"
+        "Exports a range once, or with --every runs as a service until Ctrl-C. Run it on\n"
+        "several hosts to share the work. Each event is in exactly one file, even if members\n"
+        "are killed.\n\n"
+        "Files are compressed NDJSON, named by their time, with a manifest for each window.\n"
+        "Late events go into separate files. Export a range again to add late events and to\n"
+        "remove deleted events; nothing else changes.\n\n"
+        "S3 settings come from ~/.aws or the environment, as with Amazon's tools:\n"
+        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.\n\n"
         "  carillon export /data/events --from yesterday --to today\n"
         "  carillon export s3://warehouse/logs --type web,api --every 10m",
 };
@@ -73,7 +73,7 @@ StatusOr<Plan> MakePlan(const Session& session, const ExportOptions& options,
   const Epoch now = Now();
   plan.once = !options.to.empty() || options.every.empty();
   if (plan.once && options.from.empty()) {
-    return InvalidArgument("say --from -1d for a range, or --every 10m for a service");
+    return InvalidArgument("use --from -1d for a range, or --every 10m for a service");
   }
   Epoch first = now;
   if (!options.from.empty()) {
@@ -85,7 +85,7 @@ StatusOr<Plan> MakePlan(const Session& session, const ExportOptions& options,
   }
   plan.range = {.first = first, .limit = std::min(limit, now)};
   if (plan.once && plan.range.first >= plan.range.limit) {
-    return InvalidArgument("--from is not before --to");
+    return InvalidArgument("--from must be before --to");
   }
   ASSIGN_OR_RETURN(const double window,
                    ParseSecondsArgument("--every", options.every.empty() ? kUsual : options.every));
@@ -119,8 +119,9 @@ Status CheckAlone(const std::vector<DefinedGroup>& all, const Group& ours) {
                            });
     if (!is_shared) continue;
     return FailedPrecondition(
-        "{} has files of these events already, made with another --every, --type, or --packing: "
-        "choose the same or another place, or take the files away and say carillon group remove {}",
+        "{} already has files of these events, written with a different --every, --type, or "
+        "--packing: use the same settings or another destination, or remove the files and run "
+        "carillon group remove {}",
         ours.purpose, group.name);
   }
   return OkStatus();
@@ -172,7 +173,7 @@ class ExportRun {
         return one.key.subtype == plan_.group.name;
       };
       if (!ranges.ok() || std::any_of(ranges->begin(), ranges->end(), is_ours)) continue;
-      if (!IsThere()) Fail(Aborted("group {} was removed meanwhile", plan_.group.name));
+      if (!IsThere()) Fail(Aborted("group {} was removed during the export", plan_.group.name));
       break;
     }
     is_stopped_ = stop.IsRaised();
@@ -181,7 +182,8 @@ class ExportRun {
     for (std::thread& thread : threads) thread.join();
     if (IsTerminal(2)) std::fputs("\r\033[K", stderr);
     const std::lock_guard lock(mutex_);
-    if (is_cut_off()) PrintError("stopped before all was written; the same command goes on");
+    if (is_cut_off())
+      PrintError("stopped before all events were written; run the same command to continue");
     return failure_;
   }
 
@@ -189,7 +191,7 @@ class ExportRun {
     return fmt::format("wrote {} in {}, {}{}\n", Counted(counts_.events, "event"),
                        Counted(counts_.files, "file"), FormatBytes(counts_.bytes),
                        counts_.damaged == 0 ? ""
-                                            : fmt::format("; {} left out, as they are damaged",
+                                            : fmt::format("; skipped {} as damaged",
                                                           Counted(counts_.damaged, "chunk")));
   }
   // Some of the range is not there.
@@ -304,13 +306,15 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
 void AddExport(CommandParser* parser, Session* session) {
   auto options = std::make_shared<ExportOptions>();
   Command verb = parser->root().AddVerb(kExportText);
-  verb.Positional("DEST", &options->destination, "s3://BUCKET/PREFIX, or a folder", Names::kOther);
+  verb.Positional("DEST", &options->destination, "s3://BUCKET/PREFIX, or a directory",
+                  Names::kOther);
   verb.Value("--from", &options->from, "first second: -1d, yesterday");
   verb.Value("--to", &options->to, "end of a range (now)");
-  verb.Value("--every", &options->every, "the time that a file has (10m); without --to: a service");
+  verb.Value("--every", &options->every,
+             "time window of a file (10m); without --to, run as a service");
   verb.Value("--type", &options->types, "only these types: web,api");
   verb.Choice("--packing", &options->packing, {"zstd", "gzip"}, "how files are compressed (zstd)");
-  verb.Value("--parallel", &options->parallel, "files at once (2)");
+  verb.Value("--parallel", &options->parallel, "number of files to write in parallel (2)");
   verb.OnRun([=] { return RunExport(session, *options); });
 }
 

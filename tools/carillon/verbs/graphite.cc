@@ -30,11 +30,11 @@ const VerbText kGraphiteText = {
     .group = kForDashboards,
     .description = "Send a view's numbers to Graphite, each second",
     .examples =
-        "Each number of a group becomes a path. {column} stands for its name, {page} for the\n"
-        "group's page, and so on. Groups whose numbers have changed are sent again: carbon keeps\n"
-        "the last. Runs until Ctrl-C, and goes on when carbon or the nodes were away. A user "
-        "needs\n"
-        "the right to read the view, and the bucket views.\n\n"
+        "Each number in a row of the view becomes a metric path. In --names, {column} stands\n"
+        "for the number's column name, and {page} for the row's value in the column page. Rows\n"
+        "that change are sent again, and carbon keeps the last value. Runs until Ctrl-C, and\n"
+        "retries while carbon or the nodes are unreachable. The user needs the read right on\n"
+        "the view and on the bucket 'views'.\n\n"
         "  carillon graphite pages 127.0.0.1:2003 --names 'shop.{page}.{column}'\n"
         "  carillon graphite pages 127.0.0.1:2004 --pickle --last 1h",
 };
@@ -131,8 +131,9 @@ Status CheckPaths(const Series& series) {
   if (rest.find_first_of("{} \t\r\n") == std::string::npos && sql::WholeText(rest) == rest) {
     return OkStatus();
   }
-  return InvalidArgument("--names is UTF-8. It may have {}, and no other braces or spaces",
-                         fmt::join(parts, ", "));
+  return InvalidArgument(
+      "--names must be UTF-8. It may contain {}, but no other braces and no spaces",
+      fmt::join(parts, ", "));
 }
 
 StatusOr<Series> SeriesOf(Client* client, const GraphiteOptions& options) {
@@ -230,10 +231,11 @@ void KeepLastOfEach(std::vector<GraphitePoint>* points, Sent* sent) {
   const auto shared = std::adjacent_find(points->begin(), points->end(), is_same);
   if (shared == points->end()) return;
   if (!std::exchange(sent->has_shared_path, true)) {
-    PrintError(fmt::format(
-        "several numbers get the path {} in one second, and Graphite keeps one: the view must show "
-        "all that it groups by, in bins of 1 s or more, with texts that differ in more than signs",
-        shared->path));
+    PrintError(
+        fmt::format("several numbers get the path {} in one second, and Graphite keeps one: the "
+                    "view must select every GROUP BY column, use bins of 1 s or more, and have "
+                    "strings that differ in more than punctuation",
+                    shared->path));
   }
   points->erase(points->begin(), std::unique(points->rbegin(), points->rend(), is_same).base());
 }
@@ -281,7 +283,7 @@ Outcome RunGraphite(Session* session, const GraphiteOptions& options) {
     }
     if (points.status().code() == StatusCode::kInvalidArgument) return points.status();
     const std::string trouble(points.ok() ? "" : Message(points.status()));
-    if (!trouble.empty() && trouble != told) PrintError(trouble + "; going on");
+    if (!trouble.empty() && trouble != told) PrintError(trouble + "; continuing");
     told = trouble;
     if (stop.WaitUntil(SystemClock().Now() + std::chrono::seconds(1))) return ExitCode::kDone;
   }
@@ -292,12 +294,14 @@ Outcome RunGraphite(Session* session, const GraphiteOptions& options) {
 void AddGraphite(CommandParser* parser, Session* session) {
   auto options = std::make_shared<GraphiteOptions>();
   Command verb = parser->root().AddVerb(kGraphiteText);
-  verb.Positional("VIEW", &options->view, "whose numbers", Names::kBuckets);
-  verb.Positional("HOST:PORT", &options->carbon, "carbon's, for lines or pickle", Names::kOther);
-  verb.Value("--names", &options->names, "of the paths (VIEW, what it groups by, and the column)");
-  verb.Value("--last", &options->last, "look at groups so far back, for late events: 2m, 1h");
-  verb.Flag("--pickle", &options->pickle, "as pickle, not as lines");
-  verb.Flag("--once", &options->once, "send once, and end");
+  verb.Positional("VIEW", &options->view, "the view to send", Names::kBuckets);
+  verb.Positional("HOST:PORT", &options->carbon, "carbon's plaintext or pickle address",
+                  Names::kOther);
+  verb.Value("--names", &options->names,
+             "template of the paths (VIEW, its GROUP BY values, and the column)");
+  verb.Value("--last", &options->last, "how far back to check for late events: 2m, 1h");
+  verb.Flag("--pickle", &options->pickle, "use the pickle protocol instead of plaintext");
+  verb.Flag("--once", &options->once, "send once and exit");
   verb.OnRun([=] { return RunGraphite(session, *options); });
 }
 

@@ -15,7 +15,7 @@ namespace {
 const VerbText kGroupText = {
     .name = "group",
     .group = kForDashboards,
-    .description = "See and change consumer groups",
+    .description = "Manage consumer groups",
     .examples =
         "A group's members share the events of a bucket: see carillon help consume.\n\n"
         "  carillon group list\n"
@@ -119,16 +119,16 @@ Outcome RunShow(Session* session, const std::string& name) {
   const Group& group = found.group;
   std::string text = fmt::format("group {}: bucket {}, {}\n", group.name, group.bucket,
                                  group.types.empty() ? "all types" : "type " + group.types);
-  if (!group.purpose.empty()) text += fmt::format("its events go to {}\n", group.purpose);
+  if (!group.purpose.empty()) text += fmt::format("exports to {}\n", group.purpose);
   if (group.since != Group::kNever) {
-    text += fmt::format("shared out to {}\n", FormatTime(lag.status.position));
+    text += fmt::format("assigned up to {}\n", FormatTime(lag.status.position));
   }
   text += fmt::format("behind {}, {} in chunks; {} not done\n", FormatSeconds(lag.seconds),
                       FormatBytes(lag.bytes),
                       lag.status.open == 1 ? "1 batch" : FormatCount(lag.status.open) + " batches");
   if (!lag.status.trouble.empty()) text += fmt::format("trouble: {}\n", lag.status.trouble);
-  if (lag.status.members.empty()) text += "no members: nobody gets its events\n";
-  Table table({{"member"}, {"works at", Table::Align::kRight}, {"fails since"}, {"last error"}});
+  if (lag.status.members.empty()) text += "no members: events are not being consumed\n";
+  Table table({{"member"}, {"batches", Table::Align::kRight}, {"failing since"}, {"last error"}});
   for (const MemberStatus& member : lag.status.members) {
     const bool fails = !member.trouble.text.empty();
     table.Add({member.name, FormatCount(member.batches),
@@ -151,9 +151,8 @@ Outcome RunReset(Session* session, const ResetOptions& options) {
   Group group = found.group;
   if (group.files) {
     return FailedPrecondition(
-        "group {} has written files to {}: take them away, say carillon group remove {}, and "
-        "export "
-        "again",
+        "group {} has written files to {}: remove the files, run carillon group remove {}, and "
+        "export again",
         group.name, group.purpose, group.name);
   }
   group.generation = std::max(now.value(), group.generation + 1);
@@ -161,7 +160,7 @@ Outcome RunReset(Session* session, const ResetOptions& options) {
   RETURN_IF_ERROR(DefineGroup(client, group));
   RETURN_IF_ERROR(RemoveGroup(client, found, &group));
   return session->out().Write(
-      fmt::format("group {} begins again at {}\n", group.name, FormatTime(to)));
+      fmt::format("group {} was reset to {}\n", group.name, FormatTime(to)));
 }
 
 Outcome RunRemove(Session* session, const std::string& name) {
@@ -190,11 +189,12 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
   if (const Status valid = Validate(group); !valid.ok()) return UsageError(valid);
   ASSIGN_OR_RETURN(Client* const client, session->client());
   if (FindGroup(client, group.name).ok()) {
-    return AlreadyExists("group {} is there: see carillon group show {}", group.name, group.name);
+    return AlreadyExists("group {} already exists: see carillon group show {}", group.name,
+                         group.name);
   }
   RETURN_IF_ERROR(session->FindBucket().status());
   RETURN_IF_ERROR(DefineGroup(client, group));
-  return session->out().Write(fmt::format("made group {}\n", group.name));
+  return session->out().Write(fmt::format("created group {}\n", group.name));
 }
 
 }  // namespace
@@ -208,24 +208,25 @@ void AddGroup(CommandParser* parser, Session* session) {
       .OnRun([=] { return RunList(session); });
 
   auto shown = std::make_shared<std::string>();
-  Command show = group.AddVerb(
-      {"show", "", "Who is in a group, and what is not done", "  carillon group show billing"});
+  Command show = group.AddVerb({"show", "", "Show a group's members and unfinished batches",
+                                "  carillon group show billing"});
   show.Positional("GROUP", shown.get(), "the group", Names::kOther);
   show.OnRun([=] { return RunShow(session, *shown); });
 
   auto created = std::make_shared<CreateOptions>();
-  Command create = group.AddVerb({"create", "", "Make a group before its first member comes",
+  Command create = group.AddVerb({"create", "", "Create a group before its first member joins",
                                   "  carillon group create billing --type ORDER --from -1d"});
-  create.Positional("GROUP", &created->group.name, "its name", Names::kOther);
+  create.Positional("GROUP", &created->group.name, "name of the group", Names::kOther);
   create.Value("--type", &created->group.types, "only these types: web,api");
   create.Value("--from", &created->from, "the first second (now)");
-  create.Size("--batch", &created->group.batch_bytes, "so many bytes of chunks at once (4MiB)");
+  create.Size("--batch", &created->group.batch_bytes, "size of a batch, in bytes of chunks (4MiB)");
   create.OnRun([=] { return RunCreate(session, *created); });
 
   auto reset = std::make_shared<ResetOptions>();
-  Command again = group.AddVerb({"reset", "", "Begin again at another time",
-                                 "Everything since then comes to its members, once more or for the "
-                                 "first time.\n\n  carillon group reset billing --to -1d"});
+  Command again = group.AddVerb(
+      {"reset", "", "Move a group's position to another time",
+       "The members get all events from that time on, including events already consumed.\n\n"
+       "  carillon group reset billing --to -1d"});
   again.Positional("GROUP", &reset->name, "the group", Names::kOther);
   again.Value("--to", &reset->to, "the first second: -1h, yesterday, now");
   again.OnRun([=] { return RunReset(session, *reset); });

@@ -8,7 +8,7 @@ namespace {
 const VerbText kHelpText = {
     .name = kHelpVerb,
     .group = kForHelp,
-    .description = "Say what a verb does, with its flags and examples",
+    .description = "Describe a command, with its flags and examples",
     .examples =
         "The same as VERB --help.\n\n"
         "  carillon help read\n"
@@ -32,7 +32,7 @@ Outcome RunVersion(Session* session) {
 void AddHelp(CommandParser* parser, Session* /*session*/) {
   auto verbs = std::make_shared<std::vector<std::string>>();
   Command help = parser->root().AddVerb(kHelpText);
-  help.OptionalPositionals("VERB", verbs.get(), "what to say more about");
+  help.OptionalPositionals("VERB", verbs.get(), "the command to describe");
   help.OnRun([=] { return parser->Parse({kHelpVerb}).outcome; });
 }
 

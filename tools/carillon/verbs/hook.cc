@@ -21,13 +21,12 @@ constexpr std::uint64_t kLooksBack = 86'400;  // of status, for seconds that wer
 const VerbText kHookText = {
     .name = "hook",
     .group = kForDashboards,
-    .description = "Hand each second to a program beside the nodes",
+    .description = "Send each second's events to a program on a node's machine",
     .examples =
-        "A node POSTs the seconds of a bucket to a program on its own machine, in their order, "
-        "two\n"
-        "seconds after they end. Each is delivered at least once, and again when late events "
-        "come.\n"
-        "If the node goes away, another one goes on: run the program beside all of them.\n\n"
+        "A node POSTs each second of a bucket to a program on the same machine, in order, two\n"
+        "seconds after it ends. Each second is delivered at least once, and again when late\n"
+        "events arrive. If the node fails, another node takes over, so run the program on every\n"
+        "node's machine.\n\n"
         "  carillon hook create alarm http://127.0.0.1:9000/ --events --type web\n"
         "  carillon hook status\n"
         "  carillon hook replay alarm --from -1h",
@@ -72,23 +71,25 @@ Outcome RunCreate(Session* session, const HookOptions& options) {
   hook.since = since.value();
   if (const Status status = Validate(hook); !status.ok()) return UsageError(status);
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  RETURN_IF_ERROR(session->CheckUpgraded("there can be no hooks"));
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot create hooks"));
   RETURN_IF_ERROR(session->FindBucket(hook.bucket).status());
   if (!hook.store.empty()) {
     RETURN_IF_ERROR(session->FindBucket(hook.StoreBucket()).status());
   }
   ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
   for (const Defined& one : all) {
-    if (one.hook.name == hook.name) return AlreadyExists("there is a hook '{}'", hook.name);
+    if (one.hook.name == hook.name) return AlreadyExists("hook '{}' already exists", hook.name);
   }
   if (all.size() >= kMaxHooks) {
-    return FailedPrecondition("a ring has at most {} hooks: carillon hook remove", kMaxHooks);
+    return FailedPrecondition(
+        "a cluster can have at most {} hooks: remove one with carillon hook remove", kMaxHooks);
   }
   constexpr std::uint64_t kIds = std::uint64_t{1} << 53;  // any reader of JSON keeps them whole
   hook.id = RandomSeed() % kIds;
   RETURN_IF_ERROR(Define(client, kHooksBucket, kHookType, hook.name, EncodeHook(hook)));
   if (session->json()) return session->out().Write(EncodeHook(hook));
-  return session->out().Write(fmt::format("hook {0} is there: carillon hook status\n", hook.name));
+  return session->out().Write(
+      fmt::format("created hook {0}: see carillon hook status\n", hook.name));
 }
 
 Outcome RunList(Session* session) {
@@ -165,7 +166,7 @@ Outcome RunStatus(Session* session) {
   Table table({{"hook"},
                {"delivered to"},
                {"behind", Table::Align::kRight},
-               {"put off", Table::Align::kRight},
+               {"postponed", Table::Align::kRight},
                {"trouble"}});
   for (const Defined& one : all) {
     const Progress& of = progress[{one.hook.name, one.hook.RecordCell()}];
@@ -190,15 +191,15 @@ struct ReplayOptions {
 
 Outcome RunReplay(Session* session, const ReplayOptions& options) {
   const Epoch now = Now();
-  if (options.from.empty()) return UsageError(InvalidArgument("--from is missing: -1h"));
+  if (options.from.empty()) return UsageError(InvalidArgument("--from is missing: --from -1h"));
   ASSIGN_OR_USAGE(const Epoch first, ParseMoment("--from", options.from, now));
   ASSIGN_OR_USAGE(const Epoch limit, ParseMoment("--to", options.to, now, Edge::kLimit));
-  if (first >= limit) return UsageError(InvalidArgument("--from is not before --to"));
+  if (first >= limit) return UsageError(InvalidArgument("--from must be before --to"));
   ASSIGN_OR_RETURN(Client* const client, session->client());
   RETURN_IF_ERROR(FindHook(client, options.name).status());
   const Replay replay{.first = first.value(), .limit = limit.value()};
   RETURN_IF_ERROR(Define(client, kHooksBucket, kReplayType, options.name, EncodeReplay(replay)));
-  return session->out().Write(fmt::format("{} gets {} seconds again\n", options.name,
+  return session->out().Write(fmt::format("hook {} will replay {} seconds\n", options.name,
                                           FormatCount(replay.limit - replay.first)));
 }
 
@@ -222,32 +223,32 @@ void AddHook(CommandParser* parser, Session* session) {
   hook.AddVerb({"list", "", "List all hooks", "  carillon hook list"}).OnRun([=] {
     return RunList(session);
   });
-  hook.AddVerb({"status", "", "How far each hook is behind, and what troubles it",
-                "Seconds that a program refuses three times are put off, and tried again later.\n\n"
+  hook.AddVerb({"status", "", "Show each hook's lag and errors",
+                "Seconds that a program refuses three times are postponed and retried later.\n\n"
                 "  carillon hook status"})
       .OnRun([=] { return RunStatus(session); });
 
   auto created = std::make_shared<HookOptions>();
   Command create = hook.AddVerb(
       {"create", "", "Define a hook",
-       "The program gets POST URL?epoch=N with a JSON list of the keys of that second's chunks, "
-       "or\n"
-       "with --events the events, one a line. It answers 200 when it has done with them. &late=1\n"
-       "and &replay=1 mark seconds that it may have had before.\n\n"
+       "The program gets POST URL?epoch=N. The body is a JSON list of the keys of that\n"
+       "second's chunks, or with --events the events, one per line. The program responds with\n"
+       "200 when it has processed them. &late=1 and &replay=1 mark seconds that may have been\n"
+       "delivered before.\n\n"
        "  carillon hook create alarm http://127.0.0.1:9000/ --events\n"
        "  carillon hook create scores http://127.0.0.1:9001/ --events --store events:score"});
-  create.Positional("NAME", &created->hook.name, "of the hook", Names::kOther);
-  create.Positional("URL", &created->hook.url, "of the program, on the node's own machine",
+  create.Positional("NAME", &created->hook.name, "name of the hook", Names::kOther);
+  create.Positional("URL", &created->hook.url, "the program's URL, on the node's own machine",
                     Names::kOther);
   create.Flag("--events", &created->hook.events, "send events, not the keys of their chunks");
   create.Value("--type", &created->hook.types, "only these types: web,api");
   create.Value("--store", &created->hook.store,
-               "BUCKET:TYPE for the events in its answers, one a line");
+               "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
   create.OnRun([=] { return RunCreate(session, *created); });
 
   auto replayed = std::make_shared<ReplayOptions>();
-  Command replay = hook.AddVerb({"replay", "", "Deliver seconds once more",
+  Command replay = hook.AddVerb({"replay", "", "Deliver a time range again",
                                  "  carillon hook replay alarm --from -1d --to -1h"});
   replay.Positional("NAME", &replayed->name, "the hook", Names::kOther);
   replay.Value("--from", &replayed->from, "first second");

@@ -16,12 +16,12 @@ namespace {
 const VerbText kLoginText = {
     .name = "login",
     .group = kForAdmins,
-    .description = "Log in once, for all further calls",
+    .description = "Log in and save a token for later commands",
     .examples =
-        "Asks for the password, makes a token, and keeps it with --endpoint and --certs in the\n"
-        "profile, ~/.config/carillon/profile.json, which nobody else can read. From then on\n"
-        "`carillon` needs none of them. Programs give the password in a file that\n"
-        "CARILLON_PASSWORD_FILE names.\n\n"
+        "Asks for the password and creates a token. Saves the token, --endpoint, and --certs in\n"
+        "the profile, ~/.config/carillon/profile.json, which only you can read. Later commands\n"
+        "use the profile. Programs put the password in the file that CARILLON_PASSWORD_FILE\n"
+        "names.\n\n"
         "  carillon login ann --endpoint 10.0.0.1:7480 --certs ~/certs\n"
         "  carillon logout",
 };
@@ -29,7 +29,7 @@ const VerbText kLoginText = {
 const VerbText kLogoutText = {
     .name = "logout",
     .group = kForAdmins,
-    .description = "End the token of the profile, and remove the profile",
+    .description = "Revoke the saved token and remove the profile",
     .examples = "  carillon logout",
 };
 
@@ -62,7 +62,7 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
   ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
   ASSIGN_OR_RETURN(const auto users, admin->Users());
   if (users.empty()) {
-    return FailedPrecondition("this ring has no users: everybody is let in without a login");
+    return FailedPrecondition("this cluster has no users: no login is needed");
   }
   ASSIGN_OR_RETURN(const NewToken made,
                    MakeToken(admin, options.name, "carillon login on " + HostName(), seconds));
@@ -90,7 +90,7 @@ Outcome RunLogout(Session* session) {
         auto admin, UserAdmin::Connect({.endpoints = profile->endpoints, .login = profile->login}));
     const Status ended = EndToken(admin.get(), profile->login.token);
     const bool is_over = ended.code() == StatusCode::kUnauthenticated;
-    if (!ended.ok() && !is_over) return Annotate(ended, "the token is still good");
+    if (!ended.ok() && !is_over) return Annotate(ended, "the token is still valid");
   }
   std::error_code error;
   if (!std::filesystem::remove(ProfilePath(), error)) {
@@ -106,7 +106,7 @@ void AddLogin(CommandParser* parser, Session* session) {
   auto options = std::make_shared<LoginOptions>();
   Command verb = parser->root().AddVerb(kLoginText);
   verb.Positional("NAME", &options->name, "the user");
-  verb.Value("--expires", &options->expires, "how long it is good: 90d, 36h, forever");
+  verb.Value("--expires", &options->expires, "lifetime of the token: 90d, 36h, forever");
   verb.OnRun([=] { return RunLogin(session, *options); });
 }
 

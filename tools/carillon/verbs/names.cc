@@ -8,9 +8,9 @@ namespace {
 const VerbText kNamesText = {
     .name = "names",
     .group = kForHelp,
-    .description = "Print the names of all buckets, members, or tenants, one a line",
+    .description = "Print the names of all buckets, members, or tenants, one per line",
     .examples =
-        "What shells complete by (carillon help completion), and scripts loop over.\n\n"
+        "For shell completion (carillon help completion) and for loops in scripts.\n\n"
         "  carillon names members\n"
         "  for bucket in $(carillon names buckets); do carillon seconds --bucket $bucket; done",
 };
@@ -30,7 +30,7 @@ StatusOr<std::vector<std::string>> FindNames(Session* session, const std::string
     return names;
   }
   ASSIGN_OR_RETURN(const auto tenants, admin->Tenants());
-  if (!tenants) return Internal("the node says that nothing has changed");
+  if (!tenants) return Internal("the node did not return the list of tenants");
   for (const auto& [name, document] : tenants->section.tenants) names.push_back(name);
   return names;
 }
@@ -39,7 +39,7 @@ Outcome RunNames(Session* session, const std::string& what) {
   const bool is_known = what == ToString(Names::kBuckets) || what == ToString(Names::kMembers) ||
                         what == ToString(Names::kTenants);
   if (!is_known) {
-    return UsageError(InvalidArgument("'{}': want buckets, members, or tenants", what));
+    return UsageError(InvalidArgument("'{}': expected buckets, members, or tenants", what));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, FindNames(session, what));
   for (const std::string& name : names) RETURN_IF_ERROR(session->out().Write(name + "\n"));

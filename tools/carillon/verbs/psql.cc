@@ -26,10 +26,11 @@ struct PsqlOptions {
 const VerbText kPsqlText = {
     .name = "psql",
     .group = kForDashboards,
-    .description = "Ask in all of SQL, by a PostgreSQL of your own in front of the nodes",
+    .description = "Query events in full SQL through a private PostgreSQL server",
     .examples =
-        "Every type of events is a table, and events has all types. \\d lists them. The server\n"
-        "runs while somebody uses it; what stands behind -- is for PostgreSQL's own psql.\n\n"
+        "Each event type is a table, and the table events has all types. \\d lists the tables.\n"
+        "The server runs while it is in use. Arguments after -- are passed to PostgreSQL's\n"
+        "psql.\n\n"
         "  carillon psql\n"
         "  carillon psql -- --csv -c \"SELECT page, count(*) FROM web\n"
         "    WHERE time > now() - interval '1 hour' GROUP BY page\"\n"
@@ -109,13 +110,16 @@ Outcome RunPsql(const Session& session, PsqlOptions options) {
 void AddPsql(CommandParser* parser, Session* session) {
   auto options = std::make_shared<PsqlOptions>();
   Command verb = parser->root().AddVerb(kPsqlText);
-  verb.OptionalPositionals("ARGUMENT", &options->arguments, "for PostgreSQL's psql, behind --");
+  verb.OptionalPositionals("ARGUMENT", &options->arguments,
+                           "arguments for PostgreSQL's psql, after --");
   verb.Value("--listen", &options->listen,
-             "HOST:PORT where others may ask, with the password that it prints");
-  verb.Flag("--owner", &options->owner, "as who may change the tables and make views");
+             "HOST:PORT on which to accept other clients; prints their password");
+  verb.Flag("--owner", &options->owner,
+            "connect as the owner, who may change tables and create views");
   verb.Value("--http", &options->http,
-             "HOST:PORT,... where nodes answer HTTP (the port behind that of --endpoint)");
-  verb.Value("--data", &options->data, "the server's folder (one for each ring, in your home)");
+             "HOST:PORT,... of the nodes' HTTP API (the port of --endpoint plus 1)");
+  verb.Value("--data", &options->data,
+             "the server's directory (one per cluster, in your home directory)");
   verb.OnRun([=] { return RunPsql(*session, *options); });
 }
 

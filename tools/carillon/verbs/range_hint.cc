@@ -8,7 +8,7 @@ namespace carillon {
 void GiveRangeHint(Session* session, EpochRange range) {
   const std::uint64_t now = Now().value();
   if (range.first.value() > now) {
-    PrintError(fmt::format("no events: the range begins at {}, and it is {}",
+    PrintError(fmt::format("no events: the range begins at {}, but the current time is {}",
                            FormatTime(range.first), FormatTime(Epoch{now})));
     return;
   }

@@ -13,7 +13,7 @@ Outcome RunUpgrade(Session* session, bool finish) {
   if (finish && view.state->level < kNewestLevel) {
     const auto made = admin->FinishUpgrade();
     if (made.status().code() == StatusCode::kUnimplemented) {
-      return FailedPrecondition("the node that was asked runs version 0.1: upgrade it first");
+      return FailedPrecondition("the contacted node runs version 0.1: upgrade it first");
     }
     RETURN_IF_ERROR(made.status());
     ASSIGN_OR_RETURN(view, admin->View());
@@ -29,13 +29,13 @@ void AddRingUpgrade(Command* ring, Session* session) {
   auto finish = std::make_shared<bool>(false);
   Command verb = ring->AddVerb(
       {"upgrade", "", "Show which version each member runs, and finish an upgrade",
-       "Upgrade one member after another. Until the upgrade is finished the ring uses nothing "
-       "that\n"
-       "the version before does not know, and every member can go back to it. Exit code 3: not\n"
+       "Upgrade one member at a time. Until the upgrade is finished, the cluster uses only\n"
+       "features of the previous version, and every member can be downgraded. Exit code 3: not\n"
        "every member runs the new version yet.\n\n"
        "  carillon ring upgrade\n"
        "  carillon ring upgrade --finish"});
-  verb.Flag("--finish", finish.get(), "let the ring use what is new; no member can go back then");
+  verb.Flag("--finish", finish.get(),
+            "enable the new features; members cannot be downgraded afterwards");
   verb.OnRun([=] { return RunUpgrade(session, *finish); });
 }
 

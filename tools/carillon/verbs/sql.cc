@@ -26,11 +26,11 @@ struct SqlOptions {
 const VerbText kSqlText = {
     .name = "sql",
     .group = kForDashboards,
-    .description = "Ask the nodes a question in SQL",
+    .description = "Run a SQL query on the nodes",
     .examples =
-        "FROM names a bucket. Its columns are time, epoch, dc, cell, type, subtype, and event;\n"
-        "every other name is a field of the events: page, or tuning.wallclock. The nodes compute\n"
-        "where the events are.\n\n"
+        "FROM names a bucket. Its columns are time, epoch, dc, cell, type, subtype, and event.\n"
+        "Every other name is a field of the events, such as page or tuning.wallclock. The query\n"
+        "runs on the nodes that store the events.\n\n"
         "  carillon sql \"SELECT type, count(*) FROM events\n"
         "    WHERE time > now() - interval '10 min' GROUP BY type\"\n"
         "  carillon sql \"SELECT date_bin('10 s', time) t, percentile_cont(0.99) WITHIN GROUP\n"
@@ -168,7 +168,7 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
     return !stop.IsRaised();
   });
   if (has_drawn) std::fprintf(stderr, "\r\x1b[K");
-  if (stop.IsRaised()) return Cancelled("stopped before the answer was whole");
+  if (stop.IsRaised()) return Cancelled("stopped before the result was complete");
   RETURN_IF_ERROR(answer.status());
   const sql::Result result = ResultOf(*answer);
   const std::string empty = EmptyColumns(result);
@@ -186,11 +186,12 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
     std::fprintf(stderr, "%s\n", Summary(*answer, elapsed()).c_str());
   }
   if (answer->read.unreadable > 0) {
-    PrintError(fmt::format("{} are no JSON objects, and were passed over",
-                           Counted(answer->read.unreadable, "line")));
+    PrintError(
+        fmt::format("skipped {}: not a JSON object", Counted(answer->read.unreadable, "line")));
   }
   if (!answer->partial) return ExitCode::kDone;
-  PrintError("acknowledged events may be missing: nodes are away (ring status)");
+  PrintError(
+      "acknowledged events may be missing: nodes are unreachable (see carillon ring status)");
   return ExitCode::kPartial;
 }
 
@@ -199,13 +200,13 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
 void AddSql(CommandParser* parser, Session* session) {
   auto options = std::make_shared<SqlOptions>();
   Command verb = parser->root().AddVerb(kSqlText);
-  verb.Positional("SQL", &options->sql, "one SELECT, in PostgreSQL's words");
+  verb.Positional("SQL", &options->sql, "one SELECT, in PostgreSQL's syntax");
   verb.Values("-p,--parameter", &options->parameters, "the value of $1, then of $2, and so on");
   verb.Choice("--as", &options->as, {"table", "csv", "ndjson", "json"},
               "how to print the rows (table; with --format json: json)");
-  verb.Flag("--all", &options->all, "read all that the bucket keeps, if SQL sets no first time");
+  verb.Flag("--all", &options->all, "read the whole bucket if the query has no start time");
   verb.Flag("--partial", &options->partial,
-            "when too many nodes are away: what the others know, which may not be all");
+            "if too many nodes are down, return a result that may be incomplete");
   verb.OnRun([=] { return RunSql(session, *options); });
 }
 

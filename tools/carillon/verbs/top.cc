@@ -19,15 +19,15 @@ constexpr char kClearScreen[] = "\033[H\033[2J";
 const VerbText kTopText = {
     .name = "top",
     .group = kForAdmins,
-    .description = "Show who keeps the ring busy, with what, and what is slow",
+    .description = "Show the cluster's load, its busiest clients, and slow requests",
     .examples =
-        "On a terminal again every second, until q or Ctrl-C; otherwise once. Whoever takes most\n"
-        "comes first. Exit code 3: a member did not answer.\n\n"
-        "  disk    how much of the time disks were written to\n"
-        "  full    how much of them is in use\n"
-        "  queue   bytes that wait for a disk\n"
-        "  active  requests under way at a time\n"
-        "  each    how long one took\n\n"
+        "On a terminal, refreshes every second until q or Ctrl-C; otherwise prints once. The\n"
+        "busiest client comes first. Exit code 3: a member did not respond.\n\n"
+        "  disk    share of the time spent writing to disks\n"
+        "  full    share of the disk space in use\n"
+        "  queue   bytes waiting to be written\n"
+        "  active  concurrent requests\n"
+        "  each    time per request\n\n"
         "  carillon top\n"
         "  carillon top --format json | jq '.requests[0]'"};
 

@@ -20,9 +20,9 @@ struct TypesOptions {
 const VerbText kTypesText = {
     .name = "types",
     .group = kForDashboards,
-    .description = "List the types of a range, or the fields that the events of one type have",
+    .description = "List the event types in a range, or the fields of one type",
     .examples =
-        "Fields are those of the newest events, named as carillon sql wants them.\n\n"
+        "Fields are taken from the newest events, and named as in carillon sql.\n\n"
         "  carillon types --from -1h\n"
         "  carillon types WEB",
 };
@@ -53,7 +53,7 @@ Outcome ListFields(Session* session, Client* client, const EpochRange& range,
   question.parameters.push_back({.kind = SqlValue::Kind::kText, .text = options.type});
   ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query(question));
   if (answer.rows.empty()) {
-    return NotFound("no events of type '{}' in this range: carillon types lists those there are",
+    return NotFound("no events of type '{}' in this range: carillon types lists the types",
                     options.type);
   }
   FieldSurvey survey;
@@ -74,8 +74,8 @@ void AddTypes(CommandParser* parser, Session* session) {
   auto options = std::make_shared<TypesOptions>();
   Command verb = parser->root().AddVerb(kTypesText);
   AddRange(&verb, &options->range);
-  verb.OptionalPositional("TYPE", &options->type, "whose fields to list");
-  verb.Value("--events", &options->events, "how many events to look at for fields");
+  verb.OptionalPositional("TYPE", &options->type, "the type whose fields to list");
+  verb.Value("--events", &options->events, "number of events to sample for fields");
   verb.OnRun([=]() -> Outcome {
     ASSIGN_OR_USAGE(const EpochRange range, options->range.Range());
     ASSIGN_OR_RETURN(Client* const client, session->client());

@@ -16,16 +16,15 @@ namespace {
 const VerbText kUserText = {
     .name = "user",
     .group = kForAdmins,
-    .description = "Create users, say what they may do, and make tokens for programs",
+    .description = "Manage users, their rights, and tokens for programs",
     .examples =
-        "The first user becomes an admin of everything. From then on every call to the ring needs\n"
-        "a login, also on the nodes' own machines. A right is on a bucket, or on '*': every "
-        "one.\n\n"
-        "  read   read events and ask questions\n"
+        "The first user becomes an admin of everything. From then on every request to the\n"
+        "cluster needs a login, even from the nodes' own machines. A right applies to one\n"
+        "bucket, or to all buckets with '*'.\n\n"
+        "  read   read events and run queries\n"
         "  write  store events\n"
-        "  admin  both, delete events, and change the bucket; on '*' also the ring and its "
-        "users\n\n"
-        "Changes are in force on every node within 2 seconds.\n\n"
+        "  admin  read, write, delete, and change the bucket; on '*' also the ring and users\n\n"
+        "Changes take effect on every node within 2 seconds.\n\n"
         "  carillon user create ann\n"
         "  carillon user create shop-logger --write shop --no-password\n"
         "  carillon user token shop-logger --note 'web servers' --expires 90d\n"
@@ -87,10 +86,10 @@ Outcome RunCreate(Session* session, const UserOptions& options) {
   ASSIGN_OR_RETURN(const StateVersion version, admin->Create(options.name, user));
   std::string text = fmt::format("created {}", options.name);
   if (is_first) {
-    text += ", an admin of everything. From now on every call to this ring needs a login";
+    text += ", an admin of everything. From now on every request to this cluster needs a login";
   } else if (user.grants.empty()) {
-    text +=
-        fmt::format(". It may do nothing yet: carillon user grant {} --read BUCKET", options.name);
+    text += fmt::format(". The user has no rights yet: carillon user grant {} --read BUCKET",
+                        options.name);
   }
   return SayDone(session, text, version);
 }
@@ -126,7 +125,7 @@ Outcome RunPassword(Session* session, const UserOptions& options) {
   ASSIGN_OR_USAGE(const std::string password, PasswordText(options));
   ASSIGN_OR_RETURN(const StateVersion version, admin->SetPassword(options.name, password));
   return SayDone(session,
-                 options.no_password ? "no password logs in any more" : "the password is changed",
+                 options.no_password ? "password login is disabled" : "changed the password",
                  version);
 }
 
@@ -150,10 +149,10 @@ Outcome RunToken(Session* session, const TokenOptions& options) {
     return session->out().Write(json.Field("version", made.version.value()).EndObject().Take() +
                                 "\n");
   }
-  return session->out().Write(
-      fmt::format("token {}\nIt is shown this once. It ends by: carillon user token {} --revoke "
-                  "{}\n",
-                  made.token, options.name, made.id));
+  return session->out().Write(fmt::format(
+      "token {}\n"
+      "The token is shown only once. To revoke it: carillon user token {} --revoke {}\n",
+      made.token, options.name, made.id));
 }
 
 std::string BucketsWith(const User& user, Right right) {
@@ -197,7 +196,7 @@ Outcome RunList(Session* session) {
   ASSIGN_OR_RETURN(const auto users, admin->Users());
   if (users.empty() && !session->json()) {
     return session->out().Write(
-        "no users: everybody who reaches the ring may do everything (make one: carillon user "
+        "no users: anyone who can reach the cluster has full access (create a user: carillon user "
         "create NAME)\n");
   }
   Table table({{"user"}, {"reads"}, {"writes"}, {"admin of"}, {"password"}, {"tokens"}});
@@ -221,15 +220,15 @@ void AddRights(Command* verb, RightOptions* rights) {
 void AddPassword(Command* verb, UserOptions* options) {
   verb->Value("--password-file", &options->password_file,
               "take the password from the first line of FILE; -: standard input");
-  verb->Flag("--no-password", &options->no_password, "nobody logs in with a password as this user");
+  verb->Flag("--no-password", &options->no_password, "disable password login for this user");
 }
 
 void AddCreate(Command* user, Session* session) {
   auto options = std::make_shared<UserOptions>();
   Command verb = user->AddVerb(
       {"create", "", "Create a user",
-       "The password is asked for on a terminal; programs give it by --password-file or standard\n"
-       "input. Programs log in better with a token (carillon user token).\n\n"
+       "On a terminal, asks for the password. Programs pass it with --password-file or on\n"
+       "standard input. Programs should log in with a token (carillon user token).\n\n"
        "  carillon user create ann\n"
        "  carillon user create bob --read shop --read events\n"
        "  carillon user create shop-logger --write shop --no-password"});
@@ -241,7 +240,7 @@ void AddCreate(Command* user, Session* session) {
 
 void AddGrantAndRevoke(Command* user, Session* session) {
   auto grant = std::make_shared<UserOptions>();
-  Command verb = user->AddVerb({"grant", "", "Let a user do more",
+  Command verb = user->AddVerb({"grant", "", "Grant rights to a user",
                                 "  carillon user grant bob --write shop\n"
                                 "  carillon user grant ann --admin '*'"});
   verb.Positional("NAME", &grant->name, "the user");
@@ -249,8 +248,8 @@ void AddGrantAndRevoke(Command* user, Session* session) {
   verb.OnRun([=] { return RunRights(session, *grant, &UserAdmin::Grant, "granted"); });
 
   auto revoke = std::make_shared<UserOptions>();
-  Command take = user->AddVerb({"revoke", "", "Let a user do less",
-                                "A right on '*' stays when one bucket is named.\n\n"
+  Command take = user->AddVerb({"revoke", "", "Revoke rights from a user",
+                                "Revoking a right on one bucket does not affect a right on '*'.\n\n"
                                 "  carillon user revoke bob --write shop"});
   take.Positional("NAME", &revoke->name, "the user");
   AddRights(&take, &revoke->rights);
@@ -260,7 +259,7 @@ void AddGrantAndRevoke(Command* user, Session* session) {
 void AddPasswordAndToken(Command* user, Session* session) {
   auto password = std::make_shared<UserOptions>();
   Command change = user->AddVerb({"password", "", "Change a user's password",
-                                  "Everybody may change their own.\n\n"
+                                  "Every user may change their own password.\n\n"
                                   "  carillon user password ann"});
   change.Positional("NAME", &password->name, "the user");
   AddPassword(&change, password.get());
@@ -268,14 +267,15 @@ void AddPasswordAndToken(Command* user, Session* session) {
 
   auto options = std::make_shared<TokenOptions>();
   Command token =
-      user->AddVerb({"token", "", "Make a token for a program, and show it once",
-                     "Whoever has the token may do what the user may. Only its SHA-256 is kept.\n\n"
+      user->AddVerb({"token", "", "Create a token for a program, and show it once",
+                     "A token has all rights of its user. Only its SHA-256 hash is stored.\n\n"
                      "  carillon user token shop-logger --note 'web servers' --expires 90d\n"
                      "  carillon user token shop-logger --revoke 9f86d081884c"});
-  token.Positional("NAME", &options->name, "whose token it will be");
-  token.Value("--note", &options->note, "for people: where it is used");
-  token.Value("--expires", &options->expires, "how long it is good: 90d, 36h, forever");
-  token.Value("--revoke", &options->revoke, "end this one: its id, or the beginning, or itself");
+  token.Positional("NAME", &options->name, "the user who owns the token");
+  token.Value("--note", &options->note, "a comment, such as where the token is used");
+  token.Value("--expires", &options->expires, "lifetime of the token: 90d, 36h, forever");
+  token.Value("--revoke", &options->revoke,
+              "revoke a token, given its id, a prefix of the id, or the token");
   token.OnRun([=] { return RunToken(session, *options); });
 }
 
@@ -286,8 +286,9 @@ void AddUser(CommandParser* parser, Session* session) {
   user.RequireVerb();
   AddCreate(&user, session);
   AddGrantAndRevoke(&user, session);
-  Command list = user.AddVerb({"list", "", "List users, and what they may do",
-                               "Who is no admin sees itself.\n\n  carillon user list"});
+  Command list = user.AddVerb({"list", "", "List users and their rights",
+                               "Users who are not admins see only themselves.\n\n"
+                               "  carillon user list"});
   list.OnRun([=] { return RunList(session); });
   auto name = std::make_shared<std::string>();
   Command remove =

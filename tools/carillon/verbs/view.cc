@@ -21,11 +21,11 @@ namespace {
 const VerbText kViewText = {
     .name = "view",
     .group = kForDashboards,
-    .description = "Keep the groups of a SELECT, so that questions about them cost little",
+    .description = "Manage views, which store the result of a GROUP BY query",
     .examples =
-        "A view is read like a bucket: FROM its name. Groups of hours that have ended are stored,\n"
-        "and made anew when late events come; those of the hour that has begun are computed. They\n"
-        "stay for the view's own ttl, also when the events have gone.\n\n"
+        "Query a view like a bucket, with its name after FROM. Rows of completed hours are\n"
+        "stored, and recomputed when late events arrive. Rows of the current hour are computed\n"
+        "for each query. Stored rows stay for the view's own ttl, even after the events expire.\n\n"
         "  carillon view create pages \"SELECT date_bin('1 min', time) AS t, page, count(*) AS n\n"
         "    FROM events GROUP BY t, page\"\n"
         "  carillon sql \"SELECT page, sum(n) FROM pages WHERE t > '-30d' GROUP BY page\"\n"
@@ -48,7 +48,8 @@ Status CheckSql(Session* session, const std::string& text) {
   ASSIGN_OR_RETURN(const auto later, sql::ParseSql(text, {.now_us = kLaterUs}));
   if (sql::FingerprintOf(*later) != sql::FingerprintOf(*query)) {
     return InvalidArgument(
-        "the groups of a view are kept, and cannot depend on now(): use it in questions to it");
+        "a view cannot depend on now(), because its rows are stored: use now() in queries on the "
+        "view");
   }
   return session->FindBucket(query->bucket).status();
 }
@@ -61,10 +62,10 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
     view.since = since.value();
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  RETURN_IF_ERROR(session->CheckUpgraded("there can be no views"));
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot create views"));
   if (const Status status = CheckSql(session, options.sql); !status.ok()) return UsageError(status);
   if (FindView(client, options.name).ok()) {
-    return AlreadyExists("there is a view '{0}': carillon view show {0}", options.name);
+    return AlreadyExists("view '{0}' already exists: see carillon view show {0}", options.name);
   }
   RETURN_IF_ERROR(
       client
@@ -74,7 +75,7 @@ Outcome RunCreate(Session* session, const CreateOptions& options) {
       Define(client, kViewsBucket, kViewType, options.name, sql::EncodeView(options.name, view)));
   if (session->json()) return session->out().Write(sql::EncodeView(options.name, view));
   return session->out().Write(fmt::format(
-      "view {0} is there: carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name));
+      "created view {0}: try carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name));
 }
 
 std::string OnOneLine(std::string text) {
@@ -96,7 +97,7 @@ Outcome RunList(Session* session) {
   for (const DefinedView& one : all) {
     const StatusOr<NamedBucket> bucket = session->FindBucket(one.name);
     if (bucket.status().code() != StatusCode::kNotFound) RETURN_IF_ERROR(bucket.status());
-    table.Add({one.name, bucket.ok() ? FormatTtl(bucket->properties.ttl_seconds) : "half removed",
+    table.Add({one.name, bucket.ok() ? FormatTtl(bucket->properties.ttl_seconds) : "partly removed",
                OnOneLine(one.view.sql)});
   }
   return session->out().Write(table.Render());
@@ -131,8 +132,8 @@ StatusOr<Kept> ReadKept(Client* client, const std::string& view) {
 }
 
 std::string KeptText(const Kept& kept) {
-  if (kept.hours == 0) return "nothing yet: questions read the events";
-  return fmt::format("{} from {} to {}, with {} merged of them: {}", Counted(kept.hours, "hour"),
+  if (kept.hours == 0) return "nothing yet: queries read the events";
+  return fmt::format("{} from {} to {}, with {} merged: {}", Counted(kept.hours, "hour"),
                      FormatTime(kept.range.first), FormatTime(kept.range.limit),
                      Counted(kept.days, "day"), FormatBytes(kept.bytes));
 }
@@ -167,7 +168,7 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedView view, FindView(client, name));
   if (!yes) {
-    constexpr char kLoss[] = "What it has kept of events that have expired cannot be made again";
+    constexpr char kLoss[] = "Rows for expired events cannot be recomputed";
     if (!IsTerminal(0)) return FailedPrecondition("nothing was removed: add --yes. {}", kLoss);
     if (!Confirm(fmt::format("{}. Remove view {}?", kLoss, name))) {
       return Cancelled("nothing was removed");
@@ -190,7 +191,7 @@ void AddView(CommandParser* parser, Session* session) {
   list.OnRun([=] { return RunList(session); });
 
   auto shown = std::make_shared<std::string>();
-  Command show = view.AddVerb({"show", "", "Show a view's SELECT, and how much of it is kept",
+  Command show = view.AddVerb({"show", "", "Show a view's SELECT, and how much of it is stored",
                                "  carillon view show pages"});
   show.Positional("NAME", shown.get(), "the view", Names::kBuckets);
   show.OnRun([=] { return RunShow(session, *shown); });
@@ -198,13 +199,13 @@ void AddView(CommandParser* parser, Session* session) {
   auto created = std::make_shared<CreateOptions>();
   Command create = view.AddVerb(
       {"create", "", "Define a view",
-       "It groups the events of a bucket by a time, and by what else you like.\n\n"
+       "A view groups the events of a bucket by time, and optionally by other expressions.\n\n"
        "  carillon view create slow \"SELECT date_trunc('hour', time) AS t, customer, count(*) AS "
        "n,\n"
        "    percentile_cont(0.99) WITHIN GROUP (ORDER BY ms) AS p99 FROM events GROUP BY 1, 2\""});
-  create.Positional("NAME", &created->name, "of the view", Names::kOther);
-  create.Positional("SELECT", &created->sql, "what it groups", Names::kOther);
-  create.Value("--ttl", &created->ttl, "how long groups are kept: 400d, forever");
+  create.Positional("NAME", &created->name, "name of the view", Names::kOther);
+  create.Positional("SELECT", &created->sql, "the query, with GROUP BY", Names::kOther);
+  create.Value("--ttl", &created->ttl, "how long rows are kept: 400d, forever");
   create.Value("--since", &created->since, "leave out older events: -7d, 2026-12-01 (none)");
   create.OnRun([=] { return RunCreate(session, *created); });
 
@@ -213,10 +214,11 @@ void AddView(CommandParser* parser, Session* session) {
     bool yes = false;
   };
   auto removed = std::make_shared<Removed>();
-  Command remove = view.AddVerb({"remove", "", "Remove a view and what it has kept",
-                                 "Events stay.\n\n  carillon view remove pages"});
+  Command remove = view.AddVerb({"remove", "", "Remove a view and its stored rows",
+                                 "The events are not deleted.\n\n"
+                                 "  carillon view remove pages"});
   remove.Positional("NAME", &removed->name, "the view", Names::kBuckets);
-  remove.Flag("--yes", &removed->yes, "do not ask");
+  remove.Flag("--yes", &removed->yes, "do not ask for confirmation");
   remove.OnRun([=] { return RunRemove(session, removed->name, removed->yes); });
 }
 

@@ -176,7 +176,7 @@ TEST(ReadTextTest, NamesWhatReadsTheOthers) {
   EXPECT_THAT(TextIn("PAR1"), ::testing::HasSubstr("duckdb"));
   const auto sheet = ReadText(FromText(Archive("zip", "", {{"[Content_Types].xml", "<Types/>"}})));
   EXPECT_THAT(std::string(Message(ReadAll(sheet->get()).status())),
-              ::testing::HasSubstr("save its table as CSV"));
+              ::testing::HasSubstr("save the table as CSV"));
 }
 
 TEST(ReadTextTest, SaysThatATextIsCutWithinACharacter) {

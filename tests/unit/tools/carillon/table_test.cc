@@ -48,7 +48,7 @@ TEST(TableTest, OnlyWhatIsANumberAsItStandsBecomesOne) {
 TEST(TableTest, LinesThatDoNotFitAreNamed) {
   const auto rows = ReadAsTable("Orders of 2026\n\nid,user\n2,Bo\n1,Ann,more\n3\n");
   ASSERT_THAT(rows, SizeIs(4));
-  EXPECT_THAT(rows[0].problem, HasSubstr("before the names"));
+  EXPECT_THAT(rows[0].problem, HasSubstr("before the header row"));
   EXPECT_EQ(rows[1].text, R"({"id":2,"user":"Bo"})");
   EXPECT_THAT(rows[2].problem, HasSubstr("more values than the 2 columns"));
   EXPECT_EQ(rows[2].source, "1,Ann,more");

@@ -92,7 +92,7 @@ TEST(TopReportTest, TellsProgramsTheSame) {
 TEST(TopReportTest, TakesAMemberThatBeganAnewForIdle) {
   TopView view = SampleView();
   view.now[0].up_seconds = 1;
-  EXPECT_THAT(TopText(view, {}), HasSubstr("no client asks for anything"));
+  EXPECT_THAT(TopText(view, {}), HasSubstr("no client requests"));
 }
 
 TEST(TopReportTest, RefusesWhatIsNoJson) {

@@ -27,21 +27,21 @@ std::string Advice(const std::vector<std::string>& arguments) {
 
 TEST(TypingAdviceTest, NamesTheVerbThatWasMeant) {
   EXPECT_EQ(Advice({"tenants", "list"}),
-            "no verb 'tenants': did you mean tenant?"
-            " It has read, load, tenant, ring");
+            "no command 'tenants': did you mean tenant?"
+            " Commands: read, load, tenant, ring");
   EXPECT_EQ(Advice({"tenant", "ls"}),
-            "tenant has no verb 'ls': did you mean list? It has list, create, remove");
+            "tenant has no command 'ls': did you mean list? Commands: list, create, remove");
   EXPECT_EQ(Advice({"tenant", "delete", "shop"}),
-            "tenant has no verb 'delete': did you mean remove? It has list, create, "
+            "tenant has no command 'delete': did you mean remove? Commands: list, create, "
             "remove");
   EXPECT_EQ(Advice({"ring", "leaf", "d"}),
-            "ring has no verb 'leaf': did you mean leave? It has status, leave");
+            "ring has no command 'leaf': did you mean leave? Commands: status, leave");
   EXPECT_EQ(Advice({"status"}),
-            "no verb 'status': did you mean ring status? It has read, load, tenant, "
+            "no command 'status': did you mean ring status? Commands: read, load, tenant, "
             "ring");
   EXPECT_EQ(Advice({"ring", "sta"}),
-            "ring has no verb 'sta': did you mean status? It has status, leave");
-  EXPECT_EQ(Advice({"ring", "xyzzy"}), "ring has no verb 'xyzzy'. It has status, leave");
+            "ring has no command 'sta': did you mean status? Commands: status, leave");
+  EXPECT_EQ(Advice({"ring", "xyzzy"}), "ring has no command 'xyzzy'. Commands: status, leave");
 }
 
 TEST(TypingAdviceTest, NamesTheFirstWordThatHasNoPlace) {
@@ -49,14 +49,15 @@ TEST(TypingAdviceTest, NamesTheFirstWordThatHasNoPlace) {
   EXPECT_EQ(Advice({"read", "--tpye=web", "--since", "1h"}),
             "read has no flag --tpye: did you mean --type?");
   EXPECT_EQ(Advice({"read", "--quiet"}), "read has no flag --quiet");
-  EXPECT_EQ(Advice({"read", "--bucket", "b", "-n5", "web", "app"}), "read has no place for 'web'");
+  EXPECT_EQ(Advice({"read", "--bucket", "b", "-n5", "web", "app"}),
+            "read: unexpected argument 'web'");
   EXPECT_EQ(Advice({"--type", "web", "read"}),
-            "no flag --type: it stands behind its verb, as in read --type");
+            "no flag --type: put it after the command, as in read --type");
 }
 
 TEST(TypingAdviceTest, SaysWhatIsMissing) {
   EXPECT_EQ(Advice({"load"}), "load needs FILE: inputs, or -");
-  EXPECT_EQ(Advice({"tenant"}), "tenant needs a verb: list, create, remove");
+  EXPECT_EQ(Advice({"tenant"}), "tenant needs a command: list, create, remove");
 }
 
 TEST(TypingAdviceTest, HasNothingToSayOfWordsInTheirPlace) {

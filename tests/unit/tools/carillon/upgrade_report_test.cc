@@ -22,7 +22,7 @@ TEST(UpgradeReportTest, SaysWhoIsMissing) {
   const ClusterView view = ViewOfLevels({kLevel2, kLevel1, kLevel2});
   const std::string text = UpgradeText(view);
   EXPECT_THAT(text, HasSubstr("n2      0.1      alive\n"));
-  EXPECT_THAT(text, HasSubstr("works as version 0.1: every member can go back to it\n"));
+  EXPECT_THAT(text, HasSubstr("works as version 0.1: every member can be downgraded to it\n"));
   EXPECT_THAT(text, HasSubstr("missing: n2 runs version 0.1\n"));
   EXPECT_THAT(text, Not(HasSubstr("--finish")));
   EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("missing":["n2 runs version 0.1"])"));
@@ -35,14 +35,14 @@ TEST(UpgradeReportTest, SaysWhatIsNext) {
   ClusterState done = *view.state;
   done.level = kLevel2;
   view.state = std::make_shared<const ClusterState>(done);
-  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.2: nothing is to be done"));
+  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.2: the upgrade is finished"));
   EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("finished":true)"));
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
 
 TEST(UpgradeReportTest, AnOldViewerKnowsOnlyItself) {
   const ClusterView view = ViewOfLevels({kLevel1, kLevelUnknown, kLevelUnknown});
-  EXPECT_THAT(UpgradeText(view), HasSubstr("n1 does not know what the others run"));
+  EXPECT_THAT(UpgradeText(view), HasSubstr("n1 does not know the versions of the other members"));
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
 
