@@ -22,7 +22,7 @@ template <typename State>
 State* StateOf(FunctionCallInfo fcinfo) {
   MemoryContext group = nullptr;
   if (AggCheckCallContext(fcinfo, &group) == 0)
-    elog(ERROR, "carillon: this is an aggregate's part");
+    elog(ERROR, "carillon: aggregate function called in non-aggregate context");
   if (!PG_ARGISNULL(0)) return reinterpret_cast<State*>(PG_GETARG_POINTER(0));
   return NewIn(group, [] { return new State(); });
 }

@@ -41,16 +41,14 @@ void Check(const DefElem* option, Oid catalog) {
     is_known = is_known || (known.name == name && known.catalog == catalog);
   }
   if (!is_known) {
-    ereport(
-        ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
-        errmsg("\"%s\" is no option here", option->defname),
-        errhint(
-            "Servers have nodes, bucket, and certs, users token, tables bucket, type, and view, "
-            "columns field."));
+    ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
+            errmsg("invalid option \"%s\"", option->defname),
+            errhint("Valid options are nodes, bucket, and certs for a server; token for a user "
+                    "mapping; bucket, type, and view for a table; and field for a column."));
   }
   if (name == "nodes" && !AreNodes(defGetString(const_cast<DefElem*>(option)))) {
     ereport(ERROR, errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
-            errmsg("nodes are written HOST:PORT, with commas between them"));
+            errmsg("option \"nodes\" must be a comma-separated list of HOST:PORT"));
   }
 }
 

@@ -85,7 +85,7 @@ bool AppendFromWhere(NodeSql* sql, const TablePlan& plan) {
     appendStringInfoString(&sql->text, word);
     word = " AND ";
     if (!AppendExpression(sql, static_cast<RestrictInfo*>(lfirst(cell))->clause)) {
-      elog(ERROR, "carillon: a condition that nodes could check is none any more");
+      elog(ERROR, "carillon: cannot translate a pushed-down condition");
     }
   }
   return options.type != nullptr || plan.pushed != NIL;

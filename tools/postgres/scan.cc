@@ -73,7 +73,7 @@ void FillGroup(Scan* scan, const std::vector<Cell>& cells, TupleTableSlot* slot)
   for (int i = 0; i < list_length(scan->plan.columns); ++i) {
     const auto shape = static_cast<Shape>(list_nth_int(scan->plan.columns, i));
     const std::size_t wanted = shape == Shape::kAverage ? 2 : 1;
-    if (at + wanted > cells.size()) elog(ERROR, "carillon: a node's answer has too few values");
+    if (at + wanted > cells.size()) elog(ERROR, "carillon: a node's response has too few values");
     slot->tts_values[i] = shape == Shape::kAverage
                               ? AverageOf(cells[at], cells[at + 1], &slot->tts_isnull[i])
                               : ValueOf(cells[at], &scan->types[i], &slot->tts_isnull[i]);
@@ -84,7 +84,7 @@ void FillGroup(Scan* scan, const std::vector<Cell>& cells, TupleTableSlot* slot)
 // Columns that nobody reads are null.
 void FillRow(Scan* scan, const std::vector<Cell>& cells, TupleTableSlot* slot) {
   const auto count = static_cast<std::size_t>(list_length(scan->plan.columns));
-  if (count + 1 != cells.size()) elog(ERROR, "carillon: a node's answer has too few values");
+  if (count + 1 != cells.size()) elog(ERROR, "carillon: a node's response has too few values");
   std::fill_n(slot->tts_isnull, slot->tts_tupleDescriptor->natts, true);
   for (std::size_t i = 0; i < count; ++i) {
     const int column = list_nth_int(scan->plan.columns, static_cast<int>(i)) - 1;
@@ -95,7 +95,7 @@ void FillRow(Scan* scan, const std::vector<Cell>& cells, TupleTableSlot* slot) {
 void Fill(Scan* scan, std::string_view row, TupleTableSlot* slot) {
   const std::vector<Cell>* cells = Protected([&] { return scan->source->cells.Read(row); });
   if (cells == nullptr) {
-    ereport(ERROR, errcode(ERRCODE_FDW_ERROR), errmsg("a node's answer is not readable"));
+    ereport(ERROR, errcode(ERRCODE_FDW_ERROR), errmsg("invalid response from a node"));
   }
   MemoryContextReset(scan->row);
   MemoryContext before = MemoryContextSwitchTo(scan->row);

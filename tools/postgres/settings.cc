@@ -9,13 +9,14 @@ bool allows_near = false;
 }  // namespace
 
 void DefineSettings() {
-  DefineCustomBoolVariable("carillon.push_down",
-                           "Nodes compute what they can; off, PostgreSQL does, over all rows.",
-                           nullptr, &pushes_down, true, PGC_USERSET, 0, nullptr, nullptr, nullptr);
+  DefineCustomBoolVariable(
+      "carillon.push_down",
+      "Pushes computation down to the nodes. If off, PostgreSQL fetches all rows.", nullptr,
+      &pushes_down, true, PGC_USERSET, 0, nullptr, nullptr, nullptr);
   DefineCustomBoolVariable(
       "carillon.approximate",
-      "Nodes compute percentile_cont and count(DISTINCT), which are near for many values.", nullptr,
-      &allows_near, false, PGC_USERSET, 0, nullptr, nullptr, nullptr);
+      "Lets nodes compute percentile_cont and count(DISTINCT), approximately for large inputs.",
+      nullptr, &allows_near, false, PGC_USERSET, 0, nullptr, nullptr, nullptr);
   MarkGUCPrefixReserved("carillon");
 }
 

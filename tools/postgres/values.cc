@@ -34,8 +34,8 @@ void AppendTime(StringInfo json, Timestamp time) {
 void AppendFloat(StringInfo json, double value) {
   if (!std::isfinite(value)) {
     ereport(ERROR, errcode(ERRCODE_FDW_INVALID_DATA_TYPE),
-            errmsg("nodes do not compare with infinity or NaN"),
-            errhint("SET carillon.push_down = off lets PostgreSQL do it."));
+            errmsg("nodes cannot compare with infinity or NaN"),
+            errhint("SET carillon.push_down = off lets PostgreSQL do the comparison."));
   }
   appendStringInfoString(json, Text(FLOAT8OID, Float8GetDatum(value)));
 }

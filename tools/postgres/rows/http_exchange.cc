@@ -47,7 +47,7 @@ HttpExchange::HttpExchange(const NodeEndpoint& door)
   epoll_event event{.events = EPOLLIN, .data = {.fd = timer_}};
   if (events_ < 0 || timer_ < 0 || multi_ == nullptr || request_ == nullptr ||
       epoll_ctl(events_, EPOLL_CTL_ADD, timer_, &event) != 0) {
-    Fail("no descriptors or no memory left for a connection");
+    Fail("cannot open a connection: out of file descriptors or memory");
     return;
   }
   curl_multi_setopt(multi_, CURLMOPT_SOCKETFUNCTION, &HttpExchange::WatchSocket);
@@ -155,7 +155,7 @@ void HttpExchange::Start() {
   curl_easy_setopt(request_, CURLOPT_POSTFIELDSIZE, static_cast<long>(body_.size()));
   state_ = State::kUnderWay;
   is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
-  if (!is_added_) return Fail("libcurl does not take the request");
+  if (!is_added_) return Fail("libcurl refused the request");
   int running = 0;
   curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
   TakeResult();

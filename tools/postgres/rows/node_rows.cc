@@ -118,9 +118,9 @@ void NodeRows::TakeLines() {
 
 void NodeRows::EndPage() {
   is_asking_ = false;
-  if (!has_last_line_) return Fail("the node's answer has no end");
+  if (!has_last_line_) return Fail("the node's response is truncated");
   const Pages::End end = pages_.Finish();
-  if (end.is_stuck) return Fail("a second has more rows than a node gives at once");
+  if (end.is_stuck) return Fail("one second has more rows than a node returns in one response");
   for (std::uint64_t i = 0; i < end.drop; ++i) lines_.pop_back();
   has_more_ = end.has_more;
   // The node computes the next page while this one is taken.
