@@ -35,7 +35,7 @@ export function newNode(members, through) {
       'p',
       {},
       fill
-        ? 'Run this on the new machine, with its own words for those in capitals. It shows up here by itself.'
+        ? 'Run this on the new machine, and replace the words in capitals. It shows up here by itself.'
         : 'Run this. The node shows up here by itself.',
     ),
     h(
