@@ -37,7 +37,8 @@ StatusOr<std::uint64_t> ParseByteSize(std::string_view text) {
   const bool is_zero = number == 0 && UnitBytes(unit) > 0;
   const bool is_size = error == std::errc{} && (is_zero || (bytes >= 1 && bytes < kMost));
   if (!is_size) {
-    return InvalidArgument("'{}': want bytes, as in 512000, 512k, 8MB, or 8MiB", text);
+    return InvalidArgument("invalid size '{}': expected bytes, as in 512000, 512k, 8MB, or 8MiB",
+                           text);
   }
   return static_cast<std::uint64_t>(std::llround(bytes));
 }

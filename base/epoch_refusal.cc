@@ -14,8 +14,8 @@ constexpr std::string_view kMark = " s in the future";
 
 Status EpochIsAhead(Epoch epoch, std::uint64_t ahead, std::uint64_t at_most) {
   const std::string text =
-      fmt::format("epoch {} is {}{} by the clock that was asked, at most {} s are allowed", epoch,
-                  ahead, kMark, at_most);
+      fmt::format("epoch {} is {}{} by the server's clock; at most {} s are allowed", epoch, ahead,
+                  kMark, at_most);
   const std::uint64_t beyond = ahead - at_most;
   if (beyond > kMaxClockErrorSeconds) return MakeStatus(StatusCode::kOutOfRange, text);
   return WithRetryHint(MakeStatus(StatusCode::kUnavailable, text), std::chrono::seconds(beyond));

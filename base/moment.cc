@@ -90,8 +90,8 @@ StatusOr<Epoch> ParseMoment(std::string_view field, std::string_view text, Epoch
       MomentUs(text, static_cast<std::int64_t>(now_seconds) * kSecondUs);
   if (!us.has_value()) {
     return InvalidArgument(
-        "{} '{}' is no time: want epoch seconds, 2015-04-07T13:57:23Z, 13:57, yesterday, now, "
-        "or -5m (units s m h d w)",
+        "{} '{}' is not a valid time: use epoch seconds, 2015-04-07T13:57:23Z, 13:57, yesterday, "
+        "now, or -5m (units s m h d w)",
         field, text);
   }
   const std::int64_t up = edge == Edge::kLimit ? kSecondUs - 1 : 0;

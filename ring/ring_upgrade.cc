@@ -32,7 +32,7 @@ std::vector<std::string> MissingForLevel(const ClusterView& view, RingLevel leve
     if (!Runs(member.health)) {
       missing.push_back(fmt::format("{} is {}", name, ToString(member.health)));
     } else if (member.level == kLevelUnknown) {
-      missing.push_back(fmt::format("{} has not said its version yet", name));
+      missing.push_back(fmt::format("{} has not reported its version yet", name));
     } else if (member.level < level) {
       missing.push_back(fmt::format("{} runs version {}", name, VersionOfLevel(member.level)));
     }
@@ -42,10 +42,12 @@ std::vector<std::string> MissingForLevel(const ClusterView& view, RingLevel leve
 
 StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level) {
   if (level > kNewestLevel) {
-    return InvalidArgument("level {}: this node knows up to {}", level, kNewestLevel);
+    return InvalidArgument("unknown level {}: this node supports levels up to {}", level,
+                           kNewestLevel);
   }
   if (state.level >= level) {
-    return FailedPrecondition("the ring works as version {} already", VersionOfLevel(state.level));
+    return FailedPrecondition("the cluster already works as version {}",
+                              VersionOfLevel(state.level));
   }
   ClusterState next =
       NextVersionOf(state, fmt::format("upgraded to version {}", VersionOfLevel(level)));
@@ -56,8 +58,8 @@ StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level) {
 Status CheckNewcomer(const ClusterState& state, RingLevel newest) {
   if (std::max(newest, kLevel1) >= state.level) return OkStatus();
   return FailedPrecondition(
-      "this ring works as version {}, and the node that wants to join runs {}: start it with "
-      "version {} or a later one",
+      "the cluster works as version {}, but the joining node runs {}: start it with version {} or "
+      "later",
       VersionOfLevel(state.level), VersionOfLevel(std::max(newest, kLevel1)),
       VersionOfLevel(state.level));
 }

@@ -24,25 +24,25 @@ RingWarning AwayWarning(const ClusterView& view, std::size_t index) {
   switch (member.role) {
     case MemberRole::kJoining:
       warning.text += health.latency == Duration::zero()
-                          ? ": it was let in and has never been heard of; start it, or give it up"
-                          : ", and joins; start it, or give it up";
+                          ? ": it was admitted but has never responded; start it or remove it"
+                          : " while joining; start it or remove it";
       return warning;
     case MemberRole::kLeaving:
       if (OwnsOrWillOwn(*view.state, static_cast<std::uint16_t>(index))) {
-        warning.text += ": it leaves, and its partitions move to others";
+        warning.text += ": it is leaving, and its partitions are moving to other nodes";
         warning.next = kShowMoves;
       } else {
         warning.text +=
-            ": it leaves, and owns nothing any more; start it, so that it hands off what it holds "
-            "for others, or give it up";
+            ": it is leaving and owns no partitions; start it so that it hands off the data it "
+            "holds for other nodes, or remove it";
       }
       return warning;
     case MemberRole::kNormal:
       break;
   }
   warning.text += fmt::format(
-      ": start it; if it is gone for good, start a new node with --join, then `carillon ring "
-      "replace {} NEW`",
+      ": start it; if it is permanently lost, start a new node with --join, then run `carillon "
+      "ring replace {} NEW`",
       member.name);
   warning.next = "systemctl start carillond, on its machine";
   return warning;
@@ -54,12 +54,13 @@ std::optional<RingWarning> HealthWarning(const ClusterView& view, std::size_t in
     case Health::kAlive:
       return std::nullopt;
     case Health::kSuspect:
-      return RingWarning{.kind = Kind::kSuspect,
-                         .text = name + " is suspect: it is dead if it does not answer soon",
-                         .next = kShowMembers};
+      return RingWarning{
+          .kind = Kind::kSuspect,
+          .text = name + " is suspect: it will be marked dead unless it responds soon",
+          .next = kShowMembers};
     case Health::kDegraded:
       return RingWarning{.kind = Kind::kDegraded,
-                         .text = name + " is degraded: it is alive, and requests to it fail",
+                         .text = name + " is degraded: it is alive, but requests to it fail",
                          .next = kShowMembers};
     case Health::kDead:
     case Health::kLeft:
@@ -104,8 +105,8 @@ std::optional<RingWarning> FewHomesWarning(const ClusterView& view) {
   } else if (!state.staged.empty()) {
     warning.next = "carillon ring plan";
   } else if (owners < wanted) {
-    warning.text +=
-        fmt::format("; the ring has {}: lower n_val, or start another", Counted(owners, "node"));
+    warning.text += fmt::format("; the ring has {}: lower n_val, or start another node",
+                                Counted(owners, "node"));
     std::size_t seed = 0;  // a member that can let it in
     while (seed + 1 < state.members.size() && !IsWell(view.HealthOf(seed))) ++seed;
     warning.next =
@@ -149,7 +150,7 @@ std::vector<RingWarning> WarningsOf(const ClusterView& view) {
   const std::string viewer = NameOf(state, view.viewer);
   if (!view.refusal.empty()) {
     add(RingWarning{.kind = Kind::kRefused,
-                    .text = fmt::format("{}, which says this: {}", viewer, view.refusal),
+                    .text = fmt::format("{} reports: {}", viewer, view.refusal),
                     .next = kShowMembers});
   }
   if (!view.clock.empty()) {

@@ -61,7 +61,7 @@ StatusOr<StagedChange::Kind> ParseChangeKind(std::string_view word) {
   for (const StagedChange::Kind kind : kKinds) {
     if (word == ToString(kind)) return kind;
   }
-  return InvalidArgument("no change of the ring is called '{}'", word);
+  return InvalidArgument("unknown ring change '{}'", word);
 }
 
 StatusOr<StagedChange> ParseChange(const ClusterState& state, std::string_view verb,
@@ -109,7 +109,7 @@ StatusOr<ClusterState> WithPlanNamed(const ClusterState& state, const std::strin
     ASSIGN_OR_RETURN(const Uuid plan, ParseUuid(plan_id));
     return WithPlanCommitted(state, plan);
   }
-  if (!state.plan) return Aborted("no plan is saved: plan first");
+  if (!state.plan) return Aborted("there is no saved plan: create a plan first");
   return WithPlanCommitted(state, state.plan->id);
 }
 

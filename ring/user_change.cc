@@ -22,7 +22,7 @@ std::string Describe(const Grants& grants) {
 }
 
 Status CheckGrants(const Grants& grants) {
-  if (grants.empty()) return InvalidArgument("no right is named");
+  if (grants.empty()) return InvalidArgument("no rights were given");
   for (const auto& [bucket, rights] : grants) RETURN_IF_ERROR(CheckGrant(bucket, rights));
   return OkStatus();
 }
@@ -41,7 +41,7 @@ template <typename Change>
 StatusOr<ClusterState> Next(const ClusterState& state, std::string note, const Change& change) {
   if (state.level < kLevel2) {
     return FailedPrecondition(
-        "there are no users before the ring's upgrade is finished: carillon ring upgrade --finish");
+        "users require a finished upgrade: run carillon ring upgrade --finish");
   }
   ClusterState next = NextVersionOf(state, std::move(note));
   next.users.changed = next.version;
@@ -50,12 +50,12 @@ StatusOr<ClusterState> Next(const ClusterState& state, std::string note, const C
   if (std::none_of(users.begin(), users.end(),
                    [](const auto& one) { return CanLeadOthers(one.second); })) {
     return FailedPrecondition(
-        "nobody would be left who may change users: somebody with a password or a token has to be "
-        "admin of every bucket");
+        "cannot remove the last admin: one user with a password or a token must be admin of every "
+        "bucket");
   }
   if (users.size() > kMaxUsers || SectionBytes(next.users) > kMaxUserSectionBytes) {
-    return ResourceExhausted("there is room for {} users, and {} bytes of them", kMaxUsers,
-                             kMaxUserSectionBytes);
+    return ResourceExhausted("too many users: the limit is {} users and {} bytes of user data",
+                             kMaxUsers, kMaxUserSectionBytes);
   }
   return next;
 }
@@ -109,7 +109,7 @@ StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::s
                   for (const auto& [bucket, rights] : grants) {
                     const auto found = user->grants.find(bucket);
                     if (found == user->grants.end() || (found->second & rights) == 0) {
-                      return NotFound("'{}' has no such right on '{}' itself", name, bucket);
+                      return NotFound("user '{}' has no such grant on '{}'", name, bucket);
                     }
                     found->second = static_cast<Rights>(found->second & ~rights);
                     if (found->second == 0) user->grants.erase(found);
@@ -131,7 +131,7 @@ StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string
 StatusOr<ClusterState> WithTokenAdded(const ClusterState& state, const std::string& name,
                                       const TokenHash& hash, const TokenRecord& token) {
   for (const auto& [other, user] : state.users.users) {
-    if (user.tokens.contains(hash)) return AlreadyExists("token {} exists", KeyIdOf(hash));
+    if (user.tokens.contains(hash)) return AlreadyExists("token {} already exists", KeyIdOf(hash));
   }
   return NextOf(state, name, fmt::format("user {}: token {} created", name, KeyIdOf(hash)),
                 [&](User* user) {
@@ -148,7 +148,7 @@ StatusOr<ClusterState> WithTokenRemoved(const ClusterState& state, const std::st
         const auto found = std::count_if(user->tokens.begin(), user->tokens.end(), begins);
         if (found == 0 || id.empty()) return NotFound("'{}' has no token '{}'", name, id);
         if (found > 1) {
-          return InvalidArgument("'{}' is the beginning of more than one token", id);
+          return InvalidArgument("the prefix '{}' matches more than one token", id);
         }
         std::erase_if(user->tokens, begins);
         return OkStatus();

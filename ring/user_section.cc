@@ -87,24 +87,24 @@ bool User::May(Right right, const std::string& bucket) const {
 Status CheckGrant(const std::string& bucket, Rights rights) {
   if (bucket != kEveryBucket) RETURN_IF_ERROR(CheckName("bucket", bucket));
   if (rights != 0 && rights <= kAllRights) return OkStatus();
-  return InvalidArgument("rights {} on '{}', want 1..{}", rights, bucket, kAllRights);
+  return InvalidArgument("invalid rights {} on '{}': expected 1 to {}", rights, bucket, kAllRights);
 }
 
 Status CheckToken(const TokenRecord& token) {
   if (token.note.size() <= kMaxTokenNoteBytes && IsPrintable(token.note)) return OkStatus();
-  return InvalidArgument("note '{}': want at most {} printable ASCII characters", token.note,
-                         kMaxTokenNoteBytes);
+  return InvalidArgument("invalid note '{}': expected at most {} printable ASCII characters",
+                         token.note, kMaxTokenNoteBytes);
 }
 
 Status CheckUser(const std::string& name, const User& user) {
   RETURN_IF_ERROR(CheckName("user", name));
   if (user.password.size() > kMaxPasswordTextBytes || !IsPrintable(user.password)) {
-    return InvalidArgument("user '{}': what is kept of the password is malformed", name);
+    return InvalidArgument("user '{}': invalid password hash", name);
   }
   if (user.grants.size() > kMaxGrantsOfUser || user.tokens.size() > kMaxTokensOfUser) {
-    return InvalidArgument("user '{}' with rights on {} buckets and {} tokens, at most {} and {}",
-                           name, user.grants.size(), user.tokens.size(), kMaxGrantsOfUser,
-                           kMaxTokensOfUser);
+    return InvalidArgument(
+        "user '{}' has rights on {} buckets and has {} tokens; the limits are {} and {}", name,
+        user.grants.size(), user.tokens.size(), kMaxGrantsOfUser, kMaxTokensOfUser);
   }
   for (const auto& [bucket, rights] : user.grants) RETURN_IF_ERROR(CheckGrant(bucket, rights));
   for (const auto& [hash, token] : user.tokens) RETURN_IF_ERROR(CheckToken(token));
@@ -125,13 +125,15 @@ std::size_t SectionBytes(const UserSection& section) {
 
 Status Validate(const UserSection& section, StateVersion version) {
   if (section.users.size() > kMaxUsers) {
-    return InvalidArgument("{} users, at most {}", section.users.size(), kMaxUsers);
+    return InvalidArgument("too many users: {}; the limit is {}", section.users.size(), kMaxUsers);
   }
   if (const std::size_t bytes = SectionBytes(section); bytes > kMaxUserSectionBytes) {
-    return InvalidArgument("users of {} bytes, at most {}", bytes, kMaxUserSectionBytes);
+    return InvalidArgument("the user data has {} bytes; the limit is {}", bytes,
+                           kMaxUserSectionBytes);
   }
   if (section.changed > version || (section.changed.value() == 0 && !section.users.empty())) {
-    return InvalidArgument("users changed in version {} of {}", section.changed, version);
+    return InvalidArgument("the user data has the invalid version {} in cluster state version {}",
+                           section.changed, version);
   }
   for (const auto& [name, user] : section.users) RETURN_IF_ERROR(CheckUser(name, user));
   return OkStatus();
@@ -159,7 +161,7 @@ StatusOr<UserSection> DecodeUserSection(ByteSpan bytes) {
     wrong = wrong || !section.users.emplace(name, std::move(user)).second;
   });
   if (decoder.Done() && !wrong) return section;
-  return DataLoss("users of {} bytes are malformed", bytes.size());
+  return DataLoss("malformed user data ({} bytes)", bytes.size());
 }
 
 }  // namespace carillon

@@ -144,7 +144,7 @@ Status Disk::AcceptLosses() {
   for (const SegmentEntry& entry : segments_.Missing()) {
     RETURN_IF_ERROR(ForgetEntriesOf(entry.id));
     segments_.Remove(entry.id);
-    LogWarning("{}: segment {} is missing, and that is accepted", directory_.path, entry.id);
+    LogWarning("{}: accepted the loss of segment {}", directory_.path, entry.id);
   }
   IndexUpdate update(index_.get());
   {

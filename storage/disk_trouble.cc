@@ -26,8 +26,8 @@ Status Disk::Writable() const {
   if (failed_) return Unavailable("the disk failed and is read-only");
   const Status trouble = Trouble();
   if (trouble.ok()) return OkStatus();
-  return MakeStatus(trouble.code(),
-                    fmt::format("the disk takes no writes now: {}", std::string(Message(trouble))));
+  return MakeStatus(trouble.code(), fmt::format("the disk is not accepting writes: {}",
+                                                std::string(Message(trouble))));
 }
 
 void Disk::NoteTrouble(const Status& status) {
@@ -37,7 +37,8 @@ void Disk::NoteTrouble(const Status& status) {
   trouble_ = full ? status : Unavailable("{}", Message(status));
   const auto space = options_.files->Space(directory_.path);
   if (space.ok()) free_then_ = space->free_bytes;
-  LogError("{}: no writes until it has been opened again: {}", directory_.path, ToString(status));
+  LogError("{}: writes are suspended until the disk is reopened: {}", directory_.path,
+           ToString(status));
 }
 
 // Whether a file can be written. While not, what is open is left open: reads go on.
@@ -46,7 +47,7 @@ Status Disk::TryToWrite() {
   RETURN_IF_ERROR(options_.files->Remove(directory_.path + "/" + kProbeName));
   ASSIGN_OR_RETURN(const DiskSpace space, options_.files->Space(directory_.path));
   if (space.free_bytes >= options_.index_bytes / 8) return OkStatus();
-  return ResourceExhausted("{} bytes are free", space.free_bytes);
+  return ResourceExhausted("only {} bytes are free", space.free_bytes);
 }
 
 // When not even the ballast makes room, the newest segments have some: what they reserved ahead.
@@ -103,7 +104,7 @@ void Disk::OpenAgainIfDue() {
   const std::unique_lock lock = LockIndexAlone();
   if (!OpenParts(/*rebuild=*/false).ok()) return;  // it has been logged
   consecutive_write_failures_ = 0;
-  if (Trouble().ok()) LogInfo("{}: opened again: it takes writes", directory_.path);
+  if (Trouble().ok()) LogInfo("{}: disk reopened; accepting writes", directory_.path);
 }
 
 }  // namespace carillon

@@ -133,7 +133,7 @@ std::size_t HttpConnection::Consume(std::string_view bytes) {
     } else if (progress == RequestReader::Progress::kHead) {
       LookAtHead();
     } else if (!AccountBody()) {
-      Refuse(503, "too many bytes are being taken at once");
+      Refuse(503, "too much request data in progress; retry later");
     } else if (progress == RequestReader::Progress::kMore) {
       break;
     } else {
@@ -163,7 +163,7 @@ void HttpConnection::LookAtHead() {
     last_ = true;
     queue_.push_back(std::exchange(current_, nullptr));
   } else if (request.content_length > request.max_body_bytes) {
-    Refuse(413, fmt::format("the body has {} bytes, this takes at most {}", request.content_length,
+    Refuse(413, fmt::format("the body has {} bytes; the limit is {}", request.content_length,
                             request.max_body_bytes));
   }
 }
@@ -391,7 +391,7 @@ void HttpConnection::Tick(Instant now) {
   if (current_ != nullptr) {
     if (!IsSlow(now)) return;
     host_->CountTimeout();
-    Refuse(408, "the request came too slowly");
+    Refuse(408, "timed out reading the request");
     return Continue();
   }
   ShrinkEmpty(&in_);
@@ -413,7 +413,7 @@ void HttpConnection::Close() {
   if (current_ != nullptr) service_->GiveExchange(std::exchange(current_, nullptr));
   for (HttpExchange* exchange : std::exchange(queue_, {})) {
     if (exchange->held_) continue;  // it comes back by HttpService::Complete
-    service_->End(exchange, Cancelled("the connection has ended"));
+    service_->End(exchange, Cancelled("the connection is closed"));
     service_->GiveExchange(exchange);
   }
 }

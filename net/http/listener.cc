@@ -117,7 +117,7 @@ bool Listener::AcceptSome() {
 
 bool Listener::ShedOne() {
   if (!std::exchange(shedding_, true)) {
-    LogWarning("out of file descriptors, connections are closed");
+    LogWarning("out of file descriptors: closing new connections");
   }
   if (reserve_ >= 0) ::close(reserve_);
   const int accepted = reserve_ >= 0 ? ::accept4(descriptor_, nullptr, nullptr, SOCK_CLOEXEC) : -1;

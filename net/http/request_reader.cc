@@ -53,7 +53,7 @@ class RequestReader::Parser final : public http::basic_parser<true> {
     // Beast puts a folded value together elsewhere.
     const bool folded = !value.empty() && (value.data() < input_.data() ||
                                            value.data() >= input_.data() + input_.size());
-    if (folded) return Refuse(400, "a header that is folded", &error);
+    if (folded) return Refuse(400, "folded headers are not supported", &error);
     if (request_->headers() >= limits_.max_headers) {
       return Refuse(431, fmt::format("more than {} headers", limits_.max_headers), &error);
     }
@@ -68,14 +68,14 @@ class RequestReader::Parser final : public http::basic_parser<true> {
     }
     const std::string_view length = request_->Header("Content-Length");
     if (length.find_first_not_of("0123456789") != std::string_view::npos) {
-      return Refuse(400, "a Content-Length that is no number", &error);  // Beast takes "2, 2"
+      return Refuse(400, "Content-Length is not a number", &error);  // Beast takes "2, 2"
     }
     if (encodings > 1 || (encodings == 1 && !chunked())) {
-      return Refuse(501, "chunked is the only transfer encoding here", &error);
+      return Refuse(501, "only the chunked transfer encoding is supported", &error);
     }
     const std::size_t hosts = request_->Count("Host");
     if (hosts > 1 || (hosts == 0 && request_->http11)) {
-      return Refuse(400, fmt::format("want one Host header, not {}", hosts), &error);
+      return Refuse(400, fmt::format("expected one Host header, got {}", hosts), &error);
     }
     request_->keep_alive = keep_alive();
     request_->chunked = chunked();
@@ -157,7 +157,7 @@ RequestReader::Progress RequestReader::Feed(std::string_view bytes, std::size_t*
   } else if (error == http::error::body_limit) {
     refusal_ = {413, fmt::format("the body has more than {} bytes", limits_.max_body_bytes)};
   } else {
-    refusal_ = {400, fmt::format("not a request of HTTP/1.1: {}", error.message())};
+    refusal_ = {400, fmt::format("invalid HTTP/1.1 request: {}", error.message())};
   }
   return Progress::kBad;
 }

@@ -22,7 +22,7 @@ StatusOr<std::unique_ptr<SocketServer>> SocketServer::Open(const SocketServerOpt
   const std::size_t threads =
       options.threads > 0 ? options.threads : std::max(1u, std::thread::hardware_concurrency());
   if (threads > kMaxThreads) {
-    return InvalidArgument("{} threads, want 1..{}", threads, kMaxThreads);
+    return InvalidArgument("invalid number of threads {}: expected 1 to {}", threads, kMaxThreads);
   }
   ASSIGN_OR_RETURN(SocketAddress at, ParseSocketAddress(options.address));
   RETURN_IF_ERROR(CheckPortIsFree(at));

@@ -30,12 +30,13 @@ StatusOr<Credentials> ParseAuthorization(std::string_view header) {
     return Credentials{.secret = std::string(header.substr(kBearer.size()))};
   }
   if (!HasScheme(header, kBasic)) {
-    return InvalidArgument("the header Authorization has neither Basic nor Bearer");
+    return InvalidArgument("the Authorization header must use Basic or Bearer");
   }
   const auto pair = FromBase64(header.substr(kBasic.size()));
   const std::size_t colon = pair ? pair->find(':') : std::string::npos;
   if (colon == std::string::npos || colon == 0) {
-    return InvalidArgument("the header Authorization has no user and password in base64");
+    return InvalidArgument(
+        "the Authorization header does not contain a base64-encoded user and password");
   }
   return Credentials{.user = pair->substr(0, colon), .secret = pair->substr(colon + 1)};
 }

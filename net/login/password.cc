@@ -70,8 +70,8 @@ std::string ToText(const StoredPassword& password) {
 }
 
 StatusOr<StoredPassword> ParseStoredPassword(std::string_view text) {
-  Status malformed = InvalidArgument(
-      "what is kept of a password is malformed: want SCRAM-SHA-256$N:SALT$STORED:SERVER");
+  Status malformed =
+      InvalidArgument("invalid password hash: expected SCRAM-SHA-256$N:SALT$STORED:SERVER");
   if (!text.starts_with(kScheme)) return malformed;
   text.remove_prefix(kScheme.size());
   const auto iterations = ParseDecimal("iterations", TakeUntil(':', &text), kMaxPasswordIterations);
@@ -98,7 +98,7 @@ Status CheckNewPassword(std::string_view password) {
   if (password.size() >= kLeastPasswordBytes && password.size() <= kMaxPasswordBytes) {
     return OkStatus();
   }
-  return InvalidArgument("a password of {} characters, want {} to {}", password.size(),
+  return InvalidArgument("the password has {} characters; it must have {} to {}", password.size(),
                          kLeastPasswordBytes, kMaxPasswordBytes);
 }
 

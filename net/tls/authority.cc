@@ -33,7 +33,7 @@ constexpr long kClockSlackSeconds = 3600;  // other machines' clocks may be behi
 Status Failed(std::string_view what) {
   const char* reason = ::ERR_reason_error_string(::ERR_peek_error());
   ::ERR_clear_error();
-  return InvalidArgument("{}: {}", what, reason == nullptr ? "OpenSSL does not say why" : reason);
+  return InvalidArgument("{}: {}", what, reason == nullptr ? "unknown OpenSSL error" : reason);
 }
 
 std::string TextOf(BIO* bio) {
@@ -59,7 +59,7 @@ StatusOr<std::string> AlternativeName(const std::string& host) {
   constexpr std::string_view kLetters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._*";
   if (host.empty() || host.find_first_not_of(kLetters) != std::string::npos) {
-    return InvalidArgument("'{}' is neither the name of a host nor an IP", host);
+    return InvalidArgument("'{}' is not a host name or an IP address", host);
   }
   return "DNS:" + host;
 }
@@ -71,7 +71,7 @@ Status Extend(X509* certificate, X509* issuer, int what, const std::string& valu
   const std::unique_ptr<X509_EXTENSION, Freer<::X509_EXTENSION_free>> extension(
       ::X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()));
   if (extension == nullptr || ::X509_add_ext(certificate, extension.get(), -1) != 1) {
-    return Failed(fmt::format("'{}' in a certificate", value));
+    return Failed(fmt::format("cannot add '{}' to the certificate", value));
   }
   return OkStatus();
 }
@@ -81,7 +81,7 @@ Status Name(X509* certificate, const std::string& name) {
   const auto* bytes = reinterpret_cast<const unsigned char*>(name.data());
   if (::X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, bytes,
                                    static_cast<int>(name.size()), -1, 0) != 1) {
-    return Failed(fmt::format("the name '{}'", name));
+    return Failed(fmt::format("cannot set the certificate name '{}'", name));
   }
   return OkStatus();
 }
@@ -90,7 +90,8 @@ Status Name(X509* certificate, const std::string& name) {
 StatusOr<Certificate> Draft(const CertificateRequest& order, EVP_PKEY* key) {
   Certificate made(::X509_new());
   std::array<unsigned char, 16> serial{};
-  if (made == nullptr || ::RAND_bytes(serial.data(), serial.size()) != 1) return Failed("a draft");
+  if (made == nullptr || ::RAND_bytes(serial.data(), serial.size()) != 1)
+    return Failed("cannot create the certificate");
   serial.front() &= 0x7f;  // it is a positive number
   const std::unique_ptr<BIGNUM, Freer<::BN_free>> number(
       ::BN_bin2bn(serial.data(), serial.size(), nullptr));
@@ -110,7 +111,7 @@ StatusOr<KeyPair> Finish(X509* certificate, EVP_PKEY* key, EVP_PKEY* signer) {
   if (::PEM_write_bio_X509(public_part.get(), certificate) != 1 ||
       ::PEM_write_bio_PrivateKey(private_part.get(), key, nullptr, nullptr, 0, nullptr, nullptr) !=
           1) {
-    return Failed("writing PEM");
+    return Failed("cannot write PEM");
   }
   return KeyPair{.certificate = TextOf(public_part.get()), .key = TextOf(private_part.get())};
 }
@@ -119,7 +120,7 @@ StatusOr<KeyPair> Finish(X509* certificate, EVP_PKEY* key, EVP_PKEY* signer) {
 
 StatusOr<KeyPair> MakeAuthority(const CertificateRequest& order) {
   const PrivateKey key(::EVP_EC_gen("P-256"));
-  if (key == nullptr) return Failed("making a key");
+  if (key == nullptr) return Failed("cannot generate a key");
   ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
   ::X509_set_issuer_name(made.get(), ::X509_get_subject_name(made.get()));
   for (const auto& [what, value] : {std::pair(NID_basic_constraints, "critical,CA:TRUE,pathlen:0"),
@@ -134,12 +135,13 @@ StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateReq
   const Certificate issuer = Parse(authority.certificate);
   const PrivateKey signer(
       ::PEM_read_bio_PrivateKey(Reader(authority.key).get(), nullptr, nullptr, nullptr));
-  if (issuer == nullptr || signer == nullptr) return Failed("the authority's certificate or key");
+  if (issuer == nullptr || signer == nullptr)
+    return Failed("cannot read the CA certificate or key");
   if (::X509_check_private_key(issuer.get(), signer.get()) != 1) {
-    return Failed("the authority's certificate and key");
+    return Failed("the CA certificate and key do not match");
   }
   const PrivateKey key(::EVP_EC_gen("P-256"));
-  if (key == nullptr) return Failed("making a key");
+  if (key == nullptr) return Failed("cannot generate a key");
   ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
   ::X509_set_issuer_name(made.get(), ::X509_get_subject_name(issuer.get()));
   std::vector<std::string> names;
@@ -163,7 +165,7 @@ StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateReq
 
 StatusOr<CertificateFacts> Describe(const std::string& certificate) {
   const Certificate one = Parse(certificate);
-  if (one == nullptr) return Failed("no certificate in PEM");
+  if (one == nullptr) return Failed("not a PEM certificate");
   CertificateFacts facts;
   std::array<char, 256> name{};
   ::X509_NAME_get_text_by_NID(::X509_get_subject_name(one.get()), NID_commonName, name.data(),

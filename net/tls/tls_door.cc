@@ -8,7 +8,7 @@ StatusOr<TlsMode> ParseTlsMode(std::string_view text) {
   if (text == "off") return TlsMode::kOff;
   if (text == "accept") return TlsMode::kAccept;
   if (text == "require") return TlsMode::kRequire;
-  return InvalidArgument("tls = '{}': want off, accept, or require", text);
+  return InvalidArgument("tls = '{}': expected off, accept, or require", text);
 }
 
 StatusOr<TlsPaths> TlsPathsIn(const std::string& folder, const std::string& name) {
@@ -18,8 +18,7 @@ StatusOr<TlsPaths> TlsPathsIn(const std::string& folder, const std::string& name
                  .authority = path / "ca.crt"};
   std::error_code ignored;  // what cannot be looked at is not there
   if (!std::filesystem::exists(paths.authority, ignored)) {
-    return FailedPrecondition("{} is missing: the certificate of the cluster's authority",
-                              paths.authority);
+    return FailedPrecondition("the cluster's CA certificate {} is missing", paths.authority);
   }
   const bool has_certificate = std::filesystem::exists(paths.certificate, ignored);
   if (has_certificate != std::filesystem::exists(paths.key, ignored)) {

@@ -40,7 +40,7 @@ TlsStream::~TlsStream() {
 
 StatusOr<TlsStream::Wait> TlsStream::ShakeHands() {
   const std::lock_guard lock(mutex_);
-  if (ssl_ == nullptr) return Unavailable("TLS: no memory");
+  if (ssl_ == nullptr) return Unavailable("TLS: out of memory");
   ::ERR_clear_error();
   const int result = ::SSL_do_handshake(ssl_);
   if (result == 1) {
@@ -56,20 +56,21 @@ StatusOr<TlsStream::Wait> TlsStream::ShakeHands() {
 Status TlsStream::Failure(int error) {
   const unsigned long code = ::ERR_peek_error();
   ::ERR_clear_error();
-  if (error != SSL_ERROR_SSL) return Unavailable("TLS: the other end has closed the connection");
+  if (error != SSL_ERROR_SSL) return Unavailable("TLS: the peer closed the connection");
   const int reason = ERR_GET_REASON(code);
   const char* text = ::ERR_reason_error_string(code);
   if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
     return MakeStatus(StatusCode::kUnauthenticated,
-                      fmt::format("the other end's certificate is not believed: {}",
+                      fmt::format("the peer's certificate is not trusted: {}",
                                   ::X509_verify_cert_error_string(::SSL_get_verify_result(ssl_))));
   }
   // The other end's word on our certificate, or on our having none.
   if (reason >= SSL_AD_REASON_OFFSET) {
-    return MakeStatus(StatusCode::kUnauthenticated,
-                      fmt::format("the other end refuses TLS: {}", text == nullptr ? "" : text));
+    return MakeStatus(
+        StatusCode::kUnauthenticated,
+        fmt::format("the peer refused the TLS connection: {}", text == nullptr ? "" : text));
   }
-  return Unimplemented("no TLS is spoken there: {}", text == nullptr ? "" : text);
+  return Unimplemented("the peer does not use TLS: {}", text == nullptr ? "" : text);
 }
 
 ssize_t TlsStream::Result(int result) {

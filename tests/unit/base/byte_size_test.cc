@@ -29,7 +29,7 @@ TEST(ByteSizeTest, NamesTheUnitsWhenItIsNoSize) {
   for (const char* bad : {"", "k", "-1", "-1k", "8X", "8MiBB", "0.1", "1e3", "inf", "nan",
                           "99999999T", "99999999999999999999", "8 M B"}) {
     EXPECT_THAT(std::string(Message(ParseByteSize(bad).status())),
-                ::testing::HasSubstr("want bytes, as in 512000, 512k, 8MB, or 8MiB"))
+                ::testing::HasSubstr("expected bytes, as in 512000, 512k, 8MB, or 8MiB"))
         << bad;
   }
 }

@@ -15,7 +15,8 @@ TEST(TextMarkTest, TakesTheMarkOfUtf8OffAndNamesUtf16) {
                                                        "a\0",
                                                        4),
                                       std::string_view("\xfe\xff\0a", 4)}) {
-    EXPECT_EQ(Message(WithoutMark(text).status()), "it is in UTF-16: save it as UTF-8");
+    EXPECT_EQ(Message(WithoutMark(text).status()),
+              "the text is encoded in UTF-16: save it as UTF-8");
   }
 }
 

@@ -129,7 +129,7 @@ TEST_F(ConfigTest, SaysWhatIsWrongAndWhere) {
   EXPECT_THAT(ErrorOf("spool = '/x'\nspool_mib = '8192'\n"), HasSubstr("such as '64MiB'"));
   EXPECT_THAT(ErrorOf("\xff\xfe"
                       "s"),
-              HasSubstr("c.toml: it is in UTF-16"));
+              HasSubstr("c.toml: the text is encoded in UTF-16"));
   EXPECT_THAT(ErrorOf("spool = '/x'\nlog_json = 1\n"), HasSubstr("true or false"));
   EXPECT_THAT(ErrorOf("spool = '/x'\nendpoint = [1]\n"), HasSubstr("array of strings"));
   EXPECT_THAT(ErrorOf("spool = '/x'\ntrusted_proxies = ['ten']\n"), HasSubstr("'ten'"));

@@ -84,7 +84,7 @@ TEST(RingUpgradeTest, NamesWhoIsMissing) {
   view.health[2].health = Health::kDead;
   EXPECT_THAT(
       MissingForLevel(view, kLevel2),
-      ElementsAre("n10 runs version 0.1", "n20 has not said its version yet", "n30 is dead"));
+      ElementsAre("n10 runs version 0.1", "n20 has not reported its version yet", "n30 is dead"));
 }
 
 TEST(RingUpgradeTest, ANewcomerMustKnowTheLevelOfTheRing) {
