@@ -66,12 +66,12 @@ StatusOr<BlockFilters> BlockFilters::Decode(Bytes bytes, std::size_t runs) {
   std::size_t size = 0;
   for (std::size_t i = 0; i < runs; ++i) {
     const std::uint64_t blocks = decoder.Varint();
-    if (blocks > bytes.size()) return DataLoss("a filter of {} blocks", blocks);
+    if (blocks > bytes.size()) return DataLoss("invalid filter size: {} blocks", blocks);
     size += blocks * kFilterBlockBytes;
     filters.ends_.push_back(size);
   }
   if (decoder.failed() || decoder.remaining() != size) {
-    return DataLoss("{} bytes are not the filters of {} runs", bytes.size(), runs);
+    return DataLoss("malformed block filters: {} bytes for {} runs", bytes.size(), runs);
   }
   filters.begin_ = bytes.size() - size;
   filters.bytes_ = std::move(bytes);

@@ -166,7 +166,7 @@ StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_byte
   const auto crc = decoder.Fixed<std::uint32_t>();
   if (decoder.Take(kMagic.size()) != kMagic || !decoder.Done() ||
       size > file_bytes - kColumnTrailerBytes) {
-    return DataLoss("no column file, or one that was cut off");
+    return DataLoss("invalid or truncated column file");
   }
   return FilePart{.offset = file_bytes - kColumnTrailerBytes - size, .size = size, .crc = crc};
 }
@@ -181,9 +181,9 @@ StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, std::uint64_t fil
   file.left_out = decoder.Varint();
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
     file.blocks.push_back(TakeBlock(&decoder));
-    if (!IsSound(file.blocks.back(), file_bytes)) return DataLoss("a block that cannot be");
+    if (!IsSound(file.blocks.back(), file_bytes)) return DataLoss("invalid block in a column file");
   }
-  if (!decoder.Done()) return DataLoss("a directory of columns that is malformed");
+  if (!decoder.Done()) return DataLoss("malformed column directory");
   return file;
 }
 

@@ -13,7 +13,8 @@ StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& cond
   ASSIGN_OR_RETURN(auto query,
                    sql::ParseSql("SELECT event FROM events WHERE " + condition, {now_us}));
   if (query->groups || !query->order.empty() || query->wanted_rows() != sql::Query::kNoLimit) {
-    return InvalidArgument("want a condition alone; carillon sql answers questions");
+    return InvalidArgument(
+        "expected a condition only, without other SQL clauses; use carillon sql for queries");
   }
   return std::unique_ptr<EventFilter>(new EventFilter(std::move(query)));
 }

@@ -155,8 +155,9 @@ Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* amo
   if (folded == nullptr) return nullptr;
   if (folded->spelling.empty()) folded->spelling = key;
   if (folded->spelling != key && ambiguity.empty()) {
-    ambiguity = fmt::format("{} is '{}' in some events and '{}' in others: write \"{}\" or \"{}\"",
-                            folded->name, folded->spelling, key, folded->spelling, key);
+    ambiguity =
+        fmt::format("{} is spelled '{}' in some events and '{}' in others: write \"{}\" or \"{}\"",
+                    folded->name, folded->spelling, key, folded->spelling, key);
   }
   return folded;
 }

@@ -37,7 +37,7 @@ StatusOr<std::vector<T>> UnpackNumbers(ByteSpan packed, std::size_t count) {
   ASSIGN_OR_RETURN(const Bytes planes, DecodeChunkValue(packed));
   const std::size_t width = count == 0 ? 0 : planes.size() / count;
   if (width > sizeof(T) || planes.size() != width * count) {
-    return DataLoss("{} bytes are not {} numbers", planes.size(), count);
+    return DataLoss("malformed numeric column: {} bytes for {} numbers", planes.size(), count);
   }
   std::vector<T> numbers(count);
   for (std::size_t place = 0; place < width; ++place) {

@@ -75,7 +75,7 @@ bool Partial::Passes(std::span<const Value> row, std::size_t conditions) {
 Status Partial::CheckMemory() const {
   if (memory_ <= limits_.memory) return OkStatus();
   return InvalidArgument(
-      "the answer needs more than {} MiB of memory ({} {}): ask for less with WHERE{}",
+      "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
       limits_.memory >> 20, query_->groups ? keys_.size() : rows_.size(),
       query_->groups ? "groups" : "rows",
       query_->groups ? ", or group more coarsely" : " or LIMIT");
@@ -215,8 +215,8 @@ Status Partial::Keep(std::vector<Value> values, const Place& place) {
   if (rows_.size() >= 1024 && rows_.size() / 2 >= query_->wanted_rows()) Prune();
   if (rows_.size() > limits_.rows && query_->wanted_rows() > limits_.rows) {
     return InvalidArgument(
-        "the answer has more than {} rows: ask for less with WHERE or LIMIT, or take whole events "
-        "with `carillon read`",
+        "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
+        "events with `carillon read`",
         limits_.rows);
   }
   return CheckMemory();
@@ -280,7 +280,7 @@ Bytes Partial::Encode(const std::vector<bool>& wanted) const {
 
 Status Partial::Merge(ByteSpan encoded) {
   Decoder decoder(encoded);
-  const auto malformed = [] { return DataLoss("a partial result that cannot be read"); };
+  const auto malformed = [] { return DataLoss("malformed partial result"); };
   if (decoder.Fixed<std::uint8_t>() != kFormat) return malformed();
   const std::size_t width = query_->aggregates.size();
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
@@ -395,7 +395,7 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   });
   Cut(*query_, &sorted);
   if (sorted.size() > limits_.rows) {
-    return InvalidArgument("the answer has {} rows, at most {} are given: add LIMIT or HAVING",
+    return InvalidArgument("the result has {} rows; the limit is {}: add LIMIT or HAVING",
                            sorted.size(), limits_.rows);
   }
   Result result = EmptyResult(*query_);

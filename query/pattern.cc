@@ -58,7 +58,7 @@ StatusOr<std::shared_ptr<const Pattern>> Pattern::Make(Kind kind, std::string_vi
       kind == Kind::kLike ? ExpressionOfLike(pattern) : std::string(pattern);
   made->expression_ = std::make_unique<re2::RE2>(expression, options);
   if (!made->expression_->ok()) {
-    return InvalidArgument("'{}' is no regular expression: {}", pattern,
+    return InvalidArgument("invalid regular expression '{}': {}", pattern,
                            made->expression_->error());
   }
   return std::shared_ptr<const Pattern>(std::move(made));

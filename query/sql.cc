@@ -104,7 +104,8 @@ void DropUnused(Query* query) {
 }
 
 Status NoListOfNames() {
-  return InvalidArgument("a list of column names is not supported: name them by AS in the SELECT");
+  return InvalidArgument(
+      "a list of column names is not supported: name the columns with AS in the SELECT");
 }
 
 using Queries = std::vector<std::pair<std::string, Node>>;  // of WITH
@@ -123,7 +124,7 @@ class SelectReader {
     if (select.Has("whereClause")) {
       ASSIGN_OR_RETURN(Expression where, reader_->Read(select.Get("whereClause")));
       if (!query_->aggregates.empty()) {
-        return reader_->Refuse(-1, "an aggregate cannot stand in WHERE: use HAVING");
+        return reader_->Refuse(-1, "aggregates are not allowed in WHERE: use HAVING");
       }
       Flatten(std::move(where), &query_->conditions);
     }
@@ -168,9 +169,9 @@ class SelectReader {
   }
 
   Status CheckForm(const Node& select) const {
-    if (select.type != "SelectStmt") return InvalidArgument("only SELECT is answered");
+    if (select.type != "SelectStmt") return InvalidArgument("only SELECT is supported");
     if (select.Text("op") != "SETOP_NONE")
-      return InvalidArgument("UNION and its like are not supported");
+      return InvalidArgument("UNION, INTERSECT, and EXCEPT are not supported");
     if (select.Has("valuesLists")) return InvalidArgument("VALUES is not supported");
     if (select.Has("intoClause")) return InvalidArgument("SELECT INTO is not supported");
     if (select.Text("limitOption") == "LIMIT_OPTION_WITH_TIES") {
@@ -324,14 +325,15 @@ class SelectReader {
         ASSIGN_OR_RETURN(key, reader_->Read(node));
       }
       if (HasAggregate(*key)) {
-        return reader_->Refuse(node.location(), "an aggregate cannot stand in GROUP BY");
+        return reader_->Refuse(node.location(), "aggregates are not allowed in GROUP BY");
       }
       query_->keys.push_back(*std::move(key));
       query_->groups = true;
     }
     if (!select.Has("distinctClause")) return OkStatus();
     if (query_->groups || !query_->aggregates.empty()) {
-      return InvalidArgument("DISTINCT with GROUP BY is not supported: group by what shall differ");
+      return InvalidArgument(
+          "DISTINCT with GROUP BY is not supported: group by the columns that must be distinct");
     }
     if (!select.List("distinctClause")[0].type.empty()) {
       return InvalidArgument("DISTINCT ON is not supported");
@@ -343,7 +345,8 @@ class SelectReader {
 
   Status ReadOrder(const Node& select) {
     for (const Node& sort : select.List("sortClause")) {
-      if (sort.Has("useOp")) return InvalidArgument("ORDER BY USING is not supported: ASC or DESC");
+      if (sort.Has("useOp"))
+        return InvalidArgument("ORDER BY USING is not supported: use ASC or DESC");
       const Node node = sort.Get("node");
       SortKey key;
       ASSIGN_OR_RETURN(std::optional<Expression> output, FindOutput(node, false));
@@ -368,7 +371,8 @@ class SelectReader {
     if (count.is_constant() && count.constant.is_null()) return otherwise;
     const auto number = count.is_constant() ? ToInteger(count.constant) : std::nullopt;
     if (!number || *number < 0)
-      return reader_->Refuse(count.location, "a number of rows is wanted");
+      return reader_->Refuse(count.location,
+                             "LIMIT and OFFSET must be non-negative integer constants");
     return static_cast<std::uint64_t>(*number);
   }
 
@@ -387,8 +391,8 @@ class SelectReader {
     }
     if (expression->op == Op::kSlot) {
       return reader_->Refuse(expression->location,
-                             "a column must stand in GROUP BY or in an aggregate (HAVING knows no "
-                             "names given by AS: repeat what they stand for)");
+                             "a column must appear in GROUP BY or in an aggregate (HAVING cannot "
+                             "use an alias: repeat its expression)");
     }
     for (Expression& argument : expression->arguments) RETURN_IF_ERROR(Regroup(&argument));
     return OkStatus();
@@ -432,7 +436,8 @@ struct ParseTree {
 StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options) {
   if (sql.size() > kMaxSqlBytes)
     return InvalidArgument("the SQL has more than {} bytes", kMaxSqlBytes);
-  if (sql.find('\0') != std::string_view::npos) return InvalidArgument("the SQL has a zero byte");
+  if (sql.find('\0') != std::string_view::npos)
+    return InvalidArgument("the SQL contains a zero byte");
   const ParseTree tree{std::string(sql)};
   if (tree.result.error != nullptr) {
     const auto at = static_cast<std::size_t>(std::max(tree.result.error->cursorpos, 1));
@@ -443,10 +448,10 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
   simdjson::dom::array statements;
   if (parser.parse(std::string_view(tree.result.parse_tree))["stmts"].get(statements) !=
       simdjson::SUCCESS) {
-    return InvalidArgument("the SQL is nested too deeply, or is no UTF-8");
+    return InvalidArgument("the SQL is nested too deeply, or is not valid UTF-8");
   }
   if (statements.size() != 1)
-    return InvalidArgument("one SELECT is wanted, not {}", statements.size());
+    return InvalidArgument("expected one SELECT, got {} statements", statements.size());
   const Node statement = Node::Of(statements.at(0)["stmt"]);
   if (statement.type != "ExplainStmt") return SelectReader(sql, options, {}, 0).Read(statement);
   SqlOptions explained = options;

@@ -190,12 +190,12 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
     return Expression::Constant(options_.parameters[number - 1]);
   }
   if (node.type == "SubLink") {
-    return Refuse(node.location(), "a SELECT can only stand in FROM");
+    return Refuse(node.location(), "subqueries are allowed only in FROM");
   }
   if (node.type == "A_ArrayExpr") {
     return Refuse(node.location(), "ARRAY[...] is not supported: write IN (...)");
   }
-  return Refuse(node.location(), fmt::format("this is not supported ({})", node.type));
+  return Refuse(node.location(), fmt::format("this expression is not supported ({})", node.type));
 }
 
 // The parse tree leaves negative integers out: they are read where they stand.
@@ -232,7 +232,8 @@ StatusOr<Expression> ExpressionReader::ReadResultColumn(const std::string& name,
     if (outputs[i].name == name) return ColumnOf({.source = Column::Source::kResult, .number = i});
     names.push_back(outputs[i].name);
   }
-  return Refuse(location, fmt::format("no column {}, there are {}", name, fmt::join(names, ", ")));
+  return Refuse(location,
+                fmt::format("no column {}; the columns are {}", name, fmt::join(names, ", ")));
 }
 
 // The field `parts[1]` and so on of a column.
@@ -258,13 +259,14 @@ StatusOr<Expression> ExpressionReader::ReadGivenColumn(const std::vector<std::st
   // SELECT * gives all fields.
   if (has_event) return Field({.parts = parts, .folds = folds});
   return Refuse(location,
-                fmt::format("no column {}, there are {}", parts[0], fmt::join(names, ", ")));
+                fmt::format("no column {}; the columns are {}", parts[0], fmt::join(names, ", ")));
 }
 
 StatusOr<Expression> ExpressionReader::ReadColumn(const Node& node) {
   std::vector<std::string> parts = NamesOf(node, "fields");
   const int location = node.location();
-  if (parts.back().empty()) return Refuse(location, "* can only stand alone in a SELECT");
+  if (parts.back().empty())
+    return Refuse(location, "* is allowed only as an item of the SELECT list");
   const auto names_table = [this](const std::string& name) {
     return std::find(table_.begin(), table_.end(), name) != table_.end();
   };
@@ -352,7 +354,7 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind) const {
     case Kind::kJson:
       return OkStatus();
   }
-  if (!value) return Refuse(text->location, fmt::format("'{}' is no {}", said, wanted));
+  if (!value) return Refuse(text->location, fmt::format("'{}' is not a valid {}", said, wanted));
   const int location = text->location;
   *text = Expression::Constant(*value);
   text->location = location;
@@ -432,7 +434,7 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
 StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negated) {
   ASSIGN_OR_RETURN(const Expression value, Read(node.Get("lexpr")));
   ASSIGN_OR_RETURN(std::vector<Expression> ends, ReadAll(node.Get("rexpr").List("items")));
-  if (ends.size() != 2) return Refuse(node.location(), "BETWEEN wants two values");
+  if (ends.size() != 2) return Refuse(node.location(), "BETWEEN requires two values");
   ASSIGN_OR_RETURN(Expression first, ReadComparison(">=", value, std::move(ends[0])));
   ASSIGN_OR_RETURN(Expression last, ReadComparison("<=", value, std::move(ends[1])));
   Expression both = Expression::Of(Op::kAnd, Kind::kBool, {std::move(first), std::move(last)});
@@ -461,7 +463,7 @@ StatusOr<Expression> ExpressionReader::ReadPattern(const Node& node, std::string
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
   ASSIGN_OR_RETURN(const Expression pattern, Read(node.Get("rexpr")));
   if (!pattern.is_constant() || pattern.constant.kind != Kind::kText) {
-    return Refuse(pattern.location, "a pattern must be a text");
+    return Refuse(pattern.location, "a pattern must be a string constant");
   }
   const auto kind =
       sign.find("~~") != std::string_view::npos ? Pattern::Kind::kLike : Pattern::Kind::kExpression;
@@ -480,10 +482,13 @@ StatusOr<Expression> ExpressionReader::ReadArrow(std::string_view sign, const Ex
   const bool is_event = is_column && (column->source == Column::Source::kField ||
                                       column->source == Column::Source::kEvent);
   if (!is_event || !right.is_constant() || right.constant.is_null()) {
-    return Refuse(location, fmt::format("{} takes a field of an event and a name", sign));
+    return Refuse(
+        location,
+        fmt::format("{} requires an event field on the left and a constant key on the right",
+                    sign));
   }
   if (right.constant.kind == Kind::kInteger && right.constant.integer < 0) {
-    return Refuse(location, "places in a list count from its beginning, 0");
+    return Refuse(location, "negative array indexes are not supported: the first element is 0");
   }
   FieldPath path = column->source == Column::Source::kField ? column->path : FieldPath{};
   AppendText(right.constant, &path.parts.emplace_back());

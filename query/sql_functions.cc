@@ -118,7 +118,7 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
     if (arguments[0].is_constant() && function->call(probe, &scratch).is_null()) {
       std::string text;
       AppendText(arguments[0].constant, &text);
-      return Refuse(location, fmt::format("{} cannot take '{}'", name, text));
+      return Refuse(location, fmt::format("{} does not accept '{}'", name, text));
     }
   }
   const std::size_t time_at = name == "::date" ? 0 : 1;
@@ -194,7 +194,8 @@ StatusOr<Expression> ExpressionReader::ReadCast(const Node& node) {
   const std::string type = names.empty() ? "" : names.back();
   if (type == "json" || type == "jsonb") return value;
   const std::string_view function = CastOf(type);
-  if (function.empty()) return Refuse(node.location(), fmt::format("no cast to {}", type));
+  if (function.empty())
+    return Refuse(node.location(), fmt::format("casts to {} are not supported", type));
   const std::vector<std::int64_t> sizes = SizesOf(node.Part("typeName"));
   if (type == "interval" && !sizes.empty() && value.is_constant()) {
     const std::string_view unit = UnitOfInterval(sizes[0]);
@@ -252,7 +253,7 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
 
 StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Node& node) {
   const int location = node.location();
-  if (in_aggregate_) return Refuse(location, "an aggregate cannot stand in another one");
+  if (in_aggregate_) return Refuse(location, "aggregates cannot be nested");
   in_aggregate_ = true;
   auto arguments = ReadAll(node.List("args"));
   std::vector<Expression> sorted;
@@ -281,7 +282,8 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
       const std::optional<double> fraction =
           all.empty() || !all[0].is_constant() ? std::nullopt : ToDouble(all[0].constant);
       if (!fraction || *fraction < 0 || *fraction > 1) {
-        return Refuse(location, fmt::format("{} wants a fraction from 0 to 1 first", name));
+        return Refuse(location,
+                      fmt::format("the first argument of {} must be a fraction from 0 to 1", name));
       }
       aggregate.fraction = *fraction;
       all.erase(all.begin());
@@ -292,7 +294,7 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
   if (all.size() != (counts_rows ? 0 : 1)) {
     const std::string_view wanted =
         name == "percentile_cont" ? "WITHIN GROUP (ORDER BY value)" : "one argument";
-    return Refuse(location, fmt::format("{} wants {}", name, wanted));
+    return Refuse(location, fmt::format("{} requires {}", name, wanted));
   }
   if (!all.empty()) aggregate.argument = std::move(all[0]);
   if (node.Flag("agg_distinct") && name == "count") aggregate.kind = AggregateKind::kDistinct;

@@ -65,12 +65,16 @@ std::optional<std::int64_t> BinOfKey(const Query& query, const Expression& key) 
 }
 
 Status CheckView(const Query& query) {
-  if (query.inner != nullptr) return InvalidArgument("a view takes FROM a bucket, not a SELECT");
+  if (query.inner != nullptr)
+    return InvalidArgument("a view must select FROM a bucket, not from a subquery");
   const bool has_range =
       query.times.has_first() || query.times.limit != std::numeric_limits<std::int64_t>::max();
-  if (has_range) return InvalidArgument("a view has no range of time: ask for one FROM the view");
+  if (has_range)
+    return InvalidArgument(
+        "a view cannot have a time range: give the range when you query the view");
   if (!query.order.empty() || query.limit != Query::kNoLimit || query.offset != 0) {
-    return InvalidArgument("a view has no ORDER BY and no LIMIT: they belong in questions to it");
+    return InvalidArgument(
+        "a view cannot have ORDER BY or LIMIT: use them when you query the view");
   }
   const bool has_time =
       std::any_of(query.outputs.begin(), query.outputs.end(), [&](const Output& output) {
@@ -80,9 +84,9 @@ Status CheckView(const Query& query) {
       });
   if (has_time) return OkStatus();
   return InvalidArgument(
-      "a view groups by date_bin or date_trunc of the time in UTC, and shows it: SELECT "
-      "date_trunc('day', time) AS t, ... GROUP BY t. For another zone keep hours, and group them "
-      "in the question");
+      "a view must group by date_bin or date_trunc of the time in UTC, and select it: SELECT "
+      "date_trunc('day', time) AS t, ... GROUP BY t. For another time zone, group the view by hour "
+      "and regroup in the query");
 }
 
 std::string EncodeView(const std::string& name, const View& view) {
@@ -100,7 +104,7 @@ StatusOr<std::pair<std::string, View>> DecodeView(std::string_view line) {
   if (object["name"].get(name) != simdjson::SUCCESS ||
       object["sql"].get(sql) != simdjson::SUCCESS ||
       object["since"].get(since) != simdjson::SUCCESS) {
-    return DataLoss("no definition of a view: {}", line.substr(0, 100));
+    return DataLoss("malformed view definition: {}", line.substr(0, 100));
   }
   return std::pair(std::string(name), View{.sql = std::string(sql), .since = since});
 }

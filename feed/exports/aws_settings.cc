@@ -66,7 +66,7 @@ Status AskProcess(const AwsEnvironment& around, const std::string& command, AwsS
   std::string_view token;
   if (object["AccessKeyId"].get(key_id) != simdjson::SUCCESS ||
       object["SecretAccessKey"].get(secret) != simdjson::SUCCESS) {
-    return FailedPrecondition("credential_process '{}' tells no credentials", command);
+    return FailedPrecondition("credential_process '{}' returned no credentials", command);
   }
   if (object["SessionToken"].get(token) != simdjson::SUCCESS) token = "";  // only sessions have one
   settings->key_id = key_id;
@@ -77,13 +77,13 @@ Status AskProcess(const AwsEnvironment& around, const std::string& command, AwsS
 
 StatusOr<std::string> RunCommand(const std::string& command) {
   std::FILE* const from = ::popen(command.c_str(), "r");
-  if (from == nullptr) return FailedPrecondition("'{}' cannot be started", command);
+  if (from == nullptr) return FailedPrecondition("cannot start '{}'", command);
   std::string output;
   char piece[4096];
   while (const std::size_t size = std::fread(piece, 1, sizeof piece, from)) {
     output.append(piece, size);
   }
-  if (::pclose(from) != 0) return FailedPrecondition("'{}' has failed", command);
+  if (::pclose(from) != 0) return FailedPrecondition("'{}' failed", command);
   return output;
 }
 
@@ -94,14 +94,14 @@ Status Check(const AwsSettings& settings) {
     const bool is_plain = std::all_of(text->begin(), text->end(),
                                       [](unsigned char c) { return c > ' ' && c < 0x7f; });
     if (!is_plain) {
-      return FailedPrecondition("the settings for S3 have a space or a control character in them");
+      return FailedPrecondition("the S3 settings contain a space or a control character");
     }
   }
   const std::string& endpoint = settings.endpoint;
   if (endpoint.empty() || endpoint.starts_with("http://") || endpoint.starts_with("https://")) {
     return OkStatus();
   }
-  return FailedPrecondition("the endpoint '{}' begins with neither https:// nor http://", endpoint);
+  return FailedPrecondition("the endpoint '{}' must begin with https:// or http://", endpoint);
 }
 
 // The credentials of a profile. NOT_FOUND: it has none.
@@ -113,9 +113,8 @@ Status FindCredentials(const AwsEnvironment& around, Section* found, AwsSettings
   if (const std::string& command = (*found)["credential_process"]; !command.empty()) {
     return AskProcess(around, command, settings);
   }
-  return NotFound("{}", found->contains("role_arn")
-                            ? " (for a role, name a program as credential_process)"
-                            : "");
+  return NotFound("{}",
+                  found->contains("role_arn") ? " (to use a role, set credential_process)" : "");
 }
 
 }  // namespace
@@ -153,12 +152,12 @@ StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around) {
   if (settings.endpoint.empty()) settings.endpoint = found["endpoint_url"];
   if (settings.ca_file.empty()) settings.ca_file = found["ca_bundle"];
   if (settings.endpoint.empty() && found.contains("services")) {
-    return FailedPrecondition("{} names services, which are not read: set AWS_ENDPOINT_URL_S3",
+    return FailedPrecondition("{}: the services setting is not supported: set AWS_ENDPOINT_URL_S3",
                               config_file);
   }
   if (settings.key_id.empty() != settings.secret.empty()) {
     return FailedPrecondition(
-        "of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY only one is set: set both, or neither");
+        "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both, or neither");
   }
   if (settings.key_id.empty()) {
     const Status status = FindCredentials(around, &found, &settings);

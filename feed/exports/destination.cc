@@ -40,7 +40,7 @@ Status SyncFolder(const std::string& path) {
 Status WriteAndSync(const std::string& path, ByteSpan bytes) {
   constexpr mode_t kMode = 0644;
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kMode);
-  if (file < 0) return ErrnoStatus("cannot make", path);
+  if (file < 0) return ErrnoStatus("cannot create", path);
   while (!bytes.empty()) {
     const ssize_t written = ::write(file, bytes.data(), bytes.size());
     if (written < 0 && errno == EINTR) continue;
@@ -62,7 +62,7 @@ class Folder final : public Destination {
   Status Check() override {
     std::error_code error;
     std::filesystem::create_directories(path_, error);
-    if (error) return FailureOf("cannot make", path_, error.value());
+    if (error) return FailureOf("cannot create", path_, error.value());
     if (::access(path_.c_str(), W_OK | X_OK) != 0) return ErrnoStatus("cannot write to", path_);
     return OkStatus();
   }
@@ -73,13 +73,13 @@ class Folder final : public Destination {
     std::error_code error;
     std::filesystem::create_directories(path.parent_path(), error);
     if (error) {
-      return FailureOf("cannot make", path.parent_path(), error.value());
+      return FailureOf("cannot create", path.parent_path(), error.value());
     }
     // Hidden, so that patterns such as *.zst do not find it.
     const std::string temporary =
         path.parent_path() / fmt::format(".{}.{:08x}", path.filename().string(), RandomSeed());
     Status status = WriteAndSync(temporary, content.bytes());
-    if (status.ok() && !is_wanted()) status = Aborted("{} is not wanted any more", name);
+    if (status.ok() && !is_wanted()) status = Aborted("the write of {} was cancelled", name);
     if (status.ok() && ::rename(temporary.c_str(), path.c_str()) != 0) {
       status = ErrnoStatus("cannot rename to", path);
     }
@@ -108,7 +108,8 @@ StatusOr<std::unique_ptr<Destination>> Destination::Open(const std::string& text
   if (text.starts_with(kS3)) return OpenS3(text.substr(kS3.size()));
   if (text.starts_with("s3:")) return InvalidArgument("'{}': did you mean s3://BUCKET?", text);
   if (text.empty() || text.find("://") != std::string::npos) {
-    return InvalidArgument("'{}' is no s3://BUCKET/PREFIX, and no folder", text);
+    return InvalidArgument("the destination '{}' is neither s3://BUCKET/PREFIX nor a directory",
+                           text);
   }
   std::string path = std::filesystem::absolute(text).lexically_normal();
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();

@@ -124,7 +124,7 @@ class S3 final : public Destination {
     curl_easy_setopt(easy.get(), CURLOPT_PASSWORD, settings.secret.c_str());
     curl_easy_setopt(easy.get(), CURLOPT_NOPROGRESS, 0L);
     const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
-    if (!goes_on()) return Aborted("{} is not wanted any more", name);
+    if (!goes_on()) return Aborted("the write of {} was cancelled", name);
     curl_easy_setopt(easy.get(), CURLOPT_XFERINFODATA, &goes_on);
     curl_easy_setopt(easy.get(), CURLOPT_XFERINFOFUNCTION, &Look);
     const CURLcode result = curl_easy_perform(easy.get());
@@ -170,7 +170,7 @@ class S3 final : public Destination {
         !region.empty() && region != used.region) {
       text += fmt::format(" (the bucket is in {}: set AWS_REGION)", region);
     }
-    if (reason == "RequestTimeTooSkewed") text += " (the clock of this host is off)";
+    if (reason == "RequestTimeTooSkewed") text += " (this host's clock is wrong)";
     if (code == 503 || code == 429) Rest(easy);
     if (code / 100 == 5 || code == 429 || code == 408 || code == 307 || kPassing.contains(reason)) {
       return Unavailable("{}", text);
@@ -238,7 +238,7 @@ std::string S3Url(const AwsSettings& settings, const std::string& bucket, const 
 std::string S3ErrorText(const std::string& body) {
   const std::string code = TextOf(body, "Code");
   const std::string message = TextOf(body, "Message");
-  if (code.empty() && message.empty()) return "without a reason that can be read";
+  if (code.empty() && message.empty()) return "no readable error message";
   if (code.empty() || message.empty()) return code + message;
   return code + ": " + message;
 }
@@ -247,8 +247,9 @@ StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place) {
   const std::size_t slash = std::min(place.find('/'), place.size());
   const std::string bucket = place.substr(0, slash);
   std::string prefix = place.substr(std::min(slash + 1, place.size()));
-  if (bucket.empty()) return InvalidArgument("s3://{} has no bucket: s3://BUCKET/PREFIX", place);
-  RETURN_IF_ERROR(CheckName("bucket of S3", bucket));
+  if (bucket.empty())
+    return InvalidArgument("s3://{} has no bucket: expected s3://BUCKET/PREFIX", place);
+  RETURN_IF_ERROR(CheckName("S3 bucket", bucket));
   while (prefix.ends_with('/')) prefix.pop_back();
   if (!prefix.empty()) prefix += '/';
   ASSIGN_OR_RETURN(AwsSettings settings, FindAwsSettings());

@@ -75,7 +75,7 @@ StatusOr<ExportedFile> DecodeExportedFile(std::string_view text) {
       object["raw_bytes"].get(file.raw_bytes) != simdjson::SUCCESS ||
       object["sha256"].get(sha256) != simdjson::SUCCESS ||
       object["late"].get(file.late) != simdjson::SUCCESS) {
-    return DataLoss("no exported file: {}", text.substr(0, 100));
+    return DataLoss("malformed record of an exported file: {}", text.substr(0, 100));
   }
   if (object["damaged_chunks"].get(file.damaged) != simdjson::SUCCESS) file.damaged = 0;
   file.name = name;

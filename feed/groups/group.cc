@@ -14,10 +14,11 @@ Status Validate(const Group& group) {
   RETURN_IF_ERROR(CheckName("bucket", group.bucket));
   if (!group.types.empty()) RETURN_IF_ERROR(CheckNameList("type", group.types));
   if (group.window == 0 || group.window > kLongestWindow) {
-    return InvalidArgument("a window of {} s: 1 to {} are possible", group.window, kLongestWindow);
+    return InvalidArgument("invalid window of {} s: expected 1 to {}", group.window,
+                           kLongestWindow);
   }
   if (group.batch_bytes == 0 || group.batch_bytes > kMostBytes) {
-    return InvalidArgument("batches of {} bytes: 1 to {} are possible", group.batch_bytes,
+    return InvalidArgument("invalid batch size of {} bytes: expected 1 to {}", group.batch_bytes,
                            kMostBytes);
   }
   return OkStatus();
@@ -50,7 +51,7 @@ StatusOr<Group> DecodeGroup(std::string_view line) {
                         object["window"].get(group.window) == simdjson::SUCCESS &&
                         object["batch_bytes"].get(group.batch_bytes) == simdjson::SUCCESS &&
                         object["files"].get(group.files) == simdjson::SUCCESS;
-  if (!is_group) return DataLoss("no definition of a group: {}", line.substr(0, 100));
+  if (!is_group) return DataLoss("malformed group definition: {}", line.substr(0, 100));
   return group;
 }
 
@@ -65,7 +66,7 @@ StatusOr<EpochRange> DecodeGroupRange(std::string_view line) {
   std::uint64_t limit = 0;
   if (object["from"].get(first) != simdjson::SUCCESS ||
       object["to"].get(limit) != simdjson::SUCCESS) {
-    return DataLoss("no range of a group: {}", line.substr(0, 100));
+    return DataLoss("malformed group range: {}", line.substr(0, 100));
   }
   return EpochRange{.first = Epoch(first), .limit = Epoch(limit)};
 }

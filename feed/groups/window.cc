@@ -80,7 +80,7 @@ std::string ToString(const BatchId& id) {
 }
 
 StatusOr<BatchId> ParseBatchId(std::string_view text) {
-  const auto malformed = [&] { return InvalidArgument("'{}' is no batch", text); };
+  const auto malformed = [&] { return InvalidArgument("invalid batch ID '{}'", text); };
   std::string_view left = text;
   std::array<std::uint64_t, 4> numbers{};  // the last one may be missing
   for (std::size_t i = 0; i < numbers.size() && !(i == 3 && left.empty()); ++i) {
@@ -236,7 +236,9 @@ std::string GroupWindow::Encode() const {
 }
 
 StatusOr<GroupWindow> GroupWindow::Decode(std::string_view lines) {
-  const auto malformed = [&] { return DataLoss("no window of a group: {}", lines.substr(0, 100)); };
+  const auto malformed = [&] {
+    return DataLoss("malformed group window: {}", lines.substr(0, 100));
+  };
   simdjson::dom::parser parser;
   const std::size_t first_end = std::min(lines.find('\n'), lines.size());
   const auto header = parser.parse(lines.substr(0, first_end));

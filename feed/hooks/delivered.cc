@@ -49,7 +49,9 @@ std::string Delivered::Encode() const {
 StatusOr<Delivered> Delivered::Decode(std::string_view line) {
   simdjson::dom::parser parser;
   const auto object = parser.parse(line);
-  const auto malformed = [&] { return DataLoss("no hour of a hook: {}", line.substr(0, 100)); };
+  const auto malformed = [&] {
+    return DataLoss("malformed hook progress record: {}", line.substr(0, 100));
+  };
   Delivered delivered;
   std::string_view trouble;
   simdjson::dom::array seconds;

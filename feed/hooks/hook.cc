@@ -56,18 +56,20 @@ Status Validate(const Hook& hook) {
   if (!hook.types.empty()) RETURN_IF_ERROR(CheckNameList("type", hook.types));
   const std::string address = AddressOf(hook.url);
   if (!hook.url.starts_with("http://")) {
-    return InvalidArgument("'{}': a hook's URL begins with http://127.0.0.1:PORT", hook.url);
+    return InvalidArgument("'{}': a hook's URL must begin with http://127.0.0.1:PORT", hook.url);
   }
   if (address.empty() || !IsLoopback(address)) {
     return InvalidArgument(
-        "'{}' is not on the node's own machine: a hook's URL begins with http://127.0.0.1:PORT",
+        "'{}' is not on the node's own machine: a hook's URL must begin with http://127.0.0.1:PORT",
         hook.url);
   }
   if (hook.url.find('#') != std::string::npos) {
-    return InvalidArgument("'{}' has a '#': the program would not get ?epoch=", hook.url);
+    return InvalidArgument("'{}' must not contain '#': the hook would not receive ?epoch=",
+                           hook.url);
   }
   if (hook.store.empty()) return OkStatus();
-  if (hook.StoreType().empty()) return InvalidArgument("'{}' is no BUCKET:TYPE", hook.store);
+  if (hook.StoreType().empty())
+    return InvalidArgument("'{}' must have the form BUCKET:TYPE", hook.store);
   RETURN_IF_ERROR(CheckName("bucket", hook.StoreBucket()));
   return CheckName("type", hook.StoreType());
 }
@@ -95,7 +97,7 @@ StatusOr<Hook> DecodeHook(std::string_view line) {
                        text("store", &hook.store) &&
                        object["events"].get(hook.events) == simdjson::SUCCESS &&
                        object["since"].get(hook.since) == simdjson::SUCCESS;
-  if (!is_hook) return DataLoss("no definition of a hook: {}", line.substr(0, 100));
+  if (!is_hook) return DataLoss("malformed hook definition: {}", line.substr(0, 100));
   if (object["id"].get(hook.id) != simdjson::SUCCESS) hook.id = 0;
   return hook;
 }
@@ -111,7 +113,7 @@ StatusOr<std::string> EventsOfAnswer(std::string_view answer) {
     line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) continue;
     if (parser.parse(line).get_object().error() != simdjson::SUCCESS) {
-      return InvalidArgument("line {} of its answer is no JSON object", number);
+      return InvalidArgument("line {} of the response is not a JSON object", number);
     }
     events.append(line).push_back('\n');
   }
@@ -128,7 +130,7 @@ StatusOr<Replay> DecodeReplay(std::string_view line) {
   Replay replay;
   if (object["from"].get(replay.first) != simdjson::SUCCESS ||
       object["to"].get(replay.limit) != simdjson::SUCCESS) {
-    return DataLoss("no replay: {}", line.substr(0, 100));
+    return DataLoss("malformed replay record: {}", line.substr(0, 100));
   }
   return replay;
 }

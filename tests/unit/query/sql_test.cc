@@ -345,7 +345,7 @@ TEST(SqlTest, SaysWhatItCannotDoAndWhere) {
   EXPECT_THAT(error("SELECT page, count(*) FROM events"), HasSubstr("GROUP BY"));
   EXPECT_THAT(error("SELECT * FROM events JOIN others ON true"), HasSubstr("joins"));
   EXPECT_THAT(error("SELECT count(*) FROM events WHERE time > 'soon'"),
-              HasSubstr("'soon' is no time"));
+              HasSubstr("'soon' is not a valid time"));
   EXPECT_THAT(error("SELECT date_trunc('fortnight', time) FROM events"), HasSubstr("fortnight"));
   EXPECT_THAT(error("DELETE FROM events"), HasSubstr("only SELECT"));
   EXPECT_THAT(error("SELECT a FROM events WHERE $1"), HasSubstr("no parameter $1"));

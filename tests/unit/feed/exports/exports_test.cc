@@ -181,7 +181,7 @@ TEST(S3Test, SaysWhatS3Says) {
             "SlowDown: Less, please");
   EXPECT_EQ(S3ErrorText("<Error><Code>X</Code><Message>&quot;a&amp;lt;&quot;</Message></Error>"),
             "X: \"a&lt;\"");
-  EXPECT_EQ(S3ErrorText("<html>"), "without a reason that can be read");
+  EXPECT_EQ(S3ErrorText("<html>"), "no readable error message");
 }
 
 TEST(AwsSettingsTest, ReadsWhatOtherToolsRead) {
@@ -207,7 +207,7 @@ TEST(AwsSettingsTest, RefusesWhatWouldGoWrongLater) {
     return std::string(Message(machine.Find().status()));
   };
   EXPECT_EQ(refusal("AWS_REGION", "eu-west-1"), "");
-  EXPECT_THAT(refusal("AWS_SECRET_ACCESS_KEY", ""), HasSubstr("only one is set"));
+  EXPECT_THAT(refusal("AWS_SECRET_ACCESS_KEY", ""), HasSubstr("only one of"));
   EXPECT_THAT(refusal("AWS_SESSION_TOKEN", "a\nx-amz-acl: public-read"), HasSubstr("control"));
   EXPECT_THAT(refusal("AWS_ENDPOINT_URL", "127.0.0.1:9000"), HasSubstr("http://"));
 }

@@ -52,7 +52,7 @@ TEST(HookTest, TakesOnlyEventsOfAnAnswer) {
   EXPECT_EQ(*EventsOfAnswer(" \n"), "");
   for (const char* line : {"OK", "[{}]", "{\"a\":NaN}", "{\"a\":\"\xe9\"}", "{\n}"}) {
     EXPECT_EQ(Message(EventsOfAnswer(std::string("{}\n") + line).status()),
-              "line 2 of its answer is no JSON object");
+              "line 2 of the response is not a JSON object");
   }
 }
 
