@@ -65,7 +65,7 @@ Status GroupMember::Finish(const TakenBatch& batch, std::string result) {
   const std::lock_guard lock(mutex_);
   held_.erase(batch.id);
   if (answer->lost.empty()) return OkStatus();
-  return Aborted("batch {} has changed, and comes again", batch.id);
+  return Aborted("batch {} has changed and will be delivered again", batch.id);
 }
 
 void GroupMember::GiveBack(const TakenBatch& batch) {

@@ -25,7 +25,7 @@ Status Assign(std::string_view key, simdjson::ondemand::value value, Profile* pr
     *text = std::string_view(value.get_string());
     return OkStatus();
   }
-  if (key != "endpoints") return InvalidArgument("nothing is called '{}' there", key);
+  if (key != "endpoints") return InvalidArgument("unknown key '{}'", key);
   for (auto endpoint : value.get_array()) {
     profile->endpoints.emplace_back(std::string_view(endpoint.get_string()));
   }
@@ -81,7 +81,7 @@ StatusOr<std::optional<Profile>> ReadProfile() {
   struct stat found {};
   if (path.empty() || ::stat(path.c_str(), &found) != 0) return std::nullopt;
   if ((found.st_mode & 077) != 0) {
-    return FailedPrecondition("{0} can be read by others: chmod 600 {0}", path.string());
+    return FailedPrecondition("{0} is readable by other users: run chmod 600 {0}", path.string());
   }
   StatusOr<Profile> profile = Parse(path);
   if (!profile.ok()) return Annotate(profile.status(), path.string());
@@ -90,7 +90,7 @@ StatusOr<std::optional<Profile>> ReadProfile() {
 
 Status WriteProfile(const Profile& profile) {
   const std::filesystem::path path = ProfilePath();
-  if (path.empty()) return FailedPrecondition("HOME is not set: there is no place for a profile");
+  if (path.empty()) return FailedPrecondition("cannot locate the profile: HOME is not set");
   std::error_code ignored;  // what is missing shows next
   std::filesystem::create_directories(path.parent_path(), ignored);
   std::string written = path.string() + ".XXXXXX";

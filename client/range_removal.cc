@@ -72,7 +72,7 @@ std::size_t CountEvents(ByteSpan lines) {
 
 Status CheckBucket(const std::string& bucket) {
   if (bucket != kDictionaryBucket) return OkStatus();
-  return FailedPrecondition("events of other buckets cannot be read without bucket '{}'", bucket);
+  return FailedPrecondition("bucket '{}' is required to read the events of other buckets", bucket);
 }
 
 // Stores `lines` under the numbers that follow `number`.
@@ -236,7 +236,8 @@ StatusOr<RemovedSoFar> RemoveRange(Client* client, const ListQuery& query,
     report(removed);
     if (!page.next_from || *page.next_from >= next.range.limit) return removed;
     if (*page.next_from <= next.range.first) {
-      return Internal("a list that goes on at {}, where it began", *page.next_from);
+      return Internal("the listing did not advance: the next page starts at {} again",
+                      *page.next_from);
     }
     next.range.first = *page.next_from;
   }

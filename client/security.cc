@@ -9,10 +9,10 @@ namespace carillon {
 StatusOr<ClientSecurity> ClientSecurity::Open(const Login& login) {
   ClientSecurity security;
   if (login.user.empty() != login.password.empty()) {
-    return InvalidArgument("a user and a password belong together");
+    return InvalidArgument("a user and a password must be given together");
   }
   if (!login.token.empty() && !login.user.empty()) {
-    return InvalidArgument("either a token or a user with a password");
+    return InvalidArgument("give either a token or a user and password, not both");
   }
   const std::string& secret = login.user.empty() ? login.token : login.password;
   if (!secret.empty()) {

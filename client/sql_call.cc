@@ -98,13 +98,14 @@ StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<Rope> message, stream.Next());
     if (!message) break;
-    if (attempts > kMaxAttempts) return Unavailable("the answer broke off {} times", kMaxAttempts);
+    if (attempts > kMaxAttempts)
+      return Unavailable("the query result was interrupted {} times", kMaxAttempts);
     ASSIGN_OR_RETURN(auto response, Parse<v1::QueryResponse>(*message));
     TakeRows(&response, &answer);
     is_whole = response.has_summary();
-    if (progress && !is_whole && !progress(answer.read)) return Cancelled("given up");
+    if (progress && !is_whole && !progress(answer.read)) return Cancelled("query cancelled");
   }
-  if (!is_whole) return Unavailable("the answer broke off");
+  if (!is_whole) return Unavailable("the query result is incomplete");
   return answer;
 }
 

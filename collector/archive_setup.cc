@@ -35,15 +35,17 @@ void AddArchiveNumbers(const Archiver* archiver, CollectorMetrics* metrics) {
   };
   using Stats = ArchiverStats;
   add("archive_lag_seconds",
-      "Age of the oldest chunk that is in no file of the archive; more than two windows: it fails.",
+      "Age of the oldest chunk that is not archived yet. More than two windows means that "
+      "archiving fails.",
       [](const Stats& stats) { return std::chrono::duration<double>(stats.oldest).count(); });
-  add("archive_files_total", "Files that were written.",
+  add("archive_files_total", "Archive files written.",
       [](const Stats& stats) { return stats.files; });
-  add("archive_events_total", "Events in them.", [](const Stats& stats) { return stats.events; });
-  add("archive_failures_total", "Tries that did not write everything.",
+  add("archive_events_total", "Events written to archive files.",
+      [](const Stats& stats) { return stats.events; });
+  add("archive_failures_total", "Archive attempts that failed to write all files.",
       [](const Stats& stats) { return stats.failures; });
   add("archive_left_out_chunks_total",
-      "Chunks that the ring has and no file, since the archive was behind for too long.",
+      "Chunks stored in the cluster but not archived, because the archive lagged for too long.",
       [](const Stats& stats) { return stats.left_out; });
 }
 

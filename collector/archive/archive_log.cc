@@ -49,7 +49,7 @@ Status ArchiveLog::Keep(std::span<const SharedBytes> records) {
     left_out += is_full ? 1 : 0;
     if (held + slots.size() >= kMaxChunks) {
       if (spare_bytes_) continue;
-      return ResourceExhausted("archive: {} chunks wait for their files", held);
+      return ResourceExhausted("archive: {} chunks are not archived yet", held);
     }
     if (is_full) chunk.info.value_bytes = 0;
     Rope value = is_full ? Rope(EncodeOutboxHead(chunk, {})) : Rope(bytes);
@@ -92,7 +92,8 @@ StatusOr<SharedBytes> ArchiveLog::ReadValue(std::uint64_t number) const {
   }
   ASSIGN_OR_RETURN(const SharedBytes bytes, log_->Read(location));
   ASSIGN_OR_RETURN(const OutboxRecord record, DecodeOutboxRecord(bytes.view()));
-  if (record.value.empty()) return DataLoss("its events were left out: the spool was full");
+  if (record.value.empty())
+    return DataLoss("the chunk's events were dropped because the spool was full");
   return bytes.Slice(bytes.size() - record.value.size(), record.value.size());
 }
 

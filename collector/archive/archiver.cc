@@ -126,7 +126,7 @@ Status Archiver::Drain(Duration grace) {
   const bool is_done = wake_.wait_for(lock, grace, [this] { return ended_; });
   lock.unlock();
   Stop();
-  return is_done ? OkStatus() : DeadlineExceeded("some events wait for their files");
+  return is_done ? OkStatus() : DeadlineExceeded("some events are not archived yet");
 }
 
 // Looks at the log when a window has ended, and first of all for what is left from before.
@@ -159,7 +159,7 @@ void Archiver::Loop() {
 bool Archiver::Write(bool is_draining) {
   Status status = TryToWrite(is_draining);
   const bool is_done = status.ok();
-  if (!is_done) LogWarning("archive: {}; it is tried again", ToString(status));
+  if (!is_done) LogWarning("archive: {}; retrying", ToString(status));
   const std::lock_guard lock(mutex_);
   if (!is_done) ++failures_;
   trouble_ = std::move(status);

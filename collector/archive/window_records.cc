@@ -50,7 +50,7 @@ StatusOr<GroupWindow> WindowRecords::Read(const ArchiveWindow& window) const {
   ASSIGN_OR_RETURN(const Bytes bytes, ReadWholeFile(files_, path, kMostBytes));
   const ByteSpan all = bytes;
   if (!all.starts_with(kMagic) || all.size() < kMagic.size() + kCrcBytes) {
-    return DataLoss("{}: no record of a window", path);
+    return DataLoss("{}: not a window record", path);
   }
   const ByteSpan covered = all.substr(0, all.size() - kCrcBytes);
   Decoder end(all.substr(covered.size()));

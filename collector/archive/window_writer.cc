@@ -122,7 +122,7 @@ Status WindowWriter::MakeFiles(const ArchiveWindow& window, GroupWindow* record,
 StatusOr<Bytes> WindowWriter::EventsOf(const std::string& bucket, const std::string& key,
                                        const Chunks& chunks) const {
   const auto chunk = chunks.find(key);
-  if (chunk == chunks.end()) return NotFound("it is not in the spool any more");
+  if (chunk == chunks.end()) return NotFound("the chunk is no longer in the spool");
   const Waiting& waiting = chunk->second;
   ASSIGN_OR_RETURN(const SharedBytes value, options_.log->ReadValue(waiting.numbers.front()));
   return options_.decode(bucket, waiting.info.key, value.view());
@@ -135,7 +135,7 @@ StatusOr<std::string> WindowWriter::MakeFile(const ArchiveWindow& window, const 
   for (const std::string& key : batch.chunks) {
     const StatusOr<Bytes> lines = EventsOf(window.bucket, key, chunks);
     if (IsLost(lines.status())) {
-      LogWarning("archive: the events of {} are in no file: {}", key, Message(lines.status()));
+      LogWarning("archive: the events of {} were not archived: {}", key, Message(lines.status()));
       ++lost;
       continue;
     }

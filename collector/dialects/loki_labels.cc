@@ -78,7 +78,7 @@ class LabelReader {
 Status AppendLokiLabels(std::string_view text, std::string* json) {
   constexpr std::size_t kShownBytes = 100;
   const auto wrong = [text] {
-    return InvalidArgument("labels: want {{name=\"value\",..}}, not '{}'",
+    return InvalidArgument("invalid labels: expected {{name=\"value\",..}}, got '{}'",
                            text.substr(0, kShownBytes));
   };
   LabelReader reader(text);

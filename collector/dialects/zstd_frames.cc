@@ -23,7 +23,7 @@ StatusOr<std::string> UnpackZstdFrames(std::string_view packed, std::size_t max_
   const std::size_t limit =
       std::min(max_bytes, std::max(kMinGzipLimit, packed.size() * kMaxGzipRatio));
   const std::unique_ptr<ZSTD_DCtx, FreeZstd> context(ZSTD_createDCtx());
-  if (context == nullptr) return ResourceExhausted("zstd has no memory");
+  if (context == nullptr) return ResourceExhausted("zstd: out of memory");
   ZSTD_DCtx_setParameter(context.get(), ZSTD_d_windowLogMax, kMaxWindowLog);
   std::string out(std::min(limit + 1, std::max(kFirstRoom, packed.size() * 4)), '\0');
   ZSTD_inBuffer in{packed.data(), packed.size(), 0};
@@ -31,7 +31,7 @@ StatusOr<std::string> UnpackZstdFrames(std::string_view packed, std::size_t max_
   std::size_t wanted = 1;  // 0: a frame has ended
   while (in.pos < in.size || wanted != 0) {
     if (to.pos == out.size()) {
-      if (to.pos > limit) return OutOfRange("zstd: unpacks to more than {} bytes", limit);
+      if (to.pos > limit) return OutOfRange("zstd: decompresses to more than {} bytes", limit);
       out.resize(std::min(limit + 1, 2 * out.size()));
       to.dst = out.data();
       to.size = out.size();
@@ -41,10 +41,10 @@ StatusOr<std::string> UnpackZstdFrames(std::string_view packed, std::size_t max_
     wanted = ZSTD_decompressStream(context.get(), &to, &in);
     if (ZSTD_isError(wanted) != 0) return InvalidArgument("zstd: {}", ZSTD_getErrorName(wanted));
     if (wanted != 0 && in.pos == in_before && to.pos == out_before) {
-      return InvalidArgument("zstd: cut off");
+      return InvalidArgument("zstd: truncated input");
     }
   }
-  if (to.pos > limit) return OutOfRange("zstd: unpacks to more than {} bytes", limit);
+  if (to.pos > limit) return OutOfRange("zstd: decompresses to more than {} bytes", limit);
   out.resize(to.pos);
   return out;
 }

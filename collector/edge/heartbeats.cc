@@ -13,7 +13,8 @@ StatusOr<std::shared_ptr<Heartbeats>> Heartbeats::Open(SocketLoop* loop, const S
   const int descriptor = ::socket(at.family(), SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   auto opened = std::shared_ptr<Heartbeats>(new Heartbeats(loop, descriptor));
   if (descriptor < 0 || ::bind(descriptor, at.get(), at.size) != 0) {
-    return Unavailable("heartbeats by UDP at {}: {}", ToString(at), std::strerror(errno));
+    return Unavailable("cannot listen for UDP heartbeats on {}: {}", ToString(at),
+                       std::strerror(errno));
   }
   return opened;
 }

@@ -30,7 +30,8 @@ StatusOr<std::shared_ptr<SyslogDatagrams>> SyslogDatagrams::Open(const StreamCon
   auto opened = std::shared_ptr<SyslogDatagrams>(new SyslogDatagrams(context, descriptor));
   ::setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &kReceiveBufferBytes, sizeof(int));
   if (descriptor < 0 || ::bind(descriptor, at.get(), at.size) != 0) {
-    return Unavailable("syslog by UDP at {}: {}", ToString(at), std::strerror(errno));
+    return Unavailable("cannot listen for UDP syslog on {}: {}", ToString(at),
+                       std::strerror(errno));
   }
   return opened;
 }
@@ -112,8 +113,8 @@ void SyslogDatagrams::HandleOutcome(const SentEvents& events, const Admission& a
     host->options().reception->CountLost(admission, lost);
   }
   if (!context_.loop->MayLog()) return;
-  LogWarning("{}: {} events of {} by UDP are dropped: {}", context_.options->dialect, lost, address,
-             Message(status));
+  LogWarning("{}: dropped {} events received from {} over UDP: {}", context_.options->dialect, lost,
+             address, Message(status));
 }
 
 void SyslogDatagrams::Drain() {

@@ -64,8 +64,10 @@ void ChunkEncoder::LogFailures() {
   if (!dictionaries_) return;
   const std::uint64_t failures = dictionaries_->failures();
   if (std::exchange(logged_failures_, failures) == failures) return;
-  LogWarning("dictionaries: {}: small chunks go without until the ring is there again",
-             ToString(dictionaries_->failure()));
+  LogWarning(
+      "dictionaries: {}: compressing small chunks without a dictionary until the cluster is "
+      "reachable",
+      ToString(dictionaries_->failure()));
 }
 
 DictionaryStats ChunkEncoder::stats() const {

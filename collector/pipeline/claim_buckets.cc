@@ -28,9 +28,9 @@ bool ClaimBuckets::Make(std::uint64_t seconds) {
   const Status made = store_->CreateBucket(name, {.ttl_seconds = seconds});
   if (made.code() == StatusCode::kAlreadyExists) return true;
   if (made.ok()) {
-    LogInfo("bucket {} is there, for claims", name);
+    LogInfo("created bucket {} for claims", name);
   } else {
-    LogWarning("bucket {} cannot be made: {}", name, ToString(made));
+    LogWarning("cannot create bucket {}: {}", name, ToString(made));
   }
   return made.ok();
 }

@@ -25,7 +25,7 @@ Status UnpackGzip(const std::string& path, const UnpackedBytes& take) {
   gzFile_s* const file = ::gzdopen(descriptor, "rb");
   if (file == nullptr) {
     ::close(descriptor);
-    return Unavailable("{}: no memory", path);
+    return Unavailable("{}: out of memory", path);
   }
   std::string piece(kPieceBytes, '\0');
   bool wanted = true;
@@ -35,7 +35,7 @@ Status UnpackGzip(const std::string& path, const UnpackedBytes& take) {
   }
   const int closed = ::gzclose_r(file);
   const bool whole = !wanted || (got == 0 && closed == Z_OK);
-  return whole ? OkStatus() : DataLoss("{}: damaged, or not whole yet", path);
+  return whole ? OkStatus() : DataLoss("{}: corrupt or still incomplete", path);
 }
 
 Status UnpackZstd(const std::string& path, const UnpackedBytes& take) {
@@ -61,7 +61,7 @@ Status UnpackZstd(const std::string& path, const UnpackedBytes& take) {
   }
   ::close(descriptor);
   const bool whole = !wanted || (got == 0 && hint == 0);
-  return whole ? OkStatus() : DataLoss("{}: damaged, or not whole yet", path);
+  return whole ? OkStatus() : DataLoss("{}: corrupt or still incomplete", path);
 }
 
 // Writes what is behind `from` to `file`, at its place, and keeps both ends in mind.
@@ -83,7 +83,7 @@ struct Unpacking {
     const std::uint64_t skipped = std::min<std::uint64_t>(from - std::min(from, at), bytes.size());
     if (status.ok()) status = file.Write(at + skipped, bytes.substr(skipped));
     if (status.ok() && seen->size > from + PackedFiles::kMaxUnpackedBytes) {
-      status = ResourceExhausted("more than {} bytes of it are not read yet",
+      status = ResourceExhausted("the file has more than {} unread bytes",
                                  PackedFiles::kMaxUnpackedBytes);
     }
     return status.ok();
@@ -95,13 +95,13 @@ struct Unpacking {
 Status Unpack(const std::string& path, const UnpackedBytes& take) {
   if (path.ends_with(".gz")) return UnpackGzip(path, take);
   if (path.ends_with(".zst")) return UnpackZstd(path, take);
-  return Unimplemented("{}: only .gz and .zst can be unpacked", path);
+  return Unimplemented("{}: only .gz and .zst files can be decompressed", path);
 }
 
 void PackedFiles::Fail(const std::string& path, const Status& status) {
   ++unread_;
-  notes_.push_back(fmt::format("{}: {}: if it has lines that were not read yet, they are missing",
-                               path, Message(status)));
+  notes_.push_back(
+      fmt::format("{}: {}: any unread lines of this file are skipped", path, Message(status)));
 }
 
 bool PackedFiles::Look(const std::vector<const TailFile*>& missed, SeenFile* seen) {

@@ -119,8 +119,8 @@ bool TailFiles::WaitsForMissed(Instant now, const SeenFile& seen) {
   if (like == state_.files.end()) return false;
   if (now - Hold(now, seen).first < kTailHoldBack) return true;
   notes_.push_back(
-      fmt::format("{} begins like {}, which is gone: it is read as a new file, so lines that both "
-                  "have come twice",
+      fmt::format("{} starts with the same bytes as {}, which is gone: reading it as a new file, "
+                  "so lines in both files are sent twice",
                   seen.path, like->second.path));
   return false;
 }
@@ -265,7 +265,7 @@ void TailFiles::GoOnBehind(Instant now, const SeenFile& seen, const TailFile& kn
     file.before = contents.crc_before(seen, file.offset).value_or(0);
     file.in_cut_line = file.in_cut_line && file.offset > 0;
   }
-  notes_.push_back(fmt::format("{} was replaced by a copy of itself: it is read on from byte {}",
+  notes_.push_back(fmt::format("{} was replaced by a copy of itself: continuing at byte {}",
                                seen.path, file.offset));
   watches_.at(known.number).left_to_copy = compared.size;
   watches_[file.number] = {};
@@ -288,8 +288,7 @@ void TailFiles::Rest(Instant now, const SeenFile& seen) {
   TailFile* file = FindOwn(seen);
   if (file == nullptr) {
     if (!MakeRoom()) return;
-    notes_.push_back(
-        fmt::format("{} is a copy of lines that were read: it is left out", seen.path));
+    notes_.push_back(fmt::format("{} is a copy of lines already read: skipping it", seen.path));
     ++copies_;
     const std::uint64_t number = state_.next_number++;
     file = &(state_.files[number] = {.number = number, .tail = seen.tail});
@@ -371,10 +370,10 @@ void TailFiles::Age(Instant now) {
       old.push_back(number);
     } else if (watch.phase == Phase::kMissed && now - watch.since >= kForgetAfter) {
       const TailFile& file = state_.files.at(number);
-      notes_.push_back(fmt::format(
-          "{} was truncated or removed, and no copy of it was found for an hour: if it had lines "
-          "behind byte {}, they are lost",
-          file.path, file.offset));
+      notes_.push_back(
+          fmt::format("{} was truncated or removed, and no copy was found within an hour: any "
+                      "lines after byte {} are lost",
+                      file.path, file.offset));
       ++forgotten_;
       old.push_back(number);
     }

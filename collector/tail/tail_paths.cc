@@ -137,18 +137,14 @@ Status CheckPattern(std::string_view pattern) {
       const std::size_t end = std::min(one.find('/', begin), one.size());
       const std::string_view part = std::string_view(one).substr(begin, end - begin);
       if (part != kAnyDepth && part.find(kAnyDepth) != std::string_view::npos) {
-        return InvalidArgument(
-            "'{}': ** stands for directories, so it is a part of the path of "
-            "its own, as in /logs/**/*.log",
-            pattern);
+        return InvalidArgument("'{}': ** must be a whole path component, as in /logs/**/*.log",
+                               pattern);
       }
       begin = end + 1;
     }
     if (IsPackedName(one)) {
       return InvalidArgument(
-          "'{}': files with this ending are packed or unfinished, and are never "
-          "read",
-          pattern);
+          "'{}': files with this suffix are compressed or temporary, and are never read", pattern);
     }
   }
   return OkStatus();

@@ -389,7 +389,7 @@ TEST_F(TailFilesTest, SaysWhatMayBeLost) {
   Look(1s);
   Look(TailFiles::kForgetAfter);
   EXPECT_EQ(files_->forgotten(), 1u);
-  EXPECT_THAT(notes_, ElementsAre(::testing::HasSubstr("behind byte 2, they are lost")));
+  EXPECT_THAT(notes_, ElementsAre(::testing::HasSubstr("after byte 2 are lost")));
 }
 
 // What the intake has may be all that is known beyond the number.

@@ -59,8 +59,8 @@ TEST_F(FindPathsTest, OneStarIsOneLevel) {
 TEST(CheckPatternTest, TellsWhatCannotMatch) {
   EXPECT_TRUE(CheckPattern("/logs/**/*.log").ok());
   EXPECT_TRUE(CheckPattern("/logs/{a,b}/**").ok());
-  EXPECT_THAT(Message(CheckPattern("/logs/**.log")), HasSubstr("a part of the path of its own"));
-  EXPECT_THAT(Message(CheckPattern("/logs/{x,a**}/b")), HasSubstr("a part of the path"));
+  EXPECT_THAT(Message(CheckPattern("/logs/**.log")), HasSubstr("a whole path component"));
+  EXPECT_THAT(Message(CheckPattern("/logs/{x,a**}/b")), HasSubstr("a whole path component"));
   EXPECT_THAT(Message(CheckPattern("/logs/*.gz")), HasSubstr("never read"));
 }
 
