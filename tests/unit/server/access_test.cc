@@ -136,17 +136,27 @@ std::string RightsPage() {
     return line + "\n";
   };
   const std::string head =
-      "| nobody | `read` | `write` | `admin` | others | `read *` | `write *` | `admin *` |\n"
+      "| anonymous | `read` | `write` | `admin` | other bucket | `read *` | `write *` | `admin *` "
+      "|\n"
       "|---|---|---|---|---|---|---|---|---|\n";
   std::string page =
       "# Rights\n\n"
-      "Who may do what with a bucket, by the rights on it "
-      "([CLUSTER](CLUSTER.md#users-and-logins)). "
-      "The\ntests make this page of the code: `CARILLON_WRITE_GOLDEN=1 "
-      "build/release/bin/access_test`.\n\n"
-      "Calls that name no bucket at first, such as questions in SQL, are checked again when they "
-      "do.\n"
-      "Users may also change their own password and tokens.\n\n";
+      "These tables show who may make each call in a cluster that has users. A call that names a "
+      "bucket\n"
+      "acts on the bucket B. \"yes\" means that the call is allowed; an empty cell, that it is "
+      "refused.\n\n"
+      "| column | the caller |\n"
+      "|---|---|\n"
+      "| anonymous | has not logged in |\n"
+      "| `read`, `write`, `admin` | has that right on B only |\n"
+      "| other bucket | has all rights on another bucket, and none on B |\n"
+      "| `read *`, `write *`, `admin *` | has that right on every bucket |\n\n"
+      "* Some calls, such as SQL queries, name their bucket in the body. The node checks the "
+      "rights on\n"
+      "  that bucket once it has read the name.\n"
+      "* Users may also change their own password and tokens.\n"
+      "* Only nodes may make the calls in the last table.\n\n"
+      "A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/access_test`.\n\n";
   page += "| gRPC " + head;
   for (const MethodDescriptor* method : AllMethods()) {
     page += row(fmt::format("`{}.{}`", method->service()->name(), method->name()), method->name());
