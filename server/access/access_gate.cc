@@ -294,8 +294,8 @@ Status AccessGate::CheckCutOff(std::string_view call, Need need) const {
   const Duration cut_off = options_.clock->Now() - majority_.load();
   if (cut_off < kMaxCutOff) return OkStatus();
   return Unavailable(
-      "this node has reached no majority of the ring for {} minutes: until it does, nobody changes "
-      "anything here",
+      "this node has not reached a majority of the cluster for {} minutes: it refuses changes "
+      "until it does",
       std::chrono::floor<std::chrono::minutes>(cut_off).count());
 }
 

@@ -82,7 +82,7 @@ void AuditLog::Append(const std::string& lines) {
   const int file = ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kOwnerOnly);
   const ssize_t written = file < 0 ? -1 : ::write(file, lines.data(), lines.size());
   if (written != static_cast<ssize_t>(lines.size())) {
-    LogError("{} lacks {} bytes: {}", path_.string(), lines.size(), std::strerror(errno));
+    LogError("{}: cannot write {} bytes: {}", path_.string(), lines.size(), std::strerror(errno));
   }
   if (file >= 0) (void)::close(file);  // the write has said what there is to say
 }

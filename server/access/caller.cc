@@ -94,9 +94,9 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
     case Need::kFirstUser:
       return Require(user.May(Right::kAdmin, kEveryBucket), caller, "admin", kEveryBucket);
     case Need::kMember:
-      return Denied(caller, "to be a node of the ring");
+      return Denied(caller, "a node's identity");
   }
-  return Denied(caller, "what nobody has");
+  return Denied(caller, "a right that cannot be granted");
 }
 
 Status CheckWithoutUsers(const Openness& openness, const Caller& caller, Need need) {
@@ -105,7 +105,7 @@ Status CheckWithoutUsers(const Openness& openness, const Caller& caller, Need ne
   const bool is_about_users = need == Need::kFirstUser || need == Need::kUsers;
   if (is_about_users && caller.is_local) return OkStatus();
   return MakeStatus(StatusCode::kUnauthenticated,
-                    "unauthorized: there is no user yet. Make the first one on a node's machine: "
+                    "unauthorized: there is no user yet. Create the first one on a node's machine: "
                     "carillon user create NAME");
 }
 
@@ -155,7 +155,7 @@ Status CheckNeed(const UserSection& section, const Openness& openness, const Cal
   if (need == Need::kNothing) return OkStatus();
   if (caller.kind == Caller::Kind::kMember) {
     if (need == Need::kMember || need == Need::kLogin) return OkStatus();
-    if (!section.users.empty()) return Denied(caller, "a user's login; it is a node");
+    if (!section.users.empty()) return Denied(caller, "a user's login, not a node's identity");
   }
   if (section.users.empty()) return CheckWithoutUsers(openness, caller, need);
   const User* user = UserOf(section, caller, now);
@@ -170,7 +170,8 @@ Status CheckCall(const UserSection& section, const Openness& openness, const Cal
                  std::string_view call, const std::string& object, std::uint64_t now) {
   const AccessRule* rule = FindAccessRule(call);
   if (rule != nullptr) return CheckNeed(section, openness, caller, rule->need, object, now);
-  return MakeStatus(StatusCode::kPermissionDenied, fmt::format("nobody may do {}", call));
+  return MakeStatus(StatusCode::kPermissionDenied,
+                    fmt::format("no user is allowed to call {}", call));
 }
 
 }  // namespace carillon

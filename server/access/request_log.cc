@@ -142,7 +142,7 @@ void RequestLog::LogIfSlow(const RequestTrace& trace, Instant now) {
   if (!left_out) return;
   if (!report.is_open_ended) AddWaits(trace.work_, &report);
   std::string line = "slow request: " + ToText(report);
-  if (*left_out > 0) line += fmt::format("; {} more before it are not in this log", *left_out);
+  if (*left_out > 0) line += fmt::format("; {} earlier slow requests were not logged", *left_out);
   options_.write ? options_.write(line) : LogWarning("{}", line);
 }
 

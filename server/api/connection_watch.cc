@@ -116,10 +116,10 @@ std::string ConnectionWatch::HandleCounts(const ConnectionCounts& counts, Instan
       counts.calls - std::min(counts.calls, counts.answered + counts.taken_back);
   if (open > kMost) return fmt::format("it has {} open calls", open);
   if (taken_back_ > kMost) {
-    return fmt::format("it took back {} calls at once", static_cast<std::uint64_t>(taken_back_));
+    return fmt::format("it cancelled {} calls in a burst", static_cast<std::uint64_t>(taken_back_));
   }
   if (unfinished_ > (open + 1) * wire::kMaxMessageBytes) {
-    return fmt::format("it sent {} MiB without the end of a message", unfinished_ >> 20);
+    return fmt::format("it sent {} MiB without completing a message", unfinished_ >> 20);
   }
   return {};
 }

@@ -142,7 +142,8 @@ grpc::ServerUnaryReactor* UserService::CreateToken(grpc::CallbackServerContext* 
   const std::string& bytes = request->token().sha256();
   TokenHash hash{};
   if (bytes.size() != hash.size()) {
-    return call.Finish(InvalidArgument("sha256 of {} bytes, want {}", bytes.size(), hash.size()));
+    return call.Finish(
+        InvalidArgument("the sha256 has {} bytes; expected {}", bytes.size(), hash.size()));
   }
   std::copy(bytes.begin(), bytes.end(), hash.begin());
   return ChangeState(

@@ -46,8 +46,8 @@ GroupRunner::~GroupRunner() {
     wake_.notify_all();
   }
   thread_.join();
-  for (const GroupCall& call : calls_) call.done(Unavailable("the node stops"));
-  for (const Waiting& one : waiting_) one.call.done(Unavailable("the node stops"));
+  for (const GroupCall& call : calls_) call.done(Unavailable("the node is shutting down"));
+  for (const Waiting& one : waiting_) one.call.done(Unavailable("the node is shutting down"));
 }
 
 void GroupRunner::Take(GroupCall call) {
@@ -90,7 +90,7 @@ Status GroupRunner::Prepare() {
   if (!is_ours) {
     is_loaded_ = false;
     leases_ = {};
-    return Unavailable("another node shares the batches of group {}", group_.name);
+    return Unavailable("another node coordinates group {}", group_.name);
   }
   return is_loaded_ ? OkStatus() : Load();
 }
@@ -168,7 +168,7 @@ Status GroupRunner::ReadWindow(std::uint64_t start) {
   Status status = lines.status();
   if (status.ok()) {
     std::erase_if(*lines, [&](const StoredLine& one) { return one.key != held.stored.back(); });
-    if (lines->empty()) status = Aborted("another node has changed the record of {}", start);
+    if (lines->empty()) status = Aborted("another node has changed the record of window {}", start);
   }
   if (status.ok()) {
     StatusOr<GroupWindow> window = GroupWindow::Decode(lines->back().line);

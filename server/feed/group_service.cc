@@ -29,21 +29,21 @@ void GroupService::Stop() {
     wake_.notify_all();
   }
   if (thread_.joinable()) thread_.join();
-  for (const GroupCall& call : waiting) call.done(Unavailable("the node stops"));
+  for (const GroupCall& call : waiting) call.done(Unavailable("the node is shutting down"));
 }
 
 void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
   for (const v1::DoneBatch& one : request.done()) {
     if (one.result().size() <= kMaxResultBytes) continue;
-    return done(InvalidArgument("the result of batch {} has {} bytes, at most {} are kept",
-                                one.id(), one.result().size(), kMaxResultBytes));
+    return done(InvalidArgument("the result of batch {} has {} bytes; the limit is {}", one.id(),
+                                one.result().size(), kMaxResultBytes));
   }
   if (parts_.node->state()->FindBucket(kGroupsBucket) == nullptr) {
     return done(NotFound("no group '{}'", request.group()));
   }
   const std::optional<Member> node = FirstReplicaOf(
       parts_, kGroupsBucket, {Epoch(0), "1", "group", kGroupWindowType, request.group(), 0});
-  if (!node) return done(Unavailable("all nodes that know group {} are away", request.group()));
+  if (!node) return done(Unavailable("all replicas of group {} are down", request.group()));
   if (node->node == parts_.self) return Dispatch({std::move(request), std::move(done)});
   parts_.links->Ask(
       node->address, 1, FrameKind::kCall,
@@ -53,7 +53,7 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
         v1::TakeBatchesResponse response;
         const ByteSpan bytes = body->view();
         if (!response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-          return done(Unavailable("a malformed answer"));
+          return done(Unavailable("malformed response"));
         }
         done(std::move(response));
       },
@@ -76,7 +76,7 @@ void GroupService::Dispatch(GroupCall call) {
   std::unique_lock lock(mutex_);
   if (stopping_) {
     lock.unlock();
-    return call.done(Unavailable("the node stops"));
+    return call.done(Unavailable("the node is shutting down"));
   }
   const auto runner = runners_.find(call.request.group());
   if (runner != runners_.end()) return runner->second->Take(std::move(call));

@@ -31,7 +31,8 @@ HookAnswer Refusal(std::string trouble) {
 // Of a 2xx. Without a place to store it, the body does not matter.
 HookAnswer Success(const Hook& hook, std::string_view body, bool is_cut) {
   if (hook.store.empty()) return {};
-  if (is_cut) return Refusal(fmt::format("its answer has more than {} MiB", kMaxAnswerBytes >> 20));
+  if (is_cut)
+    return Refusal(fmt::format("the response is larger than {} MiB", kMaxAnswerBytes >> 20));
   StatusOr<std::string> events = EventsOfAnswer(body);
   if (!events.ok()) return Refusal(std::string(Message(events.status())));
   return {.kind = HookAnswer::Kind::kDone, .trouble = {}, .body = *std::move(events)};
@@ -51,7 +52,8 @@ std::string Shortened(std::string_view body) {
 HookAnswer PostToHook(const Hook& hook, std::string_view query, ByteSpan body) {
   const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(),
                                                                  &curl_easy_cleanup);
-  if (easy == nullptr) return {.kind = HookAnswer::Kind::kAway, .trouble = "no memory", .body = {}};
+  if (easy == nullptr)
+    return {.kind = HookAnswer::Kind::kAway, .trouble = "out of memory", .body = {}};
   const CurlHeaders headers = MakeCurlHeaders(
       {hook.events ? "Content-Type: application/x-ndjson" : "Content-Type: application/json",
        "X-Carillon-Hook: " + hook.name});

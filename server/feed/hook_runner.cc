@@ -273,7 +273,7 @@ StatusOr<HookRunner::Next> HookRunner::DeliverSecond(std::uint64_t epoch,
         answer.body.empty() ? OkStatus() : StoreAnswer(epoch, revision, answer.body);
     if (IsRefusal(stored)) {
       answer.kind = HookAnswer::Kind::kRefused;
-      answer.trouble = fmt::format("its answer cannot be stored: {}", Message(stored));
+      answer.trouble = fmt::format("cannot store the response: {}", Message(stored));
     } else {
       RETURN_IF_ERROR(stored);
     }

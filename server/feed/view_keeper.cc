@@ -148,7 +148,7 @@ void ViewKeeper::LookAt(const ViewUpkeep::Piece& piece) {
   const Instant began = parts_.clock->Now();
   const Status status = CarryOut(*upkeep_.Find(piece.view), piece.piece);
   if (!status.ok() && !stopping_->load() && warned_.insert(piece.view).second) {
-    LogWarning("view {}: {}; questions read the events instead", piece.view, Message(status));
+    LogWarning("view {}: {}; queries read the events instead", piece.view, Message(status));
   }
   const auto took = std::chrono::duration_cast<std::chrono::seconds>(parts_.clock->Now() - began);
   upkeep_.HandleLooked(piece, status, Now(), static_cast<std::uint64_t>(took.count()));

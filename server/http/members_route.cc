@@ -19,7 +19,8 @@ void AnswerFromAll(const RouteContext& context, const HttpRequest& request,
                    Reply reply) {
   const auto query = QueryString::Parse(request.query, {});
   if (!query.ok()) return reply(Problem(query.status()));
-  if (context.members == nullptr) return reply(Problem(Unimplemented("members are not asked")));
+  if (context.members == nullptr)
+    return reply(Problem(Unimplemented("member reports are not available on this node")));
   if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
   const SharedState state = context.core->node()->state();
   context.members->AskAll(state, subject,

@@ -29,7 +29,7 @@ StatusOr<sql::Value> ParameterOf(simdjson::dom::element value, std::deque<std::s
     case simdjson::dom::element_type::OBJECT:
       break;
   }
-  return InvalidArgument("parameters are numbers, texts, booleans, or null");
+  return InvalidArgument("parameters must be numbers, strings, booleans, or null");
 }
 
 std::string AnswerJson(const QueryAnswer& answer) {
@@ -77,13 +77,14 @@ StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body) {
       ASSIGN_OR_RETURN(order.allow_partial, JsonFlag(name, value));
     } else if (name == "parameters") {
       simdjson::dom::array list;
-      if (value.get(list) != simdjson::SUCCESS) return InvalidArgument("parameters is no list");
+      if (value.get(list) != simdjson::SUCCESS)
+        return InvalidArgument("parameters must be an array");
       for (const simdjson::dom::element one : list) {
         ASSIGN_OR_RETURN(const sql::Value parameter, ParameterOf(one, texts.get()));
         order.parameters.push_back(parameter);
       }
     } else {
-      return InvalidArgument("'{}' is not among sql, parameters, all, partial", name);
+      return InvalidArgument("unknown field '{}': expected sql, parameters, all, or partial", name);
     }
     return OkStatus();
   }));
@@ -106,7 +107,8 @@ std::optional<std::size_t> PositionIn(std::string_view sql, std::string_view mes
 }
 
 void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) {
-  if (context.queries == nullptr) return reply(Problem(Unimplemented("this node answers no SQL")));
+  if (context.queries == nullptr)
+    return reply(Problem(Unimplemented("SQL is not available on this node")));
   auto order = ParseQueryRequest(request.body);
   if (!order.ok()) return reply(Problem(order.status()));
   const std::string sql = order->sql;

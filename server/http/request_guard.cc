@@ -72,28 +72,26 @@ Status RequestGuard::CheckOrigin(const RequestSource& source) const {
   if (!source.origin) return OkStatus();
   if (!IsSame(*source.origin, source.host)) {
     return Denied(
-        "a page of '{}' may change nothing at '{}'; a proxy has to pass on the Host header",
+        "a page from '{}' may not make changes at '{}'; a proxy must forward the Host header",
         *source.origin, source.host);
   }
   if (IsOurs(source.host)) return OkStatus();
-  return Denied("'{}' is not among http_names, the names of this node", source.host);
+  return Denied("the host '{}' is not listed in this node's http_names", source.host);
 }
 
 Status RequestGuard::CheckRingChange(const RequestSource& source) const {
   if (!is_private_ || !source.is_local) {
     return Denied(
-        "the ring is changed over HTTP only from the machine of a node whose HTTP listens on "
-        "loopback alone, or after a login (carillon user create); or by the command line: carillon "
+        "changing the ring over HTTP requires a login (carillon user create), or a local request "
+        "to a node whose HTTP port listens only on loopback; or use the command line: carillon "
         "ring");
   }
   if (!IsOurs(source.host)) {
-    return Denied("'{}' is not among http_names, the names of this node", source.host);
+    return Denied("the host '{}' is not listed in this node's http_names", source.host);
   }
   const std::string name = ParseAuthority(source.host).name;
   if (source.is_forwarded && std::find(names_.begin(), names_.end(), name) == names_.end()) {
-    return Denied(
-        "a proxy passed this on from elsewhere: the name under which it is asked has to be among "
-        "http_names");
+    return Denied("the request came through a proxy: its host name must be listed in http_names");
   }
   return OkStatus();
 }
@@ -109,7 +107,7 @@ std::optional<HttpResponse> RequestGuard::Refusal(const HttpRoute& route,
   if (!is_ring_change && !(is_question && source.origin)) return std::nullopt;
   const std::string type = Lower(source.content_type.substr(0, source.content_type.find(';')));
   if (type == kJsonType) return std::nullopt;
-  return Problem(415, InvalidArgument("Content-Type is '{}', want {}", type, kJsonType));
+  return Problem(415, InvalidArgument("Content-Type is '{}'; expected {}", type, kJsonType));
 }
 
 }  // namespace carillon

@@ -40,7 +40,7 @@ void Change(const RouteContext& context, StateChange change, Reply reply) {
 Status CheckEmpty(ByteSpan body) {
   if (body.empty()) return OkStatus();
   return ForEachMember(body, [](std::string_view name, simdjson::dom::element /*value*/) {
-    return InvalidArgument("'{}' has no meaning here", name);
+    return InvalidArgument("unknown field '{}'", name);
   });
 }
 
@@ -54,7 +54,8 @@ StatusOr<bool> ParsePlanOrder(ByteSpan body) {
   bool accept_loss = false;
   if (body.empty()) return accept_loss;
   RETURN_IF_ERROR(ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
-    if (name != "accept_loss") return InvalidArgument("'{}' is not accept_loss", name);
+    if (name != "accept_loss")
+      return InvalidArgument("unknown field '{}': expected accept_loss", name);
     ASSIGN_OR_RETURN(accept_loss, JsonFlag(name, value));
     return OkStatus();
   }));
@@ -71,8 +72,8 @@ StatusOr<StageRequest> ParseStageRequest(ByteSpan body) {
       return OkStatus();
     }
     simdjson::dom::array words;
-    if (name != "words") return InvalidArgument("'{}' is neither verb nor words", name);
-    if (value.get(words) != simdjson::SUCCESS) return InvalidArgument("words is no list");
+    if (name != "words") return InvalidArgument("unknown field '{}': expected verb or words", name);
+    if (value.get(words) != simdjson::SUCCESS) return InvalidArgument("words must be an array");
     for (const simdjson::dom::element word : words) {
       ASSIGN_OR_RETURN(const std::string_view text, JsonText("a word", word));
       order.words.emplace_back(text);
@@ -86,12 +87,12 @@ StatusOr<StageRequest> ParseStageRequest(ByteSpan body) {
 StatusOr<std::string> ParseCommitOrder(ByteSpan body) {
   std::string plan;
   RETURN_IF_ERROR(ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
-    if (name != "plan") return InvalidArgument("'{}' is not plan", name);
+    if (name != "plan") return InvalidArgument("unknown field '{}': expected plan", name);
     ASSIGN_OR_RETURN(plan, JsonText(name, value));
     return OkStatus();
   }));
   // Whoever commits has seen a plan, and says which.
-  if (plan.empty()) return InvalidArgument("plan is missing: the id of the plan that was shown");
+  if (plan.empty()) return InvalidArgument("plan is missing: give the ID of the plan to commit");
   return plan;
 }
 

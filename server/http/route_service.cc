@@ -85,7 +85,7 @@ void RouteService::ReceiveHead(HttpExchange* exchange) {
   const PeerSocket& socket = exchange->connection->socket();
   if (!host_->options().tls.takes_plain() && !socket.is_encrypted() && !socket.is_local()) {
     return Respond(exchange, Problem(MakeStatus(StatusCode::kPermissionDenied,
-                                                "this node is asked by https://, not http://")));
+                                                "this node requires https://, not http://")));
   }
   auto found = host_->routes().Find(request.method(), request.target());
   if (auto* refusal = std::get_if<HttpResponse>(&found)) {
@@ -181,7 +181,7 @@ void RouteService::End(HttpExchange* ended, const Status& status) {
   const HttpRoute* route = exchange->match.route;
   const std::string_view name = route == nullptr ? "none" : route->name;
   if (!status.ok() && status.code() != StatusCode::kCancelled) {
-    LogError("http: a body of {} ends early: {}", name, ToString(status));
+    LogError("http: the response body of {} ended early: {}", name, ToString(status));
   }
   host_->context().core->metrics()->ObserveRequest("http", name,
                                                    status.ok() ? exchange->code : status.code(),

@@ -15,7 +15,7 @@ class ChunkValues::Inbox final : public StreamReceiver {
   }
   void OnEnd(Status status) override {
     const std::lock_guard lock(mutex_);
-    end_ = status.ok() ? Internal("the node answered without a chunk") : std::move(status);
+    end_ = status.ok() ? Internal("the node's response contains no chunk") : std::move(status);
     wake_.notify_one();
   }
   StatusOr<SharedBytes> Next() {

@@ -38,7 +38,7 @@ Status AddSizes(std::string_view text, SizesByBucket* sizes) {
   simdjson::dom::parser parser;
   simdjson::dom::object buckets;
   if (parser.parse(simdjson::padded_string(text)).get(buckets) != simdjson::SUCCESS) {
-    return DataLoss("sizes of buckets are not as they should be");
+    return DataLoss("malformed report of bucket sizes");
   }
   for (const auto& [name, value] : buckets) {
     const auto number = [&value = value](std::string_view key) {
@@ -87,7 +87,7 @@ StatusOr<SizesByBucket> BucketSizes::Count(const std::vector<PartitionId>& parti
     ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
     for (const HourDigest& line : digests) {
       if (IsClaimSlot(line.hour)) continue;
-      if (is_cancelled) return Cancelled("the node stops");
+      if (is_cancelled) return Cancelled("the node is shutting down");
       HourKey key(partition, line.bucket, line.hour);
       Hour hour{.digest = line.digest, .size = {}};
       const auto kept = hours_.find(key);

@@ -25,7 +25,7 @@ StatusOr<Parsed> Parse(std::string_view report) {
   if (parser.parse(report.data(), report.size()).get(object) != simdjson::SUCCESS ||
       object["name"].get(name) != simdjson::SUCCESS || name.empty() ||
       name.size() > kMaxNameBytes) {
-    return InvalidArgument("the report of a collector is no object with a name");
+    return InvalidArgument("a collector's report must be a JSON object with a name");
   }
   return Parsed{.name = std::string(name), .json = simdjson::minify(object)};
 }
@@ -34,14 +34,14 @@ StatusOr<Parsed> Parse(std::string_view report) {
 
 Status CollectorReports::Hear(std::string_view report, Instant now) {
   if (report.size() > kMaxReportBytes) {
-    return InvalidArgument("the report of a collector has {} bytes, at most {} are taken",
-                           report.size(), kMaxReportBytes);
+    return InvalidArgument("the collector's report has {} bytes; the limit is {}", report.size(),
+                           kMaxReportBytes);
   }
   ASSIGN_OR_RETURN(Parsed parsed, Parse(report));
   const std::lock_guard lock(mutex_);
   std::erase_if(by_name_, [now](const auto& one) { return now - one.second.heard > kKept; });
   if (by_name_.size() >= kMaxCollectors && !by_name_.contains(parsed.name)) {
-    return ResourceExhausted("{} collectors are known, the most there may be", kMaxCollectors);
+    return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
   }
   by_name_[parsed.name] = {.json = std::move(parsed.json), .heard = now};
   return OkStatus();

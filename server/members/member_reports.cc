@@ -153,9 +153,9 @@ void MemberReports::Describe(std::string_view subject, Done done) {
   if (subject == kCollectors) {
     return done(collectors_.Encode(SystemClock().Now(), kMaxReplyBytes));
   }
-  if (subject != kSizes) return done(Unimplemented("nothing is said here of '{}'", subject));
+  if (subject != kSizes) return done(Unimplemented("unknown report '{}'", subject));
   sizes_.Ask([done = std::move(done)](const std::shared_ptr<const SizesByBucket>& sizes) {
-    if (sizes == nullptr) return done(Unavailable("sizes could not be counted"));
+    if (sizes == nullptr) return done(Unavailable("cannot compute the bucket sizes"));
     done(EncodeSizes(*sizes));
   });
 }
@@ -183,7 +183,7 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
       continue;
     }
     if (is_away(member.node)) {
-      gathering->Take(i, Unavailable("it is away"));
+      gathering->Take(i, Unavailable("it is unreachable"));
       continue;
     }
     links_.Ask(

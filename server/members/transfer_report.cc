@@ -87,7 +87,7 @@ StatusOr<MemberTransfers> DecodeTransfers(std::string_view text) {
   simdjson::dom::array pulls;
   if (parser.parse(simdjson::padded_string(text)).get(json) != simdjson::SUCCESS ||
       json["pulls"].get(pulls) != simdjson::SUCCESS) {
-    return DataLoss("what a member says of its transfers is not as it should be");
+    return DataLoss("malformed transfer report from a member");
   }
   MemberTransfers member;
   member.pulls.waiting = NumberAt(json, "waiting");
@@ -102,7 +102,7 @@ StatusOr<MemberTransfers> DecodeTransfers(std::string_view text) {
     std::uint64_t bytes = 0;
     if (line.at(0).get(partition) != simdjson::SUCCESS ||
         line.at(1).get(bytes) != simdjson::SUCCESS) {
-      return DataLoss("a partition without its size");
+      return DataLoss("the transfer report lacks a partition's size");
     }
     member.bytes[PartitionId(static_cast<std::uint16_t>(partition))] = bytes;
   }

@@ -172,11 +172,11 @@ void MemberClocks::SayTrouble(Outbox* out) {
   if (!say_at_) say_at_ = is_off ? now : now + kAskEvery;
   if (is_off) {
     trouble_ = fmt::format(
-        "its clock is {} {} those of other members: it goes by theirs, and removes no expired "
+        "its clock is {} {} the other members' clocks: it uses their time and removes no expired "
         "data; set the clock",
         LengthOf(std::chrono::abs(ahead_)), ahead_ > Duration::zero() ? "ahead of" : "behind");
   } else if (now >= *say_at_) {
-    trouble_ = "no other member has told it the time since it started: it removes no expired data";
+    trouble_ = "no other member has reported the time since it started: it removes no expired data";
   }
   if (now < *say_at_) return;
   say_at_ = now + kAskEvery;

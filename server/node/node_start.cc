@@ -9,9 +9,10 @@ namespace {
 constexpr std::uint64_t kFoundedAgain = 1;
 
 constexpr char kWayOut[] =
-    "Bring them back. If they are lost, replace the node: start a new one with empty data "
-    "directories, another --name, and --join HOST:PORT, and then `carillon ring replace OLD NEW`. "
-    "Only if it was alone in its ring: `carillond --init` keeps its data and founds the ring anew";
+    "Restore these files. If they are lost, replace the node: start a new one with empty data "
+    "directories, another --name, and --join HOST:PORT, and then run `carillon ring replace OLD "
+    "NEW`. Only if it was the cluster's only node: `carillond --init` keeps its data and creates "
+    "the cluster again";
 
 // What a start that founds a ring leaves before it has written IDENTITY.
 bool IsJustFounded(const ClusterState& state) {
@@ -49,7 +50,8 @@ Status NodeStart::CheckNew() const {
   for (const DirectoryFacts& directory : directories_) {
     if (directory.identity || directory.leftover.empty()) continue;
     return FailedPrecondition(
-        "{} holds '{}' and is not a data directory: give an empty one, or bring back its IDENTITY",
+        "{} holds '{}' and is not a data directory: use an empty directory, or restore its "
+        "IDENTITY file",
         directory.path, directory.leftover);
   }
   return OkStatus();
@@ -73,7 +75,7 @@ StartStep NodeStart::Decide() {
   const bool is_whole = state && identity && !directories_[*identity].identity->cluster.IsNil();
   if (is_whole && options_.told_to_found) {
     return RefuseToStart{
-        FailedPrecondition("{} is not empty: it is node {}, which starts without --init",
+        FailedPrecondition("{} is not empty: it belongs to node {}; start without --init",
                            directories_[*identity].path, directories_[*identity].identity->node)};
   }
   if (!is_whole) {
@@ -94,14 +96,15 @@ StartStep NodeStart::GoOnWithState(std::size_t at) {
   const auto named = FindIdentity();
   if (!named) {
     if (!IsJustFounded(*state_)) {
-      return RefuseToStart{FailedPrecondition(
-          "{} holds a cluster state, and no data directory holds an IDENTITY: bring the file back",
-          directories_[at].path)};
+      return RefuseToStart{
+          FailedPrecondition("{} holds a cluster state, but no data directory holds an IDENTITY "
+                             "file: restore the file",
+                             directories_[at].path)};
     }
     if (options_.may_ask) {
       return RefuseToStart{FailedPrecondition(
-          "{} holds the state of a ring that an unfinished start has founded, and --join names "
-          "another: empty the directory, or start without --join",
+          "{} holds the state of a cluster that an interrupted start created, but --join names "
+          "another cluster: empty the directory, or start without --join",
           directories_[at].path)};
     }
     if (!claimed_) return Claim();
@@ -112,7 +115,7 @@ StartStep NodeStart::GoOnWithState(std::size_t at) {
   if (identity_.cluster.IsNil()) {
     if (state_->FindMember(NodeId(identity_.node)) == nullptr) {
       return RefuseToStart{FailedPrecondition(
-          "{} holds the state of a ring that has no node {}: empty the data directories",
+          "{} holds the state of a cluster that has no node {}: empty the data directories",
           directories_[at].path, identity_.node)};
     }
     // The ring may have given it up since.
@@ -120,8 +123,9 @@ StartStep NodeStart::GoOnWithState(std::size_t at) {
     return claimed_ ? Name() : Claim();
   }
   if (identity_.cluster != state_->cluster) {
-    return RefuseToStart{FailedPrecondition("the cluster state is of cluster {}, the data of {}",
-                                            state_->cluster, identity_.cluster)};
+    return RefuseToStart{FailedPrecondition(
+        "the cluster state belongs to cluster {}, but the data belongs to cluster {}",
+        state_->cluster, identity_.cluster)};
   }
   return Open();
 }
@@ -132,14 +136,14 @@ StartStep NodeStart::GoOnWithIdentity(std::size_t at) {
   is_named_ = !identity_.cluster.IsNil();
   const DirectoryFacts& directory = directories_[at];
   if (options_.told_to_found || (is_named_ && options_.mutations.founds_over_identity)) {
-    return Found(fmt::format("founded a ring of node {} alone", identity_.node));
+    return Found(fmt::format("created a cluster with node {} as its only member", identity_.node));
   }
   if (!is_named_) {
     if (options_.may_ask) return Ask(Duration(0));
-    return RefuseToStart{FailedPrecondition(
-        "{} is of a node that has asked to join a ring and was stopped: start it with --join "
-        "HOST:PORT, or empty the directory",
-        directory.path)};
+    return RefuseToStart{
+        FailedPrecondition("{} belongs to a node that was stopped while joining a cluster: start "
+                           "it with --join HOST:PORT, or empty the directory",
+                           directory.path)};
   }
   // An empty disk in the place of another: what the node has voted was there.
   const bool is_whole =
@@ -153,8 +157,8 @@ StartStep NodeStart::GoOnWithNothing() {
   identity_.node = options_.self.node.value();
   if (!options_.may_ask) {
     return Found(
-        "founded a new cluster, with this node alone: its data directories were empty and no "
-        "member to join was named (--join)");
+        "created a new cluster with this node as its only member: the data directories were empty "
+        "and --join was not given");
   }
   if (options_.mutations.asks_unnamed) return Ask(Duration(0));
   if (!claimed_) return Claim();
@@ -192,8 +196,8 @@ StartStep NodeStart::Ask(Duration after) {
 
 Status NodeStart::StateLost(const DirectoryFacts& directory) const {
   return FailedPrecondition(
-      "{} belongs to node {}, and what the node must know of its ring (cluster-state.0, .1, "
-      "acceptor, boots) is in no data directory: a disk was lost or replaced, or the files were "
+      "{} belongs to node {}, but no data directory holds the node's cluster files "
+      "(cluster-state.0, .1, acceptor, boots): a disk was lost or replaced, or the files were "
       "deleted. {}",
       directory.path, identity_.node, kWayOut);
 }
@@ -204,22 +208,24 @@ Status NodeStart::CheckAnswer(const ClusterState& state) const {
   const DirectoryFacts& home = directories_[home_];
   const Member* self = state.FindMember(NodeId(identity_.node));
   if (self == nullptr) {
-    return FailedPrecondition("the member answers with a ring that has no node {}", identity_.node);
+    return FailedPrecondition("the member returned a cluster state that has no node {}",
+                              identity_.node);
   }
   if (home.state && home.state->cluster != state.cluster) {
     return FailedPrecondition(
-        "{} is of an unfinished start that joined cluster {}, and the member that --join names is "
-        "of cluster {}: empty the data directories",
+        "{} is from an interrupted start that joined cluster {}, but the member that --join names "
+        "belongs to cluster {}: empty the data directories",
         home.path, home.state->cluster, state.cluster);
   }
   if (!is_named_) return OkStatus();
   if (state.cluster != identity_.cluster) {
-    return FailedPrecondition("the member that --join names is of cluster {}, the data are of {}",
-                              state.cluster, identity_.cluster);
+    return FailedPrecondition(
+        "the member that --join names belongs to cluster {}, but the data belongs to cluster {}",
+        state.cluster, identity_.cluster);
   }
   if (home.voted.value() > state.version.value() + 1) {
     return Unavailable(
-        "the member knows version {} of the ring, and this node has voted on version {}",
+        "the member has version {} of the cluster state, but this node has voted on version {}",
         state.version, home.voted);
   }
   const bool remembers = home.has_boots && home.voted != StateVersion(0);
@@ -264,7 +270,7 @@ StartStep NodeStart::HandleWritten(const Status& status) {
     case Phase::kAsking:
       break;
   }
-  return RefuseToStart{Internal("nothing was to be written")};
+  return RefuseToStart{Internal("a write completed, but none was pending")};
 }
 
 StartStep NodeStart::Open() const {

@@ -197,7 +197,7 @@ class ChunkComputer::Job {
 
   Status ComputeByColumns(const Piece& piece, sql::Partial* partial, ComputeCounts* counts,
                           std::vector<std::uint32_t>* missing) {
-    if (task_.cancelled->load()) return Cancelled("nobody waits for the answer");
+    if (task_.cancelled->load()) return Cancelled("the query was cancelled");
     sql::ColumnScan columns(&source_, partial, [&](const sql::FilePart& part) {
       counts->bytes += part.size;
       return piece.columns->Read(part);
@@ -218,7 +218,7 @@ class ChunkComputer::Job {
       const StatusCode code = left.status().code();
       if (code != StatusCode::kDataLoss && code != StatusCode::kUnavailable) return left.status();
       const HourName hour = {.bucket = task_.bucket, .hour = piece.columns->content().hour};
-      LogWarning("columns of {}, hour {}: {}; they are made again", hour.bucket, hour.hour,
+      LogWarning("columns of {}, hour {}: {}; rebuilding them", hour.bucket, hour.hour,
                  Message(left.status()));
       computer_->columns_->Remove(hour);
       left = std::move(chunks);
@@ -240,8 +240,8 @@ class ChunkComputer::Job {
 
   Status ComputeChunk(std::uint32_t place, sql::Scan* scan, ComputeCounts* counts,
                       std::vector<std::uint32_t>* missing) {
-    if (task_.cancelled->load()) return Cancelled("nobody waits for the answer");
-    if (computer_->stopping_) return Unavailable("the node stops");
+    if (task_.cancelled->load()) return Cancelled("the query was cancelled");
+    if (computer_->stopping_) return Unavailable("the node is shutting down");
     const ChunkInfo& chunk = task_.chunks[place];
     const StatusOr<StoredChunk> stored =
         computer_->store_->ReadChunk({.partition = {}, .bucket = task_.bucket, .key = chunk.key});
@@ -322,7 +322,7 @@ void ChunkComputer::Start(ComputeTask task, Done done) {
       return;
     }
   }
-  job->Fail(Unavailable("the node stops"));
+  job->Fail(Unavailable("the node is shutting down"));
 }
 
 void ChunkComputer::Loop() {
@@ -351,7 +351,7 @@ void ChunkComputer::Stop() {
   for (std::thread& thread : threads_) {
     if (thread.joinable()) thread.join();
   }
-  for (const std::shared_ptr<Job>& job : left) job->Fail(Unavailable("the node stops"));
+  for (const std::shared_ptr<Job>& job : left) job->Fail(Unavailable("the node is shutting down"));
 }
 
 }  // namespace carillon

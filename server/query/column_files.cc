@@ -107,13 +107,13 @@ std::shared_ptr<const OpenColumnFile> ColumnFiles::Find(const HourName& hour) {
   auto opened = OpenColumnFile::Open(files_, known->second.path);
   if (opened.ok() &&
       ((*opened)->content().bucket != hour.bucket || (*opened)->content().hour != hour.hour)) {
-    opened = DataLoss("it is of another hour");
+    opened = DataLoss("the file belongs to another hour");
   }
   if (!opened.ok()) {
     const StatusCode code = opened.status().code();
     const bool is_lost = code == StatusCode::kDataLoss || code == StatusCode::kNotFound;
     LogWarning("{}: {}; {}", known->second.path, Message(opened.status()),
-               is_lost ? "it is made again" : "questions read the events");
+               is_lost ? "rebuilding the file" : "queries read the events instead");
     if (is_lost) RemoveKnown(hour);
     return nullptr;
   }
@@ -194,7 +194,7 @@ StatusOr<std::unique_ptr<ColumnFiles::Writer>> ColumnFiles::Write(const HourName
     folder = FolderOf(directory);
     most = space->free_bytes;
   }
-  if (folder.empty()) return Unavailable("no disk takes column files");
+  if (folder.empty()) return Unavailable("no disk is available for column files");
   std::unique_ptr<Writer> writer(new Writer(this, hour, folder + "/" + NameOf(hour)));
   const std::string path = writer->path_ + std::string(kTemporary);
   if (files_->Exists(path)) RETURN_IF_ERROR(files_->Remove(path));

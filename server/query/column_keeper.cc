@@ -119,7 +119,7 @@ bool ColumnKeeper::KeepNext() {
   if (!looked.ok() && !stopping_) {
     files_->Remove(step->hour);  // it may have what was removed
     if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {
-      LogInfo("columns of {}, hour {}: {}; questions read the events", step->hour.bucket,
+      LogInfo("columns of {}, hour {}: {}; queries read the events instead", step->hour.bucket,
               step->hour.hour, Message(looked.status()));
     }
   }
@@ -136,7 +136,7 @@ Status ColumnKeeper::ForEachChunk(const HourName& hour,
                      ListSeconds(parts_.node, hour.bucket, {.first = *from, .limit = limit}));
     for (const Second& second : page.seconds) {
       for (const ChunkInfo& chunk : second.chunks) {
-        if (stopping_) return Cancelled("the node stops");
+        if (stopping_) return Cancelled("the node is shutting down");
         RETURN_IF_ERROR(visit(chunk));
       }
     }

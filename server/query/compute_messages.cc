@@ -24,7 +24,7 @@ StatusOr<std::set<HourName>> DecodeHours(ByteSpan bytes) {
     if (one.hour > kMaxEpoch / 3600) return InvalidArgument("hour {} is out of range", one.hour);
     hours.insert(std::move(one));
   }
-  if (!decoder.Done()) return InvalidArgument("changed hours that cannot be read");
+  if (!decoder.Done()) return InvalidArgument("malformed list of changed hours");
   return hours;
 }
 
@@ -61,7 +61,7 @@ StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
     if (decoder.failed()) break;
     ASSIGN_OR_RETURN(chunk.key, ParseChunkKey(text));
   }
-  if (!decoder.Done()) return InvalidArgument("an order to compute that cannot be read");
+  if (!decoder.Done()) return InvalidArgument("malformed compute request");
   return order;
 }
 
@@ -90,7 +90,7 @@ StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
     reply.missing.push_back(static_cast<std::uint32_t>(decoder.Varint()));
   }
   reply.partial = decoder.String();
-  if (!decoder.Done()) return DataLoss("a computed part that cannot be read");
+  if (!decoder.Done()) return DataLoss("malformed compute response");
   return reply;
 }
 

@@ -41,24 +41,26 @@ std::string FieldsOf(const sql::Query& source) {
 sql::Result Explanation::Tell(const sql::Query& source) const {
   std::vector<std::string> lines = {
       RangeText(source), fmt::format("{} seconds with {} chunks are listed", seconds, chunks)};
-  if (passed_over > 0) lines.push_back(fmt::format("  {} passed over by their keys", passed_over));
-  if (counted > 0) lines.push_back(fmt::format("  {} counted in the lists, not read", counted));
-  if (kept > 0) lines.push_back(fmt::format("{} hours and days of {} are kept", kept, source.view));
+  if (passed_over > 0) lines.push_back(fmt::format("  {} skipped by their keys", passed_over));
+  if (counted > 0) lines.push_back(fmt::format("  {} counted from metadata, not read", counted));
+  if (kept > 0)
+    lines.push_back(fmt::format("{} hours and days come from the stored results of view {}", kept,
+                                source.view));
   const bool was_run = source.explain == sql::Explain::kAnalyze;
   for (const auto& [name, share] : shares) {
     std::string line =
         fmt::format("{} {} {} chunks of {:.1f} MB", name, was_run ? "computed" : "computes",
                     share.chunks, static_cast<double>(share.bytes) / 1e6);
     if (share.failed) {
-      line += ": it did not answer, so others did";
+      line += ": it did not respond, so other nodes took over";
     } else if (was_run) {
-      line += fmt::format(" in {:.3f} s: {} events read, {} known from before", share.seconds,
+      line += fmt::format(" in {:.3f} s: {} events read, {} cached", share.seconds,
                           share.read.events, share.read.kept);
     }
     lines.push_back(std::move(line));
   }
   if (fetched > 0) lines.push_back(fmt::format("{} chunks are read from other nodes", fetched));
-  if (!shares.empty()) lines.push_back("of each event: " + FieldsOf(source));
+  if (!shares.empty()) lines.push_back("fields read: " + FieldsOf(source));
   sql::Result result{.names = {"QUERY PLAN"}, .rows = {}, .texts = {}};
   const auto texts = std::make_shared<std::deque<std::string>>();
   for (std::string& line : lines) {

@@ -93,7 +93,7 @@ QueryRun::QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag canc
       opener_(parts.node) {}
 
 Status QueryRun::CheckCancelled() const {
-  return cancelled_->load() ? Cancelled("nobody waits for the answer") : OkStatus();
+  return cancelled_->load() ? Cancelled("the query was cancelled") : OkStatus();
 }
 
 Status QueryRun::Plan() {
@@ -121,12 +121,12 @@ Status QueryRun::Plan() {
   }
   const auto bucket = view->state->buckets.find(source_->bucket);
   if (bucket == view->state->buckets.end()) {
-    return NotFound("no bucket '{}': FROM names one of carillon bucket list", source_->bucket);
+    return NotFound("no bucket '{}': carillon bucket list shows the buckets", source_->bucket);
   }
   if (!source_->times.has_first() && !order_.all) {
     return InvalidArgument(
-        "the question has no lower bound of time, and would read all that '{}' keeps: add "
-        "WHERE time > now() - interval '1 hour', or ask for all (--all, or \"all\": true)",
+        "the query has no lower time bound and would read all of '{}': add WHERE time > now() - "
+        "interval '1 hour', or allow a full scan (--all, or \"all\": true)",
         source_->bucket);
   }
   places_ = std::make_unique<ChunkOwners>(*view, parts_.self);

@@ -47,8 +47,8 @@ CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
   std::unique_lock lock(mutex_);
   if (stopping_ || waiting_.size() >= options_.max_queries) {
     const Status refusal =
-        stopping_ ? Unavailable("the node stops")
-                  : ResourceExhausted("{} questions are being answered and as many wait",
+        stopping_ ? Unavailable("the node is shutting down")
+                  : ResourceExhausted("too many queries: {0} running, {0} queued; retry later",
                                       options_.max_queries);
     lock.unlock();
     done(refusal);
@@ -139,7 +139,7 @@ void QueryService::Stop() {
   links_.Stop();
   computer_.Stop();
   for (std::thread& thread : threads) thread.join();
-  for (const Waiting& one : left) one.done(Unavailable("the node stops"));
+  for (const Waiting& one : left) one.done(Unavailable("the node is shutting down"));
 }
 
 }  // namespace carillon

@@ -86,8 +86,8 @@ Status StoredGroups::ReadRows(const Pieces& days) {
     memory += rows->partial.size();
     rows_.push_back(std::move(rows));
     if (memory <= parts_.limits.memory) return OkStatus();
-    return InvalidArgument("the groups of {} take more than {} MB: ask for a shorter time", view_,
-                           parts_.limits.memory >> 20);
+    return InvalidArgument("the groups of {} need more than {} MB: query a shorter time range",
+                           view_, parts_.limits.memory >> 20);
   });
 }
 
@@ -113,7 +113,7 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
 }
 
 Status StoredGroups::MergeNext(ChunkValues* values, sql::Partial* source) const {
-  if (cancelled_->load()) return Cancelled("nobody waits for the answer");
+  if (cancelled_->load()) return Cancelled("the query was cancelled");
   ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
   ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
   return source->Merge(ByteSpan(groups));

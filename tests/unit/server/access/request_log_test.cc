@@ -110,7 +110,7 @@ TEST_F(RequestLogTest, LeavesLinesOutWhenEverythingIsSlow) {
   Visit last = Enter("Claim", "events");
   clock_.passed += LogPace::kSpan;
   last = {};
-  EXPECT_THAT(lines_.back(), HasSubstr("; 5 more before it are not in this log"));
+  EXPECT_THAT(lines_.back(), HasSubstr("; 5 earlier slow requests were not logged"));
 }
 
 TEST_F(RequestLogTest, TellsWhatIsUnderWayAndWhoDidHowMuch) {

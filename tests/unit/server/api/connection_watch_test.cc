@@ -48,7 +48,7 @@ TEST(ConnectionWatch, NoticesWhoTakesCallsBackAllTheTime) {
     counts.taken_back += 500;
     harm = watch.HandleCounts(counts, kStart + ++looks * kLook);
   }
-  EXPECT_THAT(harm, HasSubstr("took back"));
+  EXPECT_THAT(harm, HasSubstr("cancelled"));
   EXPECT_LT(looks, 60);
 }
 
@@ -57,7 +57,7 @@ TEST(ConnectionWatch, NoticesHeadersWithoutAnEnd) {
   // They begin no call.
   EXPECT_THAT(watch.HandleCounts({.bytes = wire::kMaxMessageBytes}, kStart), IsEmpty());
   EXPECT_THAT(watch.HandleCounts({.bytes = wire::kMaxMessageBytes + 1}, kStart),
-              HasSubstr("without the end of a message"));
+              HasSubstr("without completing a message"));
 }
 
 }  // namespace

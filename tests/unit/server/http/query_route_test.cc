@@ -14,7 +14,7 @@ TEST(QueryRouteTest, CountsCharactersBeforeAnError) {
   EXPECT_EQ(PositionIn("SELECT", "no SQL, at character 8: x"), 6u);
   EXPECT_EQ(PositionIn("SELECT 'ü', x", "no such thing, at character 13: x"), 11u);
   EXPECT_EQ(PositionIn("SELECT", "at character 99999999999999999999999"), 0u);
-  EXPECT_EQ(PositionIn("SELECT", "no lower bound of time"), std::nullopt);
+  EXPECT_EQ(PositionIn("SELECT", "no lower time bound"), std::nullopt);
 }
 
 class QuestionTest : public HttpTest {

@@ -57,7 +57,7 @@ TEST_F(NodeStartTest, FoundsARingWhereAllIsNewAndNobodyWasNamed) {
   EXPECT_EQ(save.state->members.at(0).node, TestNode(50));
   const auto write = As<WriteIdentity>(Written());
   EXPECT_EQ(write.identity, (NodeIdentity{.cluster = TestUuid(9), .node = TestUuid(50)}));
-  EXPECT_THAT(As<OpenNode>(Written()).note, HasSubstr("founded a new cluster"));
+  EXPECT_THAT(As<OpenNode>(Written()).note, HasSubstr("created a new cluster"));
 }
 
 TEST_F(NodeStartTest, GoesOnWithAFoundingThatWasStopped) {
@@ -145,7 +145,7 @@ TEST_F(NodeStartTest, RefusesWhenTheDiskWithTheStateIsLost) {
 TEST_F(NodeStartTest, GetsItsStateBackFromTheRingWhileItKnowsItsVotes) {
   const std::vector<DirectoryFacts> deleted = {
       {.path = "/a", .identity = kNamed, .has_boots = true, .voted = StateVersion(2)}};
-  EXPECT_THAT(WhyNot(Begin(deleted)), HasSubstr("Bring them back"));
+  EXPECT_THAT(WhyNot(Begin(deleted)), HasSubstr("Restore these files"));
   EXPECT_EQ(As<RequestJoin>(Begin(deleted, "h10:1")).self.node, TestNode(20));
   EXPECT_TRUE(As<SaveFirstState>(Answer(RingOf(3))).state);
   EXPECT_EQ(As<OpenNode>(Written()).identity, kNamed);
@@ -172,7 +172,7 @@ TEST_F(NodeStartTest, AJoiningMemberWithoutAStateGetsItFromTheRing) {
 
 TEST_F(NodeStartTest, DoesNotJoinAnotherRingWithItsData) {
   Begin({{.path = "/a", .identity = {{.cluster = TestUuid(7), .node = TestUuid(20)}}}}, "h10:1");
-  EXPECT_THAT(WhyNot(Answer(RingOf(3))), HasSubstr("of cluster"));
+  EXPECT_THAT(WhyNot(Answer(RingOf(3))), HasSubstr("belongs to cluster"));
 }
 
 TEST_F(NodeStartTest, RefusesWhatIsNoDataDirectoryAndWhatCannotBeRead) {
