@@ -15,7 +15,6 @@ from harness import cluster, support
 CHUNKS = int(os.environ.get("CARILLON_AGREE_CHUNKS", "1000000"))
 ROUNDS = 5
 MAX_CPU_SECONDS = 1.0  # of a round, of a node
-TICKS = os.sysconf("SC_CLK_TCK")
 support.TEST_SECONDS = 900
 
 
@@ -33,12 +32,7 @@ class AgreeMeasured(cluster.ClusterTest):
 
     def cpu(self):
         """Seconds that each node has used."""
-        found = []
-        for member in self.members:
-            with open(f"/proc/{member.node.process.pid}/stat", encoding="ascii") as file:
-                fields = file.read().rpartition(")")[2].split()
-            found.append((int(fields[11]) + int(fields[12])) / TICKS)
-        return found
+        return [member.node.cpu_seconds() for member in self.members]
 
     def used(self, act):
         before, began = self.cpu(), time.monotonic()
@@ -47,9 +41,9 @@ class AgreeMeasured(cluster.ClusterTest):
 
     def round(self):
         self.assert_done(self.members[0].cli("ring", "repair"))
-        self.await_true(lambda: all(
+        self.wait_until(lambda: all(
             not view["transfers"] and not view["transfers_waiting"] for view in
-            [member.view() for member in self.members]), 120, "all have compared")
+            [member.view() for member in self.members]), "all have compared", 120)
 
     def test_a_round_of_nodes_that_agree(self):
         self.make_cluster(3)

@@ -16,15 +16,14 @@ class ChangeTest(cluster.ClusterTest):
     def fill(self):
         """Much, and quickly, so that a move takes a while."""
         load = self.start_load(sizes=(60000, 100000), pause_seconds=0)
-        self.await_true(lambda: load.workers[0].groups >= PREFILL_GROUPS * cluster.ROUNDS, 60,
-                        "filled")
+        self.wait_until(lambda: load.workers[0].groups >= PREFILL_GROUPS * cluster.ROUNDS, "filled")
         load.stop()
         self.check_operations()
 
     def await_moved(self):
-        self.await_true(lambda: all(view is not None and not view["moving"] for view in
+        self.wait_until(lambda: all(view is not None and not view["moving"] for view in
                                     [member.view() for member in self.members]),
-                        cluster.SETTLE_SECONDS, "nothing moves any more")
+                        "nothing moves any more", cluster.SETTLE_SECONDS)
 
     def test_a_node_joins(self):
         self.join_under_load(kill=False)
@@ -65,8 +64,8 @@ class ChangeTest(cluster.ClusterTest):
         load = self.start_load(pause_seconds=0.05)
         joining = self.add_node("node4")
         self.change_ring(old[0], wait=False)
-        self.await_true(lambda: joining.metric("carillon_sync_bytes_total") > 0, 30,
-                        "the new node pulls")
+        self.wait_until(lambda: joining.metric("carillon_sync_bytes_total") > 0,
+                        "the new node pulls", 30)
         pulled = joining.metric("carillon_sync_bytes_total")
         moving = old[0].view()["moving"]
         if kill:
@@ -99,7 +98,7 @@ class ChangeTest(cluster.ClusterTest):
         def shrunk():
             return all(member.allocated_bytes() < allocated[member.name] for member in old)
         try:
-            self.await_true(shrunk, 30, "the old nodes gave space back")
+            self.wait_until(shrunk, "the old nodes gave space back", 30)
         finally:
             self.say("allocated, before and after: " + ", ".join(
                 f"{member.name} {allocated[member.name] / 1e6:.0f} -> "
@@ -111,8 +110,8 @@ class ChangeTest(cluster.ClusterTest):
         cluster.pause(LOADED_SECONDS)
         leaving = self.members[3]
         self.change_ring(self.members[0], "leave", leaving.name, wait=False)
-        self.await_true(lambda: leaving.name not in self.names(), cluster.SETTLE_SECONDS,
-                        "it is no member any more")
+        self.wait_until(lambda: leaving.name not in self.names(),
+                        "it is no member any more", cluster.SETTLE_SECONDS)
         self.members.remove(leaving)
         load.stop()
         leaving.kill()
@@ -128,12 +127,12 @@ class ChangeTest(cluster.ClusterTest):
         dead = self.members[1]
         dead.kill()
         new = self.add_node("node4")
-        self.await_true(lambda: self.health(dead.name) == "dead", 60, "the dead one is seen dead")
+        self.wait_until(lambda: self.health(dead.name) == "dead", "the dead one is seen dead")
         self.change_ring(self.members[0], "replace", dead.name, new.name, wait=False)
         self.members.remove(dead)
         self.members.append(new)
-        self.await_true(lambda: dead.name not in self.names(), cluster.SETTLE_SECONDS,
-                        "the dead one is no member any more")
+        self.wait_until(lambda: dead.name not in self.names(),
+                        "the dead one is no member any more", cluster.SETTLE_SECONDS)
         cluster.pause(1)
         load.stop()
         self.check_operations()

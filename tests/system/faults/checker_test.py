@@ -1,13 +1,15 @@
 """The checker of the other tests notices what it is there for."""
 
-from harness import cluster
+from harness import cluster, support
 
 
 class CheckerTest(cluster.ClusterTest):
+    operation_seconds = support.promised(cluster.OPERATION_SECONDS)
+
     def test_it_notices_what_is_lost_wrong_and_invented(self):
         self.make_cluster(1)
         load = self.start_load()
-        cluster.pause(1)
+        self.wait_until(lambda: len(self.history.listed) >= 50, "chunks are committed")
         load.stop()
         self.check_operations()
         self.check_set()
@@ -35,7 +37,7 @@ class CheckerTest(cluster.ClusterTest):
         load = self.start_load()
         cluster.pause(0.5)
         self.history.listed[f"{load.first_epoch + 5}:1:nobody:T::chunk1"] = 0
-        self.await_true(lambda: self.history.errors, 20, "an error")
+        self.wait_until(lambda: self.history.errors, "an error")
         load.stop()
         self.assertIn("not listed", self.history.errors[0])
 

@@ -46,8 +46,8 @@ class ClockTest(shim.ShimTest):
         self.check((1, -JUMP_SECONDS), (3, -JUMP_SECONDS))
 
     def await_ahead(self, member, seconds):
-        self.await_true(lambda: abs(member.metric("carillon_clock_ahead_seconds") - seconds) < 60,
-                        NOTICED_SECONDS, f"{member.name} knows that its clock is off by {seconds} s")
+        self.wait_until(lambda: abs(member.metric("carillon_clock_ahead_seconds") - seconds) < 60,
+                        f"{member.name} knows that its clock is off by {seconds} s", NOTICED_SECONDS)
 
     def check_off(self, member):
         """Its clock is off, and nobody notices but whoever looks after it."""

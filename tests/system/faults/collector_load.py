@@ -275,7 +275,7 @@ class CollectorTest(cluster.ClusterTest):
 
     def await_through(self, seconds=DRAIN_SECONDS):
         """Nothing waits in the spool any more."""
-        self.await_true(lambda: not self.waiting(), seconds, "the spool is empty")
+        self.wait_until(lambda: not self.waiting(), "the spool is empty", seconds)
 
     def waiting(self):
         metrics = self.metrics()

@@ -16,7 +16,6 @@ import json
 import os
 import random
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -130,9 +129,8 @@ class Probe:
     def __init__(self, test, *arguments):
         self.out = os.path.join(test.root, f"probe-{os.urandom(4).hex()}")
         with open(self.out, "wb") as out:
-            self.process = subprocess.Popen(
-                [sys.executable, os.path.abspath(__file__), *map(str, arguments)], stdout=out)
-        test.addCleanup(self.process.kill)
+            self.process = test.spawn(sys.executable, os.path.abspath(__file__), *arguments,
+                                      stdout=out)
 
     def stop(self):
         """What it has written, a list of floats a line."""

@@ -148,8 +148,8 @@ class DedupMeasured(cluster.ClusterTest):
         self.members.append(joining)
         self.say(f"all sent after {took:.0f} s, {self.progress() / took:.0f} ids/s")
         for running in self.collectors.values():
-            self.await_true(lambda running=running: self.is_through(running), 300,
-                            "all is in the ring")
+            self.wait_until(lambda running=running: self.is_through(running),
+                            "all is in the ring", 300)
             self.collect(running)
             self.assertEqual(running.stop(), 0, running.log())
         self.report()

@@ -78,7 +78,7 @@ class FailingDiskTest(shim.ShimTest):
         self.under_fault(second, "writes", shim.WRITES)
         self.assertTrue(second.running())
         with second.client() as client:
-            self.await_true(lambda: client.get("/readyz").status == 200, 60, "it takes writes again")
+            self.wait_until(lambda: client.get("/readyz").status == 200, "it takes writes again")
         self.check_healed(second)
 
     def test_syncs_fail(self):
@@ -117,7 +117,7 @@ class FewDescriptorsTest(cluster.ClusterTest):
         self.assertIn(b"Too many open files", ready.body)
         resource.prlimit(process, resource.RLIMIT_NOFILE, limit)
         with alone.client() as client:
-            self.await_true(lambda: client.get("/readyz").status == 200, 60, "it takes writes")
+            self.wait_until(lambda: client.get("/readyz").status == 200, "it takes writes")
         self.assert_done(self.load(alone, "after", 2000, epoch + 200))
         alone.kill()
         alone.start()
@@ -156,7 +156,7 @@ class FullDiskTest(cluster.ClusterTest):
         load = self.start_load()
         cluster.pause(QUIET_SECONDS)
         filler = self.fill(second)
-        self.await_true(lambda: second.metric("carillon_disk_full") == 1, 30, "it knows")
+        self.wait_until(lambda: second.metric("carillon_disk_full") == 1, "it knows", 30)
         begin = cluster.now()
         cluster.pause(FAULT_SECONDS)
         writes = self.history.between(begin, cluster.now())
@@ -167,7 +167,7 @@ class FullDiskTest(cluster.ClusterTest):
         with second.client() as client:
             self.assertEqual(client.get("/readyz").status, 200, "a full disk is still read")
         os.unlink(filler)
-        self.await_true(lambda: second.metric("carillon_disk_full") == 0, 30, "it took it up again")
+        self.wait_until(lambda: second.metric("carillon_disk_full") == 0, "it took it up again", 30)
         cluster.pause(QUIET_SECONDS)
         load.stop()
         self.check_operations()
@@ -182,7 +182,7 @@ class FullDiskTest(cluster.ClusterTest):
         cluster.pause(1)
         load.stop()
         filler = self.fill(alone)
-        self.await_true(lambda: alone.metric("carillon_disk_full") == 1, 30, "it knows")
+        self.wait_until(lambda: alone.metric("carillon_disk_full") == 1, "it knows", 30)
         key = f"{load.first_epoch}:1:cell0:T::chunk1"
         with alone.client() as client:
             answer = client.put_chunk(key, b"x" * 1000, cluster.BUCKET)
@@ -190,7 +190,7 @@ class FullDiskTest(cluster.ClusterTest):
             self.assertIn(b"full", answer.body)
             self.say(f"{answer}")
             os.unlink(filler)
-            self.await_true(lambda: alone.metric("carillon_disk_full") == 0, 30, "it goes on")
+            self.wait_until(lambda: alone.metric("carillon_disk_full") == 0, "it goes on", 30)
             value = self.history.add_value(key, 1, 1000)
             self.assertEqual(client.put_chunk(key, value, cluster.BUCKET).status, 201)
         alone.kill()

@@ -95,9 +95,9 @@ class FirstStartTest(shim.ShimTest):
         planned = first.cli("ring", "plan")
         self.assertNotEqual(planned.returncode, 0)
         self.assertIn(b"carillon ring remove node2", planned.stderr)
-        self.await_true(
+        self.wait_until(
             lambda: b"has never been heard of" in first.cli("ring", "status").stdout,
-            30, "the status says what to do")
+            "the status says what to do", 30)
         self.assert_done(first.cli("bucket", "create", "b"))
         member.start(join=first)  # with an empty directory, and so another id
         self.members = [first, member]
@@ -125,7 +125,7 @@ class FirstStartTest(shim.ShimTest):
         first = self.make_member("node1").start()
         member = self.make_member("node2").start(join=first)
         self.assert_done(first.cli("ring", "remove", "node2"))
-        self.await_true(lambda: self.ready(member).status == 503, 20, "it is not ready")
+        self.wait_until(lambda: self.ready(member).status == 503, "it is not ready", 20)
         self.assertIn(b"no member of the ring", self.ready(member).body)
         self.assertIn("no member of the ring", member.node.log())
         self.assertIn(b"no member of the ring", member.cli("ring", "status").stdout)
@@ -139,7 +139,7 @@ class FirstStartTest(shim.ShimTest):
         def status():
             return first.cli("ring", "status").stdout
 
-        self.await_true(lambda: b"carillon ring remove node3" in status(), 60, "it is named")
+        self.wait_until(lambda: b"carillon ring remove node3" in status(), "it is named")
         self.assert_done(first.cli("ring", "remove", "node3"))
         self.assertIn(b"all is well", status())
 

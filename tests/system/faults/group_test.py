@@ -5,7 +5,6 @@ import os
 import random
 import signal
 import subprocess
-import threading
 import time
 
 from harness import cluster, s3_server, support
@@ -20,12 +19,6 @@ class GroupTest(cluster.ClusterTest):
         self.make_cluster(3)
         self.number = 0
         self.processes = []
-        self.addCleanup(self.stop_processes)
-
-    def stop_processes(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
 
     def load(self, count, first):
         numbers = range(self.number, self.number + count)
@@ -37,10 +30,9 @@ class GroupTest(cluster.ClusterTest):
 
     def run_member(self, *arguments, environment=None):
         endpoints = ",".join(member.grpc for member in self.members)
-        process = subprocess.Popen(
-            [support.CLI, *map(str, arguments)], preexec_fn=support.die_with_parent,
-            env={**os.environ, "CARILLON_ENDPOINT": endpoints, **(environment or {})},
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        process = self.spawn(support.CLI, *arguments,
+                             environment={"CARILLON_ENDPOINT": endpoints, **(environment or {})},
+                             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.processes.append(process)
         return process
 
@@ -87,7 +79,7 @@ class GroupTest(cluster.ClusterTest):
                         found += [json.loads(line)["n"] for line in file]
             return sorted(found)
 
-        self.await_true(lambda: len(numbers()) >= len(wanted), 90, "all events are done")
+        self.wait_until(lambda: len(numbers()) >= len(wanted), "all events are done", 90)
         self.assertEqual(numbers(), sorted(wanted))
 
     def export(self, seed):
@@ -106,11 +98,7 @@ class GroupTest(cluster.ClusterTest):
         for _ in range(3):
             time.sleep(chance.random() * 2)
             self.hurt(chance, start)
-        ended = [threading.Thread(target=process.wait) for process in self.processes]
-        for thread in ended:
-            thread.start()
-            thread.join(90)
-        self.assertEqual([process.poll() for process in self.processes], [0, 0, 0])
+        self.assertEqual([process.wait(120) for process in self.processes], [0, 0, 0])
         self.processes.clear()
         numbers = []
         for name, data in server.objects.items():

@@ -42,7 +42,7 @@ class HookTest(cluster.ClusterTest):
             victim.signal(signal.SIGKILL)
             victim.kill()
             wanted |= self.load(100)
-            self.await_true(lambda: wanted <= program.numbers(), 60, "all seconds were delivered")
+            self.wait_until(lambda: wanted <= program.numbers(), "all seconds were delivered")
             victim.start()
             self.await_well()
         epochs = [int(one["epoch"]) for one in program.seconds if "late" not in one]
@@ -57,17 +57,17 @@ class HookTest(cluster.ClusterTest):
         for name, program in (("broken", broken), ("picky", picky), ("well", well)):
             self.create(name, program)
         wanted = self.load(40)
-        self.await_true(lambda: wanted <= well.numbers(), 30, "the others go on")
-        self.await_true(lambda: len(wanted - picky.numbers()) == 10, 30, "one second is put off")
+        self.wait_until(lambda: wanted <= well.numbers(), "the others go on")
+        self.wait_until(lambda: len(wanted - picky.numbers()) == 10, "one second is put off")
 
         def status():
             text = self.assert_done(self.members[0].cli("--format", "json", "hook", "status"))
             return {one["name"]: one for one in json.loads(text.stdout)}
 
-        self.await_true(lambda: status()["picky"]["put_off"] == 1, 20, "it says so")
+        self.wait_until(lambda: status()["picky"]["put_off"] == 1, "it says so")
         self.assertIn("not now", status()["broken"]["trouble"])
         broken.answer = well.answer
-        self.await_true(lambda: wanted <= broken.numbers(), 60, "it catches up")
+        self.wait_until(lambda: wanted <= broken.numbers(), "it catches up")
 
     def test_answers_are_stored_once_and_seconds_come_again(self):
         program = self.program(answer=lambda epoch, events: (
@@ -80,15 +80,15 @@ class HookTest(cluster.ClusterTest):
             lines = first.cli("read", "--from", "-2m", "--type", "COUNT").stdout.splitlines()
             return sum(json.loads(line)["count"] for line in lines)
 
-        self.await_true(lambda: counted() == 50, 30, "answers are stored")
+        self.wait_until(lambda: counted() == 50, "answers are stored")
         self.assert_done(first.cli("hook", "replay", "counts", "--from", "-2m"))
-        self.await_true(lambda: len(program.events) >= 2 * len(wanted), 30, "they come again")
+        self.wait_until(lambda: len(program.events) >= 2 * len(wanted), "they come again")
         # Seconds come in their order, so a second replay would come before these.
         later = self.load(10, ago=-5)
-        self.await_true(lambda: later <= program.numbers(), 30, "new ones come")
+        self.wait_until(lambda: later <= program.numbers(), "new ones come")
         replayed = [one["epoch"] for one in program.seconds if "replay" in one]
         self.assertEqual(len(replayed), len(set(replayed)))
-        self.await_true(lambda: counted() == 60, 30, "each answer is stored once")
+        self.wait_until(lambda: counted() == 60, "each answer is stored once")
         self.assert_done(first.cli("hook", "remove", "counts"))
 
     def test_a_new_hook_of_an_old_name_begins_anew(self):
@@ -96,10 +96,10 @@ class HookTest(cluster.ClusterTest):
         before, after = self.program(), self.program()
         wanted = self.load(50)
         self.create("all", before)
-        self.await_true(lambda: wanted <= before.numbers(), 30, "the first hook has them")
+        self.wait_until(lambda: wanted <= before.numbers(), "the first hook has them")
         self.assert_done(first.cli("hook", "remove", "all"))
         self.create("all", after)
-        self.await_true(lambda: wanted <= after.numbers(), 30, "the second one has them, too")
+        self.wait_until(lambda: wanted <= after.numbers(), "the second one has them, too")
 
     def test_a_hook_that_is_behind_ends_when_it_is_removed(self):
         def answer_slowly(epoch, events):
@@ -107,14 +107,18 @@ class HookTest(cluster.ClusterTest):
             return 200, b""
 
         program = self.program(answer=answer_slowly)
-        self.load(500)
+        wanted = self.load(500)
         self.create("slow", program)
-        self.await_true(lambda: program.seconds, 30, "it begins")
+        self.wait_until(lambda: program.seconds, "it begins")
         self.assert_done(self.members[0].cli("hook", "remove", "slow"))
-        cluster.pause(8)  # nodes hear of it within 4 s
-        had = len(program.seconds)
-        cluster.pause(2)
-        self.assertEqual(len(program.seconds), had)
+
+        def is_quiet():
+            had = len(program.seconds)
+            cluster.pause(3)
+            return len(program.seconds) == had
+
+        self.wait_until(is_quiet, "no more seconds come")
+        self.assertTrue(wanted - program.numbers(), "it delivered all of its backlog")
 
     def test_a_new_hook_removes_old_answers_to_deleted_seconds(self):
         first = self.members[0]
@@ -122,14 +126,13 @@ class HookTest(cluster.ClusterTest):
         answers = ("read", "--from", "-2m", "--type", "SEEN")
         self.load(10)
         self.create("seen", program, "--store", "events:SEEN")
-        self.await_true(lambda: first.cli(*answers).stdout, 30, "the answer is stored")
+        self.wait_until(lambda: first.cli(*answers).stdout, "the answer is stored")
         self.assert_done(first.cli("hook", "remove", "seen"))
         cluster.pause(5)  # nodes hear of it
         self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--type", "WEB",
                                    "--yes"))
         self.create("seen", program, "--store", "events:SEEN")
-        self.await_true(lambda: not self.assert_done(first.cli(*answers)).stdout, 30,
-                        "the answer goes")
+        self.wait_until(lambda: not self.assert_done(first.cli(*answers)).stdout, "the answer goes")
 
     def test_nothing_stays_of_a_removed_hook(self):
         first = self.members[0]
@@ -142,9 +145,9 @@ class HookTest(cluster.ClusterTest):
                              "WHERE type = 'delivered' ORDER BY 1")
             return [json.loads(line)["subtype"] for line in said.stdout.splitlines()]
 
-        self.await_true(lambda: recorded() == ["goes", "stays"], 30, "both keep records")
+        self.wait_until(lambda: recorded() == ["goes", "stays"], "both keep records")
         self.assert_done(first.cli("hook", "remove", "goes"))
-        self.await_true(lambda: recorded() == ["stays"], 60, "its records are removed")
+        self.wait_until(lambda: recorded() == ["stays"], "its records are removed")
 
     def test_an_answer_that_has_no_events_is_a_trouble(self):
         chatty = self.program(answer=lambda epoch, events: (200, b"OK"))
@@ -159,9 +162,9 @@ class HookTest(cluster.ClusterTest):
             text = self.assert_done(self.members[0].cli("--format", "json", "hook", "status"))
             return {one["name"]: one[field] for one in json.loads(text.stdout)}
 
-        self.await_true(lambda: status("trouble") == {
+        self.wait_until(lambda: status("trouble") == {
             "stores": "line 1 of its answer is no JSON object", "ignores": "", "idle": "",
-            "rude": "HTTP 500: no  \ufffd"}, 30, "each says its trouble")
+            "rude": "HTTP 500: no  \ufffd"}, "each says its trouble")
         behind = status("behind_seconds")
         self.assertEqual((behind["idle"], behind["rude"] > 0), (0, True))
         self.assertEqual(self.members[0].cli("read", "--from", "-2m", "--type", "SEEN").stdout, b"")
@@ -174,9 +177,9 @@ class HookTest(cluster.ClusterTest):
         second = int(time.time()) - 5
 
         def await_counts(wanted):
-            self.await_true(lambda: [json.loads(line)["count"] for line in first.cli(
+            self.wait_until(lambda: [json.loads(line)["count"] for line in first.cli(
                 "read", "--from", "-2m", "--type", "COUNT").stdout.splitlines()] == wanted,
-                30, f"the answers are {wanted}")
+                            f"the answers are {wanted}")
 
         for number, subtype in enumerate("ab"):
             event = {"timestamp": second, "type": "WEB", "subtype": subtype, "n": number}
@@ -190,7 +193,7 @@ class HookTest(cluster.ClusterTest):
         self.assert_done(first.cli("delete", "--from", "-2m", "--to", "now", "--type", "WEB",
                                    "--yes"))
         await_counts([])
-        self.await_true(lambda: program.seconds[had:] == [{"epoch": str(second), "late": "1"}], 30,
+        self.wait_until(lambda: program.seconds[had:] == [{"epoch": str(second), "late": "1"}],
                         "the program hears that nothing is left")
 
     def test_an_answer_that_its_bucket_refuses_is_put_off(self):
@@ -201,8 +204,8 @@ class HookTest(cluster.ClusterTest):
         self.assert_done(first.cli("bucket", "create", "small", "--max-chunk-bytes", 1024))
         self.create("scores", program, "--store", "small:SCORE")
         wanted = self.load(30)
-        self.await_true(lambda: wanted <= program.numbers(), 30, "the other seconds come")
-        self.await_true(lambda: b"cannot be stored" in first.cli("hook", "status").stdout, 30,
+        self.wait_until(lambda: wanted <= program.numbers(), "the other seconds come")
+        self.wait_until(lambda: b"cannot be stored" in first.cli("hook", "status").stdout,
                         "it says why")
         self.assertIn(b"hook scores", first.cli("bucket", "remove", "small", "--yes").stderr)
 

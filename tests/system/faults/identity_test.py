@@ -5,7 +5,6 @@ import os
 import shutil
 import signal
 import time
-import unittest
 
 from harness import cluster, support
 
@@ -42,7 +41,7 @@ class IdentityTest(cluster.ClusterTest):
         """At the same address: the others take it for dead, and give it nothing."""
         wiped.start()
         self.assertIn("founded a new cluster", wiped.node.log())
-        self.await_true(lambda: self.health(first, "node3") == "dead", 30, "it is seen dead")
+        self.wait_until(lambda: self.health(first, "node3") == "dead", "it is seen dead", 30)
         self.assertNotEqual(wiped.view()["cluster"], first.view()["cluster"])
         self.assertEqual([one["name"] for one in wiped.view()["members"]], ["node3"])
         self.loaded()  # the others, that is
@@ -69,7 +68,7 @@ class IdentityTest(cluster.ClusterTest):
         self.addCleanup(copy.kill)
         self.start_unseen(copy, third)
         notices = lambda member: "two run as node" in member.node.log()
-        self.await_true(lambda: NO_MORE in copy.node.log(), 30, "the copy hears so")
+        self.wait_until(lambda: NO_MORE in copy.node.log(), "the copy hears so", 30)
         self.loaded()  # through the members, with the copy there
         for member in (first, second):  # one of them, if the copy had not heard so before it spoke
             if notices(member):
@@ -124,8 +123,8 @@ class IdentityTest(cluster.ClusterTest):
         third.grpc_port = cluster.free_port()
         third.start()
         self.assertLess(time.monotonic() - began, same + MOVE_SECONDS)
-        self.await_true(lambda: third.grpc in [one["address"] for one in first.view()["members"]],
-                        20, "the others know its new address")
+        self.wait_until(lambda: third.grpc in [one["address"] for one in first.view()["members"]],
+                        "the others know its new address", 20)
         self.loaded()
         self.finish()
         self.check_disks()
@@ -138,8 +137,8 @@ class IdentityTest(cluster.ClusterTest):
         second.stop()
         second.grpc_port = cluster.free_port()
         second.start()
-        self.await_true(lambda: second.grpc in [one["address"] for one in first.view()["members"]],
-                        20, "the other knows its new address")
+        self.wait_until(lambda: second.grpc in [one["address"] for one in first.view()["members"]],
+                        "the other knows its new address", 20)
         third.start()
         self.await_well()
         self.loaded()
@@ -157,9 +156,9 @@ class IdentityTest(cluster.ClusterTest):
         second.start(wait=False)
         third.start()
         where = {member.name: member.grpc for member in self.members}
-        self.await_true(lambda: where == {one["name"]: one["address"]
+        self.wait_until(lambda: where == {one["name"]: one["address"]
                                           for one in first.view()["members"]},
-                        30, "the ring knows where both are")
+                        "the ring knows where both are", 30)
         cluster.pause(2)
         load.stop()
         self.assertEqual(self.history.errors[:5], [])
@@ -174,7 +173,7 @@ class IdentityTest(cluster.ClusterTest):
         at = second.grpc_port
         second.grpc_port = third.grpc_port
         second.start()
-        self.await_true(lambda: b"is taken by node3" in self.readiness(second), 20, "it says why")
+        self.wait_until(lambda: b"is taken by node3" in self.readiness(second), "it says why", 20)
         second.stop()
         second.grpc_port = at
         second.start()
@@ -190,7 +189,7 @@ class IdentityTest(cluster.ClusterTest):
             return client.get("/readyz").body
 
     def shows_two(self, member, name):
-        self.await_true(lambda: member.metric("carillon_duplicate_members") == 1, 10, "it counts")
+        self.wait_until(lambda: member.metric("carillon_duplicate_members") == 1, "it counts", 10)
         status = member.cli("ring", "status").stdout.decode()
         self.assertIn(f"two processes run as {name}", status)
         status = json.loads(member.cli("ring", "status", "--format", "json").stdout)
@@ -229,7 +228,7 @@ class IdentityTest(cluster.ClusterTest):
         shutil.rmtree(third.directory)
         os.rename(copy, third.directory)
         third.start()
-        self.await_true(lambda: NO_MORE in third.node.log(), 20, "it notices")
+        self.wait_until(lambda: NO_MORE in third.node.log(), "it notices", 20)
         self.members.remove(third)
         return third
 
@@ -239,8 +238,7 @@ class IdentityTest(cluster.ClusterTest):
         self.loaded()
         third.kill()
         new = self.add_node("node4")
-        self.await_true(lambda: self.health(self.members[0], "node3") == "dead", 60,
-                        "it is seen dead")
+        self.wait_until(lambda: self.health(self.members[0], "node3") == "dead", "it is seen dead")
         self.change_ring(self.members[0], "replace", "node3", new.name)
         self.members.append(new)
         self.finish()
@@ -258,7 +256,7 @@ class IdentityTest(cluster.ClusterTest):
         for _ in range(2):
             third.kill()
             third.start()
-            self.await_true(lambda: NO_MORE in third.node.log(), 5, "it knows")
+            self.wait_until(lambda: NO_MORE in third.node.log(), "it knows", 5)
             self.refused(third)
             self.refuses(third)
         self.loaded()

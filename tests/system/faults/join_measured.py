@@ -53,7 +53,7 @@ class JoinMeasured(cluster.ClusterTest):
         joining = self.add_node("node4")
         began = time.monotonic()
         self.change_ring(self.members[0], wait=False)
-        self.await_true(lambda: joining.metric("carillon_sync_bytes_total") > 0, 60, "it pulls")
+        self.wait_until(lambda: joining.metric("carillon_sync_bytes_total") > 0, "it pulls")
         disturbed = []
         load = threading.Thread(target=self.slices_until_moved, args=(disturbed,))
         load.start()
@@ -81,8 +81,8 @@ class JoinMeasured(cluster.ClusterTest):
     def kill_in_the_middle(self, joining, before):
         """When it has a third of its share. What it had pulled until then."""
         third = before / 4 / 3
-        self.await_true(lambda: joining.metric("carillon_sync_bytes_total") > third, 600,
-                        "a third has come")
+        self.wait_until(lambda: joining.metric("carillon_sync_bytes_total") > third,
+                        "a third has come", 600)
         pulled = joining.metric("carillon_sync_bytes_total")
         joining.kill()
         joining.start()

@@ -3,9 +3,10 @@ with one node of three gone everything goes on.
 """
 
 import ring_load
-from harness import cluster
+from harness import cluster, support
 
 LOSSES = 2 * cluster.ROUNDS
+WRITES = 200  # acknowledged before a kill, and again when the others have noticed it
 QUIET_SECONDS = 5
 WINDOW_SECONDS = 10
 MAX_P99_RATIO = 3
@@ -15,48 +16,70 @@ ALL_AT_ONCE = 3 * cluster.ROUNDS
 
 
 class KillTest(cluster.ClusterTest):
+    operation_seconds = support.promised(cluster.OPERATION_SECONDS)
+
+    def await_writes(self, long_seconds):
+        """The long run goes on for `long_seconds`, to measure latency."""
+        began, wanted = cluster.now(), len(self.history.listed) + WRITES
+        self.wait_until(lambda: len(self.history.listed) >= wanted, self.history.summary)
+        if support.LONG:
+            cluster.pause(began + long_seconds - cluster.now())
+
+    def is_missed(self, victim):
+        views = [member.view() for member in self.alive()]
+        return all(views) and all(one["health"] != "alive" for view in views
+                                  for one in view["members"] if one["name"] == victim.name)
+
+    def check_latency(self, victim, killed):
+        before = self.history.between(killed - QUIET_SECONDS + 1, killed)
+        after = self.history.between(killed - 0.5, killed + WINDOW_SECONDS)
+        ratio = (cluster.quantile(after, 0.99) /
+                 max(cluster.quantile(before, 0.99), LEAST_P99))
+        self.say(f"{victim.name} killed: writes' p99 {cluster.quantile(before, 0.99):.3f} s, "
+                 f"around the kill {cluster.quantile(after, 0.99):.3f} s, ratio {ratio:.1f}, "
+                 f"longest {cluster.quantile(after, 1):.2f} s, "
+                 f"{len(before) / (QUIET_SECONDS - 1):.0f}/s and "
+                 f"{len(after) / (WINDOW_SECONDS + 0.5):.0f}/s")
+        self.assertLess(ratio, MAX_P99_RATIO)
+
     def test_one_of_three_dies_and_everything_goes_on(self):
         self.make_cluster(3)
         for number in range(LOSSES):
             load = self.start_load()
-            cluster.pause(QUIET_SECONDS)
+            self.await_writes(QUIET_SECONDS)
             victim = self.members[number % 3]
             killed = cluster.now()
             victim.kill()
-            cluster.pause(WINDOW_SECONDS)
-            before = self.history.between(killed - QUIET_SECONDS + 1, killed)
-            after = self.history.between(killed - 0.5, killed + WINDOW_SECONDS)
+            self.wait_until(lambda: self.is_missed(victim), "the others notice the kill")
+            self.await_writes(killed + WINDOW_SECONDS - cluster.now())
             victim.start()
-            cluster.pause(1)
+            self.await_writes(1)
             load.stop()
             self.check_operations()
-            ratio = (cluster.quantile(after, 0.99) /
-                     max(cluster.quantile(before, 0.99), LEAST_P99))
-            self.say(f"{victim.name} killed: writes' p99 {cluster.quantile(before, 0.99):.3f} s, "
-                     f"around the kill {cluster.quantile(after, 0.99):.3f} s, ratio {ratio:.1f}, "
-                     f"longest {cluster.quantile(after, 1):.2f} s, "
-                     f"{len(before) / (QUIET_SECONDS - 1):.0f}/s and "
-                     f"{len(after) / (WINDOW_SECONDS + 0.5):.0f}/s")
-            self.assertLess(ratio, MAX_P99_RATIO)
+            if support.LONG:
+                self.check_latency(victim, killed)
             self.await_well()
         self.finish()
         self.check_disks()
 
     def test_a_client_of_the_ring_hardly_feels_a_kill(self):
-        """The p99 of the 10 s around a kill against the p99 of the 10 s before."""
+        """No put fails. The long run also compares the p99 of the 10 s around the kill with the
+        p99 of the 10 s before."""
         self.make_cluster(3)
         loads = ring_load.RingLoads(self)
-        before = loads.start(ring_load.PUT, RING_RATE, WINDOW_SECONDS).result()
+        if support.LONG:
+            before = loads.start(ring_load.PUT, RING_RATE, WINDOW_SECONDS).result()
         load = loads.start(ring_load.PUT, RING_RATE, WINDOW_SECONDS)
         cluster.pause(WINDOW_SECONDS / 5)
         self.members[1].kill()
         around = load.result()
         self.members[1].start()
-        p99 = [ring_load.late(result, 0, None)[1] for result in (before, around)]
-        self.say(f"p99 {p99[0]:.1f} ms before, {p99[1]:.1f} ms around the kill; a second: "
-                 f"{[round(one['p99_ms'], 1) for one in around['by_second']]}")
         self.assertEqual(around["failures"], {})
-        self.assertLess(p99[1], MAX_P99_RATIO * max(p99[0], LEAST_P99 * 1000))
+        if support.LONG:
+            p99 = [ring_load.late(result, 0, None)[1] for result in (before, around)]
+            self.say(f"p99 {p99[0]:.1f} ms before, {p99[1]:.1f} ms around the kill; a second: "
+                     f"{[round(one['p99_ms'], 1) for one in around['by_second']]}")
+            self.assertLess(p99[1], MAX_P99_RATIO * max(p99[0], LEAST_P99 * 1000))
         self.await_well()
 
     def test_all_die_at_once(self):

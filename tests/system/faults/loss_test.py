@@ -62,7 +62,7 @@ class LossTest(network.NetworkTest):
                 member.cli("--timeout", 10, "ring", "plan")
             member.cli("--timeout", 10, "ring", "commit", "--yes")
             return any("node4" in one for one in self.next_homes(member))
-        self.await_true(committed, cluster.SETTLE_SECONDS, "the join is committed")
+        self.wait_until(committed, "the join is committed", cluster.SETTLE_SECONDS)
 
     @staticmethod
     def next_homes(member):

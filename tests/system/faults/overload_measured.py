@@ -71,11 +71,7 @@ class OverloadMeasured(cluster.ClusterTest):
             run=self.run_number, now=self.epoch, at_once=AT_ONCE, seconds=seconds, rate=rate,
             patience=PATIENCE_SECONDS, begin_ms=int(begin * 1000), endpoint=self.endpoints(),
             journal=journal)
-        process = subprocess.Popen(  # pylint: disable=consider-using-with
-            [support.CLI, "bench", "--load", order], stdout=subprocess.PIPE,
-            preexec_fn=support.die_with_parent)
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(support.CLI, "bench", "--load", order, stdout=subprocess.PIPE)
 
     def answers(self):
         """Of clients' requests to all nodes, by code."""

@@ -3,7 +3,6 @@
 Not among the tests that every run makes: `tests/system/faults/run query_measured`."""
 
 import json
-import os
 import subprocess
 import threading
 import time
@@ -12,7 +11,6 @@ from harness import cluster, support
 
 EVENTS = 1_000_000
 SECONDS = 600
-TICKS = os.sysconf("SC_CLK_TCK")
 QUESTIONS = {
     "count by page": "SELECT page, count(*) FROM events WHERE time > '-1h' GROUP BY page",
     "count, average, and p99 of a nested number by subtype":
@@ -45,23 +43,19 @@ class QueryMeasured(cluster.ClusterTest):
                 "geo": {"country": choose(["nl", "de"]), "city": "Amsterdam"}},
                 separators=(",", ":")) + "\n"
 
-    def cpu(self, member):
-        with open(f"/proc/{member.node.process.pid}/stat", encoding="utf-8") as file:
-            fields = file.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / TICKS
-
     def test_questions(self):
         node, = self.make_cluster(1)
         self.assert_done(node.cli("load", "-", stdin="".join(self.lines()).encode()))
         time.sleep(5)  # until the node is at rest
         for name, sql in QUESTIONS.items():
             for attempt in ("first", "again"):
-                before, began = self.cpu(node), time.monotonic()
+                before, began = node.node.cpu_seconds(), time.monotonic()
                 with node.client() as client:
                     answer = client.request("POST", "/v1/query", json.dumps({"sql": sql}))
                 took = time.monotonic() - began
                 self.assertEqual(answer.status, 200, answer)
-                self.say(f"{name}, {attempt}: {self.cpu(node) - before:.2f} CPU s, {took:.3f} s")
+                spent = node.node.cpu_seconds() - before
+                self.say(f"{name}, {attempt}: {spent:.2f} CPU s, {took:.3f} s")
 
     def ask(self, took):
         for sql in PAGES:
@@ -81,8 +75,8 @@ class QueryMeasured(cluster.ClusterTest):
         self.make_cluster(3)
         past = self.lines(int(time.time()) - 900, 900, 900 * LIVE_PER_SECOND)
         self.assert_done(self.members[0].cli("load", "-", stdin="".join(past).encode()))
-        live = subprocess.Popen([support.CLI, "--endpoint", self.members[0].grpc, "load", "-"],
-                                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+        live = self.spawn(support.CLI, "--endpoint", self.members[0].grpc, "load", "-",
+                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
         first, took = [], []
         self.ask(first)
         for _ in range(30):

@@ -58,7 +58,7 @@ class RemovalTest(cluster.ClusterTest):
         second.kill()
         self.assert_done(first.cli("delete", *self.range, "--yes"))
         second.start()
-        self.await_true(lambda: second.view() is not None, 20, "it is back")
+        self.wait_until(lambda: second.view() is not None, "it is back", 20)
         self.load(first)
         self.assertEqual(sum(self.counts(first)[0].values()), self.all)
 
@@ -85,16 +85,16 @@ class RemovalTest(cluster.ClusterTest):
         third.start()
         self.members = [first, second, third]
         self.await_well()
-        self.await_true(lambda: all(allocated[member.name] - member.allocated_bytes() > stored * 0.7
-                                    for member in self.members), 90, "the space is back")
+        self.wait_until(lambda: all(allocated[member.name] - member.allocated_bytes() > stored * 0.7
+                                    for member in self.members), "the space is back", 90)
         self.say(", ".join(f"{member.name}: {allocated[member.name] / 1e6:.1f} -> "
                            f"{member.allocated_bytes() / 1e6:.1f} MB" for member in self.members))
         self.check_gone(listed["WEB"], api)
 
         second.kill()
         fourth = self.add_node("node4")
-        self.await_true(lambda: any(one["name"] == second.name and one["health"] == "dead"
-                                    for one in first.view()["members"]), 60, "it is seen dead")
+        self.wait_until(lambda: any(one["name"] == second.name and one["health"] == "dead"
+                                    for one in first.view()["members"]), "it is seen dead")
         self.members = [first, third]
         self.change_ring(first, "replace", second.name, fourth.name)
         self.members = [first, third, fourth]

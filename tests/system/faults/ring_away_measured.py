@@ -71,8 +71,8 @@ class RingAwayMeasured(collector_load.CollectorTest):
         self.came_back = time.monotonic()
 
     def finish_load(self, seconds):
-        self.await_true(lambda: self.metrics()["lag_seconds"] < BEHIND_SECONDS, seconds,
-                        "the backlog is through")
+        self.wait_until(lambda: self.metrics()["lag_seconds"] < BEHIND_SECONDS,
+                        "the backlog is through", seconds)
         drained = time.monotonic() - self.came_back
         self.stop_senders()
         self.await_well()

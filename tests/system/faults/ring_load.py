@@ -48,10 +48,7 @@ def order(**fields):
 
 class RingLoad:
     def __init__(self, test, order):
-        self.process = subprocess.Popen(  # pylint: disable=consider-using-with
-            [support.CLI, "bench", "--load", order], stdout=subprocess.PIPE,
-            preexec_fn=support.die_with_parent)
-        test.addCleanup(self.process.kill)
+        self.process = test.spawn(support.CLI, "bench", "--load", order, stdout=subprocess.PIPE)
         self.began = cluster.now() + 0.3
 
     def second(self):

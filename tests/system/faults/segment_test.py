@@ -40,9 +40,8 @@ class SegmentTest(cluster.ClusterTest):
         return hit
 
     def check_mended(self, member, hit):
-        self.await_true(lambda: member.metric("carillon_records_quarantined") == 0 or
-                        member.metric("carillon_records_repaired_total") > 0, 60,
-                        "something is mended")
+        self.wait_until(lambda: member.metric("carillon_records_quarantined") == 0 or
+                        member.metric("carillon_records_repaired_total") > 0, "something is mended")
         self.assert_done(self.members[0].cli("ring", "repair"))
         self.await_well()
         self.check_set()
@@ -75,7 +74,7 @@ class SegmentTest(cluster.ClusterTest):
         victim = self.members[1]
         load = self.start_load()
         hit = self.damage(victim, 2)
-        self.await_true(lambda: victim.metric("carillon_records_quarantined") > 0, 60,
+        self.wait_until(lambda: victim.metric("carillon_records_quarantined") > 0,
                         "the scrub, or a read, finds it")
         load.stop()
         self.check_operations()

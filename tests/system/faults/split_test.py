@@ -10,10 +10,10 @@ class SplitTest(cluster.ClusterTest):
         """Through any member; the homes of a part are those of what it was a part of."""
         before = self.owners()
         self.change_ring(self.random.choice(self.alive()), "split")
-        self.await_true(lambda: all(
+        self.wait_until(lambda: all(
             view is not None and len(view["partitions"]) == partitions for view in
-            [member.view() for member in self.alive()]), cluster.SETTLE_SECONDS,
-            f"every member has {partitions} partitions")
+            [member.view() for member in self.alive()]),
+                        f"every member has {partitions} partitions", cluster.SETTLE_SECONDS)
         self.assertEqual([sorted(homes) for homes in self.owners()],
                          [sorted(homes) for homes in before for _ in range(2)])
 

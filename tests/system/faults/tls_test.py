@@ -6,6 +6,8 @@ from harness import cluster, support
 
 
 class TlsTest(cluster.ClusterTest):
+    operation_seconds = support.promised(cluster.OPERATION_SECONDS)
+
     def setUp(self):
         super().setUp()
         self.certs = os.path.join(self.root, "certs")
@@ -43,7 +45,7 @@ class TlsTest(cluster.ClusterTest):
         """He goes on asking, and says what he hears."""
         stranger.start(join=member, wait=False)
         self.addCleanup(stranger.kill)
-        self.await_true(lambda: why in stranger.node.log(), 20, f"'{why}' in his log")
+        self.wait_until(lambda: why in stranger.node.log(), f"'{why}' in his log")
         self.assertNotIn(stranger.name, member.cli("ring", "status").stdout.decode())
 
     def test_a_ring_that_runs_goes_to_tls(self):

@@ -47,14 +47,14 @@ class ViewTest(cluster.ClusterTest):
         member.start()
         self.await_well()
 
-    def await_same(self, seconds=30):
+    def await_same(self):
         bounds = "WHERE t >= '-5h'"
-        self.await_true(lambda: self.ask(f"SELECT * FROM pages {bounds}") == self.ask(
-            f"SELECT * FROM ({VIEW}) AS plain {bounds}"), seconds, "the view says what events say")
+        self.wait_until(lambda: self.ask(f"SELECT * FROM pages {bounds}") == self.ask(
+            f"SELECT * FROM ({VIEW}) AS plain {bounds}"), "the view says what events say")
 
     def test_a_node_that_was_paused_catches_up(self):
         self.assert_done(self.members[0].cli("view", "create", "pages", VIEW))
-        self.await_true(lambda: self.kept_hours() >= 3, 30, "hours that have ended are kept")
+        self.wait_until(lambda: self.kept_hours() >= 3, "hours that have ended are kept")
         self.load(500)
         paused = self.members[1]
         paused.signal(signal.SIGSTOP)
@@ -63,12 +63,12 @@ class ViewTest(cluster.ClusterTest):
         paused.signal(signal.SIGCONT)
         self.await_well()
         self.load(500)
-        self.await_same(45)
+        self.await_same()
 
     def test_it_follows_the_events(self):
         self.load(2000)
         self.assert_done(self.members[0].cli("view", "create", "pages", VIEW))
-        self.await_true(lambda: self.kept_hours() >= 3, 30, "hours that have ended are kept")
+        self.wait_until(lambda: self.kept_hours() >= 3, "hours that have ended are kept")
         for turn in range(ROUNDS):
             self.load(500)
             self.assert_done(self.members[1].cli(

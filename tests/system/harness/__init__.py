@@ -1,5 +1,14 @@
 """Starts nodes, collectors, and clusters for the system tests and the benchmarks.
 
 The runners put tests/system on PYTHONPATH. The benchmarks find this package through the symbolic
-link tests/bench/harness. The programs come from CARILLON_BIN (default: build/release/bin).
+link tests/bench/harness. The dashboard's tests use it through `python3 -m harness`.
+
+For tests and benchmarks:
+    programs, process, ports, waiting, http_client, node, collector
+Base classes of tests:
+    support (a node), cluster and load (a cluster under load), postgres (`carillon psql`)
+Faults:
+    namespaces, network, relay, shim
+Other servers:
+    peers, s3_server, hook_program
 """

@@ -1,38 +1,23 @@
-"""Real clusters of several nodes, and what their disks hold in the end: for the tests here."""
+"""Real clusters of several nodes, and what their disks hold in the end."""
 
 import http.client
 import json
 import os
-import random
 import signal
-import socket
 import threading
 
 from harness import support
 from harness.load import (  # noqa: F401 (tests take them from here)
-    BUCKET, History, Load, crc32c, now, pause, quantile,
+    BUCKET, OPERATION_SECONDS, History, Load, crc32c, now, pause, quantile,
 )
+from harness.ports import free_port
 
 ROUNDS = int(os.environ.get("CARILLON_FAULT_ROUNDS", "1"))
 SETTLE_SECONDS = 90
 QUIET_SECONDS = 2
 FAULT_SECONDS = 8
-FIRST_PORT, LAST_PORT = 20000, 32000  # below those of outgoing connections
 CONFIG = support.SMALL_SEGMENTS + "partitions = 16\n"
-support.TEST_SECONDS = 120 + 100 * ROUNDS
-
-
-def free_port():
-    """Free for TCP and UDP. Of the node for good: it is found there again after a restart."""
-    while True:
-        port = random.SystemRandom().randrange(FIRST_PORT, LAST_PORT)
-        try:
-            with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-                tcp.bind(("127.0.0.1", port))
-                udp.bind(("127.0.0.1", port))
-            return port
-        except OSError:
-            continue
+support.TEST_SECONDS = 200 + 100 * ROUNDS
 
 
 class Member:
@@ -113,6 +98,8 @@ class ClusterTest(support.NodeTest):
     """Makes a cluster for each test, and checks at the end what the history promises."""
 
     config = CONFIG
+    clock = staticmethod(now)
+    operation_seconds = OPERATION_SECONDS  # for each operation of a load, with its retries
 
     def setUp(self):
         super().setUp()
@@ -166,30 +153,18 @@ class ClusterTest(support.NodeTest):
 
     def await_joined(self):
         """Members that run are seen alive by the one that is asked: a plan wants that."""
-        self.await_true(lambda: all(
+        self.wait_until(lambda: all(
             one["health"] == "alive" for view in [self.alive()[0].view()] if view
-            for one in view["members"] if one["role"] == "joining"), 20, "joining nodes are alive")
+            for one in view["members"] if one["role"] == "joining"), "joining nodes are alive")
 
     def alive(self):
         return [member for member in self.members if member.running()]
 
-    def await_true(self, condition, seconds, what):
-        deadline = now() + seconds
-        while not condition():
-            if now() > deadline:
-                self.fail(f"not within {seconds} s: {what}")
-            pause(0.1)
-
     def await_well(self, seconds=SETTLE_SECONDS):
         """All members are well, of one version, and owe nothing to one another."""
-        deadline = now() + seconds
-        while True:
-            trouble = self.trouble()
-            if not trouble:
-                return
-            if now() > deadline:
-                self.fail(f"not well within {seconds} s: {trouble}")
-            pause(0.2)
+        trouble = support.poll(self.trouble, lambda found: not found, seconds, now)
+        if trouble:
+            self.fail(f"not well within {seconds} s: {trouble}")
 
     def trouble(self):
         views = [member.view() for member in self.members]
@@ -216,7 +191,8 @@ class ClusterTest(support.NodeTest):
     # Load.
 
     def start_load(self, **options):
-        load = Load(self.members, self.history, f"l{len(self.loads)}", **options)
+        load = Load(self.members, self.history, f"l{len(self.loads)}",
+                    operation_seconds=self.operation_seconds, **options)
         self.loads.append(load)
         self.addCleanup(load.stopping.set)
         return load

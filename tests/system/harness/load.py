@@ -164,7 +164,8 @@ def quantile(operations, fraction):
 class AnyNode:
     """HTTP to any of the members, as a client does that knows all of them. For one thread."""
 
-    def __init__(self, members, seed):
+    def __init__(self, members, seed, operation_seconds=OPERATION_SECONDS):
+        self.operation_seconds = operation_seconds
         self.members = members  # a list that the test may change
         self.random = random.Random(seed)
         self.clients = {}
@@ -194,7 +195,7 @@ class AnyNode:
 
     def call(self, operation, method, path, body=None, **query):
         """(answer or None, what went wrong); repeated elsewhere until the time is up."""
-        deadline = operation.invoked + OPERATION_SECONDS
+        deadline = operation.invoked + self.operation_seconds
         trouble = ""
         while now() < deadline:
             member = self.choose()
@@ -222,7 +223,7 @@ class Worker(threading.Thread):
         self.history = load.history
         self.number = number
         self.random = random.Random(seed)
-        self.nodes = AnyNode(load.members, f"{seed}:nodes")
+        self.nodes = AnyNode(load.members, f"{seed}:nodes", load.operation_seconds)
 
     def run(self):
         try:
@@ -328,7 +329,8 @@ class Load:
     """Writers and readers, from start to stop."""
 
     def __init__(self, members, history, name, sizes=(2000, 20000), writers=WRITERS,
-                 pause_seconds=PAUSE_SECONDS):
+                 pause_seconds=PAUSE_SECONDS, operation_seconds=OPERATION_SECONDS):
+        self.operation_seconds = operation_seconds
         self.members = members
         self.history = history
         self.name = name
@@ -346,6 +348,6 @@ class Load:
     def stop(self):
         self.stopping.set()
         for worker in self.workers:
-            worker.join(3 * OPERATION_SECONDS)
+            worker.join(3 * self.operation_seconds)
             if worker.is_alive():
                 raise AssertionError("a worker of the load hangs")

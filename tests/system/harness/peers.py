@@ -1,18 +1,23 @@
-"""Programs that judge what we export, if ../install_peers has installed them: DuckDB reads it,
-and SeaweedFS is an S3."""
+"""Other programs that judge ours. A name here is None if its program is not installed.
 
+tests/system/install_peers installs DuckDB, which reads exports, and SeaweedFS, which is an S3
+server. PostgreSQL, which judges answers to SQL, comes from `tools/setup test`.
+"""
+
+import glob
 import json
 import os
 import pathlib
 import shutil
 import subprocess
-import time
+import tempfile
 import urllib.parse
 
 from harness import s3_server, support
 
 PATH = support.PEERS + os.pathsep + os.environ["PATH"]
 DUCKDB, WEED = (shutil.which(name, path=PATH) for name in ("duckdb", "weed"))
+POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin/postgres"), default=None)
 
 
 def events_of(data, name):
@@ -43,28 +48,22 @@ class SeaweedFs:
                  for name in (f"{part}.port", f"{part}.port.grpc")}
         folder = os.path.join(test.root, "weed")
         os.mkdir(folder)
-        process = subprocess.Popen(
-            [WEED, "server", f"-dir={folder}", "-s3", f"-s3.config={config}", "-ip=127.0.0.1",
-             "-ip.bind=127.0.0.1", "-volume.max=8", "-master.volumeSizeLimitMB=64",
-             *(f"-{name}={port}" for name, port in ports.items())],
-            preexec_fn=support.die_with_parent, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL, cwd=test.root)
         for port in ports.values():  # it leaves its sockets
             for part in self.PARTS:
                 for kind in (part, f"{part}-grpc"):
                     socket_file = pathlib.Path(f"/tmp/seaweedfs-{kind}-{port}.sock")
                     test.addCleanup(socket_file.unlink, missing_ok=True)
-        test.addCleanup(process.wait)
-        test.addCleanup(process.kill)
+        test.spawn(
+            WEED, "server", f"-dir={folder}", "-s3", f"-s3.config={config}", "-ip=127.0.0.1",
+            "-ip.bind=127.0.0.1", "-volume.max=8", "-master.volumeSizeLimitMB=64",
+            *(f"-{name}={port}" for name, port in ports.items()),
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=test.root)
         self.url = f"http://127.0.0.1:{ports['s3.port']}"
         self.environment = {"AWS_ACCESS_KEY_ID": s3_server.KEY_ID, "no_proxy": "127.0.0.1",
                             "AWS_SECRET_ACCESS_KEY": s3_server.SECRET,
                             "AWS_ENDPOINT_URL": self.url}
-        for _ in range(120):
-            if self.ask("-X", "PUT", f"{self.url}/logs").returncode == 0:
-                return
-            time.sleep(0.5)
-        raise TimeoutError("SeaweedFS does not answer")
+        test.wait_until(lambda: self.ask("-X", "PUT", f"{self.url}/logs").returncode == 0,
+                        "SeaweedFS answers", 120)
 
     @staticmethod
     def ask(*arguments):
@@ -79,3 +78,37 @@ class SeaweedFs:
         names = [part.split("</Key>")[0] for part in listed.split("<Key>")[1:]]
         return {name: self.ask(f"{self.url}/logs/{urllib.parse.quote(name)}").stdout
                 for name in names}
+
+
+class Postgres:
+    """A PostgreSQL server that ends with its test. It listens only on a socket in its directory."""
+
+    def __init__(self, test):
+        self.bin = os.path.dirname(POSTGRES)
+        # The user postgres cannot enter test.root.
+        self.folder = tempfile.mkdtemp(prefix="carillon-judge-", dir="/tmp")
+        test.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+        user = []
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root
+            shutil.chown(self.folder, "postgres", "postgres")
+            user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
+                    "--pdeathsig=KILL"]
+        data = os.path.join(self.folder, "data")
+        subprocess.run([*user, f"{self.bin}/initdb", "-D", data, "-A", "trust", "--locale=C",
+                        "--encoding=UTF8", "-U", "judge", "--no-sync"],
+                       check=True, capture_output=True)
+        test.spawn(*user, POSTGRES, "-D", data, "-k", self.folder, "-c", "listen_addresses=",
+                   "-c", "timezone=UTC", "-c", "fsync=off",
+                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        test.wait_until(lambda: self.run("SELECT 1", check=False).returncode == 0,
+                        "PostgreSQL answers")
+
+    def run(self, sql, stdin=b"", check=True):
+        return subprocess.run(
+            [f"{self.bin}/psql", "-h", self.folder, "-U", "judge", "-d", "postgres", "-qAt",
+             "-F", "\x1f", "-R", "\x1e", "-P", "null=∅", "-c", sql],
+            input=stdin, capture_output=True, check=check)
+
+    def ask(self, sql):
+        text = self.run(sql).stdout.decode()
+        return [row.split("\x1f") for row in text[:-1].split("\x1e")] if text else []

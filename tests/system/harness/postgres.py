@@ -1,16 +1,13 @@
-"""A node with events, and `carillon psql` in front of it, for the tests of this folder."""
+"""A node with events, and `carillon psql` in front of it."""
 
 import os
 import shutil
 import subprocess
 import tempfile
-import time
 
 import psycopg
 
 from harness import support
-
-START_SECONDS = 60
 
 
 def leave(psql, folder):
@@ -18,12 +15,10 @@ def leave(psql, folder):
         psql.stdin.close()
     else:
         psql.terminate()
-    psql.wait(START_SECONDS)
+    psql.wait(support.STOP_SECONDS)
     psql.stdout.close()
     running = os.path.join(folder, "data", "postmaster.pid")
-    deadline = time.monotonic() + START_SECONDS
-    while os.path.exists(running) and time.monotonic() < deadline:
-        time.sleep(0.02)
+    support.poll(lambda: not os.path.exists(running))
 
 
 class PostgresTest(support.NodeTest):
@@ -31,9 +26,9 @@ class PostgresTest(support.NodeTest):
         # The server of root's tests is another user, who cannot enter self.root.
         self.folder = tempfile.mkdtemp(prefix="carillon-psql-", dir="/tmp")
         self.addCleanup(shutil.rmtree, self.folder)
-        self.psql = subprocess.Popen(
-            [support.CLI, "psql", "--data", self.folder, "--http",
-             ",".join(node.http for node in nodes), *arguments], stdout=subprocess.PIPE, **pipes)
+        self.psql = self.spawn(
+            support.CLI, "psql", "--data", self.folder, "--http",
+            ",".join(node.http for node in nodes), *arguments, stdout=subprocess.PIPE, **pipes)
         self.addCleanup(leave, self.psql, self.folder)
 
     def serve(self, *nodes):

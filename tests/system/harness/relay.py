@@ -6,10 +6,11 @@ A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (s
 
 import asyncio
 import collections
-import os
 import random
 import subprocess
 import sys
+
+from harness import process
 
 CHUNK = 1 << 18
 MAX_LATE_BYTES = 1 << 24  # of one direction of a connection: then its sender waits
@@ -19,15 +20,12 @@ class Relays:
     """Held by a test: `with Relays() as relays: relays.add(7001, 8001)`."""
 
     def __enter__(self):
-        self.process = subprocess.Popen([sys.executable, os.path.abspath(__file__)],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = process.spawn(sys.executable, "-m", "harness.relay", stdin=subprocess.PIPE,
+                                     stdout=subprocess.PIPE, text=True)
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        self.process.stdin.close()
-        self.process.stdout.close()
+        process.end(self.process)
 
     def _tell(self, *words):
         print(*words, file=self.process.stdin, flush=True)

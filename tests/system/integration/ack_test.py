@@ -1,7 +1,6 @@
 """What an acknowledgement promises: `ack = stored` by real nodes and a real collector."""
 
 import json
-import time
 
 from harness import collector, support
 from collector_test import WithCollector
@@ -34,20 +33,15 @@ class StoredTest(WithCollector):
         running = self.start_collector("--config", config)
 
         def send_until_stored(name):  # on a busy machine one second may be too short
-            deadline = time.monotonic() + 60
-            while running.post(json.dumps(self.body(name))).status != 200:
-                self.assertLess(time.monotonic(), deadline, running.log())
-                time.sleep(0.2)
+            self.wait_until(lambda: running.post(self.body(name)).status == 200, running.log)
 
         send_until_stored("before")
         self.node.kill()
-        began = time.monotonic()
-        answer = running.post(json.dumps(self.body("away")))
+        with support.within(10):
+            answer = running.post(json.dumps(self.body("away")))
         self.assertEqual(answer.status, UNAVAILABLE, answer)
         self.assertGreater(int(answer.headers["Retry-After"]), 0)
-        self.assertLess(time.monotonic() - began, 10)
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=self.node.grpc)
-        self.addCleanup(self.node.kill)
+        self.node = self.start_again(self.node)
         send_until_stored("away")
         # Whatever the ring has heard: both tries are in this collector's spool.
         self.assertEqual(self.ids(), ["away", "before"])

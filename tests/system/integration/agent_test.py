@@ -67,19 +67,15 @@ class TailTest(WithCollector):
 
     def await_messages(self, wanted):
         """Waits until all wanted lines are there; returns the counts of all that are."""
-        deadline = time.monotonic() + collector.COMMIT_SECONDS
-        while True:
-            found = messages(collector.read_events(self.node))
-            if not wanted - found or time.monotonic() > deadline:
-                return found
-            time.sleep(0.5)
+        return support.poll(lambda: messages(collector.read_events(self.node)),
+                            lambda found: not wanted - found)
 
     def test_lines_of_files_become_events(self):
         log = self.path("app.log")
         with open(log, "wb") as file:
             file.write(b"before it came\n")
         running = self.start_collector("--tail", self.path("app*.log"))
-        self.await_metric(running, "tail_files", 1)
+        running.await_metric("tail_files", 1)
         with open(log, "ab") as file:
             file.write(b'say "hi"\nbytes \xff\xfe\n' + b"y" * 70_000 + b"\nunfinished")
         events = collector.await_events(self.node, 3)
@@ -95,12 +91,6 @@ class TailTest(WithCollector):
             file.write(b" no more\n")
         events = collector.await_events(self.node, 4)
         self.assertEqual(messages(events)["unfinished no more"], 1)
-
-    def await_metric(self, running, name, least):
-        deadline = time.monotonic() + 20
-        while running.metric(name) < least:
-            self.assertLess(time.monotonic(), deadline, name)
-            time.sleep(0.05)
 
     def test_json_lines_are_events_of_their_own_and_go_through_the_rules(self):
         log = self.path("app.json")
@@ -192,19 +182,12 @@ fields = ["card"]
             file.write("\n".join(lines) + "\n")
         running = self.start_agent(f'spool_mib = 16\n[[tail]]\npaths = "{log}"\n'
                                    'start = "beginning"\n')
-        deadline = time.monotonic() + 60
-        while "tried again" not in running.log():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+        self.wait_until(lambda: "tried again" in running.log(), running.log)
         self.assertGreater(running.metric("tail_lag_bytes"), 10_000_000)
         self.assertLess(running.metric("spool_bytes"), 32 << 20)
-        address = self.node.grpc
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=address)
-        self.addCleanup(self.node.kill)
-        deadline = time.monotonic() + 90
-        while running.metric("events_committed_total") < len(lines):
-            self.assertLess(time.monotonic(), deadline, running.log()[-2000:])
-            time.sleep(0.2)
+        self.node = self.start_again(self.node)
+        self.wait_until(lambda: running.metric("events_committed_total") >= len(lines),
+                        running.log, 120)
         self.assertEqual(messages(collector.read_events(self.node)), collections.Counter(lines))
 
     def test_wrong_tails_are_told(self):
@@ -303,8 +286,7 @@ class ChunkTest(WithCollector):
             key = f"{self.now}:1:cell9:WEB:app:chunk{number}"
             self.assertEqual(self.put(running, key, value).status, 201)
         running.kill()
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS)
-        self.addCleanup(self.node.kill)
+        self.node = self.start()
         self.start_collector()
         self.assertEqual(len(collector.await_events(self.node, 20)), 20)
 
@@ -345,12 +327,6 @@ type = "COPY"
     def start_with_mirror(self, url, more=""):
         return self.start_collector("--config", self.write(f'mirror = "{url}"\n{more}'))
 
-    def await_metric(self, running, name, least):
-        deadline = time.monotonic() + 30
-        while running.metric(name) < least:
-            self.assertLess(time.monotonic(), deadline, name)
-            time.sleep(0.05)
-
     def test_accepted_requests_arrive_at_the_other_collector_as_they_came(self):
         second = self.start_second()
         running = self.start_with_mirror(f"http://{second.http}")
@@ -358,7 +334,7 @@ type = "COPY"
         packed = subprocess.run(["zstd"], input=b'{"n":10}', capture_output=True, check=True)
         self.accept(running, packed.stdout, 1, Content_Encoding="zstd")
         self.assertEqual(running.post("{oops").status, 400)
-        self.await_metric(running, "mirror_sent_total", 2)
+        running.await_metric("mirror_sent_total", 2)
         copies = collector.await_events(self.node, 11, type_="COPY")
         self.assertEqual(sorted(one["n"] for one in copies), list(range(11)))
         self.assertEqual(len(collector.await_events(self.node, 11, type_="event")), 11)
@@ -373,9 +349,10 @@ type = "COPY"
         for _ in range(2):
             for n in range(100):
                 self.accept(running, {"n": n}, 1)
-        time.sleep(1)
-        counts = collections.Counter(
-            one["n"] for one in collector.await_events(self.node, 200, type_="COPY"))
+        counts = support.poll(
+            lambda: collections.Counter(
+                one["n"] for one in collector.read_events(self.node, type_="COPY")),
+            lambda found: len(found) > 20 and set(found.values()) == {2})
         self.assertTrue(20 < len(counts) < 80, counts)
         self.assertEqual(set(counts.values()), {2})
 
@@ -385,20 +362,17 @@ type = "COPY"
             silent.listen(64)
             for port, failing in [(1, True), (silent.getsockname()[1], False)]:
                 running = self.start_with_mirror(f"http://127.0.0.1:{port}")
-                with running.client() as client:
-                    started = time.monotonic()
+                with running.client() as client, support.within(30):
                     for n in range(2000):
                         answer = client.request("POST", "/v1/events", body=b'{"pad":"%s","n":%d}' % (
                             b"x" * 30_000, n))
                         self.assertEqual(answer.status, 200)
-                    self.assertLess(time.monotonic() - started, 30)
                 if failing:
-                    self.await_metric(running, "mirror_failed_total", 1000)
+                    running.await_metric("mirror_failed_total", 1000)
                 else:  # 32 MiB wait, and no more
-                    self.await_metric(running, "mirror_dropped_total", 500)
-                started = time.monotonic()
-                self.assertEqual(running.stop(), 0, running.log())
-                self.assertLess(time.monotonic() - started, 25)
+                    running.await_metric("mirror_dropped_total", 500)
+                with support.within(25):
+                    self.assertEqual(running.stop(), 0, running.log())
         self.assertEqual(len(collector.read_events(self.node)), 4000)
 
 

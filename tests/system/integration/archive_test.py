@@ -116,10 +116,7 @@ class ArchiveTest(support.NodeTest):
         self.assertEqual(shown.returncode, 3)
         self.assertEqual(running.post({"type": "WEB", "n": 1}).status, 200)
         self.assertEqual(len(collector.await_events(node, 1)), 1)
-        deadline = time.monotonic() + 20
-        while running.metric("archive_failures_total") == 0 and time.monotonic() < deadline:
-            time.sleep(0.1)
-        self.assertGreater(running.metric("archive_failures_total"), 0)
+        running.await_metric("archive_failures_total", 1)
         self.assertEqual(running.post({"type": "WEB", "n": 2}).status, 200)
         self.assertEqual(running.stop(), 0)
 

@@ -1,12 +1,11 @@
 """Real clients, unmodified, against a real collector before a real node.
 
-They are npm packages (clients/package.json), put into build/clients at the first run; without npm
-these tests are skipped.
+They are npm packages (clients/package.json), put into build/clients at the first run; if that
+fails, these tests are skipped.
 """
 
 import contextlib
-import fcntl
-import filecmp
+import functools
 import http.server
 import json
 import os
@@ -19,44 +18,24 @@ from harness import collector, support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.join(HERE, "clients")
-INSTALLED = os.path.join(support.BINARIES, "..", "..", "clients")
+INSTALLED = os.path.join(support.REPOSITORY, "build", "clients")
 COUNT = 20
 
 
+@functools.cache
 def install():
-    """Whether the clients are there."""
-    os.makedirs(INSTALLED, exist_ok=True)
-    with open(os.path.join(INSTALLED, "lock"), "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # tests of several files use them
-        return install_alone()
+    return subprocess.run([os.path.join(HERE, "..", "install_npm"), SOURCE, INSTALLED],
+                          capture_output=True, text=True, check=False, timeout=600)
 
 
-def install_alone():
-    manifest = os.path.join(INSTALLED, "package.json")
-    wanted = os.path.join(SOURCE, "package.json")
-    if os.path.exists(manifest) and filecmp.cmp(manifest, wanted, shallow=False):
-        return True
-    if shutil.which("npm") is None:
-        return False
-    fresh = manifest + ".new"
-    shutil.copy(wanted, fresh)
-    shutil.copy(wanted, manifest)
-    done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--no-package-lock"],
-                          cwd=INSTALLED, capture_output=True, check=False, timeout=240)
-    if done.returncode != 0:
-        os.remove(manifest)
-        raise unittest.SkipTest(f"npm install failed: {done.stderr.decode()[-500:]}")
-    return True
+def require_clients(test):
+    if install().returncode != 0:
+        test.skipTest(f"npm install failed: {install().stderr.strip()[-300:]}")
 
 
 class WithClients(support.NodeTest):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        if not install():
-            raise unittest.SkipTest("there is no npm")
-
     def setUp(self):
+        require_clients(self)
         super().setUp()
         self.node = self.start()
         self.running = collector.Collector(os.path.join(self.root, "spool"), self.node.grpc,
@@ -69,7 +48,7 @@ class WithClients(support.NodeTest):
             ["node", os.path.join(SOURCE, "send.mjs"), client,
              f"http://{self.running.addresses[where]}", str(COUNT)],
             capture_output=True, check=False, timeout=60,
-            env=dict(os.environ, CARILLON_CLIENTS=os.path.realpath(INSTALLED)))
+            env=dict(os.environ, CARILLON_CLIENTS=INSTALLED))
         self.assertEqual(done.returncode, 0, done.stderr.decode()[-2000:])
         return json.loads(done.stdout.splitlines()[-1])
 
@@ -188,7 +167,7 @@ class PagesTest(WithClients):
         """What the page says in the end."""
         page = subprocess.run(
             ["node", os.path.join(SOURCE, "browser.mjs"), url], capture_output=True, check=False,
-            timeout=60, env=dict(os.environ, CARILLON_CLIENTS=os.path.realpath(INSTALLED)))
+            timeout=60, env=dict(os.environ, CARILLON_CLIENTS=INSTALLED))
         return (page.stdout or page.stderr).decode()
 
     @contextlib.contextmanager

@@ -14,7 +14,6 @@ import time
 from harness import collector, support
 
 SECONDS = 2000  # one chunk each
-WAIT_SECONDS = 60
 KILLS = int(os.environ.get("CARILLON_KILLS", "4"))
 
 
@@ -57,13 +56,7 @@ class CollectorDictionariesTest(support.NodeTest):
         for at in range(0, len(events), 500):
             self.assertEqual(running.post(events[at:at + 500]).status, 200)
         sent += events
-        self.await_metric(running, "events_committed_total", before + len(events))
-
-    def await_metric(self, running, name, least):
-        deadline = time.monotonic() + WAIT_SECONDS
-        while running.metric(name) < least:
-            self.assertLess(time.monotonic(), deadline, (name, running.log()))
-            time.sleep(0.05)
+        running.await_metric("events_committed_total", before + len(events))
 
     def assert_all_are_read(self, bucket="events"):
         found = collector.read_events(self.node, bucket=bucket, seconds=4 * SECONDS)
@@ -95,7 +88,7 @@ class CollectorDictionariesTest(support.NodeTest):
                 seconds = max(200, 1000 // events_a_second)
                 self.post(running, seconds, events_a_second, bucket)
                 if mode == "true":
-                    self.await_metric(running, "dictionaries", 1)
+                    running.await_metric("dictionaries", 1)
                 self.post(running, seconds, events_a_second, bucket)
                 self.assertEqual(running.stop(), 0, running.log())
                 start = self.first + seconds
@@ -112,14 +105,14 @@ class CollectorDictionariesTest(support.NodeTest):
     def test_it_is_found_again_after_a_kill_and_by_another_collector(self):
         running = self.start_collector("one")
         self.post(running, SECONDS // 2)
-        self.await_metric(running, "dictionaries", 1)
+        running.await_metric("dictionaries", 1)
         running.kill()
         stored = self.dictionaries()
         self.assertEqual(len(stored), 1, stored)
         for name in ("one", "another"):
             running = self.start_collector(name)
             self.post(running, 60)  # of which none could be trained
-            self.await_metric(running, "dictionaries", 1)
+            running.await_metric("dictionaries", 1)
             self.post(running, 100)
             self.assertGreaterEqual(running.metric("dictionary_chunks_total"), 100)
             self.assertEqual(running.stop(), 0, running.log())
@@ -129,30 +122,22 @@ class CollectorDictionariesTest(support.NodeTest):
     def test_while_the_ring_is_away_events_are_taken_and_nothing_is_lost(self):
         running = self.start_collector("one")
         self.post(running, SECONDS // 2)
-        self.await_metric(running, "dictionaries", 1)
-        endpoint = self.node.grpc
+        running.await_metric("dictionaries", 1)
         self.node.kill()
         start = self.first + SECONDS
         away = [event(start + second, 0) for second in range(200)]
         away += [event(start + second, 0, "NEW") for second in range(800)]  # it has none of these
         for at in range(0, len(away), 200):
-            began = time.monotonic()
-            self.assertEqual(running.post(away[at:at + 200]).status, 200)
-            self.assertLess(time.monotonic() - began, 5)
-        deadline = time.monotonic() + WAIT_SECONDS
-        while running.metric("unpacked_events") > 0:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+            with support.within(5):
+                self.assertEqual(running.post(away[at:at + 200]).status, 200)
+        self.wait_until(lambda: running.metric("unpacked_events") == 0, running.log)
         self.assertEqual(running.metric("dictionaries"), 1)
         running.kill()  # what is in its outbox is sent by the next process
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=endpoint)
-        self.addCleanup(self.node.kill)
+        self.node = self.start_again(self.node)
         self.sent["events"] += away
         running = self.start_collector("one")
-        deadline = time.monotonic() + WAIT_SECONDS
-        while running.metric("chunks_waiting") + running.metric("unpacked_events") > 0:
-            self.assertLess(time.monotonic(), deadline, running.log())
-            time.sleep(0.1)
+        self.wait_until(lambda: running.metric("chunks_waiting") + running.metric("unpacked_events")
+                        == 0, running.log)
         self.assertEqual(running.metric("dead_letter_events_total"), 0)
         self.assert_all_are_read()
         self.assertEqual(running.stop(), 0, running.log())
@@ -194,18 +179,13 @@ class CollectorDictionariesTest(support.NodeTest):
                         listen=address)
                     self.addCleanup(self.running.kill)
                 if kill % 2 == 1:
-                    self.node = support.Node(self.directory, support.SMALL_SEGMENTS,
-                                             listen=endpoint)
-                    self.addCleanup(self.node.kill)
-            time.sleep(3)
+                    self.node = self.start_again(self.node)
+            self.running.await_metric("dictionary_chunks_total", 1)
         finally:
             stop.set()
             loader.join()
-        deadline = time.monotonic() + WAIT_SECONDS
-        while (self.running.metric("chunks_waiting") + self.running.metric("unpacked_events") > 0
-               or self.running.metric("lag_seconds") > 0):
-            self.assertLess(time.monotonic(), deadline, self.running.log())
-            time.sleep(0.1)
+        self.wait_until(lambda: not any(map(self.running.metric, (
+            "chunks_waiting", "unpacked_events", "lag_seconds"))), self.running.log)
         found = collections.Counter(
             one["n"] for one in collector.read_events(self.node, seconds=4 * SECONDS))
         print(f"{len(sent)} events, {len(acknowledged)} acknowledged, {KILLS} kills, "
@@ -220,12 +200,12 @@ class CollectorDictionariesTest(support.NodeTest):
         running = self.start_collector("one", bucket="gone")
         self.assert_done(self.node.cli("bucket", "create", "gone"))
         self.post(running, SECONDS // 2, bucket="gone")
-        self.await_metric(running, "dictionaries", 1)
+        running.await_metric("dictionaries", 1)
         # Of its events of then, no second is young enough any more.
         self.assert_done(self.node.cli("bucket", "set", "gone", "--ttl", "60s"))
         late = event(self.first + SECONDS, 5)
         self.assertEqual(running.post(late).status, 200)
-        self.await_metric(running, "dead_letter_events_total", 1)
+        running.await_metric("dead_letter_events_total", 1)
         spool = ("--spool", os.path.join(self.root, "one"))
 
         def dead(*arguments):
@@ -244,7 +224,7 @@ class CollectorDictionariesTest(support.NodeTest):
         self.assert_done(self.node.cli("bucket", "set", "gone", "--ttl", "8d"))
         self.assertEqual(dead("retry", key).returncode, 0)
         running = self.start_collector("one", bucket="gone")
-        self.await_metric(running, "events_committed_total", 1)
+        running.await_metric("events_committed_total", 1)
         self.sent["gone"].append(late)
         self.assert_all_are_read("gone")
 
@@ -264,7 +244,7 @@ to = ['http://{receiver.http}']
 key_file = '{os.path.join(self.root, "key.toml")}'
 """)
         self.post(agent, SECONDS // 2)
-        self.await_metric(receiver, "events_committed_total", SECONDS // 2)
+        receiver.await_metric("events_committed_total", SECONDS // 2)
         self.assertEqual(agent.metric("dictionary_chunks_total"), 0)
         self.assertEqual(agent.metric("dictionaries"), 0)
         self.assertEqual(self.dictionaries(), [])

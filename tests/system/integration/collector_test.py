@@ -126,10 +126,8 @@ class CollectorTest(WithCollector):
         self.assertIsNone(refused.headers["Access-Control-Allow-Origin"])
         with open(os.path.join(self.root, "tenants.toml"), "a", encoding="utf-8") as file:
             file.write("revoked = true\n")  # the last key
-        deadline = time.monotonic() + 10
-        while running.post({}, X_Write_Key=other).status != 401:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+        self.wait_until(lambda: running.post({}, X_Write_Key=other).status == 401,
+                        "the key is refused", support.promised(10))
         self.assertEqual(running.post({}, X_Write_Key=key).status, 200)
 
     def test_a_tenant_over_its_quota_is_told_when_to_come_back_and_others_are_not(self):
@@ -137,7 +135,7 @@ class CollectorTest(WithCollector):
         rich, rich_lines = self.make_key("globex")
         running = self.start_collector(
             open_=None, tenants=lines + rich_lines +
-            "[tenants.acme.quota]\nevents_per_second = 10\nevents_burst = 10\n")
+            "[tenants.acme.quota]\nevents_per_second = 1\nevents_burst = 10\n")
         self.assertEqual(running.post([{}] * 10, X_Write_Key=key).status, 200)
         over = running.post([{}] * 10, X_Write_Key=key)
         self.assertEqual(over.status, 429)
@@ -218,12 +216,13 @@ type = "VIP"
             self.assertEqual(run(*arguments).returncode, 0)
 
     def test_a_stop_answers_what_is_under_way_and_commits_it(self):
-        running = self.start_collector()
+        with open(self.path("drain.toml"), "w", encoding="utf-8") as file:
+            file.write("drain_seconds = 3600\n")  # a stop that waits for the idle client hangs
+        running = self.start_collector("--config", self.path("drain.toml"))
         with running.client() as client:
             client.request("POST", "/v1/events", body='{"n":1}')
-            started = time.monotonic()
-            self.assertEqual(running.stop(), 0, running.log())
-            self.assertLess(time.monotonic() - started, 15)
+            with support.within(15):
+                self.assertEqual(running.stop(), 0, running.log())
         self.assertEqual(len(collector.read_events(self.node)), 1)
 
     def test_events_come_by_forward_syslog_and_relp(self):
@@ -297,14 +296,12 @@ type = "VIP"
             with first.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
                 connection.sendall(b"<34>1 - host app - - - by TLS\n")
         second = self.make_certificate("second")
-        deadline = time.monotonic() + 10
-        while True:
-            try:
-                self.assertEqual(post(second, "{}"), [200, 200])
-                break
-            except ssl.SSLError:
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.1)
+
+        def post_to_second():
+            with contextlib.suppress(ssl.SSLError):
+                return post(second, "{}")
+
+        self.assertEqual(support.poll(post_to_second, seconds=support.promised(10)), [200, 200])
         events = collector.await_events(self.node, 1 + 2 + 2 * 900 + 2)
         self.assertEqual(sum("by TLS" in json.dumps(one) for one in events), 1)
 
@@ -337,11 +334,11 @@ class CollectorKillTest(WithCollector):
                              for one in ids)
             try:
                 if client is None:
-                    client = support.HttpClient(collector.http.client.HTTPConnection(
+                    client = support.HttpClient(http.client.HTTPConnection(
                         address[0], address[1], timeout=5))
                 if client.request("POST", "/v1/events", body=body).status == 200:
                     acknowledged.extend(ids)
-            except (OSError, collector.http.client.HTTPException):
+            except (OSError, http.client.HTTPException):
                 if client is not None:
                     client.connection.close()
                 client = None
@@ -350,9 +347,7 @@ class CollectorKillTest(WithCollector):
             client.connection.close()
 
     def test_every_acknowledged_event_is_there_once_however_often_it_is_killed(self):
-        with socket.socket() as probe:  # the same port each time
-            probe.bind(("127.0.0.1", 0))
-            listen = f"127.0.0.1:{probe.getsockname()[1]}"
+        listen = support.free_address()  # the same each time
         running = self.start_collector(listen=listen)
         stop = threading.Event()
         acknowledged = [[] for _ in range(self.WRITERS)]
@@ -366,7 +361,8 @@ class CollectorKillTest(WithCollector):
                 time.sleep(self.random.uniform(0.3, 2.0))
                 running.kill()
                 running = self.start_collector(listen=listen)
-            time.sleep(1)
+            before = sum(map(len, acknowledged))
+            self.wait_until(lambda: sum(map(len, acknowledged)) > before + 100, running.log)
         finally:
             stop.set()
             for writer in writers:

@@ -65,8 +65,7 @@ class ColumnsTest(support.NodeTest):
             return None
 
     def await_new_file(self, stamp=None):
-        while self.stamp() in (None, stamp):
-            time.sleep(0.1)
+        self.wait_until(lambda: self.stamp() not in (None, stamp), "a new file is made", 120)
         return self.stamp()
 
     def test_answers_are_those_of_the_events(self):
@@ -89,8 +88,7 @@ class ColumnsTest(support.NodeTest):
         self.await_new_file(stamp)
         self.assertEqual(self.ask(), changed)
         self.serve(0)
-        while self.stamp():
-            time.sleep(0.1)
+        self.wait_until(lambda: not self.stamp(), "the file is removed", 120)
         self.assertEqual(self.ask(), changed)
 
     def test_lost_and_damaged_files_are_made_again(self):

@@ -1,11 +1,13 @@
 """carillon consume: who gets which events, and when they are done."""
 
+import itertools
 import json
 import os
+import signal
 import subprocess
 import time
 
-from harness import support
+from harness import process, support
 
 
 class ConsumeTest(support.NodeTest):
@@ -23,45 +25,63 @@ class ConsumeTest(support.NodeTest):
                         for n in numbers)
         self.cli("load", "-", stdin=lines.encode())
 
-    def consume(self, *options, seconds=3, code=0):
-        text = self.cli("consume", "all", "--for", seconds, *options, code=code)
+    def consume(self, *options, seconds=2):
+        text = self.cli("consume", "all", "--for", seconds, *options)
         return [json.loads(line) for line in text.splitlines()]
+
+    def consume_until(self, is_done, *options):
+        """Runs longer each time, until `is_done` is true of all lines. Returns them."""
+        lines, seconds = [], itertools.count(1)
+
+        def run():
+            lines.extend(self.consume(*options, seconds=next(seconds)))
+            return lines
+
+        return support.poll(run, is_done)
+
+    def take(self, count, *options):
+        return self.consume_until(lambda lines: len(lines) >= count, *options)
+
+    def written(self):
+        """The lines that commands have written."""
+        with open(self.out, "a+", encoding="utf-8") as file:
+            file.seek(0)
+            return file.read().splitlines()
+
+    def start_member(self, command):
+        return self.spawn(support.CLI, "--endpoint", self.node.grpc, "consume", "all", "--from",
+                          self.since, "--exec", command, stderr=subprocess.DEVNULL)
 
     def test_a_group_goes_on_where_it_is(self):
         self.load(range(3))
-        first = self.consume("--from", self.since)
+        first = self.take(3, "--from", self.since)
         self.load(range(3, 5), second=1)
-        second = self.consume("--from", self.since)  # of a new group only
+        second = self.take(2, "--from", self.since)  # of a new group only
         self.assertEqual([event["n"] for event in first + second], list(range(5)))
         self.assertEqual(self.consume(), [])
         self.assertIn("0 batches not done", self.cli("group", "show", "all"))
 
     def test_a_command_that_fails_gets_the_same_events_again(self):
         self.load(range(3))
-        fails_once = (f"echo $CARILLON_BATCH >> {self.out}; cat >> {self.out}; "
-                      f"test $(grep -c ^[0-9] {self.out}) -gt 1")
-        self.consume("--from", self.since, "--exec", fails_once, seconds=4)
-        with open(self.out, encoding="utf-8") as file:
-            lines = file.read().splitlines()
-        self.assertEqual(lines[:4], lines[4:8])
+        member = self.start_member(f"echo $CARILLON_BATCH >> {self.out}; cat >> {self.out}; "
+                                   f"test $(grep -c ^[0-9] {self.out}) -gt 1")
+        self.wait_until(lambda: len(self.written()) >= 8, "the batch comes twice")
+        self.wait_until(lambda: "0 batches not done" in self.cli("group", "show", "all"),
+                        "the batch is done")
+        self.assertEqual(process.end(member, signal.SIGTERM), 0)
+        self.assertEqual(self.written()[:4], self.written()[4:])
         self.assertEqual(self.consume(), [])
         self.load(range(1), second=2)
-        self.consume("--exec", "exit 7", code=1)
-        self.assertEqual(len(self.consume()), 1)
+        self.wait_until(lambda: self.node.cli("consume", "all", "--for", 2, "--exec",
+                                              "exit 7").returncode == 1, "it exits with 1")
+        self.assertEqual(len(self.take(1)), 1)
 
     def test_a_command_that_fails_shows(self):
         self.load(range(3))
         self.cli("group", "create", "all", "--from", self.since)
-        member = subprocess.Popen([support.CLI, "--endpoint", self.node.grpc, "consume", "all",
-                                   "--exec", "exit 7"], preexec_fn=support.die_with_parent,
-                                  stderr=subprocess.DEVNULL)
-        self.addCleanup(member.wait)
-        self.addCleanup(member.kill)
-        deadline = time.monotonic() + 20
-        shown = ""
-        while "exited with 7" not in shown and time.monotonic() < deadline:
-            time.sleep(0.2)
-            shown = self.cli("group", "show", "all")
+        self.start_member("exit 7")
+        shown = support.poll(lambda: self.cli("group", "show", "all"),
+                             lambda text: "exited with 7" in text)
         self.assertRegex(shown, r"(?m)^\S+ +1 +2\d{3}-\S+ .*the command exited with 7\b")
         self.assertIn("exited with 7", self.cli("group", "list"))
 
@@ -72,28 +92,25 @@ class ConsumeTest(support.NodeTest):
         self.load(range(3))
         self.load(range(3, 6), second=7200)
         self.load(range(6, 9), second=long_ago)
-        self.assertEqual(len(self.consume("--from", self.since)), 9)
+        self.assertEqual(len(self.take(9, "--from", self.since)), 9)
 
         def records():
             listed = self.cli("--bucket", "groups", "--format", "json", "seconds", "--from",
                               self.since - 60, "--type", "window")
             return json.loads(listed)["total"]["chunks"]
 
-        deadline = time.monotonic() + 20
-        while records() > 1 and time.monotonic() < deadline:
-            time.sleep(0.2)
-        self.assertEqual(records(), 1)
+        self.assertEqual(support.poll(records, lambda count: count <= 1), 1)
         self.stop(self.node)
         self.node = self.start()
         self.assertEqual(self.consume(), [])
 
     def test_deletions_are_told_by_key(self):
         self.load(range(3))
-        first = self.consume("--from", self.since, "--with-key")
+        first = self.take(3, "--from", self.since, "--with-key")
         key = first[0]["key"]
         self.cli("delete", "--from", self.since, "--to", "now", "--where", "n = 1",
                  "--yes")
-        later = self.consume("--with-key")
+        later = self.take(3, "--with-key")
         self.assertEqual(later[0], {"removed": key})
         self.assertEqual([line["event"]["n"] for line in later[1:]], [0, 2])
         self.assertNotEqual(later[1]["key"], key)
@@ -101,11 +118,10 @@ class ConsumeTest(support.NodeTest):
     def test_a_reset_gives_everything_under_new_names(self):
         self.load(range(3))
         name = f"echo $CARILLON_BATCH >> {self.out}"
-        self.consume("--from", self.since, "--exec", name)
+        self.consume_until(lambda _: self.written(), "--from", self.since, "--exec", name)
         self.cli("group", "reset", "all", "--to", self.since)
-        self.consume("--exec", name)
-        with open(self.out, encoding="utf-8") as file:
-            names = file.read().split()
+        self.consume_until(lambda _: len(self.written()) > 1, "--exec", name)
+        names = self.written()
         self.assertEqual(len(names), 2)
         self.assertEqual(len(set(names)), 2)
 
@@ -119,7 +135,7 @@ class ConsumeTest(support.NodeTest):
                 key = f"{window}:1:g{groups['generation']}:window:all:chunk{number}"
                 self.assertEqual(client.put_chunk(key, b"half", bucket="groups").status, 201)
         self.load(range(3))
-        self.assertEqual(len(self.consume(seconds=6)), 3)
+        self.assertEqual(len(self.take(3)), 3)
 
     def test_mistakes_are_named(self):
         self.load(range(3))

@@ -7,7 +7,6 @@ import time
 
 from harness import collector, support
 
-DEAD_SECONDS = 60  # four refusals, five seconds apart
 FAILED, USAGE = 1, 2
 
 
@@ -32,18 +31,12 @@ class DeadLettersTest(support.NodeTest):
         self.assertEqual(done.returncode, code, done)
         return done.stderr.decode() if code else done.stdout.decode()
 
-    def await_letters(self, running, events):
-        deadline = time.monotonic() + DEAD_SECONDS
-        while running.metric("dead_letter_events_total") < events:
-            self.assertLess(time.monotonic(), deadline, running.log())
-            time.sleep(0.2)
-
     def test_an_operator_sees_sends_again_and_drops_them(self):
         running = self.start_collector()
         now = int(time.time())
         sent = [{"timestamp": now - 5, "type": "A", "n": n} for n in range(3)]
         self.assertEqual(running.post(sent + [{"timestamp": now - 5, "type": "B"}]).status, 200)
-        self.await_letters(running, 4)
+        running.await_metric("dead_letter_events_total", 4)  # four refusals, five seconds apart
         listed = self.dead("list")
         self.assertIn("2 chunks, 4 events\n", listed)
         self.assertIn("NOT_FOUND", listed)

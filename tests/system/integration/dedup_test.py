@@ -1,9 +1,10 @@
 """De-duplication by event id: real nodes, real collectors; an id is stored once."""
 
 import collections
+import http.client
+import itertools
 import json
 import os
-import socket
 import threading
 import time
 
@@ -35,10 +36,7 @@ class DedupTest(support.NodeTest):
 
     def await_checked(self, running, count):
         """Until so many events have been told from duplicates."""
-        deadline = time.monotonic() + 20
-        while running.metric("dedup_checked_total", tenant="acme") < count:
-            self.assertLess(time.monotonic(), deadline, running.log())
-            time.sleep(0.05)
+        running.await_metric("dedup_checked_total", count, tenant="acme")
 
     def stored(self, *collectors):
         """How often each id is stored, when the collectors have let go of all."""
@@ -83,17 +81,17 @@ class DedupTest(support.NodeTest):
         self.assertIn("claims-129600s", str(listed.stdout))
         with open(os.path.join(self.root, "spool.toml"), "w", encoding="utf-8") as file:
             file.write("[tenants.acme]\ndeduplicate = 'off'\n")
-        deadline = time.monotonic() + 10
-        twice = 0
-        while twice < 2:  # until the file is read again
-            self.assertLess(time.monotonic(), deadline)
-            before = running.metric("dedup_checked_total", tenant="acme")
-            self.post(running, [f"off{twice}", f"off{twice}"])
-            time.sleep(0.5)
-            twice = twice + 1 if running.metric("dedup_checked_total",
-                                                tenant="acme") == before else 0
-        found = self.stored(running)
-        self.assertEqual((found["a"], found["off1"]), (1, 2))
+        names = (f"off{n}" for n in itertools.count())
+
+        def is_stored_twice():  # from when the file is read again
+            name, marker = next(names), next(names)
+            self.post(running, [name, name, marker])
+            ids = support.poll(lambda: [one["id"] for one in collector.read_events(self.node)],
+                               lambda found: marker in found)
+            return ids.count(name) == 2
+
+        self.wait_until(is_stored_twice, running.log, support.promised(10))
+        self.assertEqual(self.stored(running)["a"], 1)
 
     def test_a_phone_that_sends_again_is_told_success_and_one_is_stored(self):
         running = self.start_collector("spool")
@@ -113,8 +111,7 @@ class DedupTest(support.NodeTest):
         for n in range(50):
             self.post(running, [f"away{n}", f"away{n}"])
             time.sleep(0.1)
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=self.node.grpc)
-        self.addCleanup(self.node.kill)
+        self.node = self.start_again(self.node)
         self.post(running, ["after"])
         unchecked = self.unchecked(running)
         self.assertGreater(unchecked, 0)
@@ -135,12 +132,12 @@ class DedupTest(support.NodeTest):
             while left and not stop.is_set():
                 client = None
                 try:
-                    client = support.HttpClient(collector.http.client.HTTPConnection(
+                    client = support.HttpClient(http.client.HTTPConnection(
                         "127.0.0.1", left[0], timeout=5))
                     if client.request("POST", "/v1/events", body=body).status == 200:
                         left.pop(0)
                         sent.extend(ids)
-                except (OSError, collector.http.client.HTTPException):
+                except (OSError, http.client.HTTPException):
                     left.append(left.pop(0))
                     time.sleep(0.01)
                 finally:
@@ -148,11 +145,7 @@ class DedupTest(support.NodeTest):
                         client.connection.close()
 
     def test_collectors_that_are_killed_lose_nothing_and_store_nothing_twice(self):
-        ports = []
-        for _ in range(2):
-            with socket.socket() as probe:
-                probe.bind(("127.0.0.1", 0))
-                ports.append(probe.getsockname()[1])
+        ports = [support.free_port() for _ in range(2)]
         names = ["one", "two"]
         running = [self.start_collector(name, listen=f"127.0.0.1:{port}")
                    for name, port in zip(names, ports)]
@@ -170,7 +163,8 @@ class DedupTest(support.NodeTest):
                 unchecked += self.unchecked(running[i])
                 running[i].kill()
                 running[i] = self.start_collector(names[i], listen=f"127.0.0.1:{ports[i]}")
-            time.sleep(1)
+            before = sum(map(len, sent))
+            self.wait_until(lambda: sum(map(len, sent)) > before + 300, "more are acknowledged")
         finally:
             stop.set()
             for writer in writers:

@@ -310,13 +310,12 @@ class DaemonTest(support.NodeTest):
         node = self.start()
         idle = node.client()  # a connection that stays open
         self.assertEqual(idle.get("/readyz").status, 200)
-        began = time.monotonic()
-        self.assertEqual(node.stop(), 0, node.log())
-        self.assertLess(time.monotonic() - began, 5)
+        with support.within(5):
+            self.assertEqual(node.stop(), 0, node.log())
         idle.connection.close()
 
     def test_port_0_picks_ports_and_prints_them(self):
-        first, second = self.start(), self.start(self.directory + "2")
+        first, second = (self.start(self.directory + name, listen="127.0.0.1:0") for name in "12")
         addresses = [first.grpc, first.http, second.grpc, second.http]
         self.assertEqual(len(set(addresses)), 4)
         for address in addresses:

@@ -107,12 +107,8 @@ class ExportTest(support.NodeTest):
         folder = os.path.join(self.root, "files")
         self.first = int(time.time()) - 30
         wanted = self.load(5)
-        service = subprocess.Popen(
-            [support.CLI, "--endpoint", self.node.grpc, "export", folder, "--every", "10s",
-             "--from", str(self.first)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            preexec_fn=support.die_with_parent)
-        self.addCleanup(service.wait)
-        self.addCleanup(service.kill)
+        self.spawn(support.CLI, "--endpoint", self.node.grpc, "export", folder, "--every", "10s",
+                   "--from", self.first, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
         def check():
             self.wait_until(lambda: sum(one["events"] for one in self.manifests(folder))

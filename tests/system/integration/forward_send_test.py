@@ -7,7 +7,6 @@ import random
 import signal
 import subprocess
 import time
-import unittest
 
 import clients_test
 from harness import collector, support
@@ -78,14 +77,11 @@ class ForwardSendTest(WithForwardAgent):
         self.assertEqual(agent.metric("ring_reachable"), 1)
 
     def read_one(self, type_, subtype):
-        deadline = time.monotonic() + collector.COMMIT_SECONDS
-        while True:
-            read = self.node.cli("read", "--from", "-1h", "--type", type_, "--subtype", subtype)
-            events = [json.loads(line) for line in read.stdout.splitlines()]
-            if events or time.monotonic() > deadline:
-                self.assertEqual(len(events), 1, read)
-                return events[0]
-            time.sleep(0.3)
+        read = support.poll(
+            lambda: self.node.cli("read", "--from", "-1h", "--type", type_, "--subtype", subtype),
+            lambda done: done.stdout)
+        self.assertEqual(len(read.stdout.splitlines()), 1, read)
+        return json.loads(read.stdout)
 
     def test_events_keep_type_time_and_fields(self):
         agent = self.start_agent([self.start_one("c0").url], stream="nginx.access")
@@ -131,24 +127,14 @@ class ForwardSendTest(WithForwardAgent):
 class ForeignServerTest(WithForwardAgent):
     """@fluent-org/logger's server, unmodified."""
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        if not clients_test.install():
-            raise unittest.SkipTest("there is no npm")
-
     def start_server(self, port=0, key=""):
         script = os.path.join(clients_test.SOURCE, "forward_server.mjs")
-        process = subprocess.Popen(
-            ["node", script, str(port), self.heard, key], stdout=subprocess.PIPE,
-            env=dict(os.environ, CARILLON_CLIENTS=os.path.realpath(clients_test.INSTALLED)),
-            preexec_fn=support.die_with_parent)
-        self.addCleanup(process.stdout.close)
-        self.addCleanup(process.wait, 20)
-        self.addCleanup(process.kill)
+        process = self.spawn("node", script, port, self.heard, key, stdout=subprocess.PIPE,
+                             environment={"CARILLON_CLIENTS": clients_test.INSTALLED})
         return process, int(process.stdout.readline())
 
     def setUp(self):
+        clients_test.require_clients(self)
         super().setUp()
         self.heard = self.write("heard", "")
 
@@ -167,7 +153,7 @@ class ForeignServerTest(WithForwardAgent):
         for _ in range(2):
             time.sleep(2)
             process.send_signal(signal.SIGTERM)
-            process.wait(20)
+            process.wait(support.STOP_SECONDS)
             time.sleep(some.random())
             process, _ = self.start_server(port, "the-key")
         time.sleep(1)

@@ -44,10 +44,13 @@ class LoadAgainTest(support.NodeTest):
         done = node.cli("--format", "json", "load", *options, path or self.path, cwd=self.root)
         return json.loads(self.assert_done(done).stderr)
 
+    def begin_load(self, node):
+        return self.spawn(support.CLI, "--endpoint", node.grpc, "load", self.path,
+                          stderr=subprocess.DEVNULL)
+
     def interrupt(self, node, with_signal):
         """Ends a load after some of it is stored."""
-        loading = subprocess.Popen([support.CLI, "--endpoint", node.grpc, "load", self.path],
-                                   stderr=subprocess.DEVNULL, preexec_fn=support.die_with_parent)
+        loading = self.begin_load(node)
         before = self.stored_chunks(node)
         while loading.poll() is None and self.stored_chunks(node) < before + 20:
             time.sleep(0.01)
@@ -111,9 +114,7 @@ class LoadAgainTest(support.NodeTest):
         self.write(100_000)
         loads = []
         for _ in range(4):
-            loads.append(subprocess.Popen([support.CLI, "--endpoint", node.grpc, "load", self.path],
-                                          stderr=subprocess.DEVNULL,
-                                          preexec_fn=support.die_with_parent))
+            loads.append(self.begin_load(node))
             self.write(10_000)
         for load in loads:
             self.assertEqual(load.wait(support.CLI_SECONDS), 0)

@@ -11,7 +11,6 @@ import time
 
 from harness import support
 
-WAIT_SECONDS = 20
 ORDERED = 60_000
 
 
@@ -37,18 +36,12 @@ class LoadInputsTest(support.NodeTest):
         return [json.loads(line)["n"] for line in read.stdout.splitlines()]
 
     def begin(self, *arguments):
-        loading = subprocess.Popen([support.CLI, "--endpoint", self.node.grpc, *arguments],
-                                   stdin=subprocess.PIPE, stderr=subprocess.PIPE, cwd=self.root,
-                                   preexec_fn=support.die_with_parent)
-        self.addCleanup(loading.communicate)
-        self.addCleanup(loading.kill)
-        return loading
+        return self.spawn(support.CLI, "--endpoint", self.node.grpc, *arguments,
+                          stdin=subprocess.PIPE, stderr=subprocess.PIPE, cwd=self.root)
 
     def await_count(self, count):
-        deadline = time.monotonic() + WAIT_SECONDS
-        while len(self.numbers()) < count and time.monotonic() < deadline:
-            time.sleep(0.1)
-        self.assertEqual(sorted(self.numbers()), list(range(count)))
+        found = support.poll(self.numbers, lambda numbers: len(numbers) >= count)
+        self.assertEqual(sorted(found), list(range(count)))
 
     def test_a_live_pipe_is_stored_as_it_comes_and_whole_at_ctrl_c(self):
         loading = self.begin("load", "-")
@@ -57,11 +50,11 @@ class LoadInputsTest(support.NodeTest):
         self.await_count(200)
         loading.stdin.write(self.lines([200]))
         loading.stdin.flush()
-        while fcntl.ioctl(loading.stdin, termios.FIONREAD, bytes(4)) != bytes(4):
-            time.sleep(0.01)
+        self.wait_until(lambda: fcntl.ioctl(loading.stdin, termios.FIONREAD, bytes(4)) == bytes(4),
+                        "the pipe is empty")
         loading.send_signal(signal.SIGINT)
         said = loading.stderr.read()
-        self.assertEqual(loading.wait(WAIT_SECONDS), 1, said)
+        self.assertEqual(loading.wait(support.CLI_SECONDS), 1, said)
         self.assertIn(b"201 events", said)
         self.await_count(201)
 
@@ -95,15 +88,13 @@ class LoadInputsTest(support.NodeTest):
 
     def test_a_load_waits_for_a_node_that_restarts(self):
         path = self.write("app.log", self.lines(range(3)))
-        address = self.node.grpc
         self.stop(self.node)
-        loading = self.begin("--timeout", "30", "load", path)
+        loading = self.begin("--timeout", "90", "load", path)
         time.sleep(2)  # more than six tries take
         self.assertIsNone(loading.poll())
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=address)
-        self.addCleanup(self.node.kill)
+        self.node = self.start_again(self.node)
         said = loading.stderr.read()
-        self.assertEqual(loading.wait(WAIT_SECONDS), 0, said)
+        self.assertEqual(loading.wait(support.CLI_SECONDS), 0, said)
         self.assertEqual(self.numbers(), [0, 1, 2])
 
 

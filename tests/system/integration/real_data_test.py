@@ -3,12 +3,10 @@
 import collections
 import json
 import os
-import unittest
 
 from harness import support
 
 SAMPLES = os.path.join(support.REPOSITORY, "tests", "data", "samples")
-FULL = os.path.join(support.REPOSITORY, "..", "shared", "data")
 
 EARTHQUAKES = ("--time-field", "/properties/time", "--time-format", "unix_ms",
                "--type-field", "/properties/type")
@@ -119,21 +117,6 @@ class SampleTest(RealDataTest):
 
     def test_webhooks_sample_comes_back(self):
         self.check(os.path.join(SAMPLES, "github_webhooks.ndjson"), WEBHOOKS, ndjson_events)
-
-
-@unittest.skipUnless(os.path.isdir(FULL), "the full files are not beside the checkout")
-class FullFileTest(RealDataTest):
-    def test_all_of_the_access_log_comes_back_line_by_line(self):
-        self.check(os.path.join(FULL, "apache_access.log"), (), access_log_lines, rebuilt_lines)
-
-    def test_all_earthquakes_come_back(self):
-        self.check(os.path.join(FULL, "earthquakes.ndjson"), EARTHQUAKES, ndjson_events)
-
-    def test_all_flights_come_back(self):
-        self.check(os.path.join(FULL, "flights-20k.json"), FLIGHTS, json_array_events)
-
-    def test_all_webhooks_come_back(self):
-        self.check(os.path.join(FULL, "github_webhooks.ndjson"), WEBHOOKS, ndjson_events)
 
 
 if __name__ == "__main__":

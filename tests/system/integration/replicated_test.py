@@ -16,7 +16,6 @@ from collector_test import WithCollector
 
 UNAVAILABLE = 503
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))
-STATE_SECONDS = 30  # the longest a copy may take to be in step, or to be missed
 
 
 class Load(threading.Thread):
@@ -74,17 +73,11 @@ class ReplicatedTest(WithCollector):
         self.addCleanup(running.kill)
         return running
 
-    def start_two(self, extra="ack = 'replicated'\nack_timeout_ms = 2000\n"):
+    def start_two(self, extra="ack = 'replicated'\n"):
         second = self.start_peer("b")
         first = self.start_peer("a", [second.addresses["replica"]], extra=extra)
-        self.await_metric(first, "replica_in_step", 1)
+        first.await_metric("replica_in_step", 1)
         return first, second
-
-    def await_metric(self, running, name, value):
-        deadline = time.monotonic() + STATE_SECONDS
-        while running.metric(name) != value:
-            self.assertLess(time.monotonic(), deadline, running.log())
-            time.sleep(0.05)
 
     def found(self, count):
         events = collector.await_events(self.node, count, type_="A")
@@ -94,11 +87,7 @@ class ReplicatedTest(WithCollector):
         acknowledged = set().union(*(load.acknowledged for load in loads))
         sent = set().union(*(load.sent for load in loads))
         self.assertGreater(len(acknowledged), 10)
-        deadline = time.monotonic() + collector.COMMIT_SECONDS
-        while True:
-            found = self.found(len(acknowledged))
-            if not acknowledged - set(found) or time.monotonic() > deadline:
-                break
+        found = support.poll(lambda: self.found(0), lambda found: acknowledged <= set(found))
         self.assertEqual(acknowledged - set(found), set(), "lost")
         self.assertEqual({one: n for one, n in found.items() if n > 1}, {}, "twice")
         self.assertEqual(set(found) - sent, set(), "invented")
@@ -114,12 +103,12 @@ class ReplicatedTest(WithCollector):
             first.kill()
             shutil.rmtree(os.path.join(self.root, "a"))
             first = self.start_peer("a", [second.addresses["replica"]], http_=first.http,
-                                    extra="ack = 'replicated'\nack_timeout_ms = 2000\n")
+                                    extra="ack = 'replicated'\n")
             time.sleep(0.5)
             for load in some:
                 load.stop()
             loads += some
-            self.await_metric(first, "replica_in_step", 1)
+            first.await_metric("replica_in_step", 1)
         self.check_each_once(loads)
         self.assertIn("were fetched from the copy", first.log())
 
@@ -132,7 +121,7 @@ class ReplicatedTest(WithCollector):
             time.sleep(0.5)
             first.kill()
             first = self.start_peer("a", [second.addresses["replica"]], http_=first.http,
-                                    extra="ack = 'replicated'\nack_timeout_ms = 2000\n")
+                                    extra="ack = 'replicated'\n")
         for load in loads:
             load.stop()
         self.check_each_once(loads)
@@ -143,7 +132,7 @@ class ReplicatedTest(WithCollector):
         path = os.path.join(self.root, "tenants.toml")
         with open(path, "w", encoding="utf-8") as file:
             file.write(tenants + lines)
-        extra = f"ack = 'replicated'\nack_timeout_ms = 1000\ntenants_file = '{path}'\n"
+        extra = f"ack = 'replicated'\nack_timeout_ms = 5000\ntenants_file = '{path}'\n"
         first, second = self.start_two(extra)
         event = [{"type": "A", "n": "before"}]
         self.accept(first, json.dumps(event), 1)
@@ -153,12 +142,12 @@ class ReplicatedTest(WithCollector):
         answer = first.post(json.dumps([{"type": "B", "n": "away"}]))
         self.assertEqual(answer.status, UNAVAILABLE, answer)
         self.assertGreater(int(answer.headers["Retry-After"]), 0)
-        self.await_metric(first, "replica_alone", 1)
+        first.await_metric("replica_alone", 1)
         answer = first.post(json.dumps([{"type": "A", "n": "refused"}]))
         self.assertEqual(answer.status, UNAVAILABLE, answer)
         self.accept(first, json.dumps([{"type": "A", "n": "near2"}]), 1, X_Write_Key=key)
         second = self.start_peer("b", listen=address)
-        self.await_metric(first, "replica_in_step", 1)
+        first.await_metric("replica_in_step", 1)
         self.accept(first, json.dumps([{"type": "A", "n": "after"}]), 1)
         self.assertEqual(self.found(4),
                          dict.fromkeys(["before", "near", "near2", "after"], 1))
@@ -175,17 +164,15 @@ class ReplicatedTest(WithCollector):
         second.kill()
         shutil.rmtree(os.path.join(self.root, "a"))
         config = os.path.join(self.root, "a.toml")
-        with open(os.path.join(self.root, "waiting.log"), "wb") as log:
-            waiting = subprocess.Popen(
-                [collector.COLLECTOR, "--config", config, "--endpoint", self.node.grpc, "--http",
-                 "127.0.0.1:0", "--spool", os.path.join(self.root, "a"), "--open", "acme"],
-                stdout=subprocess.PIPE, stderr=log, preexec_fn=support.die_with_parent)
+        waiting = self.spawn(
+            collector.COLLECTOR, "--config", config, "--endpoint", self.node.grpc, "--http",
+            "127.0.0.1:0", "--spool", os.path.join(self.root, "a"), "--open", "acme",
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         time.sleep(1.5)
         self.assertIsNone(waiting.poll())
         waiting.terminate()
-        self.assertEqual(waiting.communicate(timeout=10)[0], b"")
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=self.node.grpc)
-        self.addCleanup(self.node.kill)
+        self.assertEqual(waiting.communicate(timeout=support.STOP_SECONDS)[0], b"")
+        self.node = self.start_again(self.node)
         second = self.start_peer("b", listen=address)
         self.start_peer("a", [address])
         self.assertEqual(self.found(1), {"kept": 1})
@@ -208,8 +195,7 @@ class ReplicatedTest(WithCollector):
         self.accept(first, json.dumps([{"type": "A", "n": i} for i in range(5)]), 5)
         first.kill()
         shutil.rmtree(os.path.join(self.root, "a"))
-        self.node = support.Node(self.directory, support.SMALL_SEGMENTS, listen=self.node.grpc)
-        self.addCleanup(self.node.kill)
+        self.node = self.start_again(self.node)
         copy, = [os.path.dirname(one) for one in
                  glob.glob(os.path.join(self.root, "b", "copies", "a", "*", "COPY"))]
         drained = subprocess.run([collector.COLLECTOR, "drain", "--spool", copy, "--endpoint",
@@ -222,7 +208,7 @@ class ReplicatedTest(WithCollector):
         self.assertEqual(again.returncode, 2, again)
         # Nobody takes it for a copy any more.
         fresh = self.start_peer("a", [second.addresses["replica"]])
-        self.await_metric(fresh, "replica_in_step", 1)
+        fresh.await_metric("replica_in_step", 1)
         self.assertEqual(self.found(5), {i: 1 for i in range(5)})
 
     def test_who_does_not_know_the_key_gets_nothing(self):

@@ -3,30 +3,18 @@
 import json
 import os
 import threading
-import time
-import unittest
 
 from harness import support
 
 JSON = {"Content-Type": "application/json"}
 MOVE_SECONDS = 90
-HEARD_SECONDS = 20
+CONFIG = support.SMALL_SEGMENTS + "sync_mib_per_second = 1\n"
 
 
 class RingHttpTest(support.NodeTest):
     def setUp(self):
         super().setUp()
-        self.nodes = [self.start_member(1)]
-
-    def start_member(self, number, more=()):
-        arguments = ["--name", f"node{number}", *more]
-        if number > 1:
-            arguments += ["--join", self.nodes[0].grpc]
-        node = support.Node(os.path.join(self.root, f"node{number}"),
-                            support.SMALL_SEGMENTS + "sync_mib_per_second = 1\n",
-                            arguments=arguments)
-        self.addCleanup(node.kill)
-        return node
+        self.nodes = self.start_ring(1, CONFIG)
 
     def get(self, path, node=0, **query):
         with self.nodes[node].client() as client:
@@ -40,13 +28,6 @@ class RingHttpTest(support.NodeTest):
         self.assertEqual(answer.status, status, (path, answer))
         return answer.json()
 
-    def await_that(self, look, seconds):
-        deadline = time.monotonic() + seconds
-        while not (found := look()):
-            self.assertLess(time.monotonic(), deadline, "it took too long")
-            time.sleep(0.25)
-        return found
-
     def load(self, count):
         lines = "".join(json.dumps({"type": "WEB", "n": n, "pad": os.urandom(500).hex()}) + "\n"
                         for n in range(count))
@@ -54,8 +35,8 @@ class RingHttpTest(support.NodeTest):
 
     def test_a_second_node_gets_its_share_by_the_plan_that_was_shown(self):
         self.load(10_000)
-        self.nodes.append(self.start_member(2))
-        self.await_that(lambda: self.get("/v1/ring")["staged"] == ["join node2"], HEARD_SECONDS)
+        self.add_member(self.nodes, CONFIG)
+        self.wait_until(lambda: self.get("/v1/ring")["staged"] == ["join node2"], "node2 is staged")
         plan = self.post("/v1/ring/plan", {})
         self.assertGreater(plan["bytes_moved"], 5_000_000)
         self.assertGreater(plan["seconds"], plan["bytes_moved"] / 2 ** 20 * 0.9)  # 1 MiB/s
@@ -65,8 +46,9 @@ class RingHttpTest(support.NodeTest):
         def has_time_left():
             left = self.get("/v1/ring/transfers")
             return left["bytes_left"] and left["seconds_left"]
-        self.await_that(has_time_left, MOVE_SECONDS)
-        self.await_that(lambda: not any(self.get("/v1/ring")["moving"].values()), MOVE_SECONDS)
+        self.wait_until(has_time_left, "the time left is known", MOVE_SECONDS)
+        self.wait_until(lambda: not any(self.get("/v1/ring")["moving"].values()),
+                        "nothing moves", MOVE_SECONDS)
         same = self.nodes[0].cli("--format", "json", "ring", "history")
         self.assertEqual(json.loads(same.stdout), self.get("/v1/ring/history"))
 
@@ -79,10 +61,10 @@ class RingHttpTest(support.NodeTest):
         self.assertTrue(all(one["disk_bytes"] > one["disk_free_bytes"] > 0 for one in nodes))
 
     def test_a_member_that_is_away_has_only_its_name(self):
-        self.nodes.append(self.start_member(2))
+        self.add_member(self.nodes, CONFIG)
         self.nodes[1].kill()
-        away = self.await_that(
-            lambda: [one for one in self.get("/v1/nodes") if "error" in one], HEARD_SECONDS)
+        away = self.wait_until(
+            lambda: [one for one in self.get("/v1/nodes") if "error" in one], "node2 is unreachable")
         self.assertEqual([sorted(one) for one in away], [["error", "name"]])
         self.assertEqual(away[0]["name"], "node2")
 
@@ -113,4 +95,4 @@ class RingHttpTest(support.NodeTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

@@ -31,18 +31,10 @@ class WithAgent(WithCollector):
 
     def await_messages(self, wanted, read=None):
         read = read or (lambda: collector.read_events(self.node))
-        deadline = time.monotonic() + collector.COMMIT_SECONDS
-        while True:
-            found = agent_test.messages(read())
-            if not wanted - found or time.monotonic() > deadline:
-                return found
-            time.sleep(0.3)
+        return support.poll(lambda: agent_test.messages(read()), lambda found: not wanted - found)
 
     def await_failures(self, agent, count):
-        deadline = time.monotonic() + 30
-        while agent.metric("send_failures_total") < count:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+        agent.await_metric("send_failures_total", count)
 
     def start_writer(self, some):
         writer = agent_test.LogWriter(os.path.join(self.root, "app.log"), some,
@@ -102,9 +94,7 @@ start = 'beginning'
             if kill == 1:
                 self.node.kill()
                 time.sleep(1)
-                self.node = support.Node(self.directory, support.SMALL_SEGMENTS,
-                                         listen=self.node.grpc)
-                self.addCleanup(self.node.kill)
+                self.node = self.start_again(self.node)
             peers[victim] = self.start_one(f"c{victim}", addresses[victim])
             if kill == 2:
                 agent.kill()

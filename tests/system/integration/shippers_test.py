@@ -1,7 +1,6 @@
-"""Debian's shippers and libraries (tools/setup), unmodified, against a real collector that wants a
+"""Debian's shippers and libraries (tools/setup test), unmodified, against a real collector that wants a
 key. What is not installed is skipped."""
 
-import contextlib
 import glob
 import json
 import os
@@ -9,7 +8,7 @@ import shutil
 import subprocess
 import unittest
 
-from harness import collector, support
+from harness import collector, process, support
 from collector_test import WithCollector
 
 COUNT = 20
@@ -28,17 +27,9 @@ class ShippersTest(WithCollector):
             arguments += [f"--{name}", "127.0.0.1:0"]
         self.running = self.start_collector(*arguments, open_=None, tenants=tenants)
 
-    @contextlib.contextmanager
     def daemon(self, *command):
-        """Runs until the block ends."""
-        with open(os.path.join(self.root, "daemon.log"), "wb") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log,
-                                       preexec_fn=support.die_with_parent)
-        try:
-            yield
-        finally:
-            process.terminate()
-            process.wait(20)
+        """Runs until its `with` block ends."""
+        return process.Process(command, os.path.join(self.root, "daemon.log"))
 
     def daemon_log(self):
         with open(os.path.join(self.root, "daemon.log"), encoding="utf-8") as file:

@@ -7,15 +7,12 @@ import itertools
 import json
 import os
 import random
-import shutil
 import subprocess
-import tempfile
 import time
 import unittest
 
-from harness import support
+from harness import peers, support
 
-BIN = "/usr/lib/postgresql/15/bin"
 QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "300"))
 EVENTS = 3000
 SECONDS = 300
@@ -25,45 +22,6 @@ COLUMNS = {"time": "timestamptz", "subtype": "text", "page": "text", "ms": "bigi
 PLAIN = ("page", "ms", "price", "big", "ok", "userId", "http.status", "größe")  # not in others
 MORE = "@more@"  # in a question: where one more condition may stand
 PAGES = ["home", "search", "Checkout", "Ünïcode", 'a"b\\c', "", "it's"]
-
-
-class Judge:
-    """A PostgreSQL of this test's own, on a socket in its folder, which its user can reach."""
-
-    def __init__(self):
-        self.folder = tempfile.mkdtemp(prefix="carillon-judge-", dir="/tmp")
-        self.user = []
-        if os.geteuid() == 0:  # PostgreSQL refuses to run as root
-            shutil.chown(self.folder, "postgres", "postgres")
-            self.user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-        data = os.path.join(self.folder, "data")
-        subprocess.run([*self.user, f"{BIN}/initdb", "-D", data, "-A", "trust", "--locale=C",
-                        "--encoding=UTF8", "-U", "judge"], check=True, capture_output=True)
-        self.process = subprocess.Popen(
-            [*self.user, f"{BIN}/postgres", "-D", data, "-k", self.folder,
-             "-c", "listen_addresses=", "-c", "timezone=UTC", "-c", "fsync=off"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            preexec_fn=support.die_with_parent)
-        deadline = time.monotonic() + 30
-        while self.run("SELECT 1", check=False).returncode != 0:
-            if time.monotonic() > deadline:
-                raise TimeoutError("PostgreSQL does not start")
-            time.sleep(0.1)
-
-    def run(self, sql, stdin=b"", check=True):
-        return subprocess.run(
-            [f"{BIN}/psql", "-h", self.folder, "-U", "judge", "-d", "postgres", "-qAt",
-             "-F", "\x1f", "-R", "\x1e", "-P", "null=∅", "-c", sql],
-            input=stdin, capture_output=True, check=check)
-
-    def ask(self, sql):
-        text = self.run(sql).stdout.decode()
-        return [row.split("\x1f") for row in text[:-1].split("\x1e")] if text else []
-
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
-        shutil.rmtree(self.folder)
 
 
 class Questions:
@@ -204,7 +162,7 @@ def same(one, other):
     return abs(a - b) <= 1e-9 * max(abs(a), abs(b), 1e-3)
 
 
-@unittest.skipUnless(os.path.exists(f"{BIN}/postgres"), "PostgreSQL 15 is not installed")
+@unittest.skipUnless(peers.POSTGRES, "no PostgreSQL server: tools/setup test")
 class SqlJudgeTest(support.NodeTest):
     def fill(self, judge, node, events):
         self.assert_done(node.cli(
@@ -224,8 +182,7 @@ class SqlJudgeTest(support.NodeTest):
 
     def test_answers_are_postgresql_s(self):
         node = self.start()
-        judge = Judge()
-        self.addCleanup(judge.stop)
+        judge = peers.Postgres(self)
         self.fill(judge, node, list(make_events(self.random)))
         questions = Questions(random.Random(self.random.random()))
         with node.client() as client:

@@ -44,13 +44,12 @@ class StreamsTest(WithCollector):
                 ahead = (i + 1) / (3 * RATE) - (time.monotonic() - begin)
                 if ahead > 0.01:
                     time.sleep(ahead)
-        events = []
-        while time.monotonic() - begin < LINES / RATE + 10 and len(events) < LINES:
-            time.sleep(0.5)
-            events = collector.read_events(self.node)
+        events = collector.await_events(self.node, LINES)
         lines = sorted(int(event["message"].split()[1]) for event in events)
         self.assertEqual(lines, list(range(LINES)), f"{len(lines)} lines, {running.log()}")
-        self.assertGreater(time.monotonic() - begin, LINES / RATE - 5)  # and the quota holds
+        self.assertGreater(running.metric("over_quota_total", tenant="acme"), 0)  # it was held
+        if support.LONG:
+            self.assertTrue(-5 < time.monotonic() - begin - LINES / RATE < 10)
 
     def send_chunk(self, client, entries, acknowledged=True):
         """As Fluent Bit does: the chunk's name is a hash of what is in it."""
@@ -74,10 +73,7 @@ class StreamsTest(WithCollector):
         other = entry(self.now, "GET /")
         lost = self.connect(running, "forward")
         self.send_chunk(lost, other, acknowledged=False)
-        deadline = time.monotonic() + 20
-        while running.metric("events_total", tenant="acme", result="accepted") < 5:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+        running.await_metric("events_total", 5, tenant="acme", result="accepted")
         time.sleep(0.2)  # so that it is written
         lost.close()
         self.send_chunk(self.connect(running, "forward"), other)

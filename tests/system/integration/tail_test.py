@@ -29,15 +29,13 @@ class TailedFilesTest(WithCollector):
     def expect(self, lines, settle=1.0):
         """All of `lines` come, each once, and nothing else does."""
         wanted = collections.Counter(lines)
-        deadline = time.monotonic() + collector.COMMIT_SECONDS
-        while True:
-            found = collections.Counter(one["message"] for one in collector.read_events(self.node))
-            if not wanted - found or time.monotonic() > deadline:
-                break
-            time.sleep(0.2)
+
+        def read():
+            return collections.Counter(one["message"] for one in collector.read_events(self.node))
+
+        support.poll(read, lambda found: not wanted - found)
         time.sleep(settle)
-        found = collections.Counter(one["message"] for one in collector.read_events(self.node))
-        self.assertEqual(found, wanted)
+        self.assertEqual(read(), wanted)
 
     def test_copytruncate_that_takes_long(self):
         log, lines = self.path("logs", "app.log"), [f"line {n} of the log" for n in range(300)]

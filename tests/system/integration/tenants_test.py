@@ -14,31 +14,13 @@ HEARD_SECONDS = 5  # what is promised for a key's end
 class WithRing(support.NodeTest):
     def setUp(self):
         super().setUp()
-        self.nodes = [self.start_node("node1")]
-
-    def start_node(self, name, join=None, listen="127.0.0.1:0"):
-        arguments = ["--name", name] + ([] if join is None else ["--join", join])
-        node = support.Node(os.path.join(self.root, name), support.SMALL_SEGMENTS,
-                            listen=listen, arguments=arguments)
-        self.addCleanup(node.kill)
-        return node
+        self.nodes = self.start_ring(1)
 
     def grow(self, count):
         """A ring of so many members."""
-        first = self.nodes[0]
-        for number in range(len(self.nodes) + 1, count + 1):
-            self.nodes.append(self.start_node(f"node{number}", join=first.grpc))
-        self.await_true(lambda: [
-            member["health"] for member in self.json("ring", "members")["members"]
-        ] == ["alive"] * count, 20)
-        self.assert_done(first.cli("ring", "plan"))
-        self.assert_done(first.cli("ring", "commit", "--yes", "--wait"))
-
-    def await_true(self, is_true, seconds):
-        deadline = time.monotonic() + seconds
-        while not is_true():
-            self.assertLess(time.monotonic(), deadline, f"not within {seconds} s")
-            time.sleep(0.05)
+        while len(self.nodes) < count:
+            self.add_member(self.nodes)
+        support.commit_ring(self.nodes)
 
     def endpoints(self):
         return ",".join(node.grpc for node in self.nodes)
@@ -79,7 +61,8 @@ class WithRing(support.NodeTest):
         return running.post({"type": "WEB"}, X_Write_Key=key).status
 
     def await_status(self, running, key, status, seconds=HEARD_SECONDS):
-        self.await_true(lambda: self.status_with(running, key) == status, seconds)
+        self.wait_until(lambda: self.status_with(running, key) == status, f"status {status}",
+                        support.promised(seconds))
 
 
 class TenantsOfTheRingTest(WithRing):
@@ -109,14 +92,13 @@ class TenantsOfTheRingTest(WithRing):
         self.await_status(running, gone, 200)
         self.assert_done(self.cli("key", "revoke", gone_id))
         self.await_status(running, gone, 401)
-        address = self.nodes[0].grpc
         self.stop(self.nodes[0])
         for end in (collector.Collector.stop, collector.Collector.kill):
             end(running)
             running = self.start_collector()
             self.assertEqual(self.status_with(running, key), 200)
             self.assertEqual(self.status_with(running, gone), 401)
-        self.nodes = [self.start_node("node1", listen=address)]
+        self.nodes = [self.start_again(self.nodes[0])]
         late, _ = self.make_key("shop")
         self.await_status(running, late, 200, 10)
 
@@ -156,7 +138,7 @@ class TenantsOfTheRingTest(WithRing):
         self.await_status(running, key, 200)
         self.assertEqual(self.status_with(running, key), 200)
         kept = os.path.join(self.root, "spool", "QUOTAS")
-        self.await_true(lambda: os.path.exists(kept) and self.used_in(kept) == 2, 15)
+        self.wait_until(lambda: os.path.exists(kept) and self.used_in(kept) == 2, "the usage is saved")
         running.kill()
         running = self.start_collector()
         self.assertEqual(self.status_with(running, key), 429)
@@ -197,9 +179,8 @@ class CommandLineTest(WithRing):
         self.assertEqual(self.json("key", "list"), [])
         # It is in the history of the ring, and all of it survives a restart.
         self.assert_done(self.cli("tenant", "create", "kept"))
-        address = self.nodes[0].grpc
         self.stop(self.nodes[0])
-        self.nodes = [self.start_node("node1", listen=address)]
+        self.nodes = [self.start_again(self.nodes[0])]
         self.assertEqual([one["name"] for one in self.json("tenant", "list")], ["kept"])
 
     def test_a_bad_document_is_refused_with_its_line_before_it_is_sent(self):
@@ -293,9 +274,9 @@ class CollectorStatusTest(WithRing):
         with running.client() as client:
             self.assertEqual(client.get("/status").status, 404)
         self.stop(self.nodes[0])
-        self.await_true(lambda: not json.loads(self.cli(
+        self.wait_until(lambda: not json.loads(self.cli(
             "collector", "status", url, "--format", "json").stdout)[0]["status"]["ring"]
-            ["reachable"], 20)
+            ["reachable"], "the ring is unreachable")
         away = self.cli("collector", "status", url, "127.0.0.1:1")
         self.assertEqual(away.returncode, PARTIAL, away)
         self.assertIn(b"does not reach the ring", away.stdout)

@@ -1,7 +1,6 @@
 """What people see of trouble: `carillon top`, and the log of slow requests."""
 
 import json
-import os
 import signal
 import subprocess
 import time
@@ -12,17 +11,8 @@ QUESTION = "SELECT count(n) FROM events WHERE time > now() - interval '1 hour'"
 
 
 class TroubleTest(support.NodeTest):
-    def start_two(self):
-        first = self.start(config=support.SMALL_SEGMENTS + "slow_request_ms = 500\n")
-        second = support.Node(os.path.join(self.root, "second"), support.SMALL_SEGMENTS,
-                              arguments=("--name", "node2", "--join", first.grpc))
-        self.addCleanup(second.kill)
-        self.assert_done(first.cli("ring", "plan"))
-        self.assert_done(first.cli("ring", "commit", "--wait"))
-        return first, second
-
     def test_a_member_that_hangs_is_named(self):
-        first, second = self.start_two()
+        first, second = self.start_ring(2, support.SMALL_SEGMENTS + "slow_request_ms = 500\n")
         now = int(time.time())
         events = "".join(f'{{"type":"WEB","n":1,"time":{now - i}}}\n' for i in range(60))
         self.assert_done(first.cli("load", "-", stdin=events.encode()))

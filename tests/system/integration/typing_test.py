@@ -200,14 +200,12 @@ class TypingTest(support.NodeTest):
         with open(self.directory + ".toml", "w", encoding="utf-8") as file:
             file.write("log_level = 'error'\nread_threads = 7\n")
         self.node.process.send_signal(signal.SIGHUP)
-        deadline = time.monotonic() + 10
         with self.node.client() as client:
             self.assertEqual(client.get("/readyz").status, 200)
             with open(self.directory + ".toml", "w", encoding="utf-8") as file:
                 file.write("log_level = 'WARN'\nread_threads = 7\n")
             self.node.process.send_signal(signal.SIGHUP)
-            while "read_threads" not in self.node.log() and time.monotonic() < deadline:
-                time.sleep(0.05)
+            self.wait_until(lambda: "read_threads" in self.node.log(), self.node.log)
             self.assertEqual(client.get("/readyz").status, 200)
         self.assertIn("change when the node starts again: segment_mib, allocate_mib, ballast_mib, "
                       "read_threads", self.node.log())
@@ -216,10 +214,8 @@ class TypingTest(support.NodeTest):
 
 class LeavingTest(support.NodeTest):
     def test_commit_waits_until_a_leaving_node_may_be_stopped(self):
-        first = self.start()
-        second = support.Node(os.path.join(self.root, "second"), support.SMALL_SEGMENTS,
-                              arguments=("--name", "node2", "--join", first.grpc))
-        self.addCleanup(second.kill)
+        nodes = []
+        first, second = self.add_member(nodes), self.add_member(nodes)
         self.change(first)
         status = first.cli("ring", "status").stdout.decode()
         self.assertIn("the ring has 2 nodes: lower n_val, or start another; next: ", status)
@@ -235,10 +231,8 @@ class LeavingTest(support.NodeTest):
         """Stages, plans once the members are known to be alive, and commits."""
         if stage:
             self.assert_done(node.cli("ring", *stage))
-        deadline = time.monotonic() + 30
-        while (plan := node.cli("ring", "plan")).returncode != DONE:
-            self.assertLess(time.monotonic(), deadline, plan)
-            time.sleep(0.2)
+        self.assert_done(support.poll(lambda: node.cli("ring", "plan"),
+                                      lambda plan: plan.returncode == DONE))
         return self.assert_done(node.cli("ring", "commit", "--yes", "--wait")).stdout
 
 

@@ -231,22 +231,10 @@ class UsersTest(support.NodeTest):
         return body[0] if int.from_bytes(reply[4:8], "little") == REFUSAL else 0
 
     def test_every_node_of_a_ring_hears_of_a_user_soon(self):
-        nodes = []
-        for number in (1, 2, 3):
-            join = ["--join", nodes[0].grpc] if nodes else []
-            node = support.Node(os.path.join(self.root, f"node{number}"), support.SMALL_SEGMENTS,
-                                arguments=["--name", f"node{number}", *join])
-            self.addCleanup(node.kill)
-            nodes.append(node)
-        self.assert_done(nodes[0].cli("ring", "plan"))
-        self.assert_done(nodes[0].cli("ring", "commit", "--wait"))
+        nodes = self.start_ring(3)
         self.assert_done(self.create(nodes[1], "ann"))
-        began = time.monotonic()
-        for node in nodes:
-            while self.ask(node, "/v1/buckets").status != 401:
-                self.assertLess(time.monotonic() - began, IN_FORCE_SECONDS)
-                time.sleep(0.02)
-        print(f"in force on all nodes after {time.monotonic() - began:.2f} s", flush=True)
+        self.wait_until(lambda: all(self.ask(node, "/v1/buckets").status == 401 for node in nodes),
+                        "every node asks for a login", support.promised(IN_FORCE_SECONDS))
         for node in nodes:
             self.assertEqual(self.ask(node, "/v1/buckets", basic("ann")).status, 200)
 

@@ -8,10 +8,10 @@ import subprocess
 import time
 
 from harness import postgres, support
+from harness.process import cpu_seconds
 
 EVENTS = int(os.environ.get("CARILLON_EVENTS", "400000"))
 SECONDS = 600
-TICK = os.sysconf("SC_CLK_TCK")
 QUERIES = {
     "average by page, computed by the node": "SELECT page, avg(price) FROM web GROUP BY page",
     "one column, fetched": "SELECT max(price) FROM web WHERE page ~ 'e'",
@@ -19,12 +19,6 @@ QUERIES = {
         "SELECT count(*) FROM (SELECT time, page, price, id FROM web OFFSET 0) rows WHERE id > 'a'",
     "whole events as jsonb": "SELECT count(*) FROM web WHERE event ? 'page'",
 }
-
-
-def cpu_seconds(process):
-    with open(f"/proc/{process}/stat", encoding="ascii") as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICK
 
 
 class CostTest(postgres.PostgresTest):
@@ -43,10 +37,10 @@ class CostTest(postgres.PostgresTest):
         database = self.serve(self.node)
         session = database.info.backend_pid
         for name, sql in QUERIES.items():
-            before = cpu_seconds(session), cpu_seconds(self.node.process.pid)
+            before = cpu_seconds(session), self.node.cpu_seconds()
             database.execute(sql).fetchall()
             spent = (cpu_seconds(session) - before[0],
-                     cpu_seconds(self.node.process.pid) - before[1])
+                     self.node.cpu_seconds() - before[1])
             print(f"{name}: {EVENTS} events, session {spent[0]:.2f} s, node {spent[1]:.2f} s")
 
     def test_first_answer(self):

@@ -1,7 +1,7 @@
 """Generated queries get the same answer from nodes, which read events or the columns of hours that
 are over, and from PostgreSQL over fetched rows.
 
-CARILLON_QUESTIONS: how many, if the machine is not too busy for them."""
+CARILLON_QUESTIONS: how many."""
 
 import datetime
 import decimal
@@ -13,8 +13,7 @@ import time
 
 from harness import postgres, support
 
-QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "1000"))
-MOST_SECONDS = 80
+QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", 1000 if support.LONG else 300))
 EVENTS = 1200
 SECONDS = 3 * 86_400  # so that days and weeks begin within
 ZONES = ["UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata", "Australia/Lord_Howe"]
@@ -203,8 +202,7 @@ class EqualTest(postgres.PostgresTest):
                                events)
         self.fetched = self.connect()
         self.fetched.execute("SET carillon.push_down = off")
-        while not glob.glob(f"{folder}/columns/events-*.columns"):
-            time.sleep(0.1)
+        self.wait_until(lambda: glob.glob(f"{folder}/columns/events-*.columns"), "columns", 120)
 
     def ask(self, node, events):
         """A connection to a server of this node alone, which stores the events."""
@@ -246,12 +244,8 @@ class EqualTest(postgres.PostgresTest):
     def test_generated_queries(self):
         pushed = self.pushed
         questions = Questions(self.random)
-        whole = asked = 0
-        end = time.monotonic() + MOST_SECONDS
+        whole = 0
         for number in range(QUESTIONS):
-            if time.monotonic() > end:
-                break
-            asked += 1
             if number % 50 == 0:
                 zone = self.random.choice(ZONES)
                 for connection in (self.columns, pushed, self.fetched):
@@ -261,8 +255,8 @@ class EqualTest(postgres.PostgresTest):
                 self.compare(sql)
             plan = pushed.execute("EXPLAIN " + sql).fetchall()
             whole += "Filter" not in str(plan) and "Aggregate" not in str(plan)
-        print(f"{asked} queries, {whole} computed by nodes as a whole", flush=True)
-        self.assertGreater(whole, asked // 5)
+        print(f"{QUESTIONS} queries, {whole} computed by nodes as a whole", flush=True)
+        self.assertGreater(whole, QUESTIONS // 5)
 
 
 if __name__ == "__main__":
