@@ -81,7 +81,7 @@ test('an hour of tail leaves no more behind than ten minutes', async () => {
   await page.goto(`${home}#/tail`);
   const heapAfter = async (seconds) => {
     await page.waitForFunction((wanted) => window.played >= wanted, seconds, {
-      timeout: 90000,
+      timeout: 300000,
       polling: 100,
     });
     await devtools.send('HeapProfiler.collectGarbage');

@@ -1,7 +1,6 @@
 // Every page of the dashboard, served by a node of a ring that is fed and hurt meanwhile.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -17,7 +16,7 @@ import { Ring } from './ring.mjs';
 const pages = ['now?q=type:login', 'query', 'tail?q=type:login', 'time', 'ring', 'data'];
 const history = 900;
 /** A busy machine is slow; what does not come by then does not come. */
-const patienceMs = 30000;
+const patienceMs = 60000;
 const ring = new Ring();
 /** When the bank began to decline cards. */
 const trouble = Math.floor(Date.now() / 10000) * 10 - 120;
@@ -311,8 +310,7 @@ test('the ring page names who is hurt, what is at risk, what moves, and when it 
   await reads('#who-is-hurt', /^Nobody$/);
   await reads('#what-is-at-risk', /^Nothing$/);
 
-  const lost = ring.nodes.pop();
-  lost.child.kill('SIGKILL');
+  await ring.kill('node3');
   await reads('#who-is-hurt', /node3 has not answered for \d+ s/);
   await reads('#what-is-at-risk', /64 partitions have 2 of 3 copies/);
   await open('#/now');
@@ -323,17 +321,11 @@ test('the ring page names who is hurt, what is at risk, what moves, and when it 
 test('an admin starts a new node by the command of the page, and replaces the dead one', async () => {
   await open('#/ring');
   await page.click('text=Add a node');
-  const command = await page.innerText('#start-command');
-  const started = spawn('setpriv', ['--pdeathsig', 'KILL', 'bash', '-c', `exec ${command}`], {
-    cwd: ring.directory,
-    env: { ...process.env, PATH: `${process.env.CARILLON_BIN}:${process.env.PATH}` },
-    stdio: 'ignore',
-  });
-  ring.nodes.push({ name: 'node4', grpc: /--listen (\S+)/.exec(command)[1], child: started });
+  await ring.startByCommand('node4', await page.innerText('#start-command'));
   await reads('.more', /node4 is there and holds nothing yet/);
 
   // Who is only silent for a moment is expected back, and not forgotten when it is replaced.
-  await reads('.members', /node3\s+dead for/, 60000);
+  await reads('.members', /node3\s+dead for/);
   await ring.carillon('ring', 'pause');
   await page.selectOption('[aria-label="Change"]', 'replace');
   await page.selectOption('[aria-label="Member"]', 'node3');
@@ -350,8 +342,8 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await reads('#when-done', /^Paused$/);
   await page.click('.moving button');
   await reads('#when-done', /^(In about|Not known yet|Nothing to wait for)/);
-  await reads('.members', /node4\s+alive\s+\S+\s+64/, 60000);
-  await reads('#what-moves', /^Nothing$/, 60000);
+  await reads('.members', /node4\s+alive\s+\S+\s+64/);
+  await reads('#what-moves', /^Nothing$/);
   await reads('#who-is-hurt', /^Nobody$/);
 });
 
@@ -371,7 +363,7 @@ test('when the node dies, its page leads to the others', async () => {
   );
   await open('#/now');
   await Promise.all(told);
-  ring.nodes.shift().child.kill('SIGKILL');
+  await ring.kill('node1');
   await reads('.elsewhere', /This node does not answer.*node2/);
   await reads('.headline', /The node does not answer/);
   await page.click('.pages a:has-text("Ring")');

@@ -1,91 +1,68 @@
-// A ring of real nodes with a collector and a shop that feeds it, for tests and pictures. All of it dies with
-// the process that started it.
+// A cluster with a collector, and a shop that feeds it, for tests and pictures. The Python package
+// tests/system/harness starts the servers, and kills them when this process closes its pipe.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { eventsOf } from './shop.mjs';
 
-const bin = process.env.CARILLON_BIN ?? 'build/release/bin';
-const startMs = 30000;
-
-/** Starts a program that prints "NAME ADDRESS" lines and then "ready". */
-async function start(program, words) {
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', join(bin, program), ...words], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  const log = [];
-  child.stderr.on('data', (part) => log.push(String(part)));
-  const late = setTimeout(() => child.kill('SIGKILL'), startMs);
-  const addresses = {};
-  for await (const line of createInterface({ input: child.stdout })) {
-    if (line === 'ready') {
-      clearTimeout(late);
-      child.stdout.resume();
-      return { child, ...addresses };
-    }
-    const [name, address] = line.split(' ');
-    addresses[name] = address;
-  }
-  throw new Error(`${program} did not start: ${log.join('').slice(-2000)}`);
-}
-
-/** Below those that the system gives to connections: a new node of the ring page takes the next ones. */
-async function freePort() {
-  for (;;) {
-    const port = 20000 + Math.floor(Math.random() * 12000);
-    const server = createServer().listen(port, '127.0.0.1');
-    const isFree = await once(server, 'listening').catch(() => false);
-    await new Promise((done) => server.close(done));
-    if (isFree) return port;
-  }
-}
-
 export class Ring {
+  /** The nodes that run, with their names and addresses. */
   nodes = [];
-  directory = mkdtempSync(join(tmpdir(), 'ring-'));
+  #harness;
+  #closed;
+  #answers;
+  #cli;
   /** Does the bank decline cards in this second? @type {(second: number) => boolean} */
   declining = () => false;
   feeding = new AbortController();
 
   /** What `carillon WORDS` prints. */
   async carillon(...words) {
-    const { stdout } = await promisify(execFile)(join(bin, 'carillon'), words, {
+    const { stdout } = await promisify(execFile)(this.#cli, words, {
       env: { ...process.env, CARILLON_ENDPOINT: this.nodes.map(({ grpc }) => grpc).join(',') },
       maxBuffer: 1 << 26,
     });
     return stdout;
   }
 
-  async addNode(name, ...words) {
-    const node = await start('carillond', [
-      ...['--name', name, '--data', join(this.directory, name)],
-      ...['--listen', `127.0.0.1:${await freePort()}`, '--http', '127.0.0.1:0'],
-      ...(this.nodes.length ? ['--join', this.nodes[0].grpc] : []),
-      ...words,
-    ]);
-    this.nodes.push({ name, ...node });
-    return node;
+  async #answer() {
+    const { value, done } = await this.#answers.next();
+    if (done) throw new Error('python3 -m harness has exited');
+    return JSON.parse(value);
+  }
+
+  #ask(...request) {
+    this.#harness.stdin.write(JSON.stringify(request) + '\n');
+    return this.#answer();
   }
 
   async start(count = 3) {
-    for (let at = 1; at <= count; ++at) await this.addNode(`node${at}`);
-    if (count > 1) {
-      await this.carillon('ring', 'plan');
-      await this.carillon('ring', 'commit', '--yes', '--wait');
-    }
-    this.collector = await start('carillon-collector', [
-      ...['--endpoint', this.nodes.map(({ grpc }) => grpc).join(','), '--http', '127.0.0.1:0'],
-      ...['--spool', join(this.directory, 'spool'), '--open', 'shop'],
-    ]);
+    this.#harness = spawn('python3', ['-B', '-m', 'harness', String(count), 'shop'], {
+      cwd: new URL('..', import.meta.url),
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    this.#closed = once(this.#harness, 'close');
+    this.#answers = createInterface({ input: this.#harness.stdout })[Symbol.asyncIterator]();
+    const { cli, nodes, collector, directory } = await this.#answer();
+    this.#cli = cli;
+    Object.assign(this, { nodes, collector, directory });
     return this;
+  }
+
+  /** Kills a node with SIGKILL. */
+  async kill(name) {
+    this.nodes = this.nodes.filter((node) => node.name !== name);
+    await this.#ask('kill', name);
+  }
+
+  /** Starts a node by a shell command, and does not wait until it is ready. */
+  async startByCommand(name, command) {
+    this.nodes.push({ name, grpc: /--listen (\S+)/.exec(command)[1] });
+    await this.#ask('start', command);
   }
 
   /** Posts events to the collector. */
@@ -100,7 +77,7 @@ export class Ring {
   /** The last seconds at once, then each second as it passes. */
   async feed(seconds) {
     const end = Math.floor(Date.now() / 1000);
-    const past = spawn(join(bin, 'carillon'), ['load', '-', '--time-field', '/timestamp'], {
+    const past = spawn(this.#cli, ['load', '-', '--time-field', '/timestamp'], {
       env: { ...process.env, CARILLON_ENDPOINT: this.nodes[0].grpc },
       stdio: ['pipe', 'ignore', 'inherit'],
     });
@@ -126,15 +103,7 @@ export class Ring {
   async stop() {
     this.feeding.abort();
     await this.fed?.catch(() => {});
-    const all = [this.collector, ...this.nodes].filter(Boolean).map(({ child }) => child);
-    await Promise.all(
-      all.map((child) => {
-        if (child.exitCode !== null || child.signalCode !== null) return null;
-        const gone = new Promise((done) => child.once('exit', done));
-        child.kill('SIGKILL');
-        return gone;
-      }),
-    );
-    rmSync(this.directory, { recursive: true, force: true });
+    this.#harness?.stdin.end();
+    await this.#closed;
   }
 }
