@@ -9,14 +9,15 @@ import argparse
 import json
 import os
 import random
-import signal
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 
-BIN = os.path.abspath(os.environ.get("CARILLON_BIN", "build/release/bin"))
+from harness.node import LocalCluster
+from harness.programs import CLI
+
 GB = "server_cpu_seconds_per_gb"
 
 # name, arguments of `carillon bench`, what of a run, how it is told, aim, whether less is better.
@@ -36,7 +37,7 @@ LOAD_AIM, READ_AIM = 400_000, 1_000_000
 
 
 def bench(arguments, options):
-    command = [f"{BIN}/carillon", "bench", *arguments.split(), "--seconds", str(options.seconds), "--runs",
+    command = [CLI, "bench", *arguments.split(), "--seconds", str(options.seconds), "--runs",
                str(options.runs), "--touch-memory", str(options.touch), "--dir", options.dir, "--format", "json"]
     if os.access("/proc/sys/vm/drop_caches", os.W_OK):
         command.append("--drop-caches")
@@ -56,41 +57,26 @@ def write_events(path):
                 "tags": ["a", "search", f"v{i % 7}"]}) + "\n")
 
 
-def serve(data, port):
-    node = subprocess.Popen([f"{BIN}/carillon", "local", "--nodes", "3", "--data", data, "--base-port", str(port)],
-                            stdout=subprocess.DEVNULL)
-    endpoint = f"127.0.0.1:{port}"
-    for _ in range(300):
-        if subprocess.run([f"{BIN}/carillon", "--endpoint", endpoint, "bucket", "list"], stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL, check=False).returncode == 0:
-            return node, endpoint
-        time.sleep(0.1)
-    raise SystemExit("three local nodes did not start")
-
-
 def measure_events(options):
     """(events a second loaded, events a second read), each a list of one figure a run."""
     loaded, read = [], []
     with tempfile.TemporaryDirectory(dir=options.dir) as directory:
         events = f"{directory}/events.ndjson"
         write_events(events)
-        node, endpoint = serve(f"{directory}/data", options.port)
-        try:
+        with LocalCluster(f"{directory}/data", options.port) as nodes:
+            endpoint = nodes.grpc
             for _ in range(options.runs):
                 began = time.monotonic()
-                subprocess.run([f"{BIN}/carillon", "--endpoint", endpoint, "load", "--shift-to", "now", events],
+                subprocess.run([CLI, "--endpoint", endpoint, "load", "--shift-to", "now", events],
                                check=True, stdout=subprocess.DEVNULL)
                 loaded.append(EVENTS / (time.monotonic() - began))
                 began = time.monotonic()
-                reader = subprocess.Popen([f"{BIN}/carillon", "--endpoint", endpoint, "read", "--from", "-10m"],
+                reader = subprocess.Popen([CLI, "--endpoint", endpoint, "read", "--from", "-10m"],
                                           stdout=subprocess.PIPE)
                 lines = int(subprocess.run(["wc", "-l"], stdin=reader.stdout, check=True, stdout=subprocess.PIPE).stdout)
                 if reader.wait() != 0:
                     raise SystemExit("a read failed")
                 read.append(lines / (time.monotonic() - began))
-        finally:
-            node.send_signal(signal.SIGINT)
-            node.wait()
     return loaded, read
 
 
@@ -115,7 +101,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=5, help="of each run")
     parser.add_argument("--touch", type=int, default=0, help="GB of memory touched before each run")
     parser.add_argument("--dir", default="/var/tmp", help="on the disk to be measured")
-    parser.add_argument("--port", type=int, default=17680, help="of three nodes for load and read")
+    parser.add_argument("--port", type=int, help="of three nodes for load and read; by default a free one")
     parser.add_argument("--only", help="rows whose name contains this")
     parser.add_argument("--json", help="keep what was measured in this file")
     options = parser.parse_args()

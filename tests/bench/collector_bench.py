@@ -11,21 +11,24 @@ Needs Debian's `wrk` and `nginx-light`. Everything runs on loopback, under a tem
 """
 
 import argparse
+import contextlib
 import json
 import mmap
 import os
 import re
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
+
+from harness import ports, waiting
+from harness.collector import Collector
+from harness.node import LocalCluster
+from harness.process import Process
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-BIN = os.path.abspath(os.environ.get("CARILLON_BIN", "build/release/bin"))
 EVENTS_A_REQUEST = 100
 NGINX = """
 worker_processes 2; daemon off; pid {root}/nginx.pid; error_log {root}/nginx.log;
@@ -38,16 +41,6 @@ http {{ access_log off; keepalive_requests 1000000000; client_body_temp_path {ro
 """
 
 
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
-
-
 def touch_memory(gigabytes):
     """The host hands memory out page by page, late: pays for that before anything is measured."""
     if gigabytes:
@@ -55,98 +48,20 @@ def touch_memory(gigabytes):
                   mmap.MAP_POPULATE).close()
 
 
-def cpu_seconds(program, root):
-    """Of all processes of that name whose command line names a path of `root`."""
-    total = 0
-    for entry in os.listdir("/proc"):
-        if entry.isdigit():
-            try:
-                with open(f"/proc/{entry}/cmdline", encoding="utf-8") as file:
-                    words = file.read().split("\0")
-                with open(f"/proc/{entry}/stat", encoding="ascii") as file:
-                    fields = file.read().rpartition(")")[2].split()
-            except OSError:
-                continue
-            if os.path.basename(words[0]) == program and any(root in word for word in words):
-                total += int(fields[11]) + int(fields[12])
-    return total / os.sysconf("SC_CLK_TCK")
-
-
 class Servers:
-    def __init__(self, root):
-        self.root = root
-        self.nginx_port, self.http_port = free_ports(2)
-        self.processes = []
+    """They stop when `stack` ends."""
 
-    def start(self, *command):
-        log = open(os.path.join(self.root, f"{len(self.processes)}.log"), "wb")
-        self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
-        return self.processes[-1]
-
-    def start_all(self):
-        base = self.free_base()
-        self.start(f"{BIN}/carillon", "local", "--nodes", "3", "--data",
-                                os.path.join(self.root, "nodes"), "--base-port", str(base))
-        self.await_true(lambda: "ready;" in self.log(0), "three nodes")
-        self.start(
-            f"{BIN}/carillon-collector", "--endpoint", f"127.0.0.1:{base}", "--http",
-            f"127.0.0.1:{self.http_port}", "--spool", os.path.join(self.root, "spool"), "--open",
-            "demo")
-        self.await_true(lambda: self.get("/readyz") is not None, "the collector")
-        path = os.path.join(self.root, "nginx.conf")
+    def __init__(self, root, stack):
+        self.nginx_port, self.http_port = ports.free_port(), ports.free_port()
+        self.nodes = stack.enter_context(LocalCluster(os.path.join(root, "nodes")))
+        self.collector = stack.enter_context(Collector(
+            os.path.join(root, "spool"), self.nodes.grpc, "--open", "demo",
+            listen=f"127.0.0.1:{self.http_port}"))
+        path, log = os.path.join(root, "nginx.conf"), os.path.join(root, "nginx.log")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(NGINX.format(root=self.root, port=self.nginx_port))
-        self.start("nginx", "-c", path, "-e", os.path.join(self.root, "nginx.log"))
-        self.await_true(lambda: self.listens(self.nginx_port), "nginx")
-
-    def free_base(self):
-        """Of six ports in a row that are free, below those of outgoing connections."""
-        for base in range(17000 + os.getpid() % 1000 * 8, 32000, 8):
-            try:
-                for port in range(base, base + 6):
-                    with socket.socket() as one:
-                        one.bind(("127.0.0.1", port))
-                return base
-            except OSError:
-                continue
-        raise RuntimeError("no free ports")
-
-    @staticmethod
-    def listens(port):
-        with socket.socket() as one:
-            return one.connect_ex(("127.0.0.1", port)) == 0
-
-    def log(self, number):
-        with open(os.path.join(self.root, f"{number}.log"), encoding="utf-8") as file:
-            return file.read()
-
-    def await_true(self, condition, what):
-        deadline = time.monotonic() + 30
-        while not condition():
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"not within 30 s: {what}")
-            time.sleep(0.1)
-
-    def get(self, path):
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.http_port}{path}",
-                                        timeout=5) as answer:
-                return answer.read().decode()
-        except OSError:
-            return None
-
-    def metric(self, name):
-        found = re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", self.get("/metrics") or "", re.M)
-        return sum(float(one) for one in found)
-
-    def stop(self):
-        for process in reversed(self.processes):
-            process.terminate()
-        for process in self.processes:
-            try:
-                process.wait(20)
-            except subprocess.TimeoutExpired:
-                process.kill()
+            file.write(NGINX.format(root=root, port=self.nginx_port))
+        nginx = stack.enter_context(Process(["nginx", "-c", path, "-e", log], log))
+        waiting.wait_until(lambda: ports.is_listening(self.nginx_port), nginx.log)
 
 
 def wrk(port, script, connections, seconds, **environment):
@@ -166,9 +81,9 @@ def compare(servers, connections, arguments):
     ratios, rates, theirs, p99 = [], [], [], []
     for _ in range(arguments.runs):
         nginx, _ = wrk(servers.nginx_port, "one_event.lua", connections, arguments.seconds)
-        began = cpu_seconds("carillon-collector", servers.root)
+        began = servers.collector.cpu_seconds()
         rate, late = wrk(servers.http_port, "one_event.lua", connections, arguments.seconds)
-        used = cpu_seconds("carillon-collector", servers.root) - began
+        used = servers.collector.cpu_seconds() - began
         ratios.append(rate / nginx)
         rates.append(rate)
         theirs.append(nginx)
@@ -192,15 +107,15 @@ def pace(servers, at_most, seconds):
 
 
 def store(servers, seconds):
-    before = servers.metric("carillon_collector_events_committed_total")
+    before = servers.collector.metric("events_committed_total")
     began = time.monotonic()
-    cpu = [cpu_seconds("carillon-collector", servers.root), cpu_seconds("carillond", servers.root)]
+    cpu = [servers.collector.cpu_seconds(), servers.nodes.cpu_seconds()]
     rate, p99 = wrk(servers.http_port, "hundred_events.lua", 32, seconds)
     accepted = time.monotonic() - began
-    backlog = servers.metric("carillon_collector_spool_bytes")
-    lag = servers.metric("carillon_collector_lag_seconds")
-    stored = servers.metric("carillon_collector_events_committed_total") - before
-    cpu = [cpu_seconds("carillon-collector", servers.root) - cpu[0], cpu_seconds("carillond", servers.root) - cpu[1]]
+    backlog = servers.collector.metric("spool_bytes")
+    lag = servers.collector.metric("lag_seconds")
+    stored = servers.collector.metric("events_committed_total") - before
+    cpu = [servers.collector.cpu_seconds() - cpu[0], servers.nodes.cpu_seconds() - cpu[1]]
     return {"seconds": accepted, "accepted_events_per_second": rate * EVENTS_A_REQUEST,
             "stored_events_per_second": stored / accepted, "p99_ms": p99, "spool_bytes": backlog,
             "lag_seconds": lag, "collector_cpu_seconds": cpu[0], "nodes_cpu_seconds": cpu[1]}
@@ -220,11 +135,10 @@ def main():
     for program in ("wrk", "nginx"):
         if shutil.which(program) is None:
             sys.exit(f"{program} is not installed: apt-get install wrk nginx-light")
-    root = tempfile.mkdtemp(prefix="carillon-collector-bench.", dir=arguments.dir)
-    servers = Servers(root)
     touch_memory(arguments.touch_memory)
-    try:
-        servers.start_all()
+    with contextlib.ExitStack() as stack:
+        servers = Servers(stack.enter_context(tempfile.TemporaryDirectory(
+            prefix="carillon-collector-bench.", dir=arguments.dir)), stack)
         report = {"one_event_a_request": [
             compare(servers, int(count), arguments) for count in arguments.connections.split(",")]}
         most = max(one["requests_per_second"] for one in report["one_event_a_request"])
@@ -232,9 +146,6 @@ def main():
         if arguments.stored_seconds:
             time.sleep(3)
             report["hundred_events_a_request"] = store(servers, arguments.stored_seconds)
-    finally:
-        servers.stop()
-        shutil.rmtree(root, ignore_errors=True)
     if arguments.format == "json":
         return print(json.dumps(report, indent=2))
     for one in report["one_event_a_request"]:

@@ -10,7 +10,6 @@ is on PATH. Then writes are timed while columns are made, and while they are not
 
 import argparse
 import glob
-import http.client
 import json
 import os
 import random
@@ -21,10 +20,12 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import IO, Any
+from typing import Any
 
-BIN = os.path.abspath(os.environ.get("CARILLON_BIN", "build/release/bin"))
-TICKS = os.sysconf("SC_CLK_TCK")
+from harness.node import Node
+from harness.programs import CLI
+from harness.waiting import wait_until
+
 HOUR = 3600
 RATE = 579  # events a second
 WANTED = "feedfacefeedface"
@@ -41,52 +42,32 @@ QUESTIONS = {
 Answers = dict[tuple[str, int], list[Any]]  # by question and run
 
 
-class Node:
+def start(folder: str, percent: int) -> Node:
     """With the data of `folder`, and so many percent of the disks for columns."""
+    return Node(f"{folder}/data", f"columns_percent = {percent}\n")
 
-    def __init__(self, folder: str, percent: int):
-        with open(f"{folder}/node.toml", "w", encoding="utf-8") as file:
-            file.write(f"columns_percent = {percent}\n")
-        self.log = open(f"{folder}/node.log", "ab")
-        self.process = subprocess.Popen(
-            [f"{BIN}/carillond", "--config", f"{folder}/node.toml", "--data", f"{folder}/data",
-             "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"],
-            stdout=subprocess.PIPE, stderr=self.log, text=True)
-        assert self.process.stdout is not None
-        lines = iter(self.process.stdout.readline, "ready\n")
-        self.addresses = dict(line.strip().split(maxsplit=1) for line in lines)
 
-    def __enter__(self) -> "Node":
-        return self
+def query(node: Node, sql: str) -> dict[str, Any]:
+    with node.client() as client:
+        client.connection.timeout = 600
+        answer = client.request("POST", "/v1/query", json.dumps({"sql": sql}))
+    if answer.status != 200:
+        raise SystemExit(str(answer))
+    return answer.json()
 
-    def __exit__(self, *_: object) -> None:
-        self.process.terminate()
-        self.process.wait()
-        self.log.close()
 
-    def cpu(self) -> float:
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as file:
-            fields = file.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / TICKS
+def ask(node: Node, sql: str) -> tuple[list[Any], float, float]:
+    """Rows, seconds of the processors, and on the clock."""
+    began, before = time.monotonic(), node.cpu_seconds()
+    rows = query(node, sql)["rows"]
+    return sorted(rows), node.cpu_seconds() - before, time.monotonic() - began
 
-    def request(self, method: str, path: str, body: str | None = None) -> dict[str, Any]:
-        connection = http.client.HTTPConnection(self.addresses["http"], timeout=600)
-        connection.request(method, path, body)
-        answer: dict[str, Any] = json.loads(connection.getresponse().read())
-        connection.close()
-        return answer
 
-    def ask(self, sql: str) -> tuple[list[Any], float, float]:
-        """Rows, seconds of the processors, and on the clock."""
-        began, before = time.monotonic(), self.cpu()
-        answer = self.request("POST", "/v1/query", json.dumps({"sql": sql}))
-        if "rows" not in answer:
-            raise SystemExit(str(answer))
-        return sorted(answer["rows"]), self.cpu() - before, time.monotonic() - began
-
-    def load(self, source: IO[bytes]) -> None:
-        subprocess.run([f"{BIN}/carillon", "--endpoint", self.addresses["grpc"], "load", "-"],
-                       stdin=source, check=True, stdout=subprocess.DEVNULL)
+def load(node: Node, path: str) -> None:
+    """From standard input, because `carillon load` stores a named file only once."""
+    with open(path, "rb") as source:
+        subprocess.run([CLI, "--endpoint", node.grpc, "load", "-"], stdin=source, check=True,
+                       stdout=subprocess.DEVNULL)
 
 
 def write_events(path: str, first: int, seconds: int, events: int) -> None:
@@ -107,10 +88,10 @@ def write_events(path: str, first: int, seconds: int, events: int) -> None:
 
 def await_columns(node: Node, folder: str, hours: int) -> float:
     """The processors' seconds for all of them."""
-    before = node.cpu()
-    while len(glob.glob(f"{folder}/data/columns/events-*.columns")) < hours:
-        time.sleep(0.5)
-    return node.cpu() - before
+    before = node.cpu_seconds()
+    wait_until(lambda: len(glob.glob(f"{folder}/data/columns/events-*.columns")) >= hours,
+               "the columns are made", hours * HOUR)
+    return node.cpu_seconds() - before
 
 
 def ask_all(node: Node, first: int, runs: int, answers: Answers) -> dict[str, tuple[float, float]]:
@@ -120,7 +101,7 @@ def ask_all(node: Node, first: int, runs: int, answers: Answers) -> dict[str, tu
     for name, sql in QUESTIONS.items():
         costs: list[tuple[float, float]] = []
         for run in range(runs):
-            rows, cpu, clock = node.ask(sql.format(f"epoch >= {first} AND", 500 - run))
+            rows, cpu, clock = ask(node, sql.format(f"epoch >= {first} AND", 500 - run))
             costs.append((cpu, clock))
             if answers.setdefault((name, run), rows) != rows:
                 raise SystemExit(f"{name}: {rows} instead of {answers[name, run]}")
@@ -139,10 +120,10 @@ def ask_duckdb(path: str, folder: str, runs: int) -> dict[str, float]:
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     run(f"CREATE TABLE events AS SELECT * FROM read_ndjson('{path}')")
     idle = statistics.median(run("SELECT 1") for _ in range(runs))
-    ask = {name: sql.replace("percentile_cont(0.99) WITHIN GROUP (ORDER BY ms)",
-                             "quantile_cont(ms, 0.99)") for name, sql in QUESTIONS.items()}
+    asked = {name: sql.replace("percentile_cont(0.99) WITHIN GROUP (ORDER BY ms)",
+                               "quantile_cont(ms, 0.99)") for name, sql in QUESTIONS.items()}
     return {name: statistics.median(run(sql.format("", 500 - i)) for i in range(runs)) - idle
-            for name, sql in ask.items()}
+            for name, sql in asked.items()}
 
 
 def time_writes(folder: str, runs: int) -> list[float]:
@@ -153,10 +134,10 @@ def time_writes(folder: str, runs: int) -> list[float]:
         shutil.rmtree(f"{folder}/data/columns", ignore_errors=True)
         times = {}
         for percent in (10, 0) if run % 2 else (0, 10):
-            with Node(folder, percent) as node, open(f"{folder}/new.ndjson", "rb") as source:
+            with start(folder, percent) as node:
                 time.sleep(10)  # by then they are being made
                 began = time.monotonic()
-                node.load(source)
+                load(node, f"{folder}/new.ndjson")
                 times[percent] = time.monotonic() - began
         ratios.append(times[10] / times[0])
     return ratios
@@ -176,12 +157,12 @@ def main() -> int:
         path = f"{folder}/events.ndjson"
         write_events(path, first, seconds, events)
         answers: Answers = {}
-        with Node(folder, 0) as node, open(path, "rb") as source:
-            node.load(source)
-            count = json.dumps({"sql": f"SELECT count(n) FROM events WHERE epoch >= {first}"})
-            value_bytes = node.request("POST", "/v1/query", count)["read"]["value_bytes"]
+        with start(folder, 0) as node:
+            load(node, path)
+            count = f"SELECT count(n) FROM events WHERE epoch >= {first}"
+            value_bytes = query(node, count)["read"]["value_bytes"]
             by_events = ask_all(node, first, options.runs, answers)
-        with Node(folder, 10) as node:
+        with start(folder, 10) as node:
             making = await_columns(node, folder, options.hours)
             by_columns = ask_all(node, first, options.runs, answers)
         files = glob.glob(f"{folder}/data/columns/*.columns")

@@ -16,9 +16,9 @@ import threading
 import time
 
 import aims
-from aims import BIN
+from harness.node import LocalCluster
+from harness.programs import CLI
 
-TICKS = os.sysconf("SC_CLK_TCK")
 GB = 1e9
 
 
@@ -39,23 +39,11 @@ class Sink(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def cpu_of_children(parent: "subprocess.Popen[bytes]") -> float:
-    """CPU seconds of the nodes that `carillon local` has started."""
-    with open(f"/proc/{parent.pid}/task/{parent.pid}/children", encoding="utf-8") as file:
-        children = file.read().split()
-    total = 0
-    for child in children:
-        with open(f"/proc/{child}/stat", encoding="utf-8") as file:
-            fields = file.read().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / TICKS
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--loads", type=int, default=8)
     parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--port", type=int, default=17600)
+    parser.add_argument("--port", type=int, help="by default a free one")
     options = parser.parse_args()
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink)
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -63,34 +51,30 @@ def main() -> int:
                    "AWS_ENDPOINT_URL": f"http://127.0.0.1:{server.server_port}",
                    "no_proxy": "127.0.0.1"}
     with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-        nodes, endpoint = aims.serve(f"{folder}/data", options.port)
-        carillon = [f"{BIN}/carillon", "--endpoint", endpoint]
-        try:
+        with LocalCluster(f"{folder}/data", options.port) as nodes:
+            carillon = [CLI, "--endpoint", nodes.grpc]
             events = f"{folder}/events.ndjson"
             aims.EVENTS = 500_000
             aims.write_events(events)
-            before = cpu_of_children(nodes)
+            before = nodes.cpu_seconds()
             for _ in range(options.loads):  # shifted events are stored again each time
                 subprocess.run([*carillon, "load", "--shift-to", "now", events], check=True,
                                stderr=subprocess.DEVNULL)
-            written = cpu_of_children(nodes) - before
+            written = nodes.cpu_seconds() - before
             size = os.path.getsize(events) * options.loads / GB
             for number in range(options.runs):
-                before = cpu_of_children(nodes)
+                before = nodes.cpu_seconds()
                 began = time.monotonic()
                 with subprocess.Popen([*carillon, "export", f"s3://sink/{number}", "--from", "-1d"],
                                       env=environment) as export:
                     _, _, usage = os.wait4(export.pid, 0)
                 seconds = time.monotonic() - began
-                served = cpu_of_children(nodes) - before
+                served = nodes.cpu_seconds() - before
                 print(f"{size:.2f} GB of events: {1000 * size / seconds:.0f} MB/s, "
                       f"{(usage.ru_utime + usage.ru_stime) / size:.2f} CPU s/GB of the export, "
                       f"{served / size:.2f} of the nodes; storing them took these "
                       f"{written / size:.2f}")
-        finally:
-            nodes.terminate()
-            nodes.wait()
-            server.shutdown()
+    server.shutdown()
     return 0
 
 

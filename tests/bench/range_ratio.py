@@ -17,7 +17,8 @@ import tempfile
 import time
 
 import aims
-from aims import BIN
+from harness.node import Node
+from harness.programs import BINARIES, CLI
 
 PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "range_program")
 EVENTS, LOADS = 1_000_000, 5
@@ -26,7 +27,8 @@ EVENTS, LOADS = 1_000_000, 5
 def build(folder: str) -> str:
     """The program, against what is installed in `folder`."""
     made = f"{folder}/build"
-    for arguments in (["--install", os.path.dirname(BIN), "--component", "dev", "--prefix", folder],
+    ours = os.path.dirname(BINARIES)
+    for arguments in (["--install", ours, "--component", "dev", "--prefix", folder],
                       ["-S", PROGRAM, "-B", made, f"-DCMAKE_PREFIX_PATH={folder}"],
                       ["--build", made]):
         subprocess.run(["cmake", *arguments], check=True, stdout=subprocess.DEVNULL)
@@ -51,20 +53,12 @@ def main() -> int:
         program = build(folder)
         aims.EVENTS = EVENTS // LOADS
         aims.write_events(f"{folder}/events.ndjson")
-        serve = [f"{BIN}/carillond", "--data", f"{folder}/data", "--listen", "127.0.0.1:0",
-                 "--http", "127.0.0.1:0"]
-        with subprocess.Popen(serve, stdout=subprocess.PIPE, text=True) as node:
-            try:
-                lines = iter(node.stdout.readline, "ready\n")
-                endpoint = dict(line.split(maxsplit=1) for line in lines)["grpc"].strip()
-                ours = [f"{BIN}/carillon", "--endpoint", endpoint]
-                for _ in range(LOADS):  # shifted events are stored again each time
-                    subprocess.run([*ours, "load", "--shift-to", "now", f"{folder}/events.ndjson"],
-                                   check=True, stdout=subprocess.DEVNULL)
-                pairs = [(measure(program, endpoint), measure(*ours, "read", "--from", "-1d"))
-                         for _ in range(options.runs + 1)][1:]  # the first one warms up
-            finally:
-                node.terminate()
+        with Node(f"{folder}/data") as node:
+            for _ in range(LOADS):  # shifted events are stored again each time
+                node.output("load", "--shift-to", "now", f"{folder}/events.ndjson")
+            pairs = [(measure(program, node.grpc),
+                      measure(CLI, "--endpoint", node.grpc, "read", "--from", "-1d"))
+                     for _ in range(options.runs + 1)][1:]  # the first one warms up
     for place, what in enumerate(("time", "CPU time")):
         ratios = [theirs[place] / own[place] for theirs, own in pairs]
         print(f"{what}: {statistics.median(ratios):.2f} of that of `carillon read`, "

@@ -14,6 +14,7 @@ Everything runs on loopback, under a temporary directory of --dir, and is stoppe
 """
 
 import argparse
+import contextlib
 import glob
 import http.client
 import http.server
@@ -22,75 +23,38 @@ import os
 import pickle
 import random
 import shutil
-import signal
 import socket
 import statistics
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
 import time
 
-BIN = os.path.abspath(os.environ.get("CARILLON_BIN", "build/release/bin"))
+from harness import ports, waiting
+from harness.collector import Collector
+from harness.node import Node
+from harness.process import Process
+from harness.programs import CLI
+
 DAY = 86_400
 PATIENCE = 30
 VIEW = ("SELECT date_bin('1 s', time) AS t, page, count(*) AS n, avg(ms) AS ms FROM events "
         "GROUP BY t, page")
 
 
-class Programs:
-    """Those that were started, with their first lines: "http 127.0.0.1:7481"."""
+class Programs(contextlib.ExitStack):
+    """The programs of one measurement. They stop when its `with` block ends."""
 
     def __init__(self, root):
+        super().__init__()
         self.root = root
-        self.running = []
-        self.nodes = 0
 
-    def start(self, *command, name="program", awaits="ready"):
-        with open(os.path.join(self.root, f"{name}.log"), "ab") as log:
-            process = subprocess.Popen(
-                [str(part) for part in command], stdout=subprocess.PIPE, stderr=log, cwd=self.root
-            )
-        self.running.append(process)
-        addresses = {}
-        while awaits:
-            line = process.stdout.readline().decode()
-            if not line:
-                raise SystemExit(f"{name} did not start: {self.root}/{name}.log")
-            word, _, rest = line.strip().partition(" ")
-            addresses[word] = rest
-            if word == awaits:
-                break
-        return process, addresses
+    def start(self, name, *command):
+        self.enter_context(Process(command, f"{self.root}/{name}.log", cwd=self.root))
 
-    def node(self):
-        self.nodes += 1
-        process, addresses = self.start(
-            f"{BIN}/carillond",
-            "--data",
-            f"{self.root}/data{self.nodes}",
-            "--listen",
-            "127.0.0.1:0",
-            "--http",
-            "127.0.0.1:0",
-            name="node",
-        )
-        return process, addresses["grpc"], addresses["http"]
-
-    def stop(self):
-        for process in reversed(self.running):
-            process.send_signal(signal.SIGTERM)
-            try:
-                process.wait(PATIENCE)
-            except subprocess.TimeoutExpired:
-                process.kill()
-        self.running = []
-
-
-def cli(grpc, *arguments, **options):
-    command = [f"{BIN}/carillon", "--endpoint", grpc, *map(str, arguments)]
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, **options).stdout
+    def node(self, name="data"):
+        return self.enter_context(Node(f"{self.root}/{name}"))
 
 
 class Questions:
@@ -242,17 +206,11 @@ def listen_as_hook(probes):
     return server
 
 
-def free_port():
-    with socket.socket() as one:
-        one.bind(("127.0.0.1", 0))
-        return one.getsockname()[1]
-
-
 def start_carbon(programs):
     program = shutil.which("carbon-cache")
     if program is None:
         raise SystemExit("no carbon-cache: apt-get install graphite-carbon")
-    lines, pickles, queries = free_port(), free_port(), free_port()
+    lines, pickles, queries = (ports.free_port() for _ in range(3))
     root = programs.root
     with open(f"{root}/carbon.conf", "w", encoding="utf-8") as file:
         # What comes stays in the cache, which is asked.
@@ -275,58 +233,29 @@ CACHE_QUERY_PORT = {queries}
 """)
     with open(f"{root}/storage-schemas.conf", "w", encoding="utf-8") as file:
         file.write("[all]\npattern = .*\nretentions = 1s:1h\n")
-    programs.start(
-        program, f"--config={root}/carbon.conf", "--nodaemon", "start", name="carbon", awaits=None
-    )
-    for _ in range(100):
-        try:
-            socket.create_connection(("127.0.0.1", queries)).close()
-            return pickles, queries
-        except ConnectionRefusedError:
-            time.sleep(0.1)
-    raise SystemExit("carbon does not listen")
+    programs.start("carbon", program, f"--config={root}/carbon.conf", "--nodaemon", "start")
+    waiting.wait_until(lambda: ports.is_listening(queries), "carbon listens")
+    return pickles, queries
 
 
 def measure_delay(programs, options):
-    _, grpc, web = programs.node()
-    _, collector = programs.start(
-        f"{BIN}/carillon-collector",
-        "--endpoint",
-        grpc,
-        "--http",
-        "127.0.0.1:0",
-        "--spool",
-        f"{programs.root}/spool",
-        "--open",
-        "bench",
-        name="collector",
-    )
+    node = programs.node()
+    collector = programs.enter_context(
+        Collector(f"{programs.root}/spool", node.grpc, "--open", "bench"))
     probes = Probes()
     hook = listen_as_hook(probes)
     pickles, queries = start_carbon(programs)
-    cli(grpc, "view", "create", "pages", VIEW)
-    cli(grpc, "hook", "create", "bench", f"http://127.0.0.1:{hook.server_port}/", "--events")
-    programs.start(
-        f"{BIN}/carillon",
-        "--endpoint",
-        grpc,
-        "graphite",
-        "pages",
-        f"127.0.0.1:{pickles}",
-        "--pickle",
-        "--last",
-        "30s",
-        "--names",
-        "bench.{page}.{column}",
-        name="graphite",
-        awaits=None,
-    )
+    node.output("view", "create", "pages", VIEW)
+    node.output("hook", "create", "bench", f"http://127.0.0.1:{hook.server_port}/", "--events")
+    programs.start("graphite", CLI, "--endpoint", node.grpc, "graphite", "pages",
+                   f"127.0.0.1:{pickles}", "--pickle", "--last", "30s",
+                   "--names", "bench.{page}.{column}")
     begins = time.monotonic()
     ends = begins + options.seconds
     senders = 3
-    work = [(post_all, collector["http"], options.rate, ends, senders)] * senders + [
-        (post_probes, collector["http"], probes, ends),
-        (ask_view, web, probes, ends + 10),
+    work = [(post_all, collector.http, options.rate, ends, senders)] * senders + [
+        (post_probes, collector.http, probes, ends),
+        (ask_view, node.http, probes, ends + 10),
         (ask_carbon, queries, probes, ends + 10),
     ]
     threads = [threading.Thread(target=act, args=arguments) for act, *arguments in work]
@@ -334,7 +263,7 @@ def measure_delay(programs, options):
         thread.start()
     for thread in threads:
         thread.join()
-    count = Questions(web).ask("SELECT count(*) FROM events WHERE time > '-1h'")[0][0]
+    count = Questions(node.http).ask("SELECT count(*) FROM events WHERE time > '-1h'")[0][0]
     print(f"delay    {count / options.seconds:,.0f} events a second for {options.seconds} s")
     probes.tell()
 
@@ -389,22 +318,22 @@ def measure_write(programs, options):
     write_events(path, int(time.time()), a_second, 1)
     with open(path, "rb") as file:
         events = file.read()
-    nodes = [programs.node() for _ in range(2)]
-    for _, grpc, _ in nodes:
-        cli(grpc, "bucket", "set", "events", "--max-chunk-bytes", 100_000)
-    cli(nodes[1][1], "view", "create", "pages", VIEW)
+    nodes = [programs.node(name) for name in ("plain", "viewed")]
+    for node in nodes:
+        node.output("bucket", "set", "events", "--max-chunk-bytes", 100_000)
+    nodes[1].output("view", "create", "pages", VIEW)
     time.sleep(5)  # the node hears of the view
-    await_idle(nodes[1][0])  # and keeps its empty past
-    before = [cpu_seconds(process) for process, _, _ in nodes]
+    await_idle(nodes[1].process)  # and keeps its empty past
+    before = [cpu_seconds(node.process) for node in nodes]
     for turn in range(options.seconds):
-        for _, grpc, _ in nodes if turn % 2 else reversed(nodes):
-            cli(grpc, "load", "--time", "now", "-", input=events, stderr=subprocess.DEVNULL)
+        for node in nodes if turn % 2 else reversed(nodes):
+            node.output("load", "--time", "now", "-", stdin=events)
         time.sleep(1 - time.time() % 1)
     time.sleep(10)  # the view has grouped them all
     millions = options.seconds * a_second / 1e6
     (plain, _), (serving, grouping) = (
-        [(end - start) / millions for start, end in zip(was, cpu_seconds(process))]
-        for was, (process, _, _) in zip(before, nodes))
+        [(end - start) / millions for start, end in zip(was, cpu_seconds(node.process))]
+        for was, node in zip(before, nodes))
     print(f"write    CPU s a million events: {plain:.3f} without a view, {serving:.3f} with one "
           f"({serving / plain:.2f} times); {grouping:.3f} to group them, when a core is free")
 
@@ -413,15 +342,14 @@ def measure_write(programs, options):
 
 
 def measure_report(programs, options):
-    process, grpc, web = programs.node()
-    cli(grpc, "bucket", "set", "events", "--ttl", "60d", "--yes")
+    node = programs.node()
+    node.output("bucket", "set", "events", "--ttl", "60d", "--yes")
     path = f"{programs.root}/events"
     days = 31
     write_events(path, int(time.time()) - days * DAY, options.events, days * DAY, step=1200)
-    cli(grpc, "load", path)
+    node.output("load", path)
     began = time.monotonic()
-    cli(
-        grpc,
+    node.output(
         "view",
         "create",
         "customers",
@@ -429,7 +357,7 @@ def measure_report(programs, options):
         "AS visitors, percentile_cont(0.99) WITHIN GROUP (ORDER BY ms) AS p99 FROM events "
         "GROUP BY 1, 2",
     )
-    questions = Questions(web)
+    questions = Questions(node.http)
     while True:
         plan = questions.ask("EXPLAIN SELECT * FROM customers WHERE day > '-30d'")
         kept = sum(int(row[0].split()[0]) for row in plan if "are kept" in row[0])
@@ -441,7 +369,7 @@ def measure_report(programs, options):
         f"report   {options.events:,} events of {days} days: {kept} hours and days are kept "
         f"after {time.monotonic() - began:.0f} s"
     )
-    await_idle(process)  # it also keeps the empty hours before
+    await_idle(node.process)  # it also keeps the empty hours before
     recent = "FROM customers WHERE day > '-30d'"
     for name, sql in (
         ("nothing", "SELECT {}"),  # what any question takes
@@ -481,11 +409,8 @@ def main():
         if options.parts and name not in options.parts:
             continue
         with tempfile.TemporaryDirectory(prefix="carillon-answers.", dir=options.dir) as root:
-            programs = Programs(root)
-            try:
+            with Programs(root) as programs:
                 measure(programs, options)
-            finally:
-                programs.stop()
 
 
 if __name__ == "__main__":

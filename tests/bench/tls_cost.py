@@ -10,33 +10,17 @@ import argparse
 import json
 import os
 import statistics
-import subprocess
 import sys
 import tempfile
 
-from aims import BIN
-
-CLI = os.path.join(BIN, "carillon")
-
-
-class Node:
-    def __init__(self, root: str, name: str, *arguments: str) -> None:
-        self.process = subprocess.Popen(
-            [os.path.join(BIN, "carillond"), "--data", os.path.join(root, name), "--http", "",
-             "--listen", "127.0.0.1:0", *arguments],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        assert self.process.stdout is not None
-        said = dict(line.strip().partition(" ")[::2]
-                    for line in iter(self.process.stdout.readline, "ready\n") if line)
-        self.address = said["grpc"]
+from harness.node import Node
+from harness.programs import cli_output
 
 
 def measure(node: Node, workload: str, seconds: int, *arguments: str) -> float:
     """CPU seconds a GB of both ends."""
-    said = subprocess.run(
-        [CLI, "--endpoint", node.address, "--format", "json", *arguments, "bench", workload,
-         "--n-val", "1", "--seconds", str(seconds)], check=True, capture_output=True, text=True)
-    run = json.loads(said.stdout)
+    run = json.loads(node.output("--format", "json", *arguments, "bench", workload,
+                                 "--n-val", 1, "--seconds", seconds))
     return float(run["server_cpu_seconds_per_gb"]) + float(run["client_cpu_seconds_per_gb"])
 
 
@@ -48,10 +32,10 @@ def main() -> int:
     with tempfile.TemporaryDirectory(dir="/var/tmp") as root:
         certs = os.path.join(root, "certs")
         for order in (["init"], ["node", "n1", "--host", "127.0.0.1"]):
-            subprocess.run([CLI, "certs", *order, "--dir", certs], check=True, capture_output=True)
-        plain = Node(root, "plain")
-        encrypted = Node(root, "tls", "--certs", os.path.join(certs, "n1"))
-        try:
+            cli_output("certs", *order, "--dir", certs)
+        with (Node(f"{root}/plain", http_listen="") as plain,
+              Node(f"{root}/tls", http_listen="",
+                   arguments=["--certs", os.path.join(certs, "n1")]) as encrypted):
             for workload in ("put", "get"):
                 costs: "dict[str, list[float]]" = {"without": [], "with": []}
                 for _ in range(options.runs):
@@ -62,10 +46,6 @@ def main() -> int:
                 before, tls = (statistics.median(costs[way]) for way in ("without", "with"))
                 print(f"{workload}: {before:.2f} CPU s/GB without TLS, {tls:.2f} with it: "
                       f"{tls - before:+.2f}, ratio {tls / before:.2f}", flush=True)
-        finally:
-            for node in (plain, encrypted):
-                node.process.terminate()
-                node.process.wait()
     return 0
 
 
