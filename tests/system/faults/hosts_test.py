@@ -1,5 +1,5 @@
-"""Hosts become a ring as docs/operating/CLUSTER.md tells it, and as compose.yaml does: each host is a network
-namespace."""
+"""Sets up a cluster by the commands of docs/operating/CLUSTER.md, and by those of compose.yaml.
+Each host is a network namespace."""
 
 import os
 import re
@@ -17,9 +17,9 @@ MOST_COMMANDS = 9
 
 
 def commands():
-    """Of the block that begins with certificates, with the addresses of the namespaces."""
+    """The commands of the section "Three machines", with the addresses of the namespaces."""
     with open(PAGE, encoding="utf-8") as file:
-        block = re.search(r"```sh\n(carillon certs init.*?)```", file.read(), re.DOTALL)[1]
+        block = re.search(r"## Three machines.*?```sh\n(.*?)```", file.read(), re.DOTALL)[1]
     lines = [line.partition("#")[0].strip() for line in block.splitlines()]
     return [line.replace("10.0.0.", namespaces.PREFIX) for line in lines if line]
 
