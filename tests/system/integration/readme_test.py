@@ -1,8 +1,7 @@
-"""What README and SENDING tell a newcomer to type, typed.
+"""Types the commands of the tutorial, SENDING, and READING into a shell, as they are printed.
 
-Blocks marked `sh` are commands; a block without a mark is what they print. Examples run as they
-stand, in a folder that looks like a built checkout. There the programs listen on free ports instead
-of their defaults.
+A block marked `sh` holds commands, and an unmarked block after it shows their output. The shell
+runs in a directory that looks like a built checkout, where free ports replace the default ones.
 """
 
 import json
@@ -15,12 +14,24 @@ import unittest
 
 from harness import support
 
-BUILT_BY = ("tools/setup", "cmake ")  # whoever runs this test has done that
-TEMPORARY = "/tmp/"
-SCRIPT_SECONDS = 90
+TUTORIAL = "docs/TUTORIAL.md"
+SENDING = "docs/using/SENDING.md"
+READING = "docs/using/READING.md"
+BUILD = "tools/setup"  # starts the one block that is not typed: the programs are built already
+PORTS = (*range(7480, 7488), 7490)
+SERVER = re.compile(r"^(?:carillond|carillon-collector) ", re.MULTILINE)
+TYPED = "-- typed"
 GO_BUILD_SECONDS = 200
 
-# After the function `events` of READING.
+# Output that differs from run to run.
+VARYING = re.compile(r"""
+    \d{4}-\d\d-\d\dT[\d:]+Z    # a time
+  | [\d.]+\ [KMGT]?B\b         # a size
+  | \d{4,}(\.\d+)?             # an epoch, a chunk number, or a port
+  | ^[A-Z](?=\ )               # a node's letter, which depends on who joined first
+""", re.VERBOSE)
+
+# Follows the function `events` of READING.
 PRINT_ALL = """
 import json
 node = "127.0.0.1:7481"
@@ -32,10 +43,25 @@ for key in [key for second in seconds for key in second["keys"]]:
 """
 
 
-def blocks(mark, page="README.md"):
+def all_blocks(page):
     with open(os.path.join(support.REPOSITORY, page), encoding="utf-8") as file:
-        found = re.findall(r"^```(\w*)\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
-    return [text for kind, text in found if kind == mark]
+        return re.findall(r"^```(\w*)\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
+
+
+def blocks(page, language, containing=""):
+    return [text for mark, text in all_blocks(page) if mark == language and containing in text]
+
+
+def tutorial_steps():
+    """Pairs of commands and the output that the tutorial shows for them, which may be empty."""
+    found = all_blocks(TUTORIAL)
+    for (mark, text), (next_mark, next_text) in zip(found, [*found[1:], ("sh", "")]):
+        if mark == "sh" and not text.startswith(BUILD):
+            yield text, "" if next_mark else next_text
+
+
+def stable(line):
+    return VARYING.sub("#", " ".join(line.split()))
 
 
 def free_ports(count):
@@ -53,54 +79,85 @@ def free_ports(count):
 class ReadmeTest(support.NodeTest):
     def setUp(self):
         super().setUp()
-        grpc, http, collector = free_ports(3)
-        self.ports = {"7480": grpc, "7481": http, "7490": collector}
-        self.endpoint = f"127.0.0.1:{grpc}"
-        self.bin = os.path.join(self.root, "build", "release", "bin")
-        os.makedirs(self.bin)
-        os.symlink(os.path.join(support.REPOSITORY, "tests"), os.path.join(self.root, "tests"))
+        self.ports = dict(zip(map(str, PORTS), map(str, free_ports(len(PORTS)))))
         self.add_program("carillon")
-        self.add_program("carillond", "--listen", self.endpoint, "--http", f"127.0.0.1:{http}")
-        self.add_program("carillon-collector", "--endpoint", self.endpoint,
-                         "--http", f"127.0.0.1:{collector}")
+        self.add_program("carillond", "--listen 127.0.0.1:7480 --http 127.0.0.1:7481")
+        self.add_program("carillon-collector", "--endpoint 127.0.0.1:7480 --http 127.0.0.1:7490")
+        self.stdout, self.stderr = (os.path.join(self.root, name) for name in ("out", "err"))
+        with open(self.stdout, "ab") as stdout, open(self.stderr, "ab") as stderr:
+            self.shell = subprocess.Popen(
+                ["bash", "-euo", "pipefail"], cwd=self.root, stdin=subprocess.PIPE, stdout=stdout,
+                stderr=stderr, text=True, preexec_fn=support.die_with_parent,
+                env=dict(os.environ, CARILLON_ENDPOINT=self.localize("127.0.0.1:7480")))
+        self.addCleanup(self.shell.communicate)
+        self.addCleanup(self.shell.kill)
 
-    def add_program(self, name, *arguments):
-        """One that ends with the shell that started it."""
-        path = os.path.join(self.bin, name)
-        command = " ".join([os.path.join(support.BINARIES, name), *arguments])
+    def add_program(self, name, addresses=""):
+        """The program dies with the shell, and gets `addresses` unless the command has its own."""
+        path = os.path.join(self.root, "build", "release", "bin", name)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        program = os.path.join(support.BINARIES, name)
         with open(path, "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {command} "$@"\n')
+            file.write(f"""#!/bin/sh
+case "$*" in *--listen*) ;; *) set -- {self.localize(addresses)} "$@" ;; esac
+exec setpriv --pdeathsig KILL {program} "$@"
+""")
         os.chmod(path, 0o755)
 
-    def as_here(self, commands):
-        for port, here in self.ports.items():
-            commands = re.sub(rf"\b{port}\b", str(here), commands)
-        return commands.replace(TEMPORARY, self.root + "/")
+    def localize(self, text):
+        """Replaces the manual's ports and /tmp by those of this test."""
+        text = re.sub(r"\b74\d\d\b", lambda port: self.ports[port.group()], text)
+        return text.replace("/tmp/", self.root + "/")
 
     def type(self, commands):
-        """The lines that they print. The first that fails ends them."""
-        done = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", self.as_here("\n".join(commands))], cwd=self.root,
-            env=dict(os.environ, CARILLON_ENDPOINT=self.endpoint), stdin=subprocess.DEVNULL,
-            capture_output=True, timeout=SCRIPT_SECONDS, preexec_fn=support.die_with_parent,
-            check=False)
-        return self.assert_done(done).stdout.decode().splitlines()
+        """Returns the lines printed until the commands have ended and their servers are ready."""
+        start = os.path.getsize(self.stdout)
+        self.shell.stdin.write(f"{self.localize(commands)}\necho; echo '{TYPED}'\n")
+        self.shell.stdin.flush()
 
-    def test_commands_work_as_they_stand_and_print_what_is_shown(self):
-        commands = [block for block in blocks("sh") if not block.startswith(BUILT_BY)]
-        self.assertGreater(len(commands), 1)
-        printed = self.type(commands)
-        for line in "".join(blocks("")).splitlines():
-            self.assertIn(line, printed)
-        self.assertTrue(any('"page":"/"' in line and '"_received"' in line for line in printed),
-                        "the collector's event was not read")
+        def printed():
+            with open(self.stdout, "rb") as file:
+                file.seek(start)
+                return file.read().decode().splitlines()
 
-    def test_what_the_build_is_told_is_there(self):
-        build = "".join(block for block in blocks("sh") if block.startswith(BUILT_BY))
-        self.assertTrue(os.access(os.path.join(support.REPOSITORY, "tools", "setup"), os.X_OK))
-        self.assertIn("--preset release", build)
-        for program in re.search(r"--target (.*)", build).group(1).split():
-            self.assertTrue(os.access(os.path.join(support.BINARIES, program), os.X_OK), program)
+        def has_ended():
+            if self.shell.poll() is not None:
+                with open(self.stderr, encoding="utf-8") as file:
+                    self.fail(f"{commands} failed: {file.read()[-2000:]}")
+            lines = printed()
+            return TYPED in lines and lines.count("ready") == len(SERVER.findall(commands))
+
+        self.wait_until(has_ended, commands)
+        return [line for line in printed() if line not in ("", TYPED)]
+
+    def start_as_in_the_tutorial(self, *words):
+        """Sets the path, and types the first block that contains each of the words."""
+        for word in ("export PATH", *words):
+            self.type(blocks(TUTORIAL, "sh", word)[0])
+
+    def assert_shown(self, shown, printed, commands):
+        """A line that ends with `...` needs only the same beginning."""
+        lines = [stable(line) for line in printed]
+        for line in map(stable, shown.splitlines()):
+            if line.endswith("..."):
+                found = any(one.startswith(line.removesuffix("...")) for one in [*lines, ""])
+            else:
+                found = line in lines
+            self.assertTrue(found, "\n".join([f"{commands}did not print: {line}", *printed]))
+
+    def test_the_tutorial_prints_what_it_shows(self):
+        steps = list(tutorial_steps())
+        self.assertGreater(len(steps), 10)
+        for commands, shown in steps:
+            self.assert_shown(shown, self.type(commands), commands)
+        self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
+
+    def test_the_scripts_that_a_newcomer_runs_exist(self):
+        commands = "".join(blocks("README.md", "sh") + blocks(TUTORIAL, "sh", BUILD))
+        scripts = re.findall(r"^tools/\w+", commands, re.MULTILINE)
+        self.assertEqual(scripts, ["tools/quickstart", "tools/test", "tools/setup"])
+        for script in scripts:
+            self.assertTrue(os.access(os.path.join(support.REPOSITORY, script), os.X_OK), script)
 
     def test_the_reference_is_what_the_programs_say(self):
         script = os.path.join(support.REPOSITORY, "tools", "dev", "reference.py")
@@ -112,39 +169,49 @@ class ReadmeTest(support.NodeTest):
         """The command that runs it. The first build compiles Go's library, which takes longer."""
         source = os.path.join(self.root, "order.go")
         with open(source, "w", encoding="utf-8") as file:
-            file.write(self.as_here(program))
+            file.write(self.localize(program))
         subprocess.run(["go", "build", "-o", "order", source], cwd=self.root, check=True,
                        env=dict(os.environ, CGO_ENABLED="0"), timeout=GO_BUILD_SECONDS)
-        return ["./order"]
+        return "./order"
 
     def test_examples_of_sending_store_their_events(self):
-        started = [block for block in blocks("sh") if not block.startswith(BUILT_BY)]
-        page = "docs/using/SENDING.md"
-        python, reader = blocks("python", page)
-        (script,) = blocks("js", page)
-        (program,) = blocks("go", page)
-        go = self.build_go(program) if shutil.which("go") else []
-        shops = 2 + len(go)
-        (chunk,) = [block for block in blocks("sh", page) if "/v1/chunks/" in block]
-        printed = self.type([*started, f"python3 - <<'END'\n{python}END",
-                             f"node --input-type=module - <<'END'\n{script}END", *go, chunk,
-                             f"until [ $(carillon read --type SHOP | wc -l) = {shops} ]",
-                             "do sleep 0.2; done",
-                             f"echo; echo shop; python3 - <<'END'\n{reader}END",
-                             "echo web; carillon read --type WEB"])
-        shop, web = printed.index("shop"), printed.index("web")
-        self.assertEqual(printed[shop + 1:web], ["12.5"] * shops,
-                         "of Python, JavaScript, and Go if it is installed")
-        users = [json.loads(line).get("user") for line in printed[web + 1:]]
-        self.assertEqual(users.count(7), 2, "README's event, and that of the chunk")
+        (curl,) = blocks(SENDING, "sh", "7490/v1/events")
+        python, reader = blocks(SENDING, "python")
+        (script,) = blocks(SENDING, "js")
+        (program,) = blocks(SENDING, "go")
+        senders = [f"python3 - <<'END'\n{python}END",
+                   f"node --input-type=module - <<'END'\n{script}END"]
+        if shutil.which("go"):
+            senders.append(self.build_go(program))
+        self.start_as_in_the_tutorial("carillond", "carillon-collector")
+        self.assertEqual(self.type(curl), blocks(SENDING, "")[0].splitlines())
+        for sender in senders:
+            self.type(sender)
+        self.wait_until(
+            lambda: self.type(f"python3 - <<'END'\n{reader}END") == ["12.5"] * len(senders),
+            "the events of Python, JavaScript, and Go if it is installed")
+
+    def test_example_of_sending_commits_a_chunk(self):
+        (commands,) = blocks(SENDING, "sh", "/v1/chunks/")
+        self.start_as_in_the_tutorial("carillond")
+        self.type(commands)
+        self.assertEqual(self.type("carillon read"), ['{"type":"WEB","user":7}'])
 
     @unittest.skipIf(not os.path.isdir("/usr/lib/python3/dist-packages/zstandard"),
                      "there is no python3-zstandard")
-    def test_example_of_reading_decodes_chunks(self):
-        (start, *_) = [block for block in blocks("sh") if not block.startswith(BUILT_BY)]
-        (python,) = blocks("python", "docs/using/READING.md")
-        printed = self.type([start, f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"])
-        self.assertEqual(printed.count('{"type":"WEB","user":7}'), 2, "of carillon and of Python")
+    def test_example_of_reading_decodes_chunks_with_and_without_a_dictionary(self):
+        (python,) = blocks(READING, "python")
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        sample = os.path.join(self.root, "sample.ndjson")
+        with open(sample, "w", encoding="utf-8") as file:
+            for number in range(3000):  # many small chunks of one type get a dictionary
+                event = {"timestamp": 1_700_000_000 + number // 12, "type": "API", "n": number,
+                         "path": f"/api/orders/{self.random.randrange(50)}", "method": "GET"}
+                file.write(json.dumps(event) + "\n")
+        self.type("carillon load --shift-to now sample.ndjson")
+        self.assertIn("dictionaries", "".join(self.type("carillon bucket list")))
+        self.assertEqual(self.type(f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"),
+                         self.type("carillon read"))
 
 
 if __name__ == "__main__":
