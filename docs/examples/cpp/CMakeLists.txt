@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 project(events CXX)
 
-# One of three: the package libcarillon-dev (or `cmake --install`), a folder, or a git URL.
-set(CARILLON "" CACHE STRING "empty, a folder with Carillon's source, or a git URL of it")
+# The client comes from libcarillon-dev (or `cmake --install`), a directory, or a git URL.
+set(CARILLON "" CACHE STRING "empty, a directory with Carillon's source, or its git URL")
 if(NOT CARILLON)
   find_package(Carillon REQUIRED)
 elseif(IS_DIRECTORY ${CARILLON})

@@ -14,7 +14,7 @@ namespace {
 Status Write(carillon::Client* client, Epoch now) {
   const auto writer = carillon::SecondWriter::Create(client, {.bucket = "events"});
   const Status added = writer->Add(now, "WEB", "example", R"({"type":"WEB","user":7})");
-  return added.ok() ? writer->Finish() : added;  // OK: it is on the disks of w homes
+  return added.ok() ? writer->Finish() : added;  // OK: the event is on disk at w replicas
 }
 
 Status Read(carillon::Client* client, Epoch now) {

@@ -1,5 +1,5 @@
 #!/usr/bin/perl
-# The same as anomalies.py, with what Perl brings along.
+# The same as anomalies.py, using only Perl's core modules.
 #
 #   ./anomalies.pl 9000 &
 #   carillon hook create anomalies http://127.0.0.1:9000/ --events --store events:ANOMALY
@@ -9,7 +9,7 @@ use IO::Socket::INET;
 use JSON::PP;
 
 use constant { WINDOW => 120, LEAST => 30, FAR => 6 };
-my %history;    # of each type: counts by second
+my %history;    # the counts of each type, by second
 
 sub median {
   my @sorted = sort { $a <=> $b } @_;

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Tells when a type of events is far from usual, by its counts of the last two minutes.
+"""Reports event types whose count differs widely from that of the last two minutes.
 
   ./anomalies.py 9000 &
   carillon hook create anomalies http://127.0.0.1:9000/ --events --store events:ANOMALY
 
-Answers are events of type ANOMALY, which the node stores. Run it beside every node."""
+It responds with events of type ANOMALY, which the node stores. Run it on every node's machine."""
 
 import collections
 import http.server
@@ -16,16 +16,16 @@ from collections.abc import Iterator
 from typing import Any
 
 WINDOW = 120  # seconds
-LEAST = 30    # seconds that must be known first
-FAR = 6       # deviations of counts that come by chance
+LEAST = 30    # seconds of history needed before the first report
+FAR = 6       # the threshold, in standard deviations of a Poisson count
 
-# Of each type: counts by second.
+# The counts of each type, by second.
 history: dict[str, collections.OrderedDict[int, int]] = collections.defaultdict(
     collections.OrderedDict)
 
 
 def look(epoch: int, events: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
-    """What is unusual in this second."""
+    """Yields an event for each unusual count in this second."""
     counts = collections.Counter(event.get("type", "") for event in events)
     for kind in set(history) | set(counts):
         seconds = history[kind]

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Passes events on to a webhook elsewhere, for example a chat.
+"""Forwards events to a webhook on another host, such as a chat server.
 
   ./webhook.py 9001 https://chat.example/hooks/T0/B0 &
   carillon hook create alarms http://127.0.0.1:9001/ --events --type ANOMALY
 
-When the webhook cannot be reached it answers 503, and the node tries the second again."""
+If the webhook fails, this program responds with 503, and the node delivers the second again."""
 
 import http.server
 import json

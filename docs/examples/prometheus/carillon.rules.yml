@@ -1,7 +1,7 @@
-# Alerts of nodes and collectors for Prometheus: name this file under `rule_files`.
-# Each says what to do next; docs/operating/CLUSTER.md explains what nodes warn of.
+# Prometheus alerts for nodes and collectors. List this file under `rule_files`.
+# Each alert names the next step. docs/operating/MONITORING.md explains the warnings.
 groups:
-  - name: carillon-ring  # what `carillon ring status` warns of, whichever node says it
+  - name: carillon-ring  # the warnings of `carillon ring status`, from any node
     rules:
       - alert: CarillonMemberAway
         expr: max(carillon_ring_warnings{kind=~"away|degraded"}) > 0
@@ -14,14 +14,14 @@ groups:
         expr: max(carillon_ring_warnings{kind="frozen"}) > 0
         labels: {severity: page}
         annotations:
-          summary: "The ring cannot change: there are two states of one version"
+          summary: "The ring cannot change: two cluster states have the same version"
           next: "carillon ring status"
       - alert: CarillonFewCopies
         expr: max(carillon_ring_warnings{kind="few_homes"}) > 0
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "Some partitions have fewer copies than a bucket wants"
+          summary: "Some partitions have fewer replicas than a bucket's n_val"
           next: "carillon ring status"
       - alert: CarillonMovesForLong
         expr: max(carillon_ring_warnings{kind="moves"}) > 0
@@ -37,25 +37,25 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "A disk of {{ $labels.instance }} takes no writes; other nodes have its copies"
+          summary: "A disk of {{ $labels.instance }} accepts no writes; other replicas have its data"
           next: "See the node's log, then carillon ring replace if the disk is gone"
       - alert: CarillonDiskFull
         expr: carillon_disk_full > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses new data because its disk is full"
-          next: "carillon bucket list shows what is kept how long; carillon ring rebalance after a new node"
+          next: "Check the ttls with carillon bucket list, or add a node and run carillon ring rebalance"
       - alert: CarillonDroppedForSpace
         expr: increase(carillon_segments_dropped_for_space_total[1h]) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} removes events before their ttl, for want of space"
+          summary: "{{ $labels.instance }} is short of space and deletes events before their ttl"
           next: "Add a node, or shorten the ttl of a bucket"
       - alert: CarillonSegmentsMissing
         expr: carillon_segments_missing > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has lost files of its disk"
+          summary: "{{ $labels.instance }} has lost segment files"
           next: "carillon segment losses"
       - alert: CarillonRecordsDamaged
         expr: carillon_records_quarantined > 0
@@ -69,14 +69,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Two processes run as one node: one has a copy of the other's data directory"
-          next: "Stop the copy, as its log says"
+          next: "Stop the process whose log reports that it is the copy"
       - alert: CarillonClockOff
         expr: abs(carillon_clock_ahead_seconds) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s"
-          next: "Start its time service"
+          next: "Start time synchronization on that machine"
       - alert: CarillonRequestsSlow
         expr: rate(carillon_slow_requests_total[5m]) > 0.1
         for: 10m
@@ -89,7 +89,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has nearly as many open files as it may have"
+          summary: "{{ $labels.instance }} is close to its limit of open files"
           next: "Raise LimitNOFILE, or lower max_connections"
   - name: carillon-collectors
     rules:
@@ -98,27 +98,27 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} reaches no node; it keeps events in its spool"
+          summary: "{{ $labels.instance }} cannot reach any node; it keeps events in its spool"
           next: "carillon ring status"
       - alert: CarillonCollectorBehind
         expr: carillon_collector_lag_seconds > 60
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Events of {{ $labels.instance }} are {{ $value }} s late in the ring"
-          next: "See what the collector's log says of the ring"
+          summary: "{{ $labels.instance }} commits events {{ $value }} s late"
+          next: "Check the collector's log for errors of the nodes"
       - alert: CarillonArchiveBehind
         expr: carillon_collector_archive_lag_seconds > 2 * 600  # archive_seconds
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Events of {{ $labels.instance }} wait for their files; the spool keeps them"
-          next: "See what the collector's log says of the archive"
+          summary: "The archive of {{ $labels.instance }} is behind; events wait in the spool"
+          next: "Check the collector's log for errors of the archive"
       - alert: CarillonDeadLetters
         expr: carillon_collector_dead_letter_bytes > 0
         labels: {severity: ticket}
         annotations:
-          summary: "The ring has refused events of {{ $labels.instance }} for good; they are kept"
+          summary: "The cluster rejected events of {{ $labels.instance }}; they are kept as dead letters"
           next: "carillon-collector dead list --spool DIR"
       - alert: CarillonOverQuota
         expr: increase(carillon_collector_over_quota_total[15m]) > 0
