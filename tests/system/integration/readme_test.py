@@ -38,6 +38,8 @@ node = "127.0.0.1:7481"
 seconds = json.load(urllib.request.urlopen(f"http://{node}/v1/seconds?chunks=1"))["seconds"]
 for key in [key for second in seconds for key in second["keys"]]:
     value = urllib.request.urlopen(f"http://{node}/v1/chunks/{key}").read()
+    if zstandard.get_frame_parameters(value).dict_id:
+        print("with a dictionary")
     for line in events(node, "events", key, value):
         print(line.decode())
 """
@@ -205,12 +207,14 @@ exec setpriv --pdeathsig KILL {program} "$@"
         sample = os.path.join(self.root, "sample.ndjson")
         with open(sample, "w", encoding="utf-8") as file:
             for number in range(3000):  # many small chunks of one type get a dictionary
-                event = {"timestamp": 1_700_000_000 + number // 12, "type": "API", "n": number,
+                event = {"timestamp": 1_700_000_000 + number // 20, "type": "API", "n": number,
                          "path": f"/api/orders/{self.random.randrange(50)}", "method": "GET"}
                 file.write(json.dumps(event) + "\n")
-        self.type("carillon load --shift-to now sample.ndjson")
-        self.assertIn("dictionaries", "".join(self.type("carillon bucket list")))
-        self.assertEqual(self.type(f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"),
+        decode = f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"
+        # A load trains its dictionary in the background, and may end without having used it.
+        self.wait_until(lambda: "with a dictionary" in self.type(
+            f"carillon load --shift-to now sample.ndjson\n{decode}"), "a chunk has a dictionary")
+        self.assertEqual([line for line in self.type(decode) if line != "with a dictionary"],
                          self.type("carillon read"))
 
 
