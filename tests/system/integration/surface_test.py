@@ -1,9 +1,10 @@
-"""What released versions offered is still there: calls, verbs, flags, configuration, JSON, metrics.
+"""Every release's RPCs, commands, flags, keys, routes, JSON fields, metrics, and headers remain.
 
-A release writes its own down, for the versions after it: `surface_test.py --write DIRECTORY`, with
-its programs in CARILLON_BIN.
+`surface_test.py --write DIRECTORY` records those of the programs in CARILLON_BIN.
 """
 
+import concurrent.futures
+import glob
 import json
 import os
 import re
@@ -13,27 +14,54 @@ import time
 import tomllib
 import unittest
 
-from harness import collector, support
+from harness import collector, hook_program, releases, support
 
-RELEASED = ("3b61c2c",)
-DATA = os.path.join(support.REPOSITORY, "tests", "data", "released")
 PROGRAMS = ("carillon", "carillond", "carillon-collector")
 CONFIGURED = ("carillond", "carillon-collector")
-PROTOS = ("cluster.proto", "events.proto")
+INCLUDE = os.path.join(support.BINARIES, "..", "include")
 # What a program relies on that was built with the protos of a release.
 FIELD_PROPERTIES = ("name", "label", "type", "type_name", "proto3_optional")
 METHOD_PROPERTIES = ("input_type", "output_type", "client_streaming", "server_streaming")
 
 EVENT = b'{"type": "WEB", "subtype": "app", "n": 1}\n'
+JSON = {"Content-Type": "application/json"}
+
+# One route of each protocol, and the routes that clients probe. The tests with real and recorded
+# clients check the protocols themselves.
+COLLECTOR_ROUTES = (
+    ("GET", "/livez", None), ("GET", "/readyz", None), ("GET", "/healthz", None),
+    ("POST", "/shop/visits", {"events": [{"n": 1}]}),
+    ("GET", "/js/v3/global_id", None),
+    ("POST", "/js/v3/event/shop/visits", {"n": 1}),
+    ("POST", "/android/v3/event", {"shop.visits": [{"n": 1}]}),
+    ("POST", "/ios/v3/event", {"shop.visits": [{"n": 1}]}),
+    ("POST", "/postback/v3/event/shop/visits", {"n": 1}),
+    ("POST", "/v1/batch", {"batch": [{"type": "track", "event": "e", "userId": "u"}]}),
+    ("POST", "/v1/track", {"event": "e", "userId": "u"}),
+    ("POST", "/services/collector/event", {"event": "e"}),
+    ("POST", "/services/collector/raw", {"n": 1}),
+    ("GET", "/services/collector/health", None),
+    ("POST", "/_bulk", '{"index": {"_index": "logs"}}\n{"n": 1}\n'),
+    ("POST", "/logs/_doc", {"n": 1}),
+    ("GET", "/_license", None), ("GET", "/_cluster/health", None),
+    ("POST", "/v1/logs", {"resourceLogs": []}),
+    ("POST", "/loki/api/v1/push", {"streams": []}),
+    ("POST", "/i/v0/e/", {"event": "e", "distinct_id": "u"}),
+    ("POST", "/flags/", {}),
+    ("POST", "/com.snowplowanalytics.snowplow/tp2", {"schema": "iglu:", "data": [{"e": "pv"}]}),
+    ("POST", "/track", [{"event": "e", "properties": {}}]),
+    ("POST", "/2/httpapi", {"events": [{"event_type": "e", "user_id": "user1"}]}),
+    ("POST", "/api/1/store/", {"message": "m"}),
+    ("POST", "/collectd", [{"plugin": "cpu", "values": [1]}]),
+)
 
 
-def run(*command, stdin=None):
-    return subprocess.run(command, input=stdin, capture_output=True, check=True,
-                          timeout=support.CLI_SECONDS).stdout
-
-
-def surface(commit, name):
-    return os.path.join(DATA, commit, "surface", name)
+def run(*command, stdin=None, **options):
+    done = subprocess.run(command, input=stdin, capture_output=True, check=False,
+                          timeout=support.CLI_SECONDS, **options)
+    if done.returncode != 0:
+        raise AssertionError(f"{command} exited with {done.returncode}: {done.stderr.decode()}")
+    return done.stdout
 
 
 def program(name):
@@ -98,6 +126,8 @@ def describe_help(name, verbs=()):
     text = run(program(name), *verbs, "--help").decode()
     words = " ".join((name, *verbs))
     yield words
+    if verbs == ("help",):  # prints the help of the program
+        return
     below = []
     section = ""
     for line in text.splitlines():
@@ -105,6 +135,7 @@ def describe_help(name, verbs=()):
             section = line[:-1]
         flag = re.match(r"  (?:(-\w),)?(--[\w-]+)( [A-Z]+)?", line)
         entry = re.match(r"  ([\w-]+)(.*)", line)
+        is_command = re.match(r"  [a-z][\w-]*(  |$)", line)
         if flag and flag.group(2) == "--help":
             continue
         if flag and section == "Options":
@@ -112,13 +143,28 @@ def describe_help(name, verbs=()):
                 yield f"{words} {one}{flag.group(3) or ''}"
             for choice in re.findall(r"[{,]([\w-]+)(?=[,}])", line):
                 yield f"{words} {flag.group(2)} {choice}"
+            for variable in re.findall(r"\(Env:(\w+)\)", line):
+                yield f"{words} {flag.group(2)} ${variable}"
         elif entry and section == "Positionals":
             if "REQUIRED" in line:
                 yield f"{words} {entry.group(1)} REQUIRED"
-        elif entry and (section.startswith("For ") or section == "Subcommands"):
+        elif is_command and section:
             below.append(entry.group(1))
     for verb in below:
         yield from describe_help(name, (*verbs, verb))
+
+
+def describe_programs():
+    return [line for name in PROGRAMS for line in describe_help(name)]
+
+
+def without_placeholder(line):
+    """The name of a positional argument appears only in the help text, so it may change."""
+    return re.sub(r"\S+ REQUIRED$", "ARGUMENT REQUIRED", line)
+
+
+def describe_headers():
+    return glob.glob("carillon/**/*.h", root_dir=INCLUDE, recursive=True)
 
 
 # What programs are told.
@@ -136,10 +182,20 @@ def describe_json(where, value):
         yield f"{where} {kind}"
 
 
+def json_values(text):
+    """The JSON objects and arrays that a command printed; none if it printed a sentence."""
+    while (text := text.lstrip()).startswith(("{", "[")):
+        value, end = json.JSONDecoder().raw_decode(text)
+        yield value
+        text = text[end:]
+
+
 def describe_metrics(text):
-    """A line for each metric, with its labels."""
+    """A line for each metric with its type, and one with its labels."""
     for line in text.splitlines():
-        sample = re.match(r"(carillon\w*)(?:\{(.*)\})? ", line)
+        if line.startswith("# TYPE "):
+            yield f"type {line.removeprefix('# TYPE ')}"
+        sample = re.match(r"(\w+)(?:\{(.*)\})? ", line)
         if sample:
             labels = re.findall(r'(\w+)="', sample.group(2) or "")
             yield f"metric {sample.group(1)} {' '.join(labels)}".rstrip()
@@ -203,58 +259,252 @@ class Answers(support.NodeTest):
         self.stop(node)
 
 
-class SurfaceTest(Answers):
-    def assert_still_there(self, commit, name, lines):
-        with open(surface(commit, name), encoding="utf-8") as file:
-            released = set(file.read().splitlines())
-        self.assertGreater(len(released), 0)
-        self.assertEqual(sorted(released - set(lines)), [], f"{commit} had these")
+class WiderAnswers(Answers):
+    """The commands, routes, and metrics that need more than one event on a plain node."""
 
-    def test_calls_and_their_fields(self):
-        now = os.path.join(support.REPOSITORY, "proto", "carillon", "v1")
-        for commit in RELEASED:
-            for proto in PROTOS:
-                released = set(describe_proto(surface(commit, "proto/v1"), proto))
-                self.assertGreater(len(released), 100)
-                self.assertEqual(sorted(released - set(describe_proto(now, proto))), [], commit)
+    def answer(self, node, label, *arguments, **options):
+        """The fields of a command's JSON output, under the command's name `label`."""
+        done = node.cli("--format", "json", *label.split(), *arguments, **options)
+        for value in json_values(self.assert_done(done).stdout.decode()):
+            yield from describe_json(f"carillon {label}", value)
+
+    def route(self, client, method, path, body=None, label=None, **query):
+        """The status and the fields of a route's answer."""
+        if body is not None and not isinstance(body, (str, bytes)):
+            body = json.dumps(body)
+        answer = client.request(method, path, body, JSON if body else None, **query)
+        where = f"{method} {label or path}"
+        yield f"{where} {answer.status}"
+        if "json" in answer.headers.get("Content-Type", "") and answer.body:
+            yield from describe_json(where, answer.json())
+        return answer
+
+    def describe_events(self, node, second):
+        key = f"{second}:1:cell0:WEB:app:chunk0"
+        span = ("--from", second, "--to", second + 1)
+        yield from self.answer(node, "put", key, "-", "--encode", "--commit", stdin=EVENT)
+        yield from self.answer(node, "load", "--time", second, "-", stdin=EVENT)
+        yield from self.answer(node, "read", *span, "--with-second")
+        yield from self.answer(node, "sql", "SELECT n FROM events", "--all")
+        yield from self.answer(node, "host", "--for", 1)
+        with node.client() as client:
+            yield from self.route(client, "GET", "/v1/events", label="/v1/events?with=key",
+                                  from_=second, to=second + 1, limit=1, with_="key")
+            yield from self.route(client, "POST", "/v1/query",
+                                  {"sql": "SELECT n FROM events", "all": True})
+            yield from self.route(client, "POST", "/v1/query", {"sql": "SELECT FROM"},
+                                  label="/v1/query (bad SQL)")
+            yield from self.route(client, "PUT", "/v1/buckets/mine", {"n_val": 1})
+            yield from self.route(client, "PUT", f"/v1/chunks/{key}", EVENT,
+                                  label="/v1/chunks/KEY", bucket="mine")
+            yield from self.route(client, "POST", f"/v1/seconds/{second}-1",
+                                  {"chunks": [support.describe(key, EVENT)]},
+                                  label="/v1/seconds/EPOCH-DC", bucket="mine")
+            yield from self.route(client, "PUT", "/v1/buckets/empty", {})
+            yield from self.route(client, "DELETE", "/v1/buckets/empty")
+        yield from self.answer(node, "delete", "--bucket", "mine", *span, "--yes")
+        yield from self.answer(node, "bucket create", "other")
+        yield from self.answer(node, "bucket set", "other", "--n-val", 1, "--yes")
+        yield from self.answer(node, "bucket remove", "other", "--yes")
+
+    def describe_feeds(self, node, second):
+        """Views, hooks, and consumer groups."""
+        hook = hook_program.Program()
+        self.addCleanup(hook.stop)
+        sql = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM events GROUP BY t"
+        yield from self.answer(node, "view create", "minutes", sql)
+        yield from self.answer(node, "hook create", "mine", hook.url, "--since", second)
+        yield from self.answer(node, "group create", "readers", "--from", second, "--type", "WEB")
+        self.wait_until(lambda: hook.seconds, "the hook is called")
+        consumed = []
+        self.wait_until(lambda: consumed.extend(self.answer(
+            node, "consume", "readers", "--with-key", "--for", 1)) or consumed, "the group reads")
+        yield from consumed
+        self.wait_until(lambda: any(".kept.from " in line for line in self.answer(
+            node, "view show", "minutes")), "the view is stored")
+        for label, *arguments in (("view list",), ("view show", "minutes"), ("hook list",),
+                                  ("hook status",), ("group list",), ("group show", "readers"),
+                                  ("view remove", "minutes", "--yes"), ("hook remove", "mine"),
+                                  ("group remove", "readers")):
+            yield from self.answer(node, label, *arguments)
+
+    def describe_top(self, node):
+        """While requests arrive: `top` omits the rates of an idle node."""
+        with concurrent.futures.ThreadPoolExecutor() as pool, node.client() as client:
+            top = pool.submit(list, self.answer(node, "top"))
+            while not concurrent.futures.wait([top], timeout=0.02).done:
+                client.get("/v1/seconds")
+        return (line for line in top.result() if ".requests[]" not in line)  # those in flight
+
+    def describe_ring(self, node):
+        yield from self.describe_top(node)
+        for label in ("ring upgrade", "version"):
+            yield from self.answer(node, label)
+        with node.client() as client:
+            sizes = client.get("/v1/sizes").json()  # by bucket
+            yield from describe_json("GET /v1/sizes.BUCKET", sizes["events"])
+            for path in ("nodes", "activity", "ring", "ring/transfers", "ring/history"):
+                yield from self.route(client, "GET", f"/v1/{path}")
+            stage = {"verb": "weight", "words": ["node1", "200"]}
+            yield from self.route(client, "POST", "/v1/ring/stage", stage)
+            for action in ("pause", "resume", "abort", "clear"):
+                yield from self.route(client, "POST", f"/v1/ring/{action}", {})
+            yield from self.route(client, "POST", "/v1/ring/stage", stage)
+            plan = yield from self.route(client, "POST", "/v1/ring/plan", {})
+            yield from self.route(client, "POST", "/v1/ring/commit", {"plan": plan.json()["plan"]})
+
+    def start_collector(self, node, name, config):
+        path = os.path.join(self.root, f"{name}.toml")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(config)
+        one = collector.Collector(os.path.join(self.root, name), node.grpc, "--config", path,
+                                  "--open", "shop")
+        self.addCleanup(one.kill)
+        return one
+
+    def describe_collectors(self, node):
+        """A collector with a replica, a mirror, an archive, a file to tail, and host metrics."""
+        key_file, log = (os.path.join(self.root, name) for name in ("replica.key", "app.log"))
+        for path in (key_file, log):
+            with open(path, "w", encoding="utf-8") as file:
+                file.write("sixteen-characters-or-more\n")
+        yield from self.answer(node, "tenant create", "shop")
+        key = json.loads(node.cli("--format", "json", "key", "create", "shop").stdout)["key"]
+        replica = f"127.0.0.1:{support.free_port()}"
+        peer = self.start_collector(
+            node, "peer", f"[replica]\nlisten = '{replica}'\nkey_file = '{key_file}'\n")
+        main = self.start_collector(node, "main", f"""
+            mirror = 'http://{peer.http}'
+            archive = '{self.root}/archive'
+            replica = {{name = 'main', to = ['http://{replica}'], key_file = '{key_file}'}}
+            tail = [{{paths = ['{log}'], start = 'beginning'}}]
+            host = {{every_seconds = 1}}
+            """)
+        self.wait_until(lambda: main.post({"type": "WEB", "id": "e1"},
+                                          Authorization=f"Bearer {key}").status == 200, "a post")
+        self.wait_until(lambda: main.metric("dedup_checked_total", tenant="shop"), "a claim")
+        for method, path, body in COLLECTOR_ROUTES:
+            with main.client() as client:
+                yield from (f"collector {line}" for line in self.route(client, method, path, body))
+        for one in (main, peer):
+            with one.client() as client:
+                yield from describe_json("collector GET /status", client.get("/status").json())
+                yield from describe_metrics(client.get("/metrics").body.decode())
+        with node.client() as client:
+            self.wait_until(lambda: sum(
+                "seconds_since" in one["ring"] for one in client.get("/v1/collectors").json()) == 2,
+                "both collectors report")
+            for path in ("/v1/collectors", "/v1/tenants"):
+                yield from self.route(client, "GET", path)
+        yield from self.answer(node, "tenant show", "shop")
+        for one in (main, peer):
+            one.kill()
+
+    def describe_users(self, node):
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("a password for this test\n")
+        admin = {"CARILLON_USER": "admin", "CARILLON_PASSWORD_FILE": password,
+                 "CARILLON_PROFILE": os.path.join(self.root, "profile.json")}
+        yield from self.answer(node, "user create", "admin", "--password-file", password)
+        for label, *arguments in (("user token", "admin", "--note", "a note", "--expires", "1d"),
+                                  ("user list",)):
+            yield from self.answer(node, label, *arguments, environment=admin)
+
+    def describe_all(self):
+        yield from self.describe_answers()
+        node = self.start(os.path.join(self.root, "wider"))
+        second = int(time.time()) - 2 * 3600  # a view stores only hours that are over
+        yield from self.describe_events(node, second)
+        yield from self.describe_feeds(node, second)
+        for describe in (self.describe_collectors, self.describe_ring, self.describe_users):
+            yield from describe(node)
+        self.stop(node)
+        for label in ("check", "segment losses"):
+            yield from self.answer(node, label, node.directory)
+        yield from self.answer(node, "segment dump", min(glob.glob(f"{node.directory}/*/*.seg")))
+        yield from self.answer(node, "init", "--data", os.path.join(self.root, "new"))
+
+
+class RecordedTest(WiderAnswers):
+    """Compares one description of this version with the files that each release recorded."""
+
+    def assert_still_there(self, commits, name, lines, normalize=str):
+        now = set(map(normalize, lines))
+        for commit in commits:
+            released = releases.read(commit, "surface", name).decode().splitlines()
+            self.assertGreater(len(released), 0)
+            missing = sorted(line for line in released if normalize(line) not in now)
+            self.assertFalse(missing, f"{commit} had these in {name}")
 
     def test_verbs_and_flags(self):
-        lines = [line for name in PROGRAMS for line in describe_help(name)]
-        for commit in RELEASED:
-            self.assert_still_there(commit, "flags.txt", lines)
-
-    def test_configurations_mean_the_same(self):
-        for commit in RELEASED:
-            for name in CONFIGURED:
-                path = surface(commit, f"{name}.toml")
-                with open(path, "rb") as file:
-                    released = tomllib.load(file)
-                printed = run(program(name), "--config", path, "--print-config")
-                read = tomllib.loads(printed.decode())
-                self.assertEqual({key: read.get(key) for key in released}, released, name)
+        self.assert_still_there(releases.ALL, "flags.txt", describe_programs(), without_placeholder)
 
     def test_answers_and_metrics(self):
-        lines = list(self.describe_answers())
-        for commit in RELEASED:
-            self.assert_still_there(commit, "answers.txt", lines)
+        self.assert_still_there(releases.ALL, "answers.txt", self.describe_all())
 
-    def test_programs_of_users_compile_and_run(self):
+    def test_installed_headers(self):
+        self.assert_still_there(releases.AFTER_FIRST, "headers.txt", describe_headers())
+
+
+@releases.for_each(releases.ALL)
+class SurfaceTest(support.NodeTest):
+    commit = None
+
+    def surface(self, name):
+        return releases.path(self.commit, "surface", name)
+
+    def test_calls_and_their_fields(self):
+        def describe(folder):
+            protos = glob.glob("*.proto", root_dir=folder)
+            return {line for proto in protos for line in describe_proto(folder, proto)}
+
+        released = describe(self.surface("proto/v1"))
+        self.assertGreater(len(released), 200)
+        now = describe(os.path.join(support.REPOSITORY, "proto", "carillon", "v1"))
+        self.assertEqual(sorted(released - now), [])
+
+    def test_configurations_mean_the_same(self):
+        for name in CONFIGURED:
+            path = self.surface(f"{name}.toml")
+            with open(path, "rb") as file:
+                released = tomllib.load(file)
+            printed = run(program(name), "--config", path, "--print-config")
+            read = tomllib.loads(printed.decode())
+            self.assertEqual({key: read.get(key) for key in released}, released, name)
+
+    def test_a_program_of_a_user_compiles_and_runs(self):
         """The build compiles uses_client.cc of each release; here it runs."""
-        for commit in RELEASED:
-            path = program(f"uses_client_{commit}")
-            if not os.path.exists(path):
-                self.skipTest(f"{path} is not built")
-            node = self.start()
-            self.assertEqual(run(path, node.grpc), b"all is as it was\n")
-            self.stop(node)
+        path = program(f"uses_client_{self.commit}")
+        self.assertTrue(os.path.exists(path), f"build the target uses_client_{self.commit}")
+        node = self.start()
+        self.assert_done(node.cli("group", "create", "readers", "--from", "-10m"))
+        environment = {**os.environ, "CARILLON_PROFILE": os.path.join(self.root, "profile.json")}
+        self.assertEqual(run(path, node.grpc, env=environment), b"all is as it was\n")
+        self.stop(node)
+
+
+@releases.for_each(releases.AFTER_FIRST)
+class TablesTest(unittest.TestCase):
+    commit = None
+
+    def test_the_collector_accepts_every_key_of_its_tables(self):
+        """--print-config omits the tables. The collector refuses a key that it does not know."""
+        directory = releases.path(self.commit, "surface", "tables")
+        names = glob.glob("*.toml", root_dir=directory)
+        self.assertGreater(len(names), 0)
+        for name in names:
+            run(program("carillon-collector"), "--config", name, "config", "check", cwd=directory)
 
 
 def write(directory):
     """What this version offers, for the versions after it."""
-    class Writing(Answers):
+    class Writing(WiderAnswers):
         def runTest(self):  # pylint: disable=invalid-name
-            flags = [line for name in PROGRAMS for line in describe_help(name)]
-            for name, lines in (("flags.txt", flags), ("answers.txt", self.describe_answers())):
+            self.assertTrue(describe_headers(), f"no headers in {INCLUDE}")
+            for name, lines in (("flags.txt", describe_programs()),
+                                ("answers.txt", list(self.describe_all())),
+                                ("headers.txt", describe_headers())):
                 with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
                     file.writelines(f"{line}\n" for line in sorted(set(lines)))
 
