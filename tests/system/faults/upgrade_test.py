@@ -1,31 +1,31 @@
 """A ring of a released version is upgraded to this build, one member after another, under load.
 
-The programs of released versions are in ../shared/released beside the checkout; without them these
-tests are skipped.
+The release is the newest in tests/data/released, or the one whose commit CARILLON_UPGRADE_FROM
+names. `tests/system/build_release` builds its programs from git; without them these tests fail.
 """
 
+import json
 import os
 import subprocess
 import time
 
-from harness import cluster, collector, support
+from harness import cluster, collector, releases, support
 
-RELEASED = "3b61c2c"
-PROGRAMS = os.path.join(support.REPOSITORY, "..", "shared", "released", RELEASED, "bin.tar.zst")
+RELEASED = os.environ.get("CARILLON_UPGRADE_FROM") or releases.NEWEST
+PROGRAMS = os.path.join(support.REPOSITORY, "build", "released", RELEASED, "bin")
 MIXED_SECONDS = 4 * cluster.ROUNDS
 EVENTS = 50
+FINISH = b"carillon ring upgrade --finish"
 
 
 class UpgradeTest(cluster.ClusterTest):
     def setUp(self):
         super().setUp()
-        if not os.path.exists(PROGRAMS):
-            self.skipTest(f"{os.path.normpath(PROGRAMS)} is not there")
-        programs = os.path.join(self.root, "released")
-        os.mkdir(programs)
-        subprocess.run(["tar", "--zstd", "-xf", PROGRAMS, "-C", programs], check=True)
-        self.released = {name: os.path.join(programs, name)
+        self.released = {name: os.path.join(PROGRAMS, name)
                          for name in ("carillond", "carillon", "carillon-collector")}
+        for path in self.released.values():
+            self.assertTrue(os.path.exists(path),
+                            f"{path} is missing: run tests/system/build_release {RELEASED}")
 
     def make_member(self, name):
         """Of the released version, until it is upgraded."""
@@ -40,47 +40,77 @@ class UpgradeTest(cluster.ClusterTest):
         self.await_well()
         cluster.pause(MIXED_SECONDS)
 
-    def ask_upgrade(self, *arguments, code=0):
-        """Of the member that was upgraded first."""
-        result = self.assert_done(self.members[0].cli("ring", "upgrade", *arguments), code)
-        return (result.stdout + result.stderr).decode()
+    def upgrade_status(self, code=0):
+        """As the member that was upgraded first reports it."""
+        done = self.members[0].cli("--format", "json", "ring", "upgrade")
+        return json.loads(self.assert_done(done, code).stdout)
 
     def test_members_are_upgraded_and_one_goes_back(self):
         first, second, third = self.make_cluster(3)
+        level = 1 if RELEASED == releases.FIRST else first.metric("carillon_ring_level")
         load = self.start_load()
         cluster.pause(MIXED_SECONDS)
         self.restart_as(first, support.DAEMON)
         with first.node.client() as client:
-            said = {one["name"]: one.get("error") for one in client.get("/v1/nodes").json()}
-        older = "it runs an older version"
-        self.assertEqual(said, {"node1": None, "node2": older, "node3": older})
+            silent = {one["name"] for one in client.get("/v1/nodes").json() if "error" in one}
+        self.assertEqual(silent, {"node2", "node3"} if level == 1 else set())
         self.restart_as(second, support.DAEMON)
-        self.assertIn("missing: node3 runs version 0.1", self.ask_upgrade(code=3))
-        self.assertIn("node3 runs version 0.1", self.ask_upgrade("--finish", code=1))
+        self.check_finish_waits_for(third, level)
         self.restart_as(second, self.released["carillond"])
         self.restart_as(second, support.DAEMON)
         self.restart_as(third, support.DAEMON)
-        self.assertIn("carillon ring upgrade --finish", self.ask_upgrade())
-        too_early = self.members[0].cli("delete", "--from", "-1h", "--to", "-30m", "--yes")
-        self.assertIn(b"carillon ring upgrade --finish", self.assert_done(too_early, 1).stderr)
-        self.assertIn("works as version 0.2", self.ask_upgrade("--finish"))
+        newest = self.finish_upgrade(level)
         cluster.pause(MIXED_SECONDS)
         load.stop()
         self.check_operations()
         self.finish()
-        self.assertEqual({member.metric("carillon_ring_level") for member in self.members}, {2})
-        self.refuse_a_released_newcomer(first)
+        self.assertEqual({member.metric("carillon_ring_level") for member in self.members},
+                         {newest["level"]})
+        if newest["level"] > level:
+            self.refuse_a_released_newcomer(first, newest["version"])
         for member in self.members:  # each reads the state with its level from its disk
             self.assertEqual(member.stop(), 0, member.node.log())
             member.start()
         self.finish()
         self.check_disks()
 
-    def refuse_a_released_newcomer(self, seed):
+    def check_finish_waits_for(self, old_member, level):
+        """If this build has a newer level than the release; otherwise nothing is left to finish."""
+        printed = self.members[0].cli("--format", "json", "ring", "upgrade").stdout
+        has_newer_level = json.loads(printed)["newest_level"] > level
+        status = self.upgrade_status(code=3 if has_newer_level else 0)
+        self.assertEqual((status["level"], status["finished"]), (level, not has_newer_level))
+        self.assertEqual({one["name"]: one["level"] for one in status["members"]},
+                         {member.name: level if member is old_member else status["newest_level"]
+                          for member in self.members})
+        if has_newer_level:
+            (missing,) = status["missing"]
+            refused = self.assert_done(self.members[0].cli("ring", "upgrade", "--finish"), 1)
+            for text in (missing, (refused.stdout + refused.stderr).decode()):
+                self.assertIn(old_member.name, text)
+                self.assertIn(status["version"], text)
+
+    def finish_upgrade(self, level):
+        """All members run this build, but only --finish raises the level. The status after it."""
+        first = self.members[0]
+        before = self.upgrade_status()
+        self.assertEqual((before["level"], before["missing"]), (level, []))
+        if before["newest_level"] > level:
+            self.assertIn(FINISH, self.assert_done(first.cli("ring", "upgrade")).stdout)
+        delete = ("delete", "--from", "-1h", "--to", "-30m", "--yes")  # needs level 2
+        if level == 1:
+            self.assertIn(FINISH, self.assert_done(first.cli(*delete), 1).stderr)
+        self.assert_done(first.cli("ring", "upgrade", "--finish"))
+        after = self.upgrade_status()
+        self.assertEqual((after["level"], after["finished"]), (before["newest_level"], True))
+        self.assert_done(first.cli(*delete))
+        return after
+
+    def refuse_a_released_newcomer(self, seed, version):
         newcomer = self.make_member("node4")
         with self.assertRaises(support.NodeDidNotStart) as refused:
             newcomer.start(join=seed)
-        self.assertIn("start it with version 0.2", refused.exception.log)
+        self.assertIn(f"version {version}", refused.exception.log)
         self.assertEqual(len(seed.view()["members"]), 3)
 
     def test_a_new_member_joins_a_ring_of_the_released_version(self):
@@ -123,4 +153,5 @@ class UpgradeTest(cluster.ClusterTest):
 
 
 if __name__ == "__main__":
+    print(f"CARILLON_UPGRADE_FROM={RELEASED}", flush=True)
     cluster.main()
