@@ -14,7 +14,6 @@ class Node(process.Server):
                  program=programs.DAEMON):
         """`config` is the text of a configuration file. For `before`, see process.spawn."""
         self.directory = directory
-        self.config = config
         command = [program, "--data", directory, "--listen", listen, "--http", http_listen,
                    *arguments]
         if config is not None:
@@ -42,15 +41,18 @@ class Node(process.Server):
         return programs.cli_output(*arguments, endpoint=self.grpc, **options)
 
 
-def start_member(root, nodes, config=None, start=Node):
+def start_at_free_port(directory, config, **options):
+    return Node(directory, config, listen=ports.free_address(), **options)
+
+
+def start_member(root, nodes, config=None, start=start_at_free_port):
     """Starts the next node of the list `nodes` under `root`, and appends it.
 
     The nodes are named node1, node2, and so on. A later node joins the first one, and owns no
     partition before commit_ring. `start` takes the arguments of Node."""
     name = f"node{len(nodes) + 1}"
     join = ["--join", nodes[0].grpc] if nodes else []
-    nodes.append(start(os.path.join(root, name), config, listen=ports.free_address(),
-                       arguments=["--name", name, *join]))
+    nodes.append(start(os.path.join(root, name), config, arguments=["--name", name, *join]))
     return nodes[-1]
 
 

@@ -41,6 +41,7 @@ class NodeTest(unittest.TestCase):
         self.root = tempfile.mkdtemp(prefix="carillon-test-")
         self.addCleanup(shutil.rmtree, self.root, ignore_errors=True)
         self.directory = os.path.join(self.root, "data")
+        self._addresses = {}  # by directory
         signal.signal(signal.SIGALRM, self._time_is_up)
         signal.alarm(TEST_SECONDS)
         self.addCleanup(signal.alarm, 0)
@@ -49,15 +50,15 @@ class NodeTest(unittest.TestCase):
         raise TimeoutError(f"{self.id()} took more than {TEST_SECONDS} s")
 
     def start(self, directory=None, config=SMALL_SEGMENTS, wait=True, listen=None, **options):
-        """Starts a Node. By default it gets a port that stays free for start_again."""
-        node = Node(directory or self.directory, config, wait, listen or free_address(), **options)
+        """Starts a Node. By default a directory keeps its gRPC address over restarts: a node
+        that has moved first waits 1.5 s for an answer from its old address."""
+        directory = directory or self.directory
+        if directory not in self._addresses:
+            self._addresses[directory] = free_address()
+        node = Node(directory, config, wait, listen or self._addresses[directory], **options)
         self.addCleanup(node.kill)
         self.addCleanup(self._check_no_crash, node)
         return node
-
-    def start_again(self, node):
-        """Starts a Node with the data, configuration, and gRPC address of one that has exited."""
-        return self.start(node.directory, node.config, listen=node.grpc)
 
     def add_member(self, nodes, config=SMALL_SEGMENTS):
         """See node.start_member."""

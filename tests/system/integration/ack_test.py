@@ -41,7 +41,7 @@ class StoredTest(WithCollector):
             answer = running.post(json.dumps(self.body("away")))
         self.assertEqual(answer.status, UNAVAILABLE, answer)
         self.assertGreater(int(answer.headers["Retry-After"]), 0)
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         send_until_stored("away")
         # Whatever the ring has heard: both tries are in this collector's spool.
         self.assertEqual(self.ids(), ["away", "before"])

@@ -185,7 +185,7 @@ fields = ["card"]
         self.wait_until(lambda: "tried again" in running.log(), running.log)
         self.assertGreater(running.metric("tail_lag_bytes"), 10_000_000)
         self.assertLess(running.metric("spool_bytes"), 32 << 20)
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         self.wait_until(lambda: running.metric("events_committed_total") >= len(lines),
                         running.log, 120)
         self.assertEqual(messages(collector.read_events(self.node)), collections.Counter(lines))

@@ -133,7 +133,7 @@ class CollectorDictionariesTest(support.NodeTest):
         self.wait_until(lambda: running.metric("unpacked_events") == 0, running.log)
         self.assertEqual(running.metric("dictionaries"), 1)
         running.kill()  # what is in its outbox is sent by the next process
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         self.sent["events"] += away
         running = self.start_collector("one")
         self.wait_until(lambda: running.metric("chunks_waiting") + running.metric("unpacked_events")
@@ -179,7 +179,7 @@ class CollectorDictionariesTest(support.NodeTest):
                         listen=address)
                     self.addCleanup(self.running.kill)
                 if kill % 2 == 1:
-                    self.node = self.start_again(self.node)
+                    self.node = self.start()
             self.running.await_metric("dictionary_chunks_total", 1)
         finally:
             stop.set()

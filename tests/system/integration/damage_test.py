@@ -74,7 +74,8 @@ class DirectoryTest(support.NodeTest):
         cls.addClassCleanup(shutil.rmtree, cls.original, ignore_errors=True)
         directory = os.path.join(cls.original, "data")
         generator = random.Random(support.SEED)
-        node = support.Node(directory, support.SMALL_SEGMENTS)
+        node = support.Node(directory, support.SMALL_SEGMENTS, listen=support.free_address())
+        cls.address = node.grpc
         try:
             cls.values = {}
             first = int(time.time()) - 1000
@@ -126,6 +127,9 @@ class DirectoryTest(support.NodeTest):
         self.records = [record for path in self.segments for record in read_records(path)]
         chunks = [record.key for record in self.records if record.type == CHUNK]
         self.assertEqual(sorted(chunks), sorted(self.values))
+
+    def start(self):
+        return super().start(listen=self.address)  # at another one it starts later
 
     def remove_index(self):
         shutil.rmtree(os.path.join(self.directory, "index"))

@@ -111,7 +111,7 @@ class DedupTest(support.NodeTest):
         for n in range(50):
             self.post(running, [f"away{n}", f"away{n}"])
             time.sleep(0.1)
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         self.post(running, ["after"])
         unchecked = self.unchecked(running)
         self.assertGreater(unchecked, 0)

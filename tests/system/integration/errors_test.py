@@ -223,7 +223,7 @@ class ErrorsTest(support.NodeTest):
 
     def test_a_second_node_on_a_directory_is_refused(self):
         with self.assertRaises(support.NodeDidNotStart) as refused:
-            self.start()
+            self.start(listen="127.0.0.1:0")
         self.assertEqual(refused.exception.code, FAILED)
         self.assertIn("is held by another process", refused.exception.log)
         self.assertEqual(self.http.get("/readyz").status, 200)

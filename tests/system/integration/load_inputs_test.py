@@ -92,7 +92,7 @@ class LoadInputsTest(support.NodeTest):
         loading = self.begin("--timeout", "90", "load", path)
         time.sleep(2)  # more than six tries take
         self.assertIsNone(loading.poll())
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         said = loading.stderr.read()
         self.assertEqual(loading.wait(support.CLI_SECONDS), 0, said)
         self.assertEqual(self.numbers(), [0, 1, 2])

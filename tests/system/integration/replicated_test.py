@@ -172,7 +172,7 @@ class ReplicatedTest(WithCollector):
         self.assertIsNone(waiting.poll())
         waiting.terminate()
         self.assertEqual(waiting.communicate(timeout=support.STOP_SECONDS)[0], b"")
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         second = self.start_peer("b", listen=address)
         self.start_peer("a", [address])
         self.assertEqual(self.found(1), {"kept": 1})
@@ -195,7 +195,7 @@ class ReplicatedTest(WithCollector):
         self.accept(first, json.dumps([{"type": "A", "n": i} for i in range(5)]), 5)
         first.kill()
         shutil.rmtree(os.path.join(self.root, "a"))
-        self.node = self.start_again(self.node)
+        self.node = self.start()
         copy, = [os.path.dirname(one) for one in
                  glob.glob(os.path.join(self.root, "b", "copies", "a", "*", "COPY"))]
         drained = subprocess.run([collector.COLLECTOR, "drain", "--spool", copy, "--endpoint",

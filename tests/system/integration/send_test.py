@@ -94,7 +94,7 @@ start = 'beginning'
             if kill == 1:
                 self.node.kill()
                 time.sleep(1)
-                self.node = self.start_again(self.node)
+                self.node = self.start()
             peers[victim] = self.start_one(f"c{victim}", addresses[victim])
             if kill == 2:
                 agent.kill()

@@ -98,7 +98,7 @@ class TenantsOfTheRingTest(WithRing):
             running = self.start_collector()
             self.assertEqual(self.status_with(running, key), 200)
             self.assertEqual(self.status_with(running, gone), 401)
-        self.nodes = [self.start_again(self.nodes[0])]
+        self.nodes = [self.start(self.nodes[0].directory)]
         late, _ = self.make_key("shop")
         self.await_status(running, late, 200, 10)
 
@@ -180,7 +180,7 @@ class CommandLineTest(WithRing):
         # It is in the history of the ring, and all of it survives a restart.
         self.assert_done(self.cli("tenant", "create", "kept"))
         self.stop(self.nodes[0])
-        self.nodes = [self.start_again(self.nodes[0])]
+        self.nodes = [self.start(self.nodes[0].directory)]
         self.assertEqual([one["name"] for one in self.json("tenant", "list")], ["kept"])
 
     def test_a_bad_document_is_refused_with_its_line_before_it_is_sent(self):
