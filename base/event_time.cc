@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "base/ascii.h"
+
 namespace carillon {
 namespace {
 
@@ -23,10 +25,6 @@ int PlacesOf(TimeUnit unit) {
       return -3;
   }
   return 0;
-}
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
 }
 
 std::optional<std::int64_t> TimeOfDouble(std::string_view digits, int places) {

@@ -3,18 +3,18 @@
 namespace carillon {
 namespace {
 
-constexpr std::string_view kEnd = " was removed";
+constexpr std::string_view kRemovedSuffix = " was removed";
 
 constexpr std::string_view kNumber = " was removed: its number is not used again";
 
 }  // namespace
 
 Status IsRemoved(const ChunkKey& chunk) {
-  return NotFound("chunk {}{}", ToString(chunk), kEnd);
+  return NotFound("chunk {}{}", ToString(chunk), kRemovedSuffix);
 }
 
 bool SaysRemoved(const Status& status) {
-  return status.code() == StatusCode::kNotFound && Message(status).ends_with(kEnd);
+  return status.code() == StatusCode::kNotFound && Message(status).ends_with(kRemovedSuffix);
 }
 
 Status IsNumberOfRemoved(const ChunkKey& chunk) {

@@ -32,7 +32,7 @@ Status Assign(std::string_view key, simdjson::ondemand::value value, Profile* pr
   return OkStatus();
 }
 
-StatusOr<Profile> Parse(const std::filesystem::path& path) {
+StatusOr<Profile> ParseProfile(const std::filesystem::path& path) {
   Profile profile;
   try {
     simdjson::ondemand::parser parser;
@@ -83,7 +83,7 @@ StatusOr<std::optional<Profile>> ReadProfile() {
   if ((found.st_mode & 077) != 0) {
     return FailedPrecondition("{0} is readable by other users: run chmod 600 {0}", path.string());
   }
-  StatusOr<Profile> profile = Parse(path);
+  StatusOr<Profile> profile = ParseProfile(path);
   if (!profile.ok()) return Annotate(profile.status(), path.string());
   return std::optional(*std::move(profile));
 }

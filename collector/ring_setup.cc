@@ -15,7 +15,7 @@ constexpr Duration kAskTenants = std::chrono::seconds(2);
 // Not heard for so long, the ring counts as unreachable.
 constexpr Duration kRingSilence = std::chrono::seconds(5);
 
-double Seconds(Duration time) {
+double InSeconds(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
 
@@ -63,7 +63,7 @@ RingContact ContactOf(const TenantFollower& follower, const PipelineStats& stats
                       contact.trouble.code() == StatusCode::kPermissionDenied;
   const auto since = follower.SinceHeard();
   if (!since.has_value()) return contact;
-  contact.seconds_since = Seconds(*since);
+  contact.seconds_since = InSeconds(*since);
   contact.reachable = contact.reachable || *since < kRingSilence;
   return contact;
 }
@@ -74,7 +74,7 @@ RingContact ContactOf(const ChunkClient& others, bool expected, const PipelineSt
                       .reachable = expected && !heard.failing,
                       .trouble = LastingTrouble(stats)};
   if (heard.answered != Instant()) {
-    contact.seconds_since = Seconds(SystemClock().Now() - heard.answered);
+    contact.seconds_since = InSeconds(SystemClock().Now() - heard.answered);
   }
   return contact;
 }

@@ -14,7 +14,7 @@ constexpr std::uint8_t kHasObjects = 1;
 constexpr std::uint8_t kHasLists = 2;
 
 // "a_b" of b in a.
-std::string Flatten(const std::vector<std::string>& path) {
+std::string JoinPath(const std::vector<std::string>& path) {
   std::string name;
   for (const std::string& part : path) {
     if (!name.empty()) name += '_';
@@ -36,7 +36,7 @@ bool SplitsWell(const std::vector<std::string>& path, std::string_view name) {
   });
 }
 
-void Put(const FilePart& part, Bytes* out) {
+void PutEntry(const FilePart& part, Bytes* out) {
   PutVarint(out, part.offset);
   PutVarint(out, part.size);
   PutFixed(out, part.crc);
@@ -50,7 +50,7 @@ FilePart TakePart(Decoder* decoder) {
   return part;
 }
 
-void Put(const ColumnBlock& block, Bytes* out) {
+void PutEntry(const ColumnBlock& block, Bytes* out) {
   PutVarint(out, block.chunks.size());
   for (const ColumnBlock::Chunk& chunk : block.chunks) {
     PutFixed(out, chunk.key_hash);
@@ -64,10 +64,10 @@ void Put(const ColumnBlock& block, Bytes* out) {
     PutFixed(out, static_cast<std::uint8_t>(field.form));
     PutFixed(out, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
                                             (field.has_lists ? kHasLists : 0)));
-    if (field.form != ColumnValues::Form::kLeftOut) Put(field.part, out);
+    if (field.form != ColumnValues::Form::kLeftOut) PutEntry(field.part, out);
   }
-  Put(block.times, out);
-  Put(block.filters, out);
+  PutEntry(block.times, out);
+  PutEntry(block.filters, out);
 }
 
 // Reads counts that cannot be: then the decoder fails soon.
@@ -118,11 +118,11 @@ std::size_t ColumnBlock::events() const {
 }
 
 FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
-  const std::string name = Flatten(path.parts);
+  const std::string name = JoinPath(path.parts);
   FieldPlace place{.kind = FieldPlace::Kind::kNowhere};
   for (std::size_t i = 0; i < block.fields.size(); ++i) {
     const ColumnBlock::Field& field = block.fields[i];
-    const std::string other = Flatten(field.path);
+    const std::string other = JoinPath(field.path);
     const bool is_same = path.folds ? EqualFolded(other, name) : field.path == path.parts;
     // "a_0" may be the first of the list a.
     const bool may_hold =
@@ -151,7 +151,7 @@ Bytes EncodeColumnDirectory(const ColumnFile& file) {
   PutString(&directory, file.state);
   PutVarint(&directory, file.left_out);
   PutVarint(&directory, file.blocks.size());
-  for (const ColumnBlock& block : file.blocks) Put(block, &directory);
+  for (const ColumnBlock& block : file.blocks) PutEntry(block, &directory);
   Bytes out = EncodeChunkValue(directory);
   const auto size = static_cast<std::uint32_t>(out.size());
   const std::uint32_t crc = Crc32c(out);

@@ -21,7 +21,7 @@ std::string NameInSql(std::string_view name) {
   return quoted + "\"";
 }
 
-std::string_view KindOf(dom::element_type type) {
+std::string_view KindOfElement(dom::element_type type) {
   switch (type) {
     case dom::element_type::STRING:
       return "text";
@@ -60,7 +60,7 @@ void Note(const std::string& prefix, dom::object object,
     }
     if (fields->size() >= FieldSurvey::kMaxFields && !fields->contains(path)) continue;
     FieldSurvey::Field& field = (*fields)[path];
-    field.kinds.emplace(KindOf(member.value.type()));
+    field.kinds.emplace(KindOfElement(member.value.type()));
     field.has_fraction = field.has_fraction || member.value.type() == dom::element_type::DOUBLE ||
                          member.value.type() == dom::element_type::UINT64;  // beyond int64
     if (field.events++ == 0) field.example = ExampleOf(member.value);

@@ -17,7 +17,7 @@ std::int32_t BucketOf(double value) {
 }
 
 // The middle of a bucket.
-double ValueOf(std::int32_t bucket) {
+double ValueOfBucket(std::int32_t bucket) {
   if (bucket == 0) return 0;
   const auto bits = static_cast<std::uint64_t>(std::abs(bucket)) << (52 - kFractionBits);
   const auto next = bits + (std::uint64_t{1} << (52 - kFractionBits));
@@ -179,7 +179,7 @@ double Quantiles::At(double fraction) const {
   std::uint64_t seen = 0;
   std::size_t at = 0;
   while (at + 1 < buckets_.size() && (seen += buckets_[at]) <= below) ++at;
-  return ValueOf(first_ + static_cast<std::int32_t>(at));
+  return ValueOfBucket(first_ + static_cast<std::int32_t>(at));
 }
 
 void Quantiles::Encode(Bytes* out) const {

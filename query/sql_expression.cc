@@ -12,7 +12,7 @@
 namespace carillon::sql {
 namespace {
 
-constexpr int kMaxDepth = 200;
+constexpr int kMaxExpressionDepth = 200;
 
 struct NamedColumn {
   std::string_view name;
@@ -145,7 +145,7 @@ std::vector<Output> ExpressionReader::AllColumns() {
 }
 
 StatusOr<Expression> ExpressionReader::Read(const Node& node) {
-  if (++depth_ > kMaxDepth) return Refuse(-1, "the expression is nested too deeply");
+  if (++depth_ > kMaxExpressionDepth) return Refuse(-1, "the expression is nested too deeply");
   StatusOr<Expression> expression = ReadKind(node);
   --depth_;
   if (expression.ok() && expression->location < 0) expression->location = node.location();

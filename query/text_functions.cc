@@ -6,6 +6,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <re2/re2.h>
 
+#include "base/ascii.h"
 #include "query/functions.h"
 #include "query/json_scanner.h"
 
@@ -47,12 +48,6 @@ Value MapBytes(Arguments a, Scratch* scratch) {
   text->resize(a[0].text.size());
   std::transform(a[0].text.begin(), a[0].text.end(), text->begin(), Of);
   return Value::Text(*text);
-}
-char Lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
-}
-char Upper(char c) {
-  return c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c;
 }
 
 Value Length(Arguments a, Scratch* /*scratch*/) {
@@ -224,8 +219,8 @@ Value Capitalize(Arguments a, Scratch* scratch) {
   std::string* text = scratch->New();
   bool begins = true;
   for (const char c : a[0].text) {
-    text->push_back(begins ? Upper(c) : Lower(c));
-    const char lower = Lower(c);
+    text->push_back(begins ? AsciiUpper(c) : AsciiLower(c));
+    const char lower = AsciiLower(c);
     begins = !(lower >= 'a' && lower <= 'z') && !(c >= '0' && c <= '9') &&
              static_cast<unsigned char>(c) < 0x80;
   }
@@ -264,8 +259,8 @@ Value ListLength(Arguments a, Scratch* /*scratch*/) {
 constexpr Function kTextFunctions[] = {
     {"||", 2, 2, Kind::kText, Concatenate},
     {"concat", 1, 8, Kind::kText, Concatenate, true},
-    {"lower", 1, 1, Kind::kText, MapBytes<Lower>},
-    {"upper", 1, 1, Kind::kText, MapBytes<Upper>},
+    {"lower", 1, 1, Kind::kText, MapBytes<AsciiLower>},
+    {"upper", 1, 1, Kind::kText, MapBytes<AsciiUpper>},
     {"length", 1, 1, Kind::kInteger, Length},
     {"char_length", 1, 1, Kind::kInteger, Length},
     {"substring", 2, 3, Kind::kText, SubstringOrMatch},

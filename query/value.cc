@@ -50,13 +50,13 @@ int CompareNumbers(const Value& a, const Value& b) {
 }
 
 // Of intervals: a month counts as 30 days.
-Int128 Length(const Value& interval) {
+Int128 IntervalLength(const Value& interval) {
   return interval.integer + Int128{interval.months} * 30 * kDayUs;
 }
 
 int CompareOfOneKind(const Value& a, const Value& b) {
   if (a.is_number()) return CompareNumbers(a, b);
-  if (a.kind == Kind::kInterval) return Sign(Length(a), Length(b));
+  if (a.kind == Kind::kInterval) return Sign(IntervalLength(a), IntervalLength(b));
   if (a.kind == Kind::kText || a.kind == Kind::kJson) return a.text.compare(b.text);
   return Sign(a.integer, b.integer);
 }

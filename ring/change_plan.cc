@@ -3,14 +3,11 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "ring/plan_risks.h"
 
 namespace carillon {
 namespace {
-
-bool Contains(const HomeList& homes, std::uint16_t member) {
-  return std::find(homes.begin(), homes.end(), member) != homes.end();
-}
 
 // In `these`, not in `those`.
 HomeList Without(const HomeList& these, const HomeList& those) {

@@ -2,16 +2,13 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "ring/member_index.h"
 #include "ring/replica_rules.h"
 #include "ring/settling.h"
 
 namespace carillon {
 namespace {
-
-bool Contains(const std::vector<std::uint16_t>& list, std::uint16_t index) {
-  return std::find(list.begin(), list.end(), index) != list.end();
-}
 
 bool IsReady(const PartitionHomes& partition, const ReplicaRules& rules) {
   return std::all_of(partition.next.begin(), partition.next.end(), [&](std::uint16_t home) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/contains.h"
 #include "ring/min_cost_flow.h"
 
 namespace carillon {
@@ -17,10 +18,6 @@ constexpr std::int64_t kBeyondRack = std::int64_t{1} << 40;
 
 // Members offered to a partition besides its homes, when there are too many to offer all.
 constexpr std::size_t kOffered = 32;
-
-bool Contains(const HomeList& homes, std::uint16_t member) {
-  return std::find(homes.begin(), homes.end(), member) != homes.end();
-}
 
 // Flow: source -> partition -> (partition, rack) -> member -> sink, a unit a copy.
 class Homes {

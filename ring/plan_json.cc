@@ -21,7 +21,7 @@ void WriteMoves(const PlannedChange& planned, JsonWriter* json) {
   json->EndArray();
 }
 
-void WriteMembers(const PlannedChange& planned, JsonWriter* json) {
+void WritePlannedMembers(const PlannedChange& planned, JsonWriter* json) {
   const std::vector<Turnover> exchanges = TurnoversOf(planned);
   json->Key("members").BeginArray();
   for (std::size_t i = 0; i < planned.members.size(); ++i) {
@@ -55,7 +55,7 @@ std::string PlanJson(const PlannedChange& planned) {
   JsonWriter json;
   json.BeginObject().Field("plan", planned.id);
   json.Field("version", planned.plan.made_from.value());
-  WriteMembers(planned, &json);
+  WritePlannedMembers(planned, &json);
   WriteMoves(planned, &json);
   json.Key("bytes_known").Bool(planned.plan.bytes_known);
   json.Field("bytes_moved", planned.plan.bytes_moved);

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
+
 namespace carillon {
 namespace {
-
-bool Contains(const std::vector<MemberIndex>& list, MemberIndex member) {
-  return std::find(list.begin(), list.end(), member) != list.end();
-}
 
 std::vector<MemberIndex> FirstOf(const std::vector<MemberIndex>& list, std::uint32_t n) {
   return {list.begin(), list.begin() + static_cast<std::ptrdiff_t>(std::min<std::size_t>(

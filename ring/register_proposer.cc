@@ -3,13 +3,10 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/contains.h"
 
 namespace carillon {
 namespace {
-
-bool Contains(const std::vector<NodeId>& nodes, const NodeId& node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
 
 void AddOnce(std::vector<NodeId>* nodes, const NodeId& node) {
   if (!Contains(*nodes, node)) nodes->push_back(node);

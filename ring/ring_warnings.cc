@@ -10,7 +10,7 @@
 namespace carillon {
 namespace {
 
-using Kind = RingWarning::Kind;
+using WarningKind = RingWarning::Kind;
 
 constexpr char kShowMembers[] = "carillon ring members";
 constexpr char kShowMoves[] = "carillon ring transfers --watch";
@@ -18,7 +18,7 @@ constexpr char kShowMoves[] = "carillon ring transfers --watch";
 RingWarning AwayWarning(const ClusterView& view, std::size_t index) {
   const Member& member = view.state->members[index];
   const MemberHealth& health = view.HealthOf(index);
-  RingWarning warning{.kind = Kind::kAway,
+  RingWarning warning{.kind = WarningKind::kAway,
                       .text = fmt::format("{} is {}", member.name, ToString(health.health)),
                       .next = "carillon ring remove " + member.name};
   switch (member.role) {
@@ -55,11 +55,11 @@ std::optional<RingWarning> HealthWarning(const ClusterView& view, std::size_t in
       return std::nullopt;
     case Health::kSuspect:
       return RingWarning{
-          .kind = Kind::kSuspect,
+          .kind = WarningKind::kSuspect,
           .text = name + " is suspect: it will be marked dead unless it responds soon",
           .next = kShowMembers};
     case Health::kDegraded:
-      return RingWarning{.kind = Kind::kDegraded,
+      return RingWarning{.kind = WarningKind::kDegraded,
                          .text = name + " is degraded: it is alive, but requests to it fail",
                          .next = kShowMembers};
     case Health::kDead:
@@ -72,7 +72,7 @@ std::optional<RingWarning> HealthWarning(const ClusterView& view, std::size_t in
 std::optional<RingWarning> MovesWarning(const ClusterState& state) {
   const MoveCounts moves = MovesOf(state);
   if (moves.all() == 0) return std::nullopt;
-  return RingWarning{.kind = Kind::kMoves,
+  return RingWarning{.kind = WarningKind::kMoves,
                      .text = fmt::format("{} {} ({} wait, {} dual, {} read-new)", moves.all(),
                                          moves.all() == 1 ? "partition moves" : "partitions move",
                                          moves.waiting, moves.dual, moves.read_new),
@@ -91,7 +91,7 @@ std::optional<RingWarning> FewHomesWarning(const ClusterView& view) {
   }
   if (few == 0 || state.members.size() == 1) return std::nullopt;
   RingWarning warning{
-      .kind = Kind::kFewHomes,
+      .kind = WarningKind::kFewHomes,
       .text = fmt::format("{} {} fewer homes than the {} a bucket wants, down to {}", few,
                           few == 1 ? "partition has" : "partitions have", wanted, fewest),
       .next = "carillon ring rebalance"};
@@ -119,23 +119,23 @@ std::optional<RingWarning> FewHomesWarning(const ClusterView& view) {
 
 std::string_view ToString(RingWarning::Kind kind) {
   switch (kind) {
-    case Kind::kRefused:
+    case WarningKind::kRefused:
       return "refused";
-    case Kind::kClock:
+    case WarningKind::kClock:
       return "clock";
-    case Kind::kDuplicate:
+    case WarningKind::kDuplicate:
       return "duplicate";
-    case Kind::kSuspect:
+    case WarningKind::kSuspect:
       return "suspect";
-    case Kind::kDegraded:
+    case WarningKind::kDegraded:
       return "degraded";
-    case Kind::kAway:
+    case WarningKind::kAway:
       return "away";
-    case Kind::kMoves:
+    case WarningKind::kMoves:
       return "moves";
-    case Kind::kFewHomes:
+    case WarningKind::kFewHomes:
       return "few_homes";
-    case Kind::kFrozen:
+    case WarningKind::kFrozen:
       return "frozen";
   }
   return "";
@@ -149,19 +149,19 @@ std::vector<RingWarning> WarningsOf(const ClusterView& view) {
   };
   const std::string viewer = NameOf(state, view.viewer);
   if (!view.refusal.empty()) {
-    add(RingWarning{.kind = Kind::kRefused,
+    add(RingWarning{.kind = WarningKind::kRefused,
                     .text = fmt::format("{} reports: {}", viewer, view.refusal),
                     .next = kShowMembers});
   }
   if (!view.clock.empty()) {
-    add(RingWarning{.kind = Kind::kClock,
+    add(RingWarning{.kind = WarningKind::kClock,
                     .text = fmt::format("{}: {}", viewer, view.clock),
                     .next = "timedatectl set-ntp true, on its machine"});
   }
   for (std::size_t i = 0; i < state.members.size(); ++i) {
     if (const auto& duplicate = view.HealthOf(i).duplicate) {
       const double seconds = std::chrono::duration<double>(*duplicate).count();
-      add(RingWarning{.kind = Kind::kDuplicate,
+      add(RingWarning{.kind = WarningKind::kDuplicate,
                       .text = fmt::format("two processes run as {}, last seen {} ago: find and "
                                           "destroy the copy of its data directory",
                                           state.members[i].name, FormatSeconds(seconds)),
@@ -172,7 +172,7 @@ std::vector<RingWarning> WarningsOf(const ClusterView& view) {
   add(MovesWarning(state));
   add(FewHomesWarning(view));
   if (!view.frozen.empty()) {
-    add(RingWarning{.kind = Kind::kFrozen,
+    add(RingWarning{.kind = WarningKind::kFrozen,
                     .text = "the ring cannot change: " + view.frozen,
                     .next = "carillon help force-recover"});
   }

@@ -2,16 +2,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/contains.h"
 #include "ring/swim.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::size_t kMaxRelays = 64;  // probes made for others at one time
-
-bool Contains(const std::vector<NodeId>& nodes, const NodeId& node) {
-  return std::ranges::find(nodes, node) != nodes.end();
-}
 
 }  // namespace
 

@@ -6,7 +6,7 @@ namespace carillon {
 namespace {
 
 // "read+write shop, admin *"
-std::string Describe(const Grants& grants) {
+std::string DescribeRights(const Grants& grants) {
   std::string text;
   for (const auto& [bucket, rights] : grants) {
     if (!text.empty()) text += ", ";
@@ -38,7 +38,8 @@ Status NoUser(const std::string& name) {
 
 // `change` is made to the users of the next version.
 template <typename Change>
-StatusOr<ClusterState> Next(const ClusterState& state, std::string note, const Change& change) {
+StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string note,
+                                        const Change& change) {
   if (state.level < kLevel2) {
     return FailedPrecondition(
         "users require a finished upgrade: run carillon ring upgrade --finish");
@@ -64,12 +65,13 @@ StatusOr<ClusterState> Next(const ClusterState& state, std::string note, const C
 template <typename Change>
 StatusOr<ClusterState> NextOf(const ClusterState& state, const std::string& name, std::string note,
                               const Change& change) {
-  return Next(state, std::move(note), [&](std::map<std::string, User>* users) -> Status {
-    const auto found = users->find(name);
-    if (found == users->end()) return NoUser(name);
-    RETURN_IF_ERROR(change(&found->second));
-    return CheckUser(name, found->second);
-  });
+  return WithUsersChanged(state, std::move(note),
+                          [&](std::map<std::string, User>* users) -> Status {
+                            const auto found = users->find(name);
+                            if (found == users->end()) return NoUser(name);
+                            RETURN_IF_ERROR(change(&found->second));
+                            return CheckUser(name, found->second);
+                          });
 }
 
 }  // namespace
@@ -77,24 +79,24 @@ StatusOr<ClusterState> NextOf(const ClusterState& state, const std::string& name
 StatusOr<ClusterState> WithUserCreated(const ClusterState& state, const std::string& name,
                                        const User& user) {
   RETURN_IF_ERROR(CheckUser(name, user));
-  return Next(state, fmt::format("user {} created", name),
-              [&](std::map<std::string, User>* users) -> Status {
-                if (users->emplace(name, user).second) return OkStatus();
-                return AlreadyExists("user '{}' exists", name);
-              });
+  return WithUsersChanged(state, fmt::format("user {} created", name),
+                          [&](std::map<std::string, User>* users) -> Status {
+                            if (users->emplace(name, user).second) return OkStatus();
+                            return AlreadyExists("user '{}' exists", name);
+                          });
 }
 
 StatusOr<ClusterState> WithUserRemoved(const ClusterState& state, const std::string& name) {
-  return Next(state, fmt::format("user {} removed", name),
-              [&](std::map<std::string, User>* users) -> Status {
-                return users->erase(name) == 1 ? OkStatus() : NoUser(name);
-              });
+  return WithUsersChanged(state, fmt::format("user {} removed", name),
+                          [&](std::map<std::string, User>* users) -> Status {
+                            return users->erase(name) == 1 ? OkStatus() : NoUser(name);
+                          });
 }
 
 StatusOr<ClusterState> WithRightsGranted(const ClusterState& state, const std::string& name,
                                          const Grants& grants) {
   RETURN_IF_ERROR(CheckGrants(grants));
-  return NextOf(state, name, fmt::format("user {} may {}", name, Describe(grants)),
+  return NextOf(state, name, fmt::format("user {} may {}", name, DescribeRights(grants)),
                 [&](User* user) {
                   for (const auto& [bucket, rights] : grants) user->grants[bucket] |= rights;
                   return OkStatus();
@@ -104,7 +106,7 @@ StatusOr<ClusterState> WithRightsGranted(const ClusterState& state, const std::s
 StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::string& name,
                                          const Grants& grants) {
   RETURN_IF_ERROR(CheckGrants(grants));
-  return NextOf(state, name, fmt::format("user {} may no longer {}", name, Describe(grants)),
+  return NextOf(state, name, fmt::format("user {} may no longer {}", name, DescribeRights(grants)),
                 [&](User* user) -> Status {
                   for (const auto& [bucket, rights] : grants) {
                     const auto found = user->grants.find(bucket);

@@ -9,9 +9,9 @@ namespace carillon {
 namespace {
 
 // More than the integers and lengths of one entry take.
-constexpr std::size_t kEntryBytes = 40;
+constexpr std::size_t kUserEntryBytes = 40;
 
-bool IsPrintable(std::string_view text) {
+bool IsPrintableAscii(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= 0x20 && c < 0x7f; });
 }
 
@@ -91,14 +91,14 @@ Status CheckGrant(const std::string& bucket, Rights rights) {
 }
 
 Status CheckToken(const TokenRecord& token) {
-  if (token.note.size() <= kMaxTokenNoteBytes && IsPrintable(token.note)) return OkStatus();
+  if (token.note.size() <= kMaxTokenNoteBytes && IsPrintableAscii(token.note)) return OkStatus();
   return InvalidArgument("invalid note '{}': expected at most {} printable ASCII characters",
                          token.note, kMaxTokenNoteBytes);
 }
 
 Status CheckUser(const std::string& name, const User& user) {
   RETURN_IF_ERROR(CheckName("user", name));
-  if (user.password.size() > kMaxPasswordTextBytes || !IsPrintable(user.password)) {
+  if (user.password.size() > kMaxPasswordTextBytes || !IsPrintableAscii(user.password)) {
     return InvalidArgument("user '{}': invalid password hash", name);
   }
   if (user.grants.size() > kMaxGrantsOfUser || user.tokens.size() > kMaxTokensOfUser) {
@@ -112,12 +112,12 @@ Status CheckUser(const std::string& name, const User& user) {
 }
 
 std::size_t SectionBytes(const UserSection& section) {
-  std::size_t bytes = kEntryBytes;
+  std::size_t bytes = kUserEntryBytes;
   for (const auto& [name, user] : section.users) {
-    bytes += kEntryBytes + name.size() + user.password.size();
-    for (const auto& [bucket, rights] : user.grants) bytes += kEntryBytes + bucket.size();
+    bytes += kUserEntryBytes + name.size() + user.password.size();
+    for (const auto& [bucket, rights] : user.grants) bytes += kUserEntryBytes + bucket.size();
     for (const auto& [hash, token] : user.tokens) {
-      bytes += kEntryBytes + hash.size() + token.note.size();
+      bytes += kUserEntryBytes + hash.size() + token.note.size();
     }
   }
   return bytes;

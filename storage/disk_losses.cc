@@ -8,7 +8,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kEntriesPerUpdate = 2000;
+constexpr std::size_t kLossesPerUpdate = 2000;
 // How far ahead of the clock seconds may have been when they were written.
 constexpr std::uint64_t kMaxAheadSeconds = 300;
 
@@ -111,7 +111,7 @@ Status Disk::ForgetEntriesOf(SegmentId id) {
   Status status;
   const auto note = [&](const Status& removed) {
     if (status.ok()) status = removed;
-    if (!status.ok() || update.changes() < kEntriesPerUpdate) return;
+    if (!status.ok() || update.changes() < kLossesPerUpdate) return;
     status = index_->Apply(&update);
     update = IndexUpdate(index_.get());
   };

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstring>
 
+#include "base/ascii.h"
 #include "collector/dialects/json_text.h"
 
 namespace carillon {
@@ -24,10 +25,6 @@ std::uint64_t FirstSpecial(std::uint64_t word) {
 
 bool IsSpecial(char c) {
   return c == '"' || c == '\\' || static_cast<unsigned char>(c) < 0x20;
-}
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
 }
 
 // The place of the first special character at or behind `at`; text.size(): none.

@@ -31,7 +31,7 @@ void TakeSpaces(std::string_view* text) {
 }
 
 // Up to a space, or to the first of Snare's tabs.
-std::string_view TakeWord(std::string_view* text) {
+std::string_view TakeHeaderWord(std::string_view* text) {
   const std::string_view word = text->substr(0, text->find_first_of(" \t"));
   text->remove_prefix(std::min(text->size(), word.size() + 1));
   return word;
@@ -105,9 +105,9 @@ bool TakeMonthTime(bool of_device, std::string_view* text, std::string_view* tim
 std::optional<std::int64_t> TakeIsoTime(std::string_view* text) {
   constexpr std::size_t kDateBytes = 10;
   std::string_view rest = *text;
-  std::string_view time = TakeWord(&rest);
+  std::string_view time = TakeHeaderWord(&rest);
   if (time.size() == kDateBytes) {
-    (void)TakeWord(&rest);
+    (void)TakeHeaderWord(&rest);
     time = text->substr(0, text->size() - rest.size());
     if (!rest.empty()) time.remove_suffix(1);
   }
@@ -124,7 +124,7 @@ bool TakeMerakiTime(std::string_view* text, SyslogHeader* header) {
   constexpr std::size_t kSecondDigits = 10;
   std::string_view rest = *text;
   if (!Take("1 ", &rest) || Run(rest, kDigits).size() != kSecondDigits) return false;
-  header->time_us = TimeOfNumber(TakeWord(&rest), TimeUnit::kSeconds);
+  header->time_us = TimeOfNumber(TakeHeaderWord(&rest), TimeUnit::kSeconds);
   if (header->time_us) *text = rest;
   return header->time_us.has_value();
 }
@@ -217,7 +217,7 @@ void TakePassedOn(std::string_view* text, SyslogHeader* header) {
 
 void TakeHost(std::string_view* text, SyslogHeader* header) {
   std::string_view rest = *text;
-  const std::string_view word = TakeWord(&rest);
+  const std::string_view word = TakeHeaderWord(&rest);
   if (word.empty() || rest.empty() || word.ends_with(':') || !IsSyslogName(word)) return;
   header->hostname = word;
   *text = rest;
@@ -236,7 +236,7 @@ SyslogHeader TakeSyslogHeader(std::string_view* text) {
   if (!of_device && !TakeMerakiTime(text, &header) && !TakeTime(false, text, &header)) {
     // Without a time only a device's own name tells a host.
     std::string_view rest = *text;
-    const std::string_view host = TakeWord(&rest);
+    const std::string_view host = TakeHeaderWord(&rest);
     header.device = TakeUniFiDevice(&rest);
     if (header.device.empty()) return header;
     header.hostname = host;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kNumbersBytes = 64;  // of an event: its time, and the lengths of its texts
 
-std::size_t BytesOf(const PreparedEvent& event) {
+std::size_t PreparedBytesOf(const PreparedEvent& event) {
   return kNumbersBytes + event.bucket.size() + event.type.size() + event.subtype.size() +
          event.id.size() + event.json.size();
 }
@@ -21,7 +21,7 @@ std::size_t EndOfPart(const std::vector<PreparedEvent>& events, std::size_t begi
   std::size_t bytes = 0;
   std::size_t end = begin;
   while (end < events.size() && end - begin < kMaxRequestEvents) {
-    bytes += BytesOf(events[end]);
+    bytes += PreparedBytesOf(events[end]);
     if (bytes > kMaxPartBytes && end > begin) break;
     ++end;
   }

@@ -14,10 +14,10 @@ namespace carillon {
 namespace {
 
 constexpr int kReceiveBufferBytes = 4 << 20;  // for what comes while others have their turn
-constexpr int kMostAtOnce = 1000;
+constexpr int kMaxDatagramsAtOnce = 1000;
 constexpr std::string_view kEnds{" \r\n\0", 4};
 
-std::int64_t NowUs() {
+std::int64_t ArrivalUs() {
   const auto now = SystemClock().WallNow().time_since_epoch();
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
@@ -55,7 +55,7 @@ void SyslogDatagrams::ReadSome() {
   auto events = std::make_shared<SentEvents>();
   std::string address;
   std::size_t bytes = 0;
-  for (int i = 0; i < kMostAtOnce && descriptor_ >= 0; ++i) {
+  for (int i = 0; i < kMaxDatagramsAtOnce && descriptor_ >= 0; ++i) {
     SocketAddress from;
     from.size = sizeof(from.storage);
     const ssize_t got =
@@ -84,7 +84,7 @@ void SyslogDatagrams::Keep(std::shared_ptr<SentEvents> events, const std::string
   const Reception* reception = host->options().reception;
   const EventSource source{.tenant = context_.options->tenant,
                            .address = address,
-                           .received_us = NowUs(),
+                           .received_us = ArrivalUs(),
                            .bytes = bytes,
                            .hears_answer = false};
   Admission admission;

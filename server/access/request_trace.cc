@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kShortest = std::chrono::milliseconds(10);  // worth a word
 
-std::string TimeText(Duration time) {
+std::string DurationText(Duration time) {
   return FormatSeconds(std::chrono::duration<double>(time).count());
 }
 
@@ -42,7 +42,7 @@ std::string ToText(const RequestReport& report) {
   if (report.bytes > 0) text += fmt::format(" ({})", FormatBytes(report.bytes));
   text += " from ";
   if (!report.who.empty()) text += report.who + " at ";
-  text += fmt::format("{} took {}", report.address, TimeText(report.took));
+  text += fmt::format("{} took {}", report.address, DurationText(report.took));
   const std::string waited = WaitsText(report);
   return waited.empty() ? text : text + ": " + waited;
 }
@@ -55,12 +55,12 @@ std::string WaitsText(const RequestReport& report) {
     const bool goes_on =
         std::any_of(waits.begin(), waits.end(), [](const auto& wait) { return wait.goes_on; });
     const Duration time = TimeOf(waits);
-    parts.emplace_back(time, fmt::format("{} for {}{}", TimeText(time), what,
+    parts.emplace_back(time, fmt::format("{} for {}{}", DurationText(time), what,
                                          goes_on ? ", without an answer" : ""));
   }
   const Duration rest = report.took - TimeOf(report.waits);
   if (!report.is_open_ended && rest >= kShortest && 2 * rest >= report.took) {
-    parts.emplace_back(rest, TimeText(rest) + " in the node itself");
+    parts.emplace_back(rest, DurationText(rest) + " in the node itself");
   }
   std::stable_sort(parts.begin(), parts.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });

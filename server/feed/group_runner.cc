@@ -14,13 +14,13 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kHour = 3600;
-constexpr std::uint64_t kDelay = 2;                 // seconds, for what is on its way
-constexpr std::uint64_t kRecent = 60;               // seconds that are listed each time
-constexpr std::uint64_t kMaxBack = 9 * 24 * kHour;  // for late events
-constexpr std::uint64_t kPatience = 600;            // seconds, for writers that do not seal
-constexpr std::size_t kMaxOpen = 64;                // batches; more are made when these are done
+constexpr std::uint64_t kGroupDelay = 2;                  // seconds, for what is on its way
+constexpr std::uint64_t kGroupRecent = 60;                // seconds that are listed each time
+constexpr std::uint64_t kGroupLookBack = 9 * 24 * kHour;  // for late events
+constexpr std::uint64_t kSealPatience = 600;              // seconds, for writers that do not seal
+constexpr std::size_t kMaxOpen = 64;  // batches; more are made when these are done
 constexpr auto kTick = std::chrono::milliseconds(200);
-constexpr auto kLookEvery = std::chrono::seconds(1);
+constexpr auto kGroupPollEvery = std::chrono::seconds(1);
 constexpr auto kLongestWait = std::chrono::seconds(10);
 constexpr std::size_t kMostAtOnce = 100;  // batches of one answer
 constexpr std::size_t kMaxTrouble = 300;  // bytes of what a member says is wrong
@@ -78,7 +78,7 @@ void GroupRunner::Loop() {
     trouble_ = status.ok() ? "" : Message(status);
     // Another node has written: what it had counts.
     if (status.code() == StatusCode::kAborted) is_loaded_ = false;
-    look_at = parts_.clock->Now() + kLookEvery;
+    look_at = parts_.clock->Now() + kGroupPollEvery;
     Serve({});
   }
 }
@@ -137,7 +137,8 @@ std::uint64_t GroupRunner::OldestRecord(std::uint64_t now) const {
   constexpr std::uint64_t kMargin = 60;  // seconds, for clocks and for what is under way
   const std::optional<std::uint64_t> ttl = Ttl();
   if (!ttl) return 0;
-  return now - std::min(now, std::max(*ttl, kMaxBack) + kMargin + kHour);  // no window is longer
+  return now -
+         std::min(now, std::max(*ttl, kGroupLookBack) + kMargin + kHour);  // no window is longer
 }
 
 // Nobody looks farther back than kMaxBack, but for an export, which may be asked for a range
@@ -145,7 +146,8 @@ std::uint64_t GroupRunner::OldestRecord(std::uint64_t now) const {
 std::uint64_t GroupRunner::OldestNeeded(std::uint64_t now) const {
   const std::uint64_t oldest = OldestRecord(now);
   if (group_.files || windows_.empty()) return oldest;
-  const std::uint64_t looked_at = std::min(now - std::min(now, kMaxBack), windows_.rbegin()->first);
+  const std::uint64_t looked_at =
+      std::min(now - std::min(now, kGroupLookBack), windows_.rbegin()->first);
   return std::max(oldest, looked_at - std::min(looked_at, kHour));
 }
 
@@ -363,7 +365,7 @@ Status GroupRunner::Look() {
 
 // What is done and old is read again when it is needed.
 void GroupRunner::Evict(std::uint64_t start, Held* held) const {
-  const bool is_old = start + group_.window + kRecent < end_ || end_ == Group::kNever;
+  const bool is_old = start + group_.window + kGroupRecent < end_ || end_ == Group::kNever;
   if (held->window != nullptr && is_old && !held->is_changed && !held->window->HasOpen(group_)) {
     held->window.reset();
   }
@@ -372,14 +374,14 @@ void GroupRunner::Evict(std::uint64_t start, Held* held) const {
 Status GroupRunner::LookForward(std::uint64_t now) {
   if (end_ == Group::kNever) return OkStatus();
   if (!group_.files) {
-    if (end_ + kDelay >= now) return OkStatus();
-    const std::uint64_t first = std::max(end_ - std::min(end_, kRecent), group_.since);
+    if (end_ + kGroupDelay >= now) return OkStatus();
+    const std::uint64_t first = std::max(end_ - std::min(end_, kGroupRecent), group_.since);
     ASSIGN_OR_RETURN(const std::uint64_t reached,
-                     Compare({.first = Epoch(first), .limit = Epoch(now - kDelay)}, end_));
+                     Compare({.first = Epoch(first), .limit = Epoch(now - kGroupDelay)}, end_));
     end_ = std::max(end_, reached);
     return OkStatus();
   }
-  const std::uint64_t patience = std::min(kPatience, Ttl().value_or(2 * kPatience) / 2);
+  const std::uint64_t patience = std::min(kSealPatience, Ttl().value_or(2 * kSealPatience) / 2);
   const std::uint64_t old = group_.WindowOf(now - std::min(now, patience));
   if (end_ < old) {
     ASSIGN_OR_RETURN(end_, Compare({.first = Epoch(end_), .limit = Epoch(old)}, 0));
@@ -387,7 +389,7 @@ Status GroupRunner::LookForward(std::uint64_t now) {
   while (end_ >= old) {
     const EpochRange range{.first = Epoch(end_),
                            .limit = Epoch(group_.WindowOf(end_) + group_.window)};
-    if (range.limit.value() + kDelay > now) return OkStatus();
+    if (range.limit.value() + kGroupDelay > now) return OkStatus();
     ASSIGN_OR_RETURN(const bool is_complete, IsComplete(range));
     if (!is_complete) return OkStatus();
     ASSIGN_OR_RETURN(end_, Compare(range, 0));
@@ -419,12 +421,13 @@ StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
 // For what was added late, and for what was removed.
 Status GroupRunner::LookBack(std::uint64_t now) {
   if (end_ == Group::kNever) return OkStatus();
-  const std::uint64_t oldest = std::max(now - std::min(now, kMaxBack), group_.since);
+  const std::uint64_t oldest = std::max(now - std::min(now, kGroupLookBack), group_.since);
   const auto next_window = [&](std::uint64_t epoch) {
     return group_.WindowOf(epoch + group_.window - 1);
   };
   // LookForward lists the last seconds again, but not of files.
-  const std::uint64_t recent = group_.WindowOf(end_ - std::min(end_, group_.files ? 0 : kRecent));
+  const std::uint64_t recent =
+      group_.WindowOf(end_ - std::min(end_, group_.files ? 0 : kGroupRecent));
   for (std::uint64_t hour = oldest / kHour * kHour; hour < end_; hour += kHour) {
     std::uint64_t& again = look_again_[hour];
     if (again > now) continue;

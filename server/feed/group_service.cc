@@ -11,7 +11,7 @@
 namespace carillon {
 namespace {
 
-constexpr auto kLookEvery = std::chrono::seconds(1);
+constexpr auto kGroupsReloadEvery = std::chrono::seconds(1);
 constexpr auto kAnswerWithin = std::chrono::seconds(15);
 
 }  // namespace
@@ -87,7 +87,7 @@ void GroupService::Dispatch(GroupCall call) {
 void GroupService::Loop() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {
-    wake_.wait_for(lock, kLookEvery, [this] { return stopping_ || !unknown_.empty(); });
+    wake_.wait_for(lock, kGroupsReloadEvery, [this] { return stopping_ || !unknown_.empty(); });
     if (stopping_) break;
     std::vector<GroupCall> unknown;
     unknown.swap(unknown_);

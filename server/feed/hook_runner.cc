@@ -15,10 +15,10 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kDelay = 2;      // seconds, for what is on its way
-constexpr std::uint64_t kSaveEvery = 5;  // seconds
-constexpr std::uint64_t kRecent = 60;    // seconds that are listed each time, for late events
-constexpr std::uint64_t kMaxBack = 9 * ViewPiece::kDay;
+constexpr std::uint64_t kHookDelay = 2;    // seconds, for what is on its way
+constexpr std::uint64_t kSaveEvery = 5;    // seconds
+constexpr std::uint64_t kHookRecent = 60;  // seconds that are listed each time, for late events
+constexpr std::uint64_t kHookLookBack = 9 * ViewPiece::kDay;
 
 HookBackoff::Failure FailureOf(const HookAnswer& answer) {
   switch (answer.kind) {
@@ -117,7 +117,7 @@ bool HookRunner::IsOurs() const {
 
 Status HookRunner::Load() {
   const std::uint64_t now = WallSeconds(parts_.clock->WallNow());
-  const Epoch first(now - std::min(now, kMaxBack));
+  const Epoch first(now - std::min(now, kHookLookBack));
   ASSIGN_OR_RETURN(const std::vector<StoredLine> lines,
                    ReadLines(parts_.node, kHooksBucket, {.first = first, .limit = Epoch(now + 1)},
                              kDeliveredType, hook_.name));
@@ -150,14 +150,14 @@ HookRunner::Hour* HookRunner::HourOf(std::uint64_t epoch) {
 
 Status HookRunner::DeliverNew(std::uint64_t now) {
   constexpr std::uint64_t kAtOnce = 600;
-  while (end_ + kDelay < now) {
-    const std::uint64_t first = std::max(end_ - std::min(end_, kRecent), hook_.since);
-    const std::uint64_t limit = std::min(end_ + kAtOnce, now - kDelay);
+  while (end_ + kHookDelay < now) {
+    const std::uint64_t first = std::max(end_ - std::min(end_, kHookRecent), hook_.since);
+    const std::uint64_t limit = std::min(end_ + kAtOnce, now - kHookDelay);
     ASSIGN_OR_RETURN(const bool goes_on,
                      DeliverRange({.first = Epoch(first), .limit = Epoch(limit)}, "", false));
     if (!goes_on) return OkStatus();
     Hour* const hour = HourOf(limit);
-    hour->is_changed = hour->is_changed || end_ / kRecent != limit / kRecent;
+    hour->is_changed = hour->is_changed || end_ / kHookRecent != limit / kHookRecent;
     hour->delivered.AdvanceTo(limit);
     end_ = limit;
     RETURN_IF_ERROR(Save(false));
@@ -167,10 +167,11 @@ Status HookRunner::DeliverNew(std::uint64_t now) {
 
 // For events that come late, and for seconds that were put off.
 Status HookRunner::LookBack(std::uint64_t now) {
-  RETURN_IF_ERROR(Forget(now - std::min(now, kMaxBack)));
+  RETURN_IF_ERROR(Forget(now - std::min(now, kHookLookBack)));
   for (auto& [first, hour] : hours_) {
     // The rest of the hour that has begun is listed each second.
-    const std::uint64_t limit = std::min(first + Delivered::kHour, end_ - std::min(end_, kRecent));
+    const std::uint64_t limit =
+        std::min(first + Delivered::kHour, end_ - std::min(end_, kHookRecent));
     if (limit <= first || hour.look_again > now) continue;
     hour.look_again = now + LookAgainAfter(now - std::min(now, limit));
     ASSIGN_OR_RETURN(const bool goes_on, DeliverRange({.first = Epoch(std::max(first, hook_.since)),

@@ -8,7 +8,7 @@
 namespace carillon {
 namespace {
 
-constexpr auto kLookEvery = std::chrono::seconds(1);
+constexpr auto kHooksReloadEvery = std::chrono::seconds(1);
 // The runner of a removed hook writes once more when it ends.
 constexpr auto kTidyAfter = 3 * kHookLinesAge;
 
@@ -28,7 +28,7 @@ HookService::~HookService() {
 
 void HookService::Loop() {
   std::unique_lock lock(mutex_);
-  while (!wake_.wait_for(lock, kLookEvery, [this] { return stopping_; })) {
+  while (!wake_.wait_for(lock, kHooksReloadEvery, [this] { return stopping_; })) {
     lock.unlock();
     (void)Follow();  // what cannot be read now is read the next time
     lock.lock();

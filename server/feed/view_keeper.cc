@@ -10,7 +10,7 @@
 namespace carillon {
 namespace {
 
-constexpr auto kLookEvery = std::chrono::seconds(1);
+constexpr auto kViewPollEvery = std::chrono::seconds(1);
 constexpr auto kDefinitionsAge = std::chrono::seconds(3);  // what changes is in force by then
 constexpr auto kTellTimeout = std::chrono::seconds(5);
 constexpr std::uint64_t kWarmEvery = 5;  // seconds, of the hour that has begun
@@ -65,11 +65,11 @@ void ViewKeeper::Stop() {
 
 void ViewKeeper::Loop() {
   std::unique_lock lock(mutex_);
-  Duration pause = kLookEvery;
+  Duration pause = kViewPollEvery;
   while (!wake_.wait_for(lock, pause, [this] { return stopping_->load(); })) {
     lock.unlock();
     const StatusOr<bool> has_more = KeepAll();  // what cannot be read now is read the next time
-    pause = has_more.ok() && *has_more ? Duration::zero() : Duration(kLookEvery);
+    pause = has_more.ok() && *has_more ? Duration::zero() : Duration(kViewPollEvery);
     lock.lock();
   }
 }

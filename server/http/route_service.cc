@@ -22,7 +22,7 @@ ServerLimits LimitsOf(const HttpLimits& limits) {
           .write_timeout = limits.write_timeout};
 }
 
-RequestSource SourceOf(const HttpExchange& exchange) {
+RequestSource RequestSourceOf(const HttpExchange& exchange) {
   const IncomingRequest& request = exchange.request;
   const PeerSocket& socket = exchange.connection->socket();
   RequestSource source{.host = std::string(request.Header("Host")),
@@ -93,7 +93,7 @@ void RouteService::ReceiveHead(HttpExchange* exchange) {
   }
   RouteMatch& match = static_cast<RouteExchange*>(exchange)->match;
   match = std::move(std::get<RouteMatch>(found));
-  RequestSource source = SourceOf(*exchange);
+  RequestSource source = RequestSourceOf(*exchange);
   auto visit = EnterByHttp(context_.core->gate(), match, source);
   if (!visit.ok()) return Respond(exchange, Problem(visit.status()));
   source.is_logged_in = visit->caller->kind != Caller::Kind::kNobody;

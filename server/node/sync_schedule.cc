@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "ring/settling.h"
 
 namespace carillon {
@@ -9,10 +10,6 @@ namespace {
 
 constexpr Duration kNever = std::chrono::hours(1);
 constexpr Duration kOfferForgottenAfter = std::chrono::minutes(2);
-
-bool Contains(const std::vector<MemberIndex>& list, MemberIndex member) {
-  return std::find(list.begin(), list.end(), member) != list.end();
-}
 
 }  // namespace
 

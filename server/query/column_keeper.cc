@@ -14,7 +14,7 @@
 namespace carillon {
 namespace {
 
-constexpr int kNice = 19;
+constexpr int kColumnNice = 19;
 constexpr auto kLookEvery = std::chrono::seconds(3);
 constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothing is written to
 constexpr int kRestsPerLook = 100;  // what a look at all hours takes is so small a part of the time
@@ -48,7 +48,7 @@ void ColumnKeeper::Stop() {
 
 void ColumnKeeper::Loop() {
   // Of this thread alone, on Linux.
-  (void)::setpriority(PRIO_PROCESS, 0, kNice);
+  (void)::setpriority(PRIO_PROCESS, 0, kColumnNice);
   std::unique_lock lock(mutex_);
   bool has_more = false;
   while (!wake_.wait_for(lock, has_more ? Duration{} : kLookEvery,

@@ -7,21 +7,13 @@
 #include "base/chunk/chunk_codec.h"
 #include "ring/hash_ring.h"
 #include "tests/sim/cluster/cluster_history.h"
+#include "tests/sim/cluster/retries.h"
 #include "tests/sim/cluster/view_world.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kMaxTries = 12;
-constexpr std::uint64_t kPause = 300 * kMillisecond;  // between two tries, about
 constexpr std::uint64_t kWriter = std::uint64_t{1} << 32;
-
-bool IsWorthAnotherTry(const Status& status) {
-  return status.code() == StatusCode::kUnavailable ||
-         status.code() == StatusCode::kDeadlineExceeded ||
-         status.code() == StatusCode::kResourceExhausted || status.code() == StatusCode::kAborted ||
-         status.code() == StatusCode::kOutOfRange;
-}
 
 }  // namespace
 
@@ -92,9 +84,9 @@ void RemovalWorkload::TryUntilDone(std::function<Input(RequestId)> input, std::u
   if (tries == 0) ++under_way_;
   node->Ask(request, input(request), [this, input, tries, then](const Answer& answer) {
     if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
-      return shared_->events.After(shared_->random.Below(2 * kPause), [this, input, tries, then] {
-        TryUntilDone(input, tries + 1, then);
-      });
+      return shared_->events.After(
+          shared_->random.Below(2 * kRetryPause),
+          [this, input, tries, then] { TryUntilDone(input, tries + 1, then); });
     }
     if (IsWorthAnotherTry(answer.status)) given_up_.push_back(input);
     then(answer.status);

@@ -5,21 +5,9 @@
 #include "base/checksum.h"
 #include "ring/hash_ring.h"
 #include "tests/sim/cluster/cluster_history.h"
+#include "tests/sim/cluster/retries.h"
 
 namespace carillon {
-namespace {
-
-constexpr std::uint64_t kMaxTries = 12;
-constexpr std::uint64_t kPause = 300 * kMillisecond;  // between two tries, about
-
-bool IsWorthAnotherTry(const Status& status) {
-  return status.code() == StatusCode::kUnavailable ||
-         status.code() == StatusCode::kDeadlineExceeded ||
-         status.code() == StatusCode::kResourceExhausted || status.code() == StatusCode::kAborted ||
-         status.code() == StatusCode::kOutOfRange;
-}
-
-}  // namespace
 
 void RivalWorkload::Start() {
   if (shared_->settings.rivals_per_second != 0) ScheduleNext();
@@ -81,7 +69,7 @@ void RivalWorkload::Put(const std::string& key, int writer, std::uint64_t tries)
     shared_->Tell("PUT {} by {}: {}", key, writer, ToString(answer.status));
     if (answer.status.ok()) return Commit(key, writer, 0);
     if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
-      return shared_->events.After(shared_->random.Below(2 * kPause),
+      return shared_->events.After(shared_->random.Below(2 * kRetryPause),
                                    [this, key, writer, tries] { Put(key, writer, tries + 1); });
     }
     if (answer.status.code() == StatusCode::kAlreadyExists) {
@@ -108,7 +96,7 @@ void RivalWorkload::Commit(const std::string& key, int writer, std::uint64_t tri
     if (answer.status.ok()) {
       HandleCommitted(key, writer);
     } else if (IsWorthAnotherTry(answer.status) && tries < kMaxTries) {
-      return shared_->events.After(shared_->random.Below(2 * kPause),
+      return shared_->events.After(shared_->random.Below(2 * kRetryPause),
                                    [this, key, writer, tries] { Commit(key, writer, tries + 1); });
     }
     --under_way_;

@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
+
 namespace carillon {
 namespace {
 
 using Fate = ProposalAnswer::Fate;
-
-bool Contains(const std::vector<NodeId>& nodes, const NodeId& node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
 
 }  // namespace
 

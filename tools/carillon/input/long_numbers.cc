@@ -2,15 +2,13 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
+
 namespace carillon {
 namespace {
 
 constexpr std::size_t kSafeDigits = 18;  // any integer of as many fits 64 bits
 constexpr std::string_view kBlank = "null";
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
-}
 
 std::size_t SkipDigits(std::string_view text, std::size_t at) {
   while (at < text.size() && IsDigit(text[at])) ++at;

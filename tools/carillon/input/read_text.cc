@@ -16,7 +16,7 @@ using namespace std::string_view_literals;
 
 constexpr std::size_t kHeadBytes = 4;       // tell most
 constexpr std::size_t kMaxHeadBytes = 512;  // tell tar, as far as they come at once
-constexpr std::size_t kBlockBytes = 64 << 10;
+constexpr std::size_t kTextBlockBytes = 64 << 10;
 constexpr int kMaxLayers = 4;  // logs.tar.xz with app.log.gz in it are three
 
 struct Compression {
@@ -101,8 +101,8 @@ class ConvertedSource final : public ByteSource {
       if (room < size) return size - room;
       if (bad) return DataLoss("invalid {} before byte {}", encoding_, position());
       const std::size_t rest = waiting_.size();
-      waiting_.resize(rest + kBlockBytes);
-      const StatusOr<std::size_t> got = source_->Read(waiting_.data() + rest, kBlockBytes);
+      waiting_.resize(rest + kTextBlockBytes);
+      const StatusOr<std::size_t> got = source_->Read(waiting_.data() + rest, kTextBlockBytes);
       waiting_.resize(rest + got.value_or(0));
       if (!got.ok()) return got;
       if (*got == 0 && rest > 0) {

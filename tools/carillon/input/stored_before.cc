@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t kFirstLookBack = 60;
 constexpr Epoch kEndOfTime{kMaxEpoch + 1};
 
-std::uint64_t NameOf(std::string_view type, std::string_view subtype) {
+std::uint64_t HashOfName(std::string_view type, std::string_view subtype) {
   return HashOfKey(type, subtype);
 }
 
@@ -54,7 +54,7 @@ Status StoredBefore::Look(Epoch epoch) {
 void StoredBefore::Learn(const SecondsPage& page) {
   for (const Second& second : page.seconds) {
     for (const ChunkInfo& info : second.chunks) {
-      const Stream stream{second.epoch, NameOf(info.key.type, info.key.subtype)};
+      const Stream stream{second.epoch, HashOfName(info.key.type, info.key.subtype)};
       known_.emplace(
           std::pair(stream, PlaceOfNumber(info.key.number)),
           Known{.number = info.key.number, .raw_bytes = info.raw_bytes, .events = info.events});
@@ -64,7 +64,7 @@ void StoredBefore::Learn(const SecondsPage& page) {
 
 Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, std::string_view text) {
   if (known_.empty() && held_.empty()) return sink_({source_, record, events_}, place, text);
-  const Stream stream{place.epoch, NameOf(place.type, place.subtype)};
+  const Stream stream{place.epoch, HashOfName(place.type, place.subtype)};
   auto held = held_.find(stream);
   if (held == held_.end()) {
     const auto [begin, end] = known_.equal_range({stream, PlaceInNumber(record)});

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/json_writer.h"
 
@@ -15,11 +16,7 @@ namespace {
 constexpr std::array<char, 4> kSeparators = {'\t', ';', ',', '|'};
 constexpr std::size_t kMostNameBytes = 100;
 
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
-}
-
-std::string_view Trim(std::string_view text) {
+std::string_view TrimCell(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r";
   const std::size_t first = text.find_first_not_of(kSpace);
   if (first == std::string_view::npos) return {};
@@ -53,7 +50,7 @@ bool TakeValue(std::string_view* row, char separator, std::string* value) {
   const std::size_t start = std::min(row->find_first_not_of(' '), row->size());
   if (start == row->size() || (*row)[start] != '"') {
     const std::size_t end = std::min(row->find(separator), row->size());
-    value->assign(Trim(row->substr(0, end)));
+    value->assign(TrimCell(row->substr(0, end)));
     row->remove_prefix(end);
   } else {
     row->remove_prefix(start + 1);
@@ -124,7 +121,7 @@ class TableReader final : public RecordReader {
       ASSIGN_OR_RETURN(const std::optional<std::string_view> row, NextRow());
       if (!row.has_value()) return std::nullopt;
       Record record{.text = *row, .source = *row, .line = row_line_};
-      if (Trim(*row).empty()) continue;
+      if (TrimCell(*row).empty()) continue;
       if (too_long_) {
         record.problem = InvalidArgument("row is longer than {} bytes", kMaxEventBytes);
       } else if (row_line_ <= shape_.lines_before) {

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <optional>
 
+#include "base/ascii.h"
 #include "base/moment.h"
 #include "tools/carillon/input/time_text.h"
 
@@ -25,10 +26,6 @@ std::optional<std::uint64_t> UnitSeconds(char unit) {
     default:
       return std::nullopt;
   }
-}
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <ctime>
 #include <optional>
 
+#include "base/ascii.h"
 #include "base/event_time.h"
 
 namespace carillon {
@@ -39,10 +40,6 @@ StatusOr<Epoch> ToEpoch(std::int64_t seconds, std::string_view text) {
 
 StatusOr<Epoch> ToEpochOfUs(std::int64_t us, std::string_view text) {
   return ToEpoch(us < 0 ? -1 : us / kSecondUs, text);
-}
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
 }
 
 bool IsLetter(char c) {

@@ -12,7 +12,7 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kBlockBytes = 64 << 10;
+constexpr std::size_t kArchiveBlockBytes = 64 << 10;
 
 // What macOS adds to its archives.
 bool IsOfAFinder(std::string_view name) {
@@ -78,7 +78,7 @@ class ArchiveSource final : public ByteSource {
 
   static la_ssize_t ReadPacked(archive* /*archive*/, void* self, const void** bytes) {
     auto* const all = static_cast<ArchiveSource*>(self);
-    const StatusOr<std::size_t> got = all->packed_->Read(all->block_.data(), kBlockBytes);
+    const StatusOr<std::size_t> got = all->packed_->Read(all->block_.data(), kArchiveBlockBytes);
     *bytes = all->block_.data();
     if (got.ok()) return static_cast<la_ssize_t>(*got);
     all->failure_ = got.status();
@@ -116,7 +116,7 @@ class ArchiveSource final : public ByteSource {
 
   const std::unique_ptr<ByteSource> packed_;
   const EntryReader open_;
-  std::array<char, kBlockBytes> block_;
+  std::array<char, kArchiveBlockBytes> block_;
   Status failure_;  // of `packed_`
   const std::unique_ptr<archive, decltype(&::archive_read_free)> archive_;
   std::unique_ptr<ByteSource> file_;

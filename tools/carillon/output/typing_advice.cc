@@ -109,9 +109,9 @@ std::string Ask(const std::optional<std::string>& meant) {
 }
 
 // The verbs typed so far, and the flags that may stand behind them.
-class Walk {
+class CommandWalk {
  public:
-  explicit Walk(const CommandNode& root) : path_{&root} {}
+  explicit CommandWalk(const CommandNode& root) : path_{&root} {}
 
   const CommandNode& node() const { return *path_.back(); }
   const std::string& typed() const { return typed_; }
@@ -181,7 +181,7 @@ std::string_view FlagOf(std::string_view word) {
   return word.starts_with("--") ? word.substr(0, word.find('=')) : word.substr(0, 2);
 }
 
-std::optional<std::string> AdviseOnWhatIsMissing(const Walk& walk, std::size_t given) {
+std::optional<std::string> AdviseOnWhatIsMissing(const CommandWalk& walk, std::size_t given) {
   const CommandNode& node = walk.node();
   if (node.needs_command) {
     return fmt::format("{} needs a command: {}", walk.typed(), fmt::join(VerbsOf(node), ", "));
@@ -212,7 +212,7 @@ std::optional<std::string> NearestSpelling(std::string_view typed,
 
 std::optional<std::string> AdviseOnTyping(const CommandNode& root,
                                           const std::vector<std::string>& arguments) {
-  Walk walk(root);
+  CommandWalk walk(root);
   std::size_t given = 0;  // arguments of the last verb
   bool flags_end = false;
   for (std::size_t i = 0; i < arguments.size(); ++i) {

@@ -179,7 +179,7 @@ std::string Printable(std::string_view text) {
   return printable;
 }
 
-std::string BytesText(double bytes) {
+std::string ByteFigure(double bytes) {
   return bytes < 1 ? "-" : FormatBytes(static_cast<std::uint64_t>(bytes));
 }
 
@@ -204,7 +204,7 @@ std::string DiskText(const MemberActivity& member) {
              : fmt::format("{:.0f}%", 100 * (1 - member.disk_free_bytes / member.disk_bytes));
 }
 
-std::string MembersText(const Top& top) {
+std::string MembersTable(const Top& top) {
   Table table({{"member"},
                {"cpu", kRight},
                {"disk", kRight},
@@ -224,9 +224,9 @@ std::string MembersText(const Top& top) {
     }
     table.Add({member.name, fmt::format("{:.0f}%", row.cpu_percent),
                fmt::format("{:.0f}%", row.disk_percent), DiskText(member),
-               BytesText(member.disk_waiting_bytes), CountText(member.requests_under_way),
-               CountText(row.all.requests), EachText(row.all), BytesText(row.all.bytes_in),
-               BytesText(row.all.bytes_out)});
+               ByteFigure(member.disk_waiting_bytes), CountText(member.requests_under_way),
+               CountText(row.all.requests), EachText(row.all), ByteFigure(row.all.bytes_in),
+               ByteFigure(row.all.bytes_out)});
   }
   return table.Render() + silent;
 }
@@ -309,7 +309,7 @@ std::string TopText(const TopView& view, const Screen& screen) {
   const Top top = Compare(view);
   std::string text;
   for (const std::string& trouble : view.troubles) text += fmt::format("degraded: {}\n", trouble);
-  text += MembersText(top);
+  text += MembersTable(top);
   // What is slow takes what it needs, who is busy the rest.
   constexpr std::size_t kTitles = 2;  // and the empty line before them
   const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
@@ -328,8 +328,8 @@ std::string TopText(const TopView& view, const Screen& screen) {
     const auto& [name, rates] = top.uses[i];
     const auto& [who, call, object] = name;
     uses.Add({Printable(who), Printable(call), Printable(object), CountText(rates.seconds),
-              CountText(rates.requests), EachText(rates), BytesText(rates.bytes_in),
-              BytesText(rates.bytes_out)});
+              CountText(rates.requests), EachText(rates), ByteFigure(rates.bytes_in),
+              ByteFigure(rates.bytes_out)});
   }
   text += uses.rows() > 0 ? "\n" + uses.Render() : "\nno client requests\n";
   const std::string slowest = SlowestText(top, slow, screen.columns);

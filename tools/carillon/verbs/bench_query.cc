@@ -8,7 +8,7 @@
 namespace carillon {
 namespace {
 
-std::string InJson(const std::vector<QueryFigure>& figures) {
+std::string FiguresInJson(const std::vector<QueryFigure>& figures) {
   JsonWriter json;
   json.BeginArray();
   for (const QueryFigure& one : figures) {
@@ -23,7 +23,7 @@ std::string InJson(const std::vector<QueryFigure>& figures) {
   return json.Take() + "\n";
 }
 
-std::string InTable(const std::vector<QueryFigure>& figures) {
+std::string FiguresInTable(const std::vector<QueryFigure>& figures) {
   Table table({{"question"},
                {"program"},
                {"CPU s", kRight},
@@ -61,7 +61,8 @@ void AddBenchQuery(Command* bench, Session* session) {
     const auto figures = RunQueryBench(*options, progress);
     progress("");
     RETURN_IF_ERROR(figures.status());
-    return session->out().Write(session->json() ? InJson(*figures) : InTable(*figures));
+    return session->out().Write(session->json() ? FiguresInJson(*figures)
+                                                : FiguresInTable(*figures));
   });
 }
 

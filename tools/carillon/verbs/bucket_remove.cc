@@ -70,7 +70,7 @@ Status CheckUnread(Client* client, const std::string& bucket) {
                             fmt::join(readers, ", "));
 }
 
-StatusOr<std::uint64_t> CountEvents(Client* client, const std::string& bucket) {
+StatusOr<std::uint64_t> CountStoredEvents(Client* client, const std::string& bucket) {
   std::uint64_t events = 0;
   const auto count = [&](const Second& second) {
     for (const ChunkInfo& chunk : second.chunks) events += chunk.events;
@@ -94,7 +94,7 @@ Status RemoveChunks(Client* client, const std::string& bucket) {
   }
 }
 
-Outcome RunRemove(Session* session, const std::string& name, bool yes) {
+Outcome RunBucketRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   RETURN_IF_ERROR(session->FindBucket(name).status());
@@ -104,7 +104,7 @@ Outcome RunRemove(Session* session, const std::string& name, bool yes) {
   // Before the question. RemoveBucket looks again after it.
   RETURN_IF_ERROR(CheckUnused(admin, name));
   RETURN_IF_ERROR(CheckUnread(client, name));
-  ASSIGN_OR_RETURN(const std::uint64_t events, CountEvents(client, name));
+  ASSIGN_OR_RETURN(const std::uint64_t events, CountStoredEvents(client, name));
   const std::string what = fmt::format("bucket {} with {}", name, Counted(events, "event"));
   if (!yes) {
     if (!IsTerminal(0)) {
@@ -150,7 +150,7 @@ void AddBucketRemove(Command* bucket, Session* session) {
        "  carillon bucket remove archive"});
   verb.Positional("NAME", &options->name, "the bucket", Names::kBuckets);
   verb.Flag("--yes", &options->yes, "do not ask for confirmation");
-  verb.OnRun([=] { return RunRemove(session, options->name, options->yes); });
+  verb.OnRun([=] { return RunBucketRemove(session, options->name, options->yes); });
 }
 
 }  // namespace carillon

@@ -121,7 +121,7 @@ Status Issue(const CertsOptions& options, const fs::path& folder, const std::str
   return Write(certificate, made.certificate, false);
 }
 
-Outcome RunInit(Session* session, const CertsOptions& options) {
+Outcome RunCertsInit(Session* session, const CertsOptions& options) {
   const fs::path directory(options.directory);
   std::error_code ignored;  // as above
   if (fs::exists(directory / "ca.crt", ignored)) {
@@ -176,7 +176,7 @@ Outcome RunUser(Session* session, const CertsOptions& options) {
                                           folder.string(), options.name));
 }
 
-Outcome RunList(Session* session, const CertsOptions& options) {
+Outcome RunCertsList(Session* session, const CertsOptions& options) {
   Table table({{"file"}, {"name"}, {"expires"}, {"for"}});
   std::error_code error;
   std::vector<fs::path> found;
@@ -219,7 +219,7 @@ void AddCerts(CommandParser* parser, Session* session) {
   };
   add({"init", "", "Create a cluster's certificate authority and an admin certificate",
        "  carillon certs init"})
-      .OnRun([=] { return RunInit(session, *options); });
+      .OnRun([=] { return RunCertsInit(session, *options); });
   Command node = add({"node", "", "Create a node's certificate and key",
                       "  carillon certs node n1 --host 10.0.0.1 --host n1.example.com"});
   add_owner(&node);
@@ -232,7 +232,7 @@ void AddCerts(CommandParser* parser, Session* session) {
   user.OnRun([=] { return RunUser(session, *options); });
   add({"list", "", "List the certificates in a directory, and when they expire",
        "  carillon certs list --dir /etc/carillon/certs"})
-      .OnRun([=] { return RunList(session, *options); });
+      .OnRun([=] { return RunCertsList(session, *options); });
 }
 
 }  // namespace carillon

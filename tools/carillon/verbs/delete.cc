@@ -73,7 +73,7 @@ StatusOr<Content> LookAtEvents(Client* client, const RangeQuery& range, const st
   return content;
 }
 
-std::string TableOf(const Content& content, const OfType& all) {
+std::string DeletionTable(const Content& content, const OfType& all) {
   const bool has_chunks = all.chunks > 0;
   std::vector<Table::Column> columns = {{"type"}, {"events", Table::Align::kRight}};
   if (has_chunks) {
@@ -169,7 +169,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   for (const auto& [type, of] : content) all.Add(of);
   if (!session->json()) {
     RETURN_IF_ERROR(session->out().Write(content.empty() ? "nothing to delete in this range\n"
-                                                         : TableOf(content, all)));
+                                                         : DeletionTable(content, all)));
     RETURN_IF_ERROR(session->out().Flush());
   }
   if (content.empty() && others != nullptr) {

@@ -129,7 +129,7 @@ Status CheckAlone(const std::vector<DefinedGroup>& all, const Group& ours) {
 
 // The group of this destination, which remembers what is there. It may have been made for a range,
 // and be a service from now on. True: it is new.
-StatusOr<bool> OpenGroup(Client* client, const Plan& plan) {
+StatusOr<bool> OpenExportGroup(Client* client, const Plan& plan) {
   ASSIGN_OR_RETURN(const std::vector<DefinedGroup> all, ReadGroups(client));
   RETURN_IF_ERROR(CheckAlone(all, plan.group));
   const auto found = std::find_if(all.begin(), all.end(), [&](const DefinedGroup& one) {
@@ -274,7 +274,7 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
   session->BePatient();
   ASSIGN_OR_RETURN(Client* const client, session->client());
   RETURN_IF_ERROR(session->FindBucket().status());
-  ASSIGN_OR_RETURN(const bool is_new, OpenGroup(client, plan));
+  ASSIGN_OR_RETURN(const bool is_new, OpenExportGroup(client, plan));
   if (plan.once) {
     RETURN_IF_ERROR(Define(client, kGroupsBucket, kGroupRangeType, plan.group.name,
                            EncodeGroupRange(plan.range)));

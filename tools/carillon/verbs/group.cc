@@ -84,7 +84,7 @@ std::string TroubleOf(const GroupStatus& status) {
                      worst->trouble.text);
 }
 
-Outcome RunList(Session* session) {
+Outcome RunGroupList(Session* session) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const std::vector<DefinedGroup> all, ReadGroups(client));
   if (all.empty() && !session->json()) {
@@ -111,7 +111,7 @@ Outcome RunList(Session* session) {
   return session->json() ? OkStatus() : session->out().Write(table.Render());
 }
 
-Outcome RunShow(Session* session, const std::string& name) {
+Outcome RunGroupShow(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedGroup found, FindGroup(client, name));
   ASSIGN_OR_RETURN(const Lag lag, ReadLag(client, found.group));
@@ -163,19 +163,19 @@ Outcome RunReset(Session* session, const ResetOptions& options) {
       fmt::format("group {} was reset to {}\n", group.name, FormatTime(to)));
 }
 
-Outcome RunRemove(Session* session, const std::string& name) {
+Outcome RunGroupRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedGroup found, FindGroup(client, name));
   RETURN_IF_ERROR(RemoveGroup(client, found));
   return session->out().Write(fmt::format("removed group {}\n", name));
 }
 
-struct CreateOptions {
+struct GroupCreateOptions {
   Group group;
   std::string from;
 };
 
-Outcome RunCreate(Session* session, const CreateOptions& options) {
+Outcome RunGroupCreate(Session* session, const GroupCreateOptions& options) {
   const Epoch now = Now();
   Group group = options.group;
   Epoch since = now;
@@ -205,22 +205,22 @@ void AddGroup(CommandParser* parser, Session* session) {
   group
       .AddVerb(
           {"list", "", "List all groups, and how far they are behind", "  carillon group list"})
-      .OnRun([=] { return RunList(session); });
+      .OnRun([=] { return RunGroupList(session); });
 
   auto shown = std::make_shared<std::string>();
   Command show = group.AddVerb({"show", "", "Show a group's members and unfinished batches",
                                 "  carillon group show billing"});
   show.Positional("GROUP", shown.get(), "the group", Names::kOther);
-  show.OnRun([=] { return RunShow(session, *shown); });
+  show.OnRun([=] { return RunGroupShow(session, *shown); });
 
-  auto created = std::make_shared<CreateOptions>();
+  auto created = std::make_shared<GroupCreateOptions>();
   Command create = group.AddVerb({"create", "", "Create a group before its first member joins",
                                   "  carillon group create billing --type ORDER --from -1d"});
   create.Positional("GROUP", &created->group.name, "name of the group", Names::kOther);
   create.Value("--type", &created->group.types, "only these types: web,api");
   create.Value("--from", &created->from, "the first second (now)");
   create.Size("--batch", &created->group.batch_bytes, "size of a batch, in bytes of chunks (4MiB)");
-  create.OnRun([=] { return RunCreate(session, *created); });
+  create.OnRun([=] { return RunGroupCreate(session, *created); });
 
   auto reset = std::make_shared<ResetOptions>();
   Command again = group.AddVerb(
@@ -235,7 +235,7 @@ void AddGroup(CommandParser* parser, Session* session) {
   Command remove =
       group.AddVerb({"remove", "", "Remove a group", "  carillon group remove billing"});
   remove.Positional("GROUP", removed.get(), "the group", Names::kOther);
-  remove.OnRun([=] { return RunRemove(session, *removed); });
+  remove.OnRun([=] { return RunGroupRemove(session, *removed); });
 }
 
 }  // namespace carillon

@@ -63,7 +63,7 @@ struct HookOptions {
   std::string since = "now";
 };
 
-Outcome RunCreate(Session* session, const HookOptions& options) {
+Outcome RunHookCreate(Session* session, const HookOptions& options) {
   Hook hook = options.hook;
   hook.bucket = session->options.bucket;
   hook.types = NamesOf(hook.types);
@@ -92,7 +92,7 @@ Outcome RunCreate(Session* session, const HookOptions& options) {
       fmt::format("created hook {0}: see carillon hook status\n", hook.name));
 }
 
-Outcome RunList(Session* session) {
+Outcome RunHookList(Session* session) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
   if (session->json()) {
@@ -156,7 +156,7 @@ StatusOr<std::uint64_t> NextOf(Client* client, const Hook& hook, std::uint64_t e
   return page.next_from.value_or(Epoch(now)).value();
 }
 
-Outcome RunStatus(Session* session) {
+Outcome RunHookStatus(Session* session) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
   ASSIGN_OR_RETURN(auto progress, ReadProgress(client));
@@ -203,7 +203,7 @@ Outcome RunReplay(Session* session, const ReplayOptions& options) {
                                           FormatCount(replay.limit - replay.first)));
 }
 
-Outcome RunRemove(Session* session, const std::string& name) {
+Outcome RunHookRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const Defined one, FindHook(client, name));
   ASSIGN_OR_RETURN(const std::vector<Definition> replays,
@@ -221,12 +221,12 @@ void AddHook(CommandParser* parser, Session* session) {
   Command hook = parser->root().AddVerb(kHookText);
   hook.RequireVerb();
   hook.AddVerb({"list", "", "List all hooks", "  carillon hook list"}).OnRun([=] {
-    return RunList(session);
+    return RunHookList(session);
   });
   hook.AddVerb({"status", "", "Show each hook's lag and errors",
                 "Seconds that a program refuses three times are postponed and retried later.\n\n"
                 "  carillon hook status"})
-      .OnRun([=] { return RunStatus(session); });
+      .OnRun([=] { return RunHookStatus(session); });
 
   auto created = std::make_shared<HookOptions>();
   Command create = hook.AddVerb(
@@ -245,7 +245,7 @@ void AddHook(CommandParser* parser, Session* session) {
   create.Value("--store", &created->hook.store,
                "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
-  create.OnRun([=] { return RunCreate(session, *created); });
+  create.OnRun([=] { return RunHookCreate(session, *created); });
 
   auto replayed = std::make_shared<ReplayOptions>();
   Command replay = hook.AddVerb({"replay", "", "Deliver a time range again",
@@ -258,7 +258,7 @@ void AddHook(CommandParser* parser, Session* session) {
   auto removed = std::make_shared<std::string>();
   Command remove = hook.AddVerb({"remove", "", "Remove a hook", "  carillon hook remove alarm"});
   remove.Positional("NAME", removed.get(), "the hook", Names::kOther);
-  remove.OnRun([=] { return RunRemove(session, *removed); });
+  remove.OnRun([=] { return RunHookRemove(session, *removed); });
 }
 
 }  // namespace carillon

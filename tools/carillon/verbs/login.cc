@@ -38,7 +38,7 @@ struct LoginOptions {
   std::string expires = "90d";
 };
 
-std::string HostName() {
+std::string HostForTokenNote() {
   char name[256] = {};
   return ::gethostname(name, sizeof name - 1) == 0 ? name : "a host without a name";
 }
@@ -64,8 +64,9 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
   if (users.empty()) {
     return FailedPrecondition("this cluster has no users: no login is needed");
   }
-  ASSIGN_OR_RETURN(const NewToken made,
-                   MakeToken(admin, options.name, "carillon login on " + HostName(), seconds));
+  ASSIGN_OR_RETURN(
+      const NewToken made,
+      MakeToken(admin, options.name, "carillon login on " + HostForTokenNote(), seconds));
   Profile profile{.login = {.certs = login.certs, .token = made.token}};
   if (!login.certs.empty()) profile.login.certs = std::filesystem::absolute(login.certs);
   ASSIGN_OR_RETURN(profile.endpoints, ParseEndpoints(session->options.endpoint));

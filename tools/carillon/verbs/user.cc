@@ -68,14 +68,14 @@ StatusOr<std::string> PasswordText(const UserOptions& options) {
   return ToText(StorePassword(password, salt));
 }
 
-Outcome SayDone(Session* session, const std::string& what, StateVersion version) {
+Outcome PrintUserChange(Session* session, const std::string& what, StateVersion version) {
   if (session->json()) {
     return session->out().Write(fmt::format("{{\"version\":{}}}\n", version));
   }
   return session->out().Write(what + "\n");
 }
 
-Outcome RunCreate(Session* session, const UserOptions& options) {
+Outcome RunUserCreate(Session* session, const UserOptions& options) {
   User user{.grants = options.rights.ToGrants()};
   ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
   ASSIGN_OR_RETURN(const auto users, admin->Users());  // finds an endpoint that answers
@@ -91,7 +91,7 @@ Outcome RunCreate(Session* session, const UserOptions& options) {
     text += fmt::format(". The user has no rights yet: carillon user grant {} --read BUCKET",
                         options.name);
   }
-  return SayDone(session, text, version);
+  return PrintUserChange(session, text, version);
 }
 
 using ChangeRights = StatusOr<StateVersion> (UserAdmin::*)(const std::string&, const Grants&);
@@ -108,14 +108,14 @@ Outcome RunRights(Session* session, const UserOptions& options, ChangeRights cha
   ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
   RETURN_IF_ERROR(admin->Users().status());  // finds an endpoint that answers
   ASSIGN_OR_RETURN(const StateVersion version, (admin->*change)(options.name, grants));
-  return SayDone(session, said, version);
+  return PrintUserChange(session, said, version);
 }
 
-Outcome RunRemove(Session* session, const std::string& name) {
+Outcome RunUserRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
   RETURN_IF_ERROR(admin->Users().status());  // finds an endpoint that answers
   ASSIGN_OR_RETURN(const StateVersion version, admin->Remove(name));
-  return SayDone(session, fmt::format("removed {} and its tokens", name), version);
+  return PrintUserChange(session, fmt::format("removed {} and its tokens", name), version);
 }
 
 Outcome RunPassword(Session* session, const UserOptions& options) {
@@ -124,9 +124,9 @@ Outcome RunPassword(Session* session, const UserOptions& options) {
   if (!users.contains(options.name)) return NotFound("no user '{}'", options.name);
   ASSIGN_OR_USAGE(const std::string password, PasswordText(options));
   ASSIGN_OR_RETURN(const StateVersion version, admin->SetPassword(options.name, password));
-  return SayDone(session,
-                 options.no_password ? "password login is disabled" : "changed the password",
-                 version);
+  return PrintUserChange(
+      session, options.no_password ? "password login is disabled" : "changed the password",
+      version);
 }
 
 Outcome RunToken(Session* session, const TokenOptions& options) {
@@ -140,7 +140,7 @@ Outcome RunToken(Session* session, const TokenOptions& options) {
                                ? HexOf(HashOfToken(options.revoke))
                                : options.revoke;
     ASSIGN_OR_RETURN(const StateVersion version, admin->RevokeToken(options.name, id));
-    return SayDone(session, "revoked", version);
+    return PrintUserChange(session, "revoked", version);
   }
   ASSIGN_OR_RETURN(const NewToken made, MakeToken(admin, options.name, options.note, seconds));
   if (session->json()) {
@@ -163,7 +163,7 @@ std::string BucketsWith(const User& user, Right right) {
   return text;
 }
 
-void WriteJson(const std::string& name, const ListedUser& listed, JsonWriter* json) {
+void WriteUserJson(const std::string& name, const ListedUser& listed, JsonWriter* json) {
   json->BeginObject().Field("name", name).Key("has_password").Bool(listed.has_password);
   json->Key("grants").BeginObject();
   for (const auto& [bucket, rights] : listed.user.grants) {
@@ -191,7 +191,7 @@ std::string TokensText(const User& user) {
   return text;
 }
 
-Outcome RunList(Session* session) {
+Outcome RunUserList(Session* session) {
   ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
   ASSIGN_OR_RETURN(const auto users, admin->Users());
   if (users.empty() && !session->json()) {
@@ -203,7 +203,7 @@ Outcome RunList(Session* session) {
   JsonWriter json;
   json.BeginArray();
   for (const auto& [name, listed] : users) {
-    WriteJson(name, listed, &json);
+    WriteUserJson(name, listed, &json);
     table.Add({name, BucketsWith(listed.user, Right::kRead),
                BucketsWith(listed.user, Right::kWrite), BucketsWith(listed.user, Right::kAdmin),
                listed.has_password ? "yes" : "no", TokensText(listed.user)});
@@ -223,7 +223,7 @@ void AddPassword(Command* verb, UserOptions* options) {
   verb->Flag("--no-password", &options->no_password, "disable password login for this user");
 }
 
-void AddCreate(Command* user, Session* session) {
+void AddUserCreate(Command* user, Session* session) {
   auto options = std::make_shared<UserOptions>();
   Command verb = user->AddVerb(
       {"create", "", "Create a user",
@@ -235,7 +235,7 @@ void AddCreate(Command* user, Session* session) {
   verb.Positional("NAME", &options->name, "letters, digits, '_', '.', '-'");
   AddRights(&verb, &options->rights);
   AddPassword(&verb, options.get());
-  verb.OnRun([=] { return RunCreate(session, *options); });
+  verb.OnRun([=] { return RunUserCreate(session, *options); });
 }
 
 void AddGrantAndRevoke(Command* user, Session* session) {
@@ -284,17 +284,17 @@ void AddPasswordAndToken(Command* user, Session* session) {
 void AddUser(CommandParser* parser, Session* session) {
   Command user = parser->root().AddVerb(kUserText);
   user.RequireVerb();
-  AddCreate(&user, session);
+  AddUserCreate(&user, session);
   AddGrantAndRevoke(&user, session);
   Command list = user.AddVerb({"list", "", "List users and their rights",
                                "Users who are not admins see only themselves.\n\n"
                                "  carillon user list"});
-  list.OnRun([=] { return RunList(session); });
+  list.OnRun([=] { return RunUserList(session); });
   auto name = std::make_shared<std::string>();
   Command remove =
       user.AddVerb({"remove", "", "Remove a user and its tokens", "  carillon user remove bob"});
   remove.Positional("NAME", name.get(), "the user");
-  remove.OnRun([=] { return RunRemove(session, *name); });
+  remove.OnRun([=] { return RunUserRemove(session, *name); });
   AddPasswordAndToken(&user, session);
 }
 

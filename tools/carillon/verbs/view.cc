@@ -34,7 +34,7 @@ const VerbText kViewText = {
         "  carillon view remove pages",
 };
 
-struct CreateOptions {
+struct ViewCreateOptions {
   std::string name;
   std::string sql;
   std::string ttl = "400d";
@@ -54,7 +54,7 @@ Status CheckSql(Session* session, const std::string& text) {
   return session->FindBucket(query->bucket).status();
 }
 
-Outcome RunCreate(Session* session, const CreateOptions& options) {
+Outcome RunViewCreate(Session* session, const ViewCreateOptions& options) {
   sql::View view{.sql = options.sql};
   ASSIGN_OR_USAGE(const std::uint64_t ttl, ParseTtl(options.ttl));
   if (!options.since.empty()) {
@@ -83,7 +83,7 @@ std::string OnOneLine(std::string text) {
   return text;
 }
 
-Outcome RunList(Session* session) {
+Outcome RunViewList(Session* session) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const std::vector<DefinedView> all, ReadDefinedViews(client));
   if (session->json()) {
@@ -138,7 +138,7 @@ std::string KeptText(const Kept& kept) {
                      Counted(kept.days, "day"), FormatBytes(kept.bytes));
 }
 
-Outcome RunShow(Session* session, const std::string& name) {
+Outcome RunViewShow(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedView one, FindView(client, name));
   ASSIGN_OR_RETURN(const NamedBucket bucket, session->FindBucket(name));
@@ -164,7 +164,7 @@ Outcome RunShow(Session* session, const std::string& name) {
       fmt::join(columns, ", "), since, FormatTtl(bucket.properties.ttl_seconds), KeptText(kept)));
 }
 
-Outcome RunRemove(Session* session, const std::string& name, bool yes) {
+Outcome RunViewRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const DefinedView view, FindView(client, name));
   if (!yes) {
@@ -188,15 +188,15 @@ void AddView(CommandParser* parser, Session* session) {
   Command view = parser->root().AddVerb(kViewText);
   view.RequireVerb();
   Command list = view.AddVerb({"list", "", "List all views", "  carillon view list"});
-  list.OnRun([=] { return RunList(session); });
+  list.OnRun([=] { return RunViewList(session); });
 
   auto shown = std::make_shared<std::string>();
   Command show = view.AddVerb({"show", "", "Show a view's SELECT, and how much of it is stored",
                                "  carillon view show pages"});
   show.Positional("NAME", shown.get(), "the view", Names::kBuckets);
-  show.OnRun([=] { return RunShow(session, *shown); });
+  show.OnRun([=] { return RunViewShow(session, *shown); });
 
-  auto created = std::make_shared<CreateOptions>();
+  auto created = std::make_shared<ViewCreateOptions>();
   Command create = view.AddVerb(
       {"create", "", "Define a view",
        "A view groups the events of a bucket by time, and optionally by other expressions.\n\n"
@@ -207,7 +207,7 @@ void AddView(CommandParser* parser, Session* session) {
   create.Positional("SELECT", &created->sql, "the query, with GROUP BY", Names::kOther);
   create.Value("--ttl", &created->ttl, "how long rows are kept: 400d, forever");
   create.Value("--since", &created->since, "leave out older events: -7d, 2026-12-01 (none)");
-  create.OnRun([=] { return RunCreate(session, *created); });
+  create.OnRun([=] { return RunViewCreate(session, *created); });
 
   struct Removed {
     std::string name;
@@ -219,7 +219,7 @@ void AddView(CommandParser* parser, Session* session) {
                                  "  carillon view remove pages"});
   remove.Positional("NAME", &removed->name, "the view", Names::kBuckets);
   remove.Flag("--yes", &removed->yes, "do not ask for confirmation");
-  remove.OnRun([=] { return RunRemove(session, removed->name, removed->yes); });
+  remove.OnRun([=] { return RunViewRemove(session, removed->name, removed->yes); });
 }
 
 }  // namespace carillon

@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/ascii.h"
+
 namespace carillon::postgres {
 namespace {
 
 constexpr std::size_t kMostBytes = 60;  // PostgreSQL has 63; some are left for a number
-
-bool IsDigit(char c) {
-  return c >= '0' && c <= '9';
-}
 
 // Cut between characters of UTF-8.
 std::string Cut(std::string name) {

@@ -9,7 +9,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-ClaimOwner OwnerOf(std::uint8_t number) {
+ClaimOwner NumberedOwner(std::uint8_t number) {
   Uuid uuid;
   uuid.bytes[0] = number;
   return ClaimOwner(uuid);
@@ -43,7 +43,7 @@ TEST(IntakeReplayTest, SaysWhichEventsTheOutboxHas) {
 
 TEST(IntakeReplayTest, KnowsTheIdsOfEventsThatAreInChunksAndNotOfThoseThatWereDropped) {
   IntakeReplay replay({{1, 0}, {1, 1}, {1, 2}}, {{1, 1}});
-  const auto read = replay.Read(ItemOf(1, {"a", "b", "", "c"}, OwnerOf(1)));
+  const auto read = replay.Read(ItemOf(1, {"a", "b", "", "c"}, NumberedOwner(1)));
   ASSERT_TRUE(read.ok());
   EXPECT_THAT(read->stored_ids, ElementsAre(HashOfEventId("acme", "a")));
 }
@@ -51,11 +51,11 @@ TEST(IntakeReplayTest, KnowsTheIdsOfEventsThatAreInChunksAndNotOfThoseThatWereDr
 TEST(IntakeReplayTest, AGroupEndsWithTheFirstRequestOfAnother) {
   IntakeReplay replay({}, {});
   EXPECT_EQ(replay.EndGroup(), std::nullopt);
-  EXPECT_EQ(replay.Read(ItemOf(1, {"a"}, OwnerOf(1)))->ended_group, std::nullopt);
+  EXPECT_EQ(replay.Read(ItemOf(1, {"a"}, NumberedOwner(1)))->ended_group, std::nullopt);
   EXPECT_EQ(replay.Read(ItemOf(2, {""}))->ended_group, std::nullopt);
-  EXPECT_EQ(replay.Read(ItemOf(3, {"b"}, OwnerOf(1)))->ended_group, std::nullopt);
-  EXPECT_EQ(replay.Read(ItemOf(4, {"c"}, OwnerOf(2)))->ended_group, OwnerOf(1));
-  EXPECT_EQ(replay.EndGroup(), OwnerOf(2));
+  EXPECT_EQ(replay.Read(ItemOf(3, {"b"}, NumberedOwner(1)))->ended_group, std::nullopt);
+  EXPECT_EQ(replay.Read(ItemOf(4, {"c"}, NumberedOwner(2)))->ended_group, NumberedOwner(1));
+  EXPECT_EQ(replay.EndGroup(), NumberedOwner(2));
   EXPECT_EQ(replay.EndGroup(), std::nullopt);
 }
 

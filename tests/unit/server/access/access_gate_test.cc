@@ -6,18 +6,12 @@
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
+#include "tests/unit/server/access/set_clock.h"
 
 namespace carillon {
 namespace {
 
 using testing::HasSubstr;
-
-class SetClock final : public Clock {
- public:
-  Instant Now() const override { return Instant(std::chrono::hours(1)) + passed; }
-  WallTime WallNow() const override { return WallTime(std::chrono::hours(1'000)) + passed; }
-  Duration passed{};
-};
 
 std::string Stored(const std::string& password) {
   return ToText(StorePassword(password, std::string(kSaltBytes, 's')));

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "server/access/access_gate.h"
+#include "tests/unit/server/access/set_clock.h"
 
 namespace carillon {
 namespace {
@@ -13,13 +14,6 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
-
-class SetClock final : public Clock {
- public:
-  Instant Now() const override { return Instant(std::chrono::hours(1)) + passed; }
-  WallTime WallNow() const override { return WallTime(std::chrono::hours(1'000)) + passed; }
-  Duration passed{};
-};
 
 class RequestLogTest : public testing::Test {
  protected:

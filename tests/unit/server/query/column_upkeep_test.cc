@@ -5,12 +5,12 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kHour = 3600;
-constexpr std::uint64_t kNow = 1000 * kHour;
+constexpr std::uint64_t kHourSeconds = 3600;
+constexpr std::uint64_t kNow = 1000 * kHourSeconds;
 using Looked = ColumnUpkeep::Looked;
 constexpr std::uint64_t kRoom = 1'000'000;
 
-HourName Hour(std::uint64_t hour) {
+HourName NameOfHour(std::uint64_t hour) {
   return {.bucket = "events", .hour = hour};
 }
 Digest State(std::uint64_t count) {
@@ -39,18 +39,20 @@ class ColumnUpkeepTest : public ::testing::Test {
 };
 
 TEST_F(ColumnUpkeepTest, MakesTheNewestHourFirstOnceItIsOverAndQuiet) {
-  upkeep_.HandleHours({{Hour(998), State(1)}, {Hour(999), State(1)}, {Hour(1000), State(1)}}, kNow);
+  upkeep_.HandleHours(
+      {{NameOfHour(998), State(1)}, {NameOfHour(999), State(1)}, {NameOfHour(1000), State(1)}},
+      kNow);
   EXPECT_EQ(Do(kNow), "nothing");  // what was just seen may still change
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kQuiet), "make 998");
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kQuiet), "nothing");  // 999 has just ended
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kDelay), "make 999");
-  EXPECT_EQ(Do(kNow + kHour - 1), "nothing");
+  EXPECT_EQ(Do(kNow + kHourSeconds - 1), "nothing");
 }
 
 TEST_F(ColumnUpkeepTest, LooksAgainAfterARestWhenSomethingCameOrWent) {
-  upkeep_.HandleHours({{Hour(5), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 5");
-  upkeep_.HandleHours({{Hour(5), State(2)}}, kNow + 200);
+  upkeep_.HandleHours({{NameOfHour(5), State(2)}}, kNow + 200);
   EXPECT_EQ(Do(kNow + 300), "nothing");
   EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kRest), "make 5");
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
@@ -58,65 +60,65 @@ TEST_F(ColumnUpkeepTest, LooksAgainAfterARestWhenSomethingCameOrWent) {
 
 TEST_F(ColumnUpkeepTest, DoesNotWaitForTheEndOfLateEvents) {
   for (std::uint64_t second = 0; second < ColumnUpkeep::kRest; ++second) {
-    upkeep_.HandleHours({{Hour(5), State(second + 1)}}, kNow + second);
+    upkeep_.HandleHours({{NameOfHour(5), State(second + 1)}}, kNow + second);
     EXPECT_EQ(Do(kNow + second), "nothing");
   }
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kRest), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, LooksAtOnceWhenChunksWereRemoved) {
-  upkeep_.HandleHours({{Hour(5), State(1)}, {Hour(6), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}, {NameOfHour(6), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 6");
   EXPECT_EQ(Do(kNow + 100), "make 5");
-  upkeep_.HandleHours({{Hour(5), State(2)}, {Hour(6), State(1)}}, kNow + 101);
+  upkeep_.HandleHours({{NameOfHour(5), State(2)}, {NameOfHour(6), State(1)}}, kNow + 101);
   EXPECT_EQ(Do(kNow + 101), "nothing");
   upkeep_.HandleRemoval("events");
   const auto step = upkeep_.Next(files_, room_, kNow + 101);
-  ASSERT_TRUE(step && step->hour == Hour(5));
+  ASSERT_TRUE(step && step->hour == NameOfHour(5));
   // The look finds that the file is to go. It is made anew when nothing is removed any more.
-  files_.erase(Hour(5));
-  upkeep_.HandleLooked(Hour(5), State(2), Looked::kKept, kNow + 101);
-  upkeep_.HandleHours({{Hour(5), State(3)}, {Hour(6), State(1)}}, kNow + 103);
+  files_.erase(NameOfHour(5));
+  upkeep_.HandleLooked(NameOfHour(5), State(2), Looked::kKept, kNow + 101);
+  upkeep_.HandleHours({{NameOfHour(5), State(3)}, {NameOfHour(6), State(1)}}, kNow + 103);
   upkeep_.HandleRemoval("events");
   EXPECT_EQ(Do(kNow + 103), "nothing");
   EXPECT_EQ(Do(kNow + 103 + ColumnUpkeep::kQuiet), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, KnowsFilesOfTheLastStart) {
-  files_[Hour(5)] = 1;
-  files_[Hour(6)] = 1;
-  upkeep_.HandleHours({{Hour(5), State(1)}, {Hour(6), State(1)}}, kNow);
-  upkeep_.HandleFile(Hour(5), State(1));
-  upkeep_.HandleFile(Hour(6), State(9));
+  files_[NameOfHour(5)] = 1;
+  files_[NameOfHour(6)] = 1;
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}, {NameOfHour(6), State(1)}}, kNow);
+  upkeep_.HandleFile(NameOfHour(5), State(1));
+  upkeep_.HandleFile(NameOfHour(6), State(9));
   EXPECT_EQ(Do(kNow + 100), "make 6");
   EXPECT_EQ(Do(kNow + 100), "nothing");
 }
 
 TEST_F(ColumnUpkeepTest, MakesALostFileAnewAtOnce) {
-  upkeep_.HandleHours({{Hour(5), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 5");
   files_.clear();
   EXPECT_EQ(Do(kNow + 101), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, MakesNothingOfASmallHourUntilItChanges) {
-  upkeep_.HandleHours({{Hour(5), State(1)}}, kNow);
-  upkeep_.HandleLooked(Hour(5), State(1), Looked::kNeedsNone, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
+  upkeep_.HandleLooked(NameOfHour(5), State(1), Looked::kNeedsNone, kNow);
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
-  upkeep_.HandleHours({{Hour(5), State(2)}}, kNow + 10'000);
+  upkeep_.HandleHours({{NameOfHour(5), State(2)}}, kNow + 10'000);
   EXPECT_EQ(Do(kNow + 10'100), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, RestsAfterAFailure) {
-  upkeep_.HandleHours({{Hour(5), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   ASSERT_TRUE(upkeep_.Next(files_, room_, kNow + 100));
-  upkeep_.HandleLooked(Hour(5), State(1), Looked::kFailed, kNow + 100);
+  upkeep_.HandleLooked(NameOfHour(5), State(1), Looked::kFailed, kNow + 100);
   EXPECT_EQ(Do(kNow + 101), "nothing");
   EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kRest), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, RemovesWhatHasExpired) {
-  upkeep_.HandleHours({{Hour(5), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 5");
   upkeep_.HandleHours({}, kNow + 200);
   EXPECT_EQ(Do(kNow + 200), "remove 5");
@@ -125,7 +127,8 @@ TEST_F(ColumnUpkeepTest, RemovesWhatHasExpired) {
 
 TEST_F(ColumnUpkeepTest, GivesUpTheOldestForWantOfRoomAndDoesNotMakeItAgain) {
   room_ = 10;
-  upkeep_.HandleHours({{Hour(5), State(1)}, {Hour(6), State(1)}, {Hour(7), State(1)}}, kNow);
+  upkeep_.HandleHours(
+      {{NameOfHour(5), State(1)}, {NameOfHour(6), State(1)}, {NameOfHour(7), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100, 4), "make 7");
   EXPECT_EQ(Do(kNow + 100, 4), "make 6");
   EXPECT_EQ(Do(kNow + 100, 4), "make 5");

@@ -15,7 +15,7 @@ constexpr char kBefore[] = R"([{"name":"n1","up_us":5000000,"cpu_us":1000000,"di
    "answered_us":100},
   {"who":"bob","call":"ReadRange","object":"events","requests":1,"took_us":0,"answered_us":0}]},
   {"name":"n2","error":"it is away"}])";
-constexpr char kNow[] = R"([{"name":"n1","up_us":7000000,"cpu_us":2000000,"disks":2,
+constexpr char kLatestReport[] = R"([{"name":"n1","up_us":7000000,"cpu_us":2000000,"disks":2,
   "disk_us":3000000,"disk_free_bytes":25,"disk_bytes":100,"requests_under_way":3,"uses":[
   {"who":"ann","call":"PutChunk","object":"events","requests":300,"took_us":4000100,
    "answered_us":4000100,"bytes_in":8000000},
@@ -28,7 +28,7 @@ constexpr char kNow[] = R"([{"name":"n1","up_us":7000000,"cpu_us":2000000,"disks
   {"name":"n2","error":"it is away"}])";
 
 TopView SampleView() {
-  return {.before = *ParseActivity(kBefore), .now = *ParseActivity(kNow), .troubles = {}};
+  return {.before = *ParseActivity(kBefore), .now = *ParseActivity(kLatestReport), .troubles = {}};
 }
 
 std::vector<std::string> LinesOf(const std::string& text) {

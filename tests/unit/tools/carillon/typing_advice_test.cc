@@ -5,7 +5,7 @@
 namespace carillon {
 namespace {
 
-CommandNode Tree() {
+CommandNode CommandTree() {
   CommandNode read{.name = "read", .description = "Print events"};
   read.options = {{.names = {"--from"}, .takes_value = true},
                   {.names = {"--type"}, .takes_value = true},
@@ -22,7 +22,7 @@ CommandNode Tree() {
 }
 
 std::string Advice(const std::vector<std::string>& arguments) {
-  return AdviseOnTyping(Tree(), arguments).value_or("none");
+  return AdviseOnTyping(CommandTree(), arguments).value_or("none");
 }
 
 TEST(TypingAdviceTest, NamesTheVerbThatWasMeant) {
