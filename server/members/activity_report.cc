@@ -5,6 +5,7 @@
 #include "base/json_writer.h"
 #include "server/access/request_log.h"
 #include "server/members/process_use.h"
+#include "server/node/node.h"
 
 namespace carillon {
 namespace {
