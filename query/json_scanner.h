@@ -1,13 +1,13 @@
 #pragma once
 
-#include <emmintrin.h>
-
 #include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <string>
 #include <string_view>
+
+#include "query/byte_vector.h"
 
 namespace carillon::sql {
 
@@ -80,16 +80,12 @@ class JsonScanner {
   // inside this is, before any other object or list begins or ends. Otherwise nothing is known, and
   // the scanner stays. Inside a string a quote has a backslash, so what is found is a name.
   bool SeekName(std::string_view pattern) {
-    const __m128i quote = _mm_set1_epi8('"');
-    const __m128i first = _mm_set1_epi8(pattern[1]);
+    const auto first = static_cast<signed char>(pattern[1]);
     for (const char* from = at_; from + 1 < fast_end_ && from < end_; from += 16) {
-      const __m128i bytes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(from));
-      const __m128i next = _mm_loadu_si128(reinterpret_cast<const __m128i*>(from + 1));
-      const __m128i low = _mm_or_si128(bytes, _mm_set1_epi8(0x20));
-      const auto bounds = static_cast<unsigned>(_mm_movemask_epi8(_mm_or_si128(
-          _mm_cmpeq_epi8(low, _mm_set1_epi8('{')), _mm_cmpeq_epi8(low, _mm_set1_epi8('}')))));
-      auto found = static_cast<unsigned>(_mm_movemask_epi8(
-          _mm_and_si128(_mm_cmpeq_epi8(bytes, quote), _mm_cmpeq_epi8(next, first))));
+      const ByteVector bytes = LoadBytes(from);
+      const ByteVector low = bytes | 0x20;
+      const unsigned bounds = MatchBits((low == '{') | (low == '}'));
+      unsigned found = MatchBits((bytes == '"') & (LoadBytes(from + 1) == first));
       if (bounds != 0) found &= (bounds & -bounds) - 1;
       for (; found != 0; found &= found - 1) {
         const char* const name = from + std::countr_zero(found);
@@ -122,11 +118,9 @@ class JsonScanner {
  private:
   // A bit for each of the next 16 bytes that is `A` or `B` once the bits of `mask` are set in it.
   template <char A, char B>
-  unsigned Find(char mask) const {
-    const __m128i bytes =
-        _mm_or_si128(_mm_loadu_si128(reinterpret_cast<const __m128i*>(at_)), _mm_set1_epi8(mask));
-    return static_cast<unsigned>(_mm_movemask_epi8(_mm_or_si128(
-        _mm_cmpeq_epi8(bytes, _mm_set1_epi8(A)), _mm_cmpeq_epi8(bytes, _mm_set1_epi8(B)))));
+  unsigned Find(signed char mask) const {
+    const ByteVector bytes = LoadBytes(at_) | mask;
+    return MatchBits((bytes == A) | (bytes == B));
   }
 
   bool SkipNested() {

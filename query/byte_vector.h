@@ -1,0 +1,43 @@
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <cstring>
+
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
+// 16 bytes that are compared at once. The compiler turns `==`, `|`, and `&` into SSE2 or NEON.
+namespace carillon::sql {
+
+using ByteVector = signed char __attribute__((vector_size(16)));
+
+// Requires: 16 bytes at `from` can be read. They need no alignment.
+inline ByteVector LoadBytes(const char* from) {
+  ByteVector bytes;
+  std::memcpy(&bytes, from, sizeof bytes);
+  return bytes;
+}
+
+// As MatchBits, on any processor: a multiplication gathers one bit of each of 8 bytes.
+inline unsigned PortableMatchBits(ByteVector matches) {
+  static_assert(std::endian::native == std::endian::little);
+  std::uint64_t halves[2];
+  std::memcpy(halves, &matches, sizeof halves);
+  const auto gather = [](std::uint64_t half) {
+    return static_cast<unsigned>((half & 0x8080808080808080) * 0x0002040810204081 >> 56);
+  };
+  return gather(halves[0]) | gather(halves[1]) << 8;
+}
+
+// Bit i is set if byte i of the result of a comparison is true.
+inline unsigned MatchBits(ByteVector matches) {
+#ifdef __SSE2__
+  return static_cast<unsigned>(_mm_movemask_epi8(std::bit_cast<__m128i>(matches)));
+#else
+  return PortableMatchBits(matches);
+#endif
+}
+
+}  // namespace carillon::sql
