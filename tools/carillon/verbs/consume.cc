@@ -183,6 +183,7 @@ StatusOr<Group> OpenGroup(Session* session, Client* client, const ConsumeOptions
   }
   if (found.status().code() != StatusCode::kNotFound) return found.status();
   RETURN_IF_ERROR(session->FindBucket().status());
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot create groups"));
   const Group group{.name = options.group,
                     .bucket = session->options.bucket,
                     .types = options.types,

@@ -66,8 +66,8 @@ std::set<std::string> NamesIn(std::string_view types) {
   return names;
 }
 
-StatusOr<Plan> MakePlan(const Session& session, const ExportOptions& options,
-                        const std::string& place) {
+StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& options,
+                              const std::string& place) {
   constexpr char kUsual[] = "10m";
   Plan plan;
   const Epoch now = Now();
@@ -270,10 +270,11 @@ class ExportRun {
 
 Outcome RunExport(Session* session, const ExportOptions& options) {
   ASSIGN_OR_USAGE(const auto destination, Destination::Open(options.destination));
-  ASSIGN_OR_USAGE(const Plan plan, MakePlan(*session, options, destination->place()));
+  ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place()));
   session->BePatient();
   ASSIGN_OR_RETURN(Client* const client, session->client());
   RETURN_IF_ERROR(session->FindBucket().status());
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot export"));
   ASSIGN_OR_RETURN(const bool is_new, OpenExportGroup(client, plan));
   if (plan.once) {
     RETURN_IF_ERROR(Define(client, kGroupsBucket, kGroupRangeType, plan.group.name,

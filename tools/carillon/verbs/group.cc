@@ -193,6 +193,7 @@ Outcome RunGroupCreate(Session* session, const GroupCreateOptions& options) {
                          group.name);
   }
   RETURN_IF_ERROR(session->FindBucket().status());
+  RETURN_IF_ERROR(session->CheckUpgraded("cannot create groups"));
   RETURN_IF_ERROR(DefineGroup(client, group));
   return session->out().Write(fmt::format("created group {}\n", group.name));
 }
