@@ -102,6 +102,10 @@ class StoreSplitTest : public StoreFixture {
 INSTANTIATE_TEST_SUITE_P(, StoreSplitTest, testing::Values(Ground::kSimulated, Ground::kMachine),
                          GroundName);
 
+// For faults that only the simulated disk can have.
+class SimulatedStoreSplitTest : public StoreSplitTest {};
+INSTANTIATE_TEST_SUITE_P(, SimulatedStoreSplitTest, testing::Values(Ground::kSimulated), GroundName);
+
 TEST_P(StoreSplitTest, AnswersAsBeforeAndAsIfItHadAlwaysHadSoManyPartitions) {
   Fill();
   const auto entries = EntriesOf(*store_, kTestPartitionBits);
@@ -223,8 +227,7 @@ TEST_P(StoreSplitTest, ADropOfDigestsFromBeforeASplitDropsNothing) {
   ExpectAllIsServed();
 }
 
-TEST_P(StoreSplitTest, DamageIsKnownAndRepairedAsBefore) {
-  if (GetParam() == Ground::kMachine) GTEST_SKIP() << "damage is simulated";
+TEST_P(SimulatedStoreSplitTest, DamageIsKnownAndRepairedAsBefore) {
   Fill();
   const ChunkWrite hurt = TestChunk(9000, Bytes(500, 'h'));
   ASSERT_TRUE(Put(hurt).status.ok());
@@ -309,8 +312,7 @@ class RefusingIndexes final : public KeyValueFactory {
   MemoryKeyValueFactory memory_;
 };
 
-TEST_P(StoreSplitTest, HalfDoneItSaysUnavailableNeverNotFoundAndIsFinishedLater) {
-  if (GetParam() == Ground::kMachine) GTEST_SKIP() << "failures are simulated";
+TEST_P(SimulatedStoreSplitTest, HalfDoneItSaysUnavailableNeverNotFoundAndIsFinishedLater) {
   const DigestsByPlace wanted = DigestsOfOneMadeWith(kMoreBits);
   std::uint64_t failures = 0;
   for (std::uint64_t writes = 0; failures == writes; ++writes) {

@@ -88,6 +88,10 @@ class StoreSyncTest : public StoreFixture {
 INSTANTIATE_TEST_SUITE_P(, StoreSyncTest, testing::Values(Ground::kSimulated, Ground::kMachine),
                          GroundName);
 
+// For faults that only the simulated disk can have.
+class SimulatedStoreSyncTest : public StoreSyncTest {};
+INSTANTIATE_TEST_SUITE_P(, SimulatedStoreSyncTest, testing::Values(Ground::kSimulated), GroundName);
+
 TEST_P(StoreSyncTest, MeasuresTheChunksOfEachPartitionThatHaveNotExpired) {
   EXPECT_TRUE(store_->Measure()->partitions.empty());
   PutAll(OfOnePartition(3, 100));
@@ -280,8 +284,7 @@ TEST_P(StoreSyncTest, AnIndexMadeAnewDoesNotBringBackWhatWasDroppedLongAgo) {
   EXPECT_EQ(store_->stats().records_quarantined, 0u);
 }
 
-TEST_P(StoreSyncTest, DroppedDamageIsForgotten) {
-  if (GetParam() == Ground::kMachine) GTEST_SKIP() << "bits flip on the simulated machine only";
+TEST_P(SimulatedStoreSyncTest, DroppedDamageIsForgotten) {
   const ChunkWrite chunk = TestChunk(0, Bytes(500, 'v'));
   const ChunkWrite other = TestChunk(1, Bytes(500, 'w'));
   PutAll({chunk, other});
@@ -303,8 +306,7 @@ TEST_P(StoreSyncTest, DroppedDamageIsForgotten) {
 
 // Found by a crash test (seed 3): the stretch that a crash took was quarantined, the segment given
 // up, and appended to again after one more restart.
-TEST_P(StoreSyncTest, ASegmentThatLostItsTailIsNeverAppendedToAgain) {
-  if (GetParam() == Ground::kMachine) GTEST_SKIP() << "forgets on the simulated machine only";
+TEST_P(SimulatedStoreSyncTest, ASegmentThatLostItsTailIsNeverAppendedToAgain) {
   Random random(1);
   for (std::uint64_t round = 0; round < 20; ++round) {
     ChunkWrite weak = TestChunk(10 * round, Bytes(3000, 'v'));

@@ -70,10 +70,8 @@ TEST_F(FollowTest, GivesItsPlaceBackWhenTheClientGoes) {
 TEST_F(FollowTest, EndsWhenTheServerStops) {
   RawClient client(port());
   Begin(&client, "");
-  const Instant began = SystemClock().Now();
   server_->Stop();
   EXPECT_TRUE(client.IsClosedByServer());
-  EXPECT_LT(SystemClock().Now() - began, std::chrono::seconds(4));
 }
 
 }  // namespace

@@ -259,9 +259,6 @@ class AllDescriptors {
 };
 
 TEST_F(HttpTest, SurvivesRunningOutOfDescriptors) {
-#ifdef __SANITIZE_ADDRESS__
-  GTEST_SKIP() << "the sanitizer needs descriptors of its own to check a pointer";
-#endif
   {
     AllDescriptors all;
     all.Release(1);
