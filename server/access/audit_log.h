@@ -22,7 +22,7 @@ struct AuditEntry {
 };
 
 // Who changed what on this node, and who was refused: a JSON object a line, in `audit.log` of a
-// directory (docs/operating/CLUSTER.md, "Audit log"). Never secrets or events. Threads: any; lines
+// directory (docs/operating/USERS.md, "Audit log"). Never secrets or events. Threads: any; lines
 // are written by one of its own, so that no call waits for the disk. Lines that the disk refuses
 // are lost, and the node's log says so.
 class AuditLog {

@@ -18,9 +18,9 @@ ROOT = Path(__file__).resolve().parents[2]
 BIN = ROOT / os.environ.get("CARILLON_BIN", "build/release/bin")
 HEAD = """# Reference
 
-`tools/dev/reference.py` writes this page from the programs. `carillon help VERB` explains each
-flag, with examples. Limits that no key sets are in [ARCHITECTURE](ARCHITECTURE.md#limits-of-a-node)
-and [COLLECTORS](COLLECTORS.md#health-and-limits).
+`tools/dev/reference.py` writes this page from the programs. `carillon help COMMAND` explains each
+flag, with examples. Fixed limits are in [ARCHITECTURE](internals/ARCHITECTURE.md#limits-of-a-node)
+and [COLLECTORS](operating/COLLECTORS.md#health-and-limits).
 """
 FLAG = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
 VERBS = re.compile(r"^(?:For .*|Subcommands|Verbs):\n((?:  .*\n)+)", re.M)
@@ -90,7 +90,7 @@ def section(title: str, columns: Row, rows: Iterable[Row]) -> str:
 
 
 def page() -> str:
-    text = HEAD + section("The command line", ("verb", "does", "flags"), commands("carillon"))
+    text = HEAD + section("The command line", ("command", "does", "flags"), commands("carillon"))
     with (tempfile.TemporaryDirectory() as folder,
           running("carillond", "--data", f"{folder}/data", "--listen", "127.0.0.1:0") as node,
           running("carillon-collector", "--spool", f"{folder}/spool", "--open", "all",
