@@ -6,7 +6,7 @@ RUN tools/package --out /packages
 
 FROM debian:12-slim
 COPY --from=build /packages/carillon_*.deb /packages/carillon-collector_*.deb /packages/
-RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb \
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates /packages/*.deb \
     && rm -rf /packages /var/lib/apt/lists/*
 VOLUME /var/lib/carillon /var/lib/carillon-collector
 EXPOSE 7480/tcp 7480/udp 7481 7490

@@ -6,8 +6,8 @@
 name: carillon
 
 x-node: &node
-  build: .
   image: carillon
+  pull_policy: never
   restart: unless-stopped
   healthcheck:
     test: [CMD, carillon, --timeout, "2", ring, members]
@@ -17,6 +17,8 @@ x-node: &node
 services:
   node1:
     <<: *node
+    build: .  # only here: services that build one tag at the same time can fail
+    pull_policy: build
     command: carillond --data /var/lib/carillon --name node1 --rack r1 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node1:7480 --insecure-listen-anywhere
     ports: ["127.0.0.1:7480:7480", "127.0.0.1:7481:7481"]
     volumes: [node1:/var/lib/carillon]
@@ -34,6 +36,7 @@ services:
   # Spreads the copies over the nodes, once; does nothing later.
   ring:
     image: carillon
+    pull_policy: never
     environment: {CARILLON_ENDPOINT: "node1:7480"}
     command: sh -c "carillon ring plan && carillon ring commit --yes --wait"
     depends_on:
@@ -44,12 +47,14 @@ services:
   # Whose events they are, and a key for them.
   tenant:
     image: carillon
+    pull_policy: never
     environment: {CARILLON_ENDPOINT: "node1:7480"}
     command: sh -c "carillon tenant show demo || { carillon tenant create demo && carillon key create demo; }"
     depends_on: {ring: {condition: service_completed_successfully}}
 
   collector:
     image: carillon
+    pull_policy: never
     user: carillon-collector
     restart: unless-stopped
     command: carillon-collector --endpoint node1:7480,node2:7480,node3:7480 --http 0.0.0.0:7490 --spool /var/lib/carillon-collector/spool --insecure-listen
