@@ -16,6 +16,8 @@ PUBLIC = [
     "client/client.h",
     "client/second_writer.h",
     "client/chunk_decoder.h",
+    "client/group_member.h",
+    "client/range_removal.h",
     "base/chunk/chunk_codec.h",
 ]
 OURS = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
