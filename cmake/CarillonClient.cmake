@@ -17,22 +17,17 @@ set(folders base base/chunk ring net/tls net/login net/frames proto client)
 list(TRANSFORM folders APPEND "/*.cc" OUTPUT_VARIABLE patterns)
 list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
 file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-carillon_join(sources carillon_client ${sources})
-file(GLOB protos CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/carillon/v1/*.proto)
-add_library(carillon_client STATIC ${sources} ${protos})
+add_library(carillon_client STATIC ${sources})
+carillon_join(carillon_client)
+carillon_generate_protos(carillon_client)
 add_library(Carillon::client ALIAS carillon_client)
 target_compile_features(carillon_client PUBLIC cxx_std_20)
 set_target_properties(carillon_client PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF)
 target_include_directories(carillon_client PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
   ${PROJECT_BINARY_DIR}/proto)
 target_include_directories(carillon_client SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/include)
-target_compile_options(carillon_client PRIVATE -msse4.2 -w)
+target_compile_options(carillon_client PRIVATE ${CARILLON_PROCESSOR_FLAGS} -w)
 target_link_libraries(carillon_client
   PUBLIC absl::status absl::statusor fmt::fmt
   PRIVATE absl::synchronization spdlog::spdlog zstd::libzstd_shared simdjson::simdjson Boost::headers
     gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf PkgConfig::carillon_hashes Threads::Threads)
-set(to PROTOC_OUT_DIR ${PROJECT_BINARY_DIR} IMPORT_DIRS ${PROJECT_SOURCE_DIR}/proto)
-protobuf_generate(TARGET carillon_client LANGUAGE cpp ${to})
-protobuf_generate(TARGET carillon_client LANGUAGE grpc ${to}
-  GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
-  PLUGIN "protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>")

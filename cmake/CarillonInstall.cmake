@@ -65,7 +65,7 @@ install(FILES cluster-config/collector.toml cluster-config/agent.toml COMPONENT 
 
 # The client: its archives as one, its headers, and what find_package(Carillon) reads.
 set(client_library ${PROJECT_BINARY_DIR}/lib/libcarillon-client.a)
-set(parts base ring crunch wire proto tls login frames client)
+set(parts base base_chunk ring proto net_tls net_login net_frames client)
 list(TRANSFORM parts REPLACE "(.+)" "addlib $<TARGET_FILE:\\1>" OUTPUT_VARIABLE script)
 list(JOIN script "\n" script)
 file(GENERATE OUTPUT ${made}/client.mri CONTENT "create ${client_library}\n${script}\nsave\nend\n")

@@ -1,18 +1,31 @@
-# How every target of this project is compiled, and the two shapes a folder takes.
+# How every target of this project is compiled, and the shapes that a folder takes.
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+add_compile_options(-fPIC -pthread)  # alike in all targets, as they share precompiled headers
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 # Stacks have the names of functions. Their lines (-g1) would add a tenth to the time of a build.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
+# A unit takes up to 2 GB to compile, and more compilers than cores gain nothing.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+cmake_host_system_information(RESULT compilers QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR fitting "${memory_mib} / 2048")
+if(fitting LESS 1)
+  set(compilers 1)
+elseif(fitting LESS compilers)
+  set(compilers ${fitting})
+endif()
+set(CMAKE_JOB_POOLS compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE compilers)
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # Checkouts in other directories, and the build of the packages, share the results.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD)
@@ -21,54 +34,104 @@ endif()
 
 add_library(carillon_options INTERFACE)
 target_include_directories(carillon_options INTERFACE ${PROJECT_SOURCE_DIR})
-target_compile_options(carillon_options INTERFACE -Wall -Wextra -Wpedantic -Werror
-  -Wno-missing-field-initializers -Wno-restrict -Wswitch-enum -Wnon-virtual-dtor -msse4.2
-  -fstack-protector-strong -fno-omit-frame-pointer)
-if(CARILLON_JOIN)  # the compiler takes joined sources for headers
+target_compile_options(carillon_options INTERFACE ${CARILLON_PROCESSOR_FLAGS}
+  -Wall -Wextra -Wpedantic -Wno-missing-field-initializers -Wswitch-enum -Wnon-virtual-dtor
+  -Wno-restrict -Wno-stringop-overflow  # GCC 12 sees these in std::string::insert
+  -fstack-protector-strong -fno-omit-frame-pointer
+  -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+# A new warning of a compiler that we have not tried must not stop a user's build.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
+  target_compile_options(carillon_options INTERFACE -Werror)
+endif()
+if(CARILLON_JOIN)  # the compiler takes the sources of a unit for headers
   target_compile_options(carillon_options INTERFACE -Wno-subobject-linkage)
 endif()
 if(CARILLON_SANITIZE)
   add_compile_options(-fsanitize=${CARILLON_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CARILLON_SANITIZE})
-  target_compile_options(carillon_options INTERFACE -Wno-maybe-uninitialized -Wno-tsan)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(carillon_options INTERFACE -D_FORTIFY_SOURCE=2)
+endif()
+if(CARILLON_FUZZ)
+  add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   target_compile_options(carillon_options INTERFACE -Wno-unknown-warning-option)
 endif()
 
-# carillon_library(NAME [libraries...]): every .cc of this folder, as one static library.
-function(carillon_library name)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+# The headers that nearly every source reads. Precompiling them saves 2 s in each unit.
+set(CARILLON_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <deque>
+  <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <thread> <unordered_map>
+  <variant> <vector> <absl/status/statusor.h> <fmt/format.h>)
+
+# carillon_precompiled(NAME LEVEL [headers...]): the common headers and these, for targets that are
+# optimized at LEVEL.
+function(carillon_precompiled name level)
+  file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  target_link_libraries(${name} PRIVATE carillon_options absl::statusor fmt::fmt Threads::Threads)
+  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:${level}>)
+  target_precompile_headers(${name} PRIVATE ${CARILLON_COMMON_HEADERS} ${ARGN})
+endfunction()
+
+# carillon_use_precompiled(TARGET NAME): only with GCC in a unity build, so that the other builds
+# notice a missing include.
+function(carillon_use_precompiled target name)
+  if(CARILLON_JOIN AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM ${name})
+    add_dependencies(${target} ${name})
+  endif()
+endfunction()
+
+carillon_precompiled(common_headers -O2)
+carillon_precompiled(common_headers_quick -O1)
+
+# carillon_target_name(RESULT FOLDER): server_node for server/node.
+function(carillon_target_name result folder)
+  cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+  string(REPLACE "/" "_" name ${folder})
+  set(${result} ${name} PARENT_SCOPE)
+endfunction()
+
+# carillon_sources(RESULT FOLDER...): the .cc files of these folders, without main.cc.
+function(carillon_sources result)
+  list(TRANSFORM ARGN APPEND /*.cc)
+  file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
   list(FILTER sources EXCLUDE REGEX "main\\.cc$")
-  carillon_join(sources ${name} ${sources})
+  set(${result} ${sources} PARENT_SCOPE)
+endfunction()
+
+# carillon_library([libraries...] [FOLDERS subfolders...]): the sources of this folder, and of these
+# subfolders, as a static library with the name of this folder.
+function(carillon_library)
+  cmake_parse_arguments(PARSE_ARGV 0 with "" "" FOLDERS)
+  carillon_target_name(name ${CMAKE_CURRENT_SOURCE_DIR})
+  carillon_sources(sources ${CMAKE_CURRENT_SOURCE_DIR} ${with_FOLDERS})
   add_library(${name} STATIC ${sources})
-  target_link_libraries(${name} PUBLIC carillon_options ${ARGN})
+  carillon_join(${name})
+  carillon_use_precompiled(${name} common_headers)
+  target_link_libraries(${name} PUBLIC carillon_options ${with_UNPARSED_ARGUMENTS})
+endfunction()
+
+# carillon_program(NAME SOURCES files... LINK libraries...): a program that we ship.
+function(carillon_program name)
+  cmake_parse_arguments(PARSE_ARGV 1 with "" "" "SOURCES;LINK")
+  add_executable(${name} ${with_SOURCES})
+  carillon_join(${name})
+  carillon_use_precompiled(${name} common_headers)
+  carillon_tell_version(${name})
+  target_link_libraries(${name} PRIVATE carillon_options ${with_LINK})
+endfunction()
+
+# carillon_tell_version(TARGET): defines CARILLON_VERSION. Few targets do, so that a new version
+# rebuilds little.
+function(carillon_tell_version target)
+  target_compile_definitions(${target} PRIVATE CARILLON_VERSION="${PROJECT_VERSION}")
 endfunction()
 
 # carillon_compile_quickly(TARGET): for code that spends its time waiting, or in other targets. It
 # compiles in four fifths of the time.
 function(carillon_compile_quickly target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
-endfunction()
-
-# carillon_test(FOLDER LABEL [libraries...]): every .cc of tests/FOLDER, as one program, which runs in
-# the source's top folder.
-function(carillon_test folder label)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "main\\.cc$")
-  if(NOT sources)
-    return()
-  endif()
-  string(REPLACE "/" "_" name ${folder}_test)
-  string(REGEX REPLACE "^unit_" "" name ${name})
-  carillon_join(sources ${name} ${sources})
-  add_executable(${name} ${sources})
-  target_link_libraries(${name} PRIVATE carillon_options ${ARGN} GTest::gmock GTest::gtest_main)
-  target_compile_definitions(${name} PRIVATE CARILLON_TEST_DATA="tests/data")
-  # Two thirds of the time to compile; what is tested is compiled as it ships.
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)
-  add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 900)
+  carillon_use_precompiled(${target} common_headers_quick)
 endfunction()

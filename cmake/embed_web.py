@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the files at the top of a folder as a C++ source: what server/http/web_files.h declares.
 
-    embed_web.py OUT FOLDER
+    embed_web.py OUT FOLDER ESBUILD
 
 A page has its script and its styles in it, and they what they import: a browser spends more time on
 asking for them than on reading them. Its content policy names them by their hashes.
@@ -11,10 +11,9 @@ import base64
 import gzip
 import hashlib
 import re
+import subprocess
 import sys
 from pathlib import Path
-
-from join_web import join_modules, join_styles
 
 TYPES = {
     ".html": "text/html; charset=utf-8",
@@ -41,21 +40,29 @@ def source_of(text: str) -> str:
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
-def read(path: Path) -> tuple[bytes, str, str]:
+def bundle(path: Path, esbuild: str) -> str:
+    """A script or a style sheet with all that it imports. Names are kept, for stack traces."""
+    command = [esbuild, path.name, "--bundle", "--format=esm", "--charset=utf8",
+               "--minify-whitespace", "--log-level=warning"]
+    return subprocess.check_output(command, cwd=path.parent).decode()
+
+
+def read(path: Path, esbuild: str) -> tuple[bytes, str, str]:
     """With what a content policy says of its scripts and styles."""
     sources = {"script": "'none'", "style": "'none'"}
     if path.suffix != ".html":
         return path.read_bytes(), sources["script"], sources["style"]
 
-    def inline(tag: str, attributes: str, text: str) -> str:
+    def inline(tag: str, attributes: str, name: str) -> str:
+        text = bundle(path.parent / name, esbuild)
         if f"</{tag}" in text or "<!--" in text:
             raise SystemExit(f"{path}: its {tag} would end too early")
         sources[tag] = source_of(text)
         return f"<{tag}{attributes}>{text}</{tag}>"
 
-    page = SCRIPT.sub(lambda found: inline("script", ' type="module"',
-                                           join_modules(path.parent / found[1])), path.read_text())
-    page = STYLE.sub(lambda found: inline("style", "", join_styles(path.parent / found[1])), page)
+    page = path.read_text(encoding="utf-8")
+    page = SCRIPT.sub(lambda found: inline("script", ' type="module"', found[1]), page)
+    page = STYLE.sub(lambda found: inline("style", "", found[1]), page)
     return page.encode(), sources["script"], sources["style"]
 
 
@@ -63,7 +70,7 @@ def main() -> None:
     out, folder = Path(sys.argv[1]), Path(sys.argv[2])
     entries = []
     for path in sorted(one for one in folder.glob("*") if one.suffix in TYPES):
-        data, scripts, styles = read(path)
+        data, scripts, styles = read(path, sys.argv[3])
         packed = gzip.compress(data, 9, mtime=0)  # the same bytes from every build
         tag = hashlib.sha256(data).hexdigest()[:16]
         entries.append(f'{{"/{path.name}", "{TYPES[path.suffix]}", "\\"{tag}\\"",\n'

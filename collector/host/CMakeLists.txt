@@ -1,2 +1,2 @@
 # collector/host: what the machine is doing, from /proc: for the command line and the collector. Links base.
-carillon_library(host base)
+carillon_library(base)

@@ -1,3 +1,2 @@
 # feed/exports: files of events, to a folder or to S3.
-carillon_library(exports requests simdjson::simdjson zstd::libzstd_shared ZLIB::ZLIB OpenSSL::Crypto
-  PkgConfig::curl)
+carillon_library(net_http simdjson::simdjson zstd::libzstd_shared ZLIB::ZLIB OpenSSL::Crypto)

@@ -1,2 +1,2 @@
 # feed/groups: what a consumer group is, what it has had, and who works at what: pure.
-carillon_library(groups base simdjson::simdjson)
+carillon_library(base simdjson::simdjson)

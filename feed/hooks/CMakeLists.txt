@@ -1,2 +1,2 @@
 # feed/hooks: what a hook is, and what it has had: plain data, shared by nodes and tools.
-carillon_library(hooks base simdjson::simdjson)
+carillon_library(base simdjson::simdjson)

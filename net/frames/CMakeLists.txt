@@ -1,3 +1,3 @@
 # net/frames: messages on TCP connections without a protocol's overhead, between nodes and from clients
 # that know the ring (docs/design/0007-frames-between-nodes.md).
-carillon_library(frames base tls Boost::headers)
+carillon_library(net_tls Boost::headers)

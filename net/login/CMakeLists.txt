@@ -1,3 +1,3 @@
 # net/login: how a caller says who it is, and what is kept to check it: passwords, tokens, the header.
 # Pure: no clock, no chance, no I/O.
-carillon_library(login base OpenSSL::Crypto)
+carillon_library(base OpenSSL::Crypto)

@@ -1,2 +1,2 @@
 # net/tls: certificates, ours and whose we believe, for every connection that is encrypted.
-carillon_library(tls base OpenSSL::SSL)
+carillon_library(base OpenSSL::SSL)

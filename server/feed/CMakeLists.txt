@@ -1,2 +1,2 @@
 # server/feed: what follows the changes of a bucket inside a node: views, hooks, consumer groups.
-carillon_library(server_feed hooks groups requests proto server_query)
+carillon_library(feed_groups feed_hooks net_http proto server_query)

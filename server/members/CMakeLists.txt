@@ -1,3 +1,3 @@
-#server / members : what every member of the ring says of itself, for people and their tools.
-carillon_library(members shell frames simdjson::simdjson)
-carillon_compile_quickly(members)
+# server/members: what each member of the cluster reports about itself.
+carillon_library(server_shell net_frames simdjson::simdjson)
+carillon_compile_quickly(server_members)

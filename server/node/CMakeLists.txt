@@ -1,2 +1,2 @@
 # server/node: every decision of a node as one pure machine: Step(now, input, effects).
-carillon_library(node ring)
+carillon_library(ring)

@@ -1,2 +1,2 @@
 # server/shell: turns the world into inputs and effects into calls; decides nothing. No gRPC here.
-carillon_library(shell access node storage prometheus-cpp::core PkgConfig::sodium)
+carillon_library(server_access server_node storage prometheus-cpp::core)

@@ -6,7 +6,7 @@
 A source that was found clean is left out until it, a header that it includes, or the configuration
 changes. What was clean is kept in the compiler cache's folder, as names of empty files.
 
---joined reads the sources of a target together, as the build does, which is quicker. The few
+--joined reads the sources of a folder together, as the build does, which is quicker. The few
 checks that look only at a main file, such as that for unused `using`, see nothing then.
 """
 
@@ -15,6 +15,7 @@ import hashlib
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import time
@@ -22,12 +23,15 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
+from check_units import units
+
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build" / "dev"  # compiles each source alone
 CLANG, TIDY = "clang++-22", "clang-tidy-22"  # older ones check system headers too: 3 times as long
 # The commands are gcc's, and so is the standard library, which uses what it calls deprecated.
 FOR_CLANG = ["-Wno-unknown-warning-option", "-Wno-deprecated-declarations"]
 KEPT_DAYS = 30
+SKIPPED = 77  # the exit code that tools/test counts as a skip
 
 
 def run(*command: str) -> str:
@@ -57,17 +61,19 @@ def prepare() -> dict[str, list[str]]:
 
 
 def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
-    """Few files that include all `sources`, with their flags."""
+    """Few files that include all `sources`, grouped as the build groups them, with their flags."""
+    # PostgreSQL's macros break what is included after them; benchmarks and fuzzers are programs.
+    joined = {name: flags for name, flags in sources.items()
+              if os.path.dirname(name) in ("tools/postgres", "tests/bench", "tests/fuzz")}
     groups: dict[tuple[str, ...], list[str]] = {}
-    for name, flags in sources.items():
-        # PostgreSQL's macros break what is included after them.
-        with_whom = name if os.path.dirname(name) == "tools/postgres" else os.path.dirname(name)
-        groups.setdefault((with_whom, *flags), []).append(name)
-    joined = {}
+    for number, unit in enumerate(units([name for name in sources if name not in joined])):
+        for name in unit:
+            groups.setdefault((str(number), *sources[name]), []).append(name)
     for (_, *flags), names in groups.items():
-        out = os.path.relpath(BUILD / "tidy" / names[0], ROOT)
-        for name in run(sys.executable, "cmake/join_sources.py", out, ".", *names).split():
-            joined[name] = flags
+        path = BUILD / "tidy" / names[0]
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("".join(f'#include "{name}"\n' for name in names))
+        joined[os.path.relpath(path, ROOT)] = flags
     return joined
 
 
@@ -140,6 +146,9 @@ def main() -> int:
     parser.add_argument("--joined", action="store_true", help="many sources at once")
     parser.add_argument("files", nargs="*", metavar="FILE.cc", help="only these, of any age")
     options = parser.parse_args()
+    if not shutil.which(TIDY):
+        print(f"tidy: {TIDY} is missing, skipped")
+        return SKIPPED
     wanted = sorted({*new_files(), *options.files})
     commands = prepare()
     sources = {name: commands[name] for name in options.files or wanted if name in commands}

@@ -1,13 +1,16 @@
 # tools/postgres: events as tables of PostgreSQL 15, and what `carillon psql` runs. Not part of the default
 # build: `cmake --build --preset release --target carillon_postgres` needs the packages of
-# `tools/setup postgres`.
+# `tools/setup test`.
 
 # What knows nothing of PostgreSQL: questions to nodes, and their answers.
 file(GLOB rows CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/rows/*.cc)
-add_library(postgres_rows STATIC EXCLUDE_FROM_ALL ${rows})
-# simdjson's quick way of reading needs it; every x86-64 since 2010 has it.
-set_source_files_properties(rows/cells.cc PROPERTIES COMPILE_OPTIONS -mpclmul)
-target_link_libraries(postgres_rows PUBLIC carillon_options PkgConfig::curl simdjson::simdjson
+add_library(tools_postgres_rows STATIC EXCLUDE_FROM_ALL ${rows})
+carillon_join(tools_postgres_rows)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+  # simdjson's quick way of reading needs it; every x86-64 since 2010 has it.
+  set_source_files_properties(rows/cells.cc PROPERTIES COMPILE_OPTIONS -mpclmul)
+endif()
+target_link_libraries(tools_postgres_rows PUBLIC carillon_options PkgConfig::curl simdjson::simdjson
   fmt::fmt)
 
 find_path(POSTGRES_HEADERS postgres.h PATHS /usr/include/postgresql/15/server NO_DEFAULT_PATH)
@@ -21,7 +24,7 @@ set(shared base/coding.cc base/hash.cc base/json_writer.cc base/loopback.cc quer
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(carillon_fdw MODULE EXCLUDE_FROM_ALL ${sources} ${shared})
 target_include_directories(carillon_fdw SYSTEM PRIVATE ${POSTGRES_HEADERS})
-target_link_libraries(carillon_fdw PRIVATE postgres_rows PkgConfig::xxhash)
+target_link_libraries(carillon_fdw PRIVATE tools_postgres_rows PkgConfig::xxhash)
 set(folder ${CMAKE_BINARY_DIR}/postgres)
 set_target_properties(carillon_fdw PROPERTIES PREFIX "" OUTPUT_NAME carillon
   LIBRARY_OUTPUT_DIRECTORY ${folder})

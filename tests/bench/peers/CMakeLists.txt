@@ -1,12 +1,9 @@
 # tests/bench/peers: Carillon beside other servers (docs/MEASUREMENTS.md, "Beside other servers"). Not part of the
 # build: `ninja -C build/release carillond peers_bench`. PostgreSQL only where libpq-dev is there.
 pkg_check_modules(libpq QUIET IMPORTED_TARGET libpq)
-set(bench ${CMAKE_SOURCE_DIR}/tools/carillon/bench)
 add_executable(peers_bench EXCLUDE_FROM_ALL main.cc report.cc workloads.cc server_process.cc
-  tcp_stream.cc carillon_peer.cc redis_peer.cc nats_peer.cc nginx_peer.cc
-  ${bench}/child_node.cc ${bench}/local_cluster.cc ${bench}/calibrations.cc ${bench}/log_bench.cc
-  ${bench}/measurement.cc ${bench}/second_load.cc ${CMAKE_SOURCE_DIR}/tools/carillon/one_ring.cc)
-target_link_libraries(peers_bench PRIVATE carillon_cli client ring storage CLI11::CLI11)
+  tcp_stream.cc carillon_peer.cc redis_peer.cc nats_peer.cc nginx_peer.cc)
+target_link_libraries(peers_bench PRIVATE tools_carillon)
 if(libpq_FOUND)
   target_sources(peers_bench PRIVATE postgres_peer.cc)
   target_link_libraries(peers_bench PRIVATE PkgConfig::libpq)

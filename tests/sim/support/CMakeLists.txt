@@ -1,0 +1,2 @@
+# tests/sim/support: a simulated disk, index, and clock; unit tests use them too.
+carillon_library(storage server_node)

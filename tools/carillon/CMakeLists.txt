@@ -1,0 +1,11 @@
+# tools/carillon: the command line. verbs/ has one file for each command; the other folders hold what
+# the commands share: inputs, output, reports on the ring and on collectors, benchmarks.
+add_subdirectory(input)
+add_subdirectory(output)
+carillon_library(tools_carillon_input tools_carillon_output client collector_host collector_tenant
+  feed feed_exports feed_groups feed_hooks storage CLI11::CLI11
+  FOLDERS bench collectors ring verbs)
+carillon_tell_version(tools_carillon)
+carillon_compile_quickly(tools_carillon)
+carillon_program(carillon SOURCES main.cc LINK tools_carillon)
+carillon_compile_quickly(carillon)

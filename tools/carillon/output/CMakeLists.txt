@@ -1,0 +1,2 @@
+# tools/carillon/output: prints tables, events, and progress.
+carillon_library(base_chunk)
