@@ -360,7 +360,7 @@ def measure_report(programs, options):
     questions = Questions(node.http)
     while True:
         plan = questions.ask("EXPLAIN SELECT * FROM customers WHERE day > '-30d'")
-        kept = sum(int(row[0].split()[0]) for row in plan if "are kept" in row[0])
+        kept = sum(int(row[0].split()[0]) for row in plan if "stored results" in row[0])
         # Whole days, the hours of this one, and perhaps those of the first.
         if days - 2 <= kept < days + 48 and time.monotonic() - began > 20:
             break

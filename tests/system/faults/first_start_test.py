@@ -96,7 +96,7 @@ class FirstStartTest(shim.ShimTest):
         self.assertNotEqual(planned.returncode, 0)
         self.assertIn(b"carillon ring remove node2", planned.stderr)
         self.wait_until(
-            lambda: b"has never been heard of" in first.cli("ring", "status").stdout,
+            lambda: b"has never responded" in first.cli("ring", "status").stdout,
             "the status says what to do", 30)
         self.assert_done(first.cli("bucket", "create", "b"))
         member.start(join=first)  # with an empty directory, and so another id

@@ -163,7 +163,7 @@ class HookTest(cluster.ClusterTest):
             return {one["name"]: one[field] for one in json.loads(text.stdout)}
 
         self.wait_until(lambda: status("trouble") == {
-            "stores": "line 1 of its answer is no JSON object", "ignores": "", "idle": "",
+            "stores": "line 1 of the response is not a JSON object", "ignores": "", "idle": "",
             "rude": "HTTP 500: no  \ufffd"}, "each says its trouble")
         behind = status("behind_seconds")
         self.assertEqual((behind["idle"], behind["rude"] > 0), (0, True))
@@ -205,7 +205,7 @@ class HookTest(cluster.ClusterTest):
         self.create("scores", program, "--store", "small:SCORE")
         wanted = self.load(30)
         self.wait_until(lambda: wanted <= program.numbers(), "the other seconds come")
-        self.wait_until(lambda: b"cannot be stored" in first.cli("hook", "status").stdout,
+        self.wait_until(lambda: b"cannot store the" in first.cli("hook", "status").stdout,
                         "it says why")
         self.assertIn(b"hook scores", first.cli("bucket", "remove", "small", "--yes").stderr)
 

@@ -40,7 +40,7 @@ class IdentityTest(cluster.ClusterTest):
     def founds_a_cluster_of_its_own(self, first, wiped):
         """At the same address: the others take it for dead, and give it nothing."""
         wiped.start()
-        self.assertIn("founded a new cluster", wiped.node.log())
+        self.assertIn("created a new cluster", wiped.node.log())
         self.wait_until(lambda: self.health(first, "node3") == "dead", "it is seen dead", 30)
         self.assertNotEqual(wiped.view()["cluster"], first.view()["cluster"])
         self.assertEqual([one["name"] for one in wiped.view()["members"]], ["node3"])

@@ -99,7 +99,7 @@ class QueryTest(cluster.ClusterTest):
         self.assertIn(str(counts[first]), text.splitlines()[1])
         refused = self.members[0].cli("sql", "SELECT count(*) FROM events")
         self.assertEqual(refused.returncode, 1)
-        self.assertIn(b"no lower bound of time", refused.stderr)
+        self.assertIn(b"no lower time bound", refused.stderr)
         newest = self.assert_done(self.members[0].cli(
             "sql", "--as", "ndjson", "--all",
             "SELECT time, event FROM events ORDER BY time DESC LIMIT 3"))

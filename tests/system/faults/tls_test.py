@@ -77,7 +77,7 @@ class TlsTest(cluster.ClusterTest):
                                          "--dir", other))
         stranger = cluster.Member(self.root, "node9", self.config,
                                   arguments=["--certs", os.path.join(other, "node9")])
-        self.assert_kept_out(stranger, first, "certificate is not believed")
+        self.assert_kept_out(stranger, first, "certificate is not trusted")
 
     def test_a_node_with_a_wrong_certificate_is_as_good_as_away(self):
         self.speak_tls()

@@ -80,7 +80,7 @@ class ViewTest(cluster.ClusterTest):
                     self.restart(member)
             self.await_same()
         plan = "".join(row[0] for row in self.ask("EXPLAIN SELECT * FROM pages"))
-        self.assertIn("of pages are kept", plan)
+        self.assertIn("stored results of view pages", plan)
         self.assert_done(self.members[0].cli("view", "remove", "pages", "--yes"))
         self.assertIn(b"no bucket", self.members[0].cli("sql", "SELECT * FROM pages").stderr)
 

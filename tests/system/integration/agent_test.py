@@ -194,7 +194,7 @@ fields = ["card"]
         for config, words in [
                 ('[[tail]]\npaths = "log"\n', b"'log' is no absolute path"),
                 ('[[tail]]\n', b"without paths"),
-                ('[[tail]]\npaths = "/logs/**.log"\n', b"a part of the path of its own"),
+                ('[[tail]]\npaths = "/logs/**.log"\n', b"a whole path component"),
                 ('[[tail]]\npaths = "/logs/*.gz"\n', b"never read"),
                 ('[[tail]]\npaths = "/logs/**/*.log"\nformat = "container"\n', None),
                 ('[[tail]]\npaths = "/a"\nformat = "xml"\n', b"want 'json' or 'line'"),

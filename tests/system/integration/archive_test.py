@@ -110,7 +110,7 @@ class ArchiveTest(support.NodeTest):
         running = self.start_collector(node.grpc, self.configure(path, drain_seconds=1))
         # Before the first window is over, and before there is anything to write.
         told = running.await_status(lambda status: status["archive"]["trouble"])
-        self.assertIn("cannot make", told["archive"]["trouble"])
+        self.assertIn("cannot create", told["archive"]["trouble"])
         shown = node.cli("collector", "status", running.http)
         self.assertIn(b"writes no files of its archive: ", shown.stdout)
         self.assertEqual(shown.returncode, 3)

@@ -144,7 +144,7 @@ class ConsumeTest(support.NodeTest):
         refused = self.node.cli("consume", "all", "--type", "API", "--for", 1)
         self.assertEqual(refused.returncode, 2)
         self.assertIn(b"cannot change", refused.stderr)
-        self.assertIn(b"there are all", self.node.cli("group", "show", "al").stderr)
+        self.assertIn(b"existing groups: all", self.node.cli("group", "show", "al").stderr)
 
 
 if __name__ == "__main__":

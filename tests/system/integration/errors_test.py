@@ -281,7 +281,7 @@ class DaemonTest(support.NodeTest):
             return said.stderr
 
         self.assertEqual(check("log_level = 'WARN'\nsegment_mib = '1GiB'\n", "utf-8-sig"), "")
-        self.assertIn("node.toml: it is in UTF-16: save it as UTF-8", check("", "utf-16"))
+        self.assertIn("node.toml: the text is encoded in UTF-16", check("", "utf-16"))
         self.assertIn("want HOST:PORT", check("listen = '7480'\n"))
         self.assertIn("name 'a b': only letters", check("name = 'a b'\n"))
         self.assertIn(":2: segment_mib: want a whole number, or", check("segment_mib = '64'\n"))

@@ -138,7 +138,7 @@ class HostileTest(support.NodeTest):
             itertools.repeat(frame(CONTINUATION, 0, 1, literal(b"x", b"v" * 16_000)))),
             FLOOD_MEMORY)
         # Calls that are taken back are let pass while a busy client could do the same.
-        for harm in ("open calls", "without the end of a message"):
+        for harm in ("open calls", "without completing a message"):
             self.assertIn(harm, self.node.log())
 
     def test_old_tls_is_refused(self):

@@ -39,7 +39,7 @@ class TroubleTest(support.NodeTest):
         node = self.start()
         table = self.assert_done(node.cli("top")).stdout.decode()
         self.assertRegex(table, r"member +cpu +disk")
-        self.assertIn("no client asks for anything", table)
+        self.assertIn("no client requests", table)
         epoch = int(time.time())
         with node.client() as client:
             client.put_chunk(f"{epoch}:1:cell0:WEB:app:chunk0", b"x" * 1000)

@@ -58,13 +58,13 @@ class WordsTest(support.NodeTest):
                                                         check=True, timeout=30).stdout)
 
     def test_what_was_meant_is_named(self):
-        self.assert_advice("help raed", "no verb 'raed'", "did you mean read?")
-        self.assert_advice("tenants list", "no verb 'tenants'", "did you mean tenant?")
-        self.assert_advice("tenant ls", "no verb 'ls'", "did you mean list?", "show, create, set")
+        self.assert_advice("help raed", "no command 'raed'", "did you mean read?")
+        self.assert_advice("tenants list", "no command 'tenants'", "did you mean tenant?")
+        self.assert_advice("tenant ls", "no command 'ls'", "did you mean list?", "show, create, set")
         self.assert_advice("ring leaf d", "did you mean leave?")
         self.assert_advice("status", "or ring status")
         self.assert_advice("read --since 1h", "no flag --since", "did you mean --from?")
-        self.assert_advice("bucket", "needs a verb: list, show, create, set")
+        self.assert_advice("bucket", "needs a command: list, show, create, set")
         self.assert_advice("load", "needs FILE", "standard input")
 
     def test_nobody_at_the_address_is_said_plainly(self):
@@ -155,7 +155,7 @@ class TypingTest(support.NodeTest):
             self.assertEqual(bucket()["max_chunk_bytes"], 1 << 20)
         refused = self.node.cli("bucket", "set", "events", "--quota", "lots")
         self.assert_done(refused, USAGE)
-        self.assertIn(b"want bytes, as in 512000, 512k, 8MB, or 8MiB", refused.stderr)
+        self.assertIn(b"expected bytes, as in 512000, 512k, 8MB, or 8MiB", refused.stderr)
 
     def test_a_ttl_without_a_unit_and_a_shorter_one_are_asked_about(self):
         self.put("web", {"n": 1}, epoch=self.now - 10 * MINUTE)
@@ -218,7 +218,7 @@ class LeavingTest(support.NodeTest):
         first, second = self.add_member(nodes), self.add_member(nodes)
         self.change(first)
         status = first.cli("ring", "status").stdout.decode()
-        self.assertIn("the ring has 2 nodes: lower n_val, or start another; next: ", status)
+        self.assertIn("the ring has 2 nodes: lower n_val, or start another node; next: ", status)
         said = self.change(first, "leave", "node2")
         self.assertIn(b"node2 left the ring and may be stopped\n", said)
         self.assertEqual(first.cli("names", "members").stdout, b"node1\n")

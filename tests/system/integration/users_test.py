@@ -87,7 +87,7 @@ class UsersTest(support.NodeTest):
         node = self.start()
         short = node.cli("user", "create", "ann", stdin=b"short\n")
         self.assertEqual(short.returncode, 2)
-        self.assertIn(b"want 8 to", short.stderr)
+        self.assertIn(b"must have 8 to", short.stderr)
         self.assertEqual(node.cli("user", "create", "ann", "--password", "x").returncode, 2)
         file = os.path.join(self.root, "password")
         with open(file, "w", encoding="utf-8") as out:

@@ -108,7 +108,7 @@ test('Tail shows events as they come, filters them, and holds still', async () =
   const before = await page.locator('.beats .event').count();
   await reads('.state', /Held\. \d+ new events? since/);
   assert.equal(await page.locator('.beats .event').count(), before);
-  await page.click('text=Go on');
+  await page.click('text=Resume');
   await page.waitForFunction((many) => document.querySelectorAll('.beats .event').length > many, before);
 });
 
@@ -322,7 +322,7 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await open('#/ring');
   await page.click('text=Add a node');
   await ring.startByCommand('node4', await page.innerText('#start-command'));
-  await reads('.more', /node4 is there and holds nothing yet/);
+  await reads('.more', /node4 is running but holds no data yet/);
 
   // Who is only silent for a moment is expected back, and not forgotten when it is replaced.
   await reads('.members', /node3\s+dead for/);

@@ -45,8 +45,8 @@ TEST(RingStatusTest, NamesEverythingThatIsDegraded) {
       .node = view.health[2].node, .health = Health::kDead, .since = std::chrono::seconds(200)};
   view.frozen = "two states of version 4";
   EXPECT_THAT(TroublesOf(view),
-              ElementsAre("n3 is dead: start it; if it is gone for good, start a new node with "
-                          "--join, then `carillon ring replace n3 NEW`; next: systemctl start "
+              ElementsAre("n3 is dead: start it; if it is permanently lost, start a new node with "
+                          "--join, then run `carillon ring replace n3 NEW`; next: systemctl start "
                           "carillond, on its machine",
                           "2 partitions move (1 wait, 1 dual, 0 read-new); next: carillon ring "
                           "transfers --watch",
@@ -134,9 +134,9 @@ TEST(RingStatusTest, NamesTheCommandWhereWaitingDoesNotHelp) {
   ClusterView view = ViewOfState(std::move(state));
   view.health[1].health = view.health[2].health = Health::kDead;
   const std::string text = StatusText(view, {});
-  EXPECT_THAT(text, HasSubstr("n2 is dead: it was let in and has never been heard of"));
+  EXPECT_THAT(text, HasSubstr("n2 is dead: it was admitted but has never responded"));
   EXPECT_THAT(text, HasSubstr("carillon ring remove n2\n"));
-  EXPECT_THAT(text, HasSubstr("n3 is dead: it leaves, and owns nothing any more"));
+  EXPECT_THAT(text, HasSubstr("n3 is dead: it is leaving and owns no partitions"));
   EXPECT_THAT(text, HasSubstr("carillon ring remove n3\n"));
 }
 
@@ -182,7 +182,7 @@ TEST(RingStatusTest, ShowsThatTwoRunAsOneMemberAndThatTheViewerIsRefused) {
   view.refusal = "this data directory is an old copy";
   EXPECT_THAT(
       TroublesOf(view),
-      ElementsAre("n1, which says this: this data directory is an old copy; next: carillon ring "
+      ElementsAre("n1 reports: this data directory is an old copy; next: carillon ring "
                   "members",
                   "two processes run as n2, last seen 12.0 s ago: find and destroy the copy "
                   "of its data directory; next: carillon ring members"));
