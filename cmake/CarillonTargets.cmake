@@ -39,8 +39,8 @@ target_compile_options(carillon_options INTERFACE ${CARILLON_PROCESSOR_FLAGS}
   -Wno-restrict -Wno-stringop-overflow  # GCC 12 sees these in std::string::insert
   -fstack-protector-strong -fno-omit-frame-pointer
   -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-# A new warning of a compiler that we have not tried must not stop a user's build.
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
+# Warnings are errors with the compilers of CI. A newer compiler's must not stop a user's build.
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
   target_compile_options(carillon_options INTERFACE -Werror)
 endif()
 if(CARILLON_JOIN)  # the compiler takes the sources of a unit for headers
