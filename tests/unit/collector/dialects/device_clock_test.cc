@@ -5,18 +5,18 @@
 namespace carillon {
 namespace {
 
-constexpr std::int64_t kSecondUs = 1'000'000;
+constexpr std::int64_t kOneSecond = 1'000'000;
 // When the requests of the fixture come: 2023-11-14T22:15:00Z.
-constexpr std::int64_t kReceived = 1'700'000'100 * kSecondUs;
+constexpr std::int64_t kReceived = 1'700'000'100 * kOneSecond;
 
 TEST(DeviceClockTest, MovesTimesByWhatTheClockIsOff) {
-  const DeviceClock ahead(kReceived + 3'600 * kSecondUs, kReceived);
+  const DeviceClock ahead(kReceived + 3'600 * kOneSecond, kReceived);
   EXPECT_TRUE(ahead.is_off());
-  EXPECT_EQ(ahead.TrueTime(kReceived + 3'590 * kSecondUs), kReceived - 10 * kSecondUs);
+  EXPECT_EQ(ahead.TrueTime(kReceived + 3'590 * kOneSecond), kReceived - 10 * kOneSecond);
   EXPECT_EQ(ahead.TrueTime(std::nullopt), std::nullopt);
   // A device that began at 1970 when it was switched on.
-  const DeviceClock reset(50 * kSecondUs, kReceived);
-  EXPECT_EQ(reset.TrueTime(40 * kSecondUs), kReceived - 10 * kSecondUs);
+  const DeviceClock reset(50 * kOneSecond, kReceived);
+  EXPECT_EQ(reset.TrueTime(40 * kOneSecond), kReceived - 10 * kOneSecond);
 }
 
 TEST(DeviceClockTest, TakesASmallDifferenceAndNonsenseAsARightClock) {
@@ -43,7 +43,7 @@ class DeviceTimesTest : public DialectTest {
   void ExpectTrueTime(const TestRequest& request) {
     ASSERT_TRUE(Send(request).ok()) << Message(status_);
     ASSERT_EQ(events_.size(), 1u);
-    EXPECT_EQ(Time(0), kReceived - 10 * kSecondUs) << request.target;
+    EXPECT_EQ(Time(0), kReceived - 10 * kOneSecond) << request.target;
   }
 };
 

@@ -47,10 +47,10 @@ TEST_F(HttpTest, ServesEachFileOfTheDashboardWithItsType) {
 TEST_F(HttpTest, ServesThePageWithItsScriptAndStyles) {
   RawClient client(port());
   const auto page = client.Ask("GET", "/", "", kBrowser);
-  EXPECT_THAT(page.body, HasSubstr("const module_lib_dom = "));
-  EXPECT_THAT(page.body, HasSubstr("const module_pages_tail = "));
+  EXPECT_THAT(page.body, HasSubstr("pages/tail.js"));  // a module that is imported late
+  EXPECT_THAT(page.body, Not(HasSubstr("import{")));
   EXPECT_THAT(page.body, Not(HasSubstr("import(")));
-  EXPECT_THAT(page.body, HasSubstr("--ground: "));
+  EXPECT_THAT(page.body, HasSubstr("--ground:"));
   EXPECT_THAT(page.body, Not(HasSubstr("@import")));
   // Nothing else that looks like a script runs.
   EXPECT_THAT(page.Header("Content-Security-Policy"),

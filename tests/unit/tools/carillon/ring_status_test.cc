@@ -146,9 +146,10 @@ TEST(RingStatusTest, NamesWhatComesNextWhenABucketWantsMoreCopies) {
   const std::string few = "8 partitions have fewer homes than the 3 a bucket wants, down to 2";
   EXPECT_THAT(TroublesOf(ViewOfState(state)), ElementsAre(few + "; next: carillon ring rebalance"));
   state.buckets["events"].n_val = 4;
-  EXPECT_THAT(TroublesOf(ViewOfState(state)),
-              ElementsAre(HasSubstr("; the ring has 3 nodes: lower n_val, or start another; next: "
-                                    "carillond --data DIR --name NAME --join 127.0.0.1:7001")));
+  EXPECT_THAT(
+      TroublesOf(ViewOfState(state)),
+      ElementsAre(HasSubstr("; the ring has 3 nodes: lower n_val, or start another node; next: "
+                            "carillond --data DIR --name NAME --join 127.0.0.1:7001")));
   ClusterView view = ViewOfState(state);
   view.health[0].health = Health::kDead;
   EXPECT_THAT(TroublesOf(view), Contains(HasSubstr("--join 127.0.0.1:7002")));
