@@ -134,6 +134,20 @@ def files_in(directory):
     return files
 
 
+class UnfinishedUpgradeTest(ReleaseTest):
+    commit = releases.ALL[0]
+
+    def test_what_needs_removals_is_refused_until_the_upgrade_is_finished(self):
+        node = self.start(self.unpack("node"))
+        for command in (["group", "create", "all"], ["consume", "all", "--for", "1"],
+                        ["export", os.path.join(self.root, "files"), "--from", "0", "--to", "-2h"]):
+            refused = node.cli(*HISTORY, *command)
+            self.assertEqual(refused.returncode, 1, command)
+            self.assertIn(b"carillon ring upgrade --finish", refused.stderr)
+        self.assert_done(node.cli("ring", "upgrade", "--finish"))
+        self.assert_done(node.cli(*HISTORY, "group", "create", "all"))
+
+
 @releases.for_each(releases.AFTER_FIRST)
 class FullNodeTest(ReleaseTest):
     """A node with a deletion, a view, a hook, a group, a column file, users, and an export."""
