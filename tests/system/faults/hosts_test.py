@@ -6,7 +6,6 @@ import re
 import shlex
 import shutil
 import subprocess
-import time
 
 from harness import cluster, namespaces, support
 
@@ -61,14 +60,9 @@ class HostsTest(support.NodeTest):
         folder = os.path.join(self.root, name)
         os.makedirs(folder, exist_ok=True)
         with open(os.path.join(folder, "log"), "wb") as log:
-            node = subprocess.Popen(words, cwd=folder, env=self.environment, stdout=log,
-                                    stderr=log, preexec_fn=host.before)
-        self.addCleanup(node.wait)
-        self.addCleanup(node.kill)
-        deadline = time.monotonic() + START_SECONDS
-        while b"ready\n" not in self.log_of(name):
-            self.assertLess(time.monotonic(), deadline, self.log_of(name))
-            time.sleep(0.1)
+            self.spawn(*words, cwd=folder, environment=self.environment, stdout=log, stderr=log,
+                       before=host.before)
+        self.wait_until(lambda: b"ready\n" in self.log_of(name), lambda: self.log_of(name))
 
     def log_of(self, name):
         with open(os.path.join(self.root, name, "log"), "rb") as file:
@@ -111,9 +105,8 @@ class HostsTest(support.NodeTest):
         events = f"http://{namespaces.PREFIX}4:7490/v1/events -d '{{\"type\":\"WEB\",\"user\":7}}'"
         self.assertIn("401", self.run_at_admin(f"curl -si {events}"))
         self.run_at_admin(f"curl -sf --retry 9 --retry-all-errors -u {key}: {events}")
-        deadline = time.monotonic() + START_SECONDS
-        while '"user":7' not in self.run_at_admin("carillon read --from -5m"):
-            self.assertLess(time.monotonic(), deadline, self.log_of("collector"))
+        self.wait_until(lambda: '"user":7' in self.run_at_admin("carillon read --from -5m"),
+                        lambda: self.log_of("collector"))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The examples of docs/using/HOOKS.md beside a real node, and a view's numbers in Graphite's carbon."""
+"""The examples of the page on hooks beside a real node, and a view's numbers in carbon."""
 
 import http.server
 import json
@@ -35,18 +35,6 @@ class CompanionsTest(support.NodeTest):
     def cli(self, *arguments, **options):
         return self.assert_done(self.node.cli(*arguments, **options)).stdout.decode()
 
-    def run_beside(self, *command, **options):
-        process = subprocess.Popen(command, preexec_fn=support.die_with_parent, **options)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
-
-    def await_true(self, condition, what, seconds=30):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.2)
-
     def load(self, rows):
         lines = "".join(json.dumps({"timestamp": second, "type": kind, "page": "home/1"}) + "\n"
                         for second, kind, count in rows for _ in range(count))
@@ -54,13 +42,13 @@ class CompanionsTest(support.NodeTest):
 
     def check_anomalies(self, *command):
         port = support.free_port()
-        self.run_beside(*command, str(port))
+        self.spawn(*command, str(port))
         first = int(time.time()) - 70
         self.load([(first + i, "WEB", 5) for i in range(60)] + [(first + 60, "WEB", 60)])
         self.cli("hook", "create", "anomalies", f"http://127.0.0.1:{port}/", "--events",
                  "--store", "events:ANOMALY", "--since", "-2m")
         found = ("read", "--from", "-2m", "--type", "ANOMALY")
-        self.await_true(lambda: self.cli(*found), "the burst is found")
+        self.wait_until(lambda: self.cli(*found), "the burst is found")
         one, = [json.loads(line) for line in self.cli(*found).splitlines()]
         self.assertEqual((one["timestamp"], one["of"], one["count"], one["usual"]),
                          (first + 60, "WEB", 60, 5))
@@ -89,12 +77,12 @@ class CompanionsTest(support.NodeTest):
         self.addCleanup(chat.shutdown)
         threading.Thread(target=chat.serve_forever, daemon=True).start()
         port = support.free_port()
-        self.run_beside(sys.executable, os.path.join(EXAMPLES, "webhook.py"), str(port),
-                        f"http://127.0.0.1:{chat.server_port}/", stderr=subprocess.DEVNULL)
+        self.spawn(sys.executable, os.path.join(EXAMPLES, "webhook.py"), str(port),
+                   f"http://127.0.0.1:{chat.server_port}/", stderr=subprocess.DEVNULL)
         self.load([(int(time.time()) - 5, "ALARM", 1)])
         self.cli("hook", "create", "alarms", f"http://127.0.0.1:{port}/", "--events",
                  "--type", "ALARM", "--since", "-1m")
-        self.await_true(lambda: len(got) >= 2, "it comes again after a 503")
+        self.wait_until(lambda: len(got) >= 2, "it comes again after a 503")
         self.assertIn("home/1", got[1]["text"])
 
     def test_an_experiment_over_days(self):
@@ -128,7 +116,7 @@ class CompanionsTest(support.NodeTest):
         def shown():
             return json.loads(self.cli("--format", "json", "view", "show", "pages"))
 
-        self.await_true(lambda: shown()["kept"]["from"] == hour, "the oldest hour is kept")
+        self.wait_until(lambda: shown()["kept"]["from"] == hour, "the oldest hour is kept")
         view = shown()
         kept = view.pop("kept")
         self.assertEqual(view, {"name": "pages", "sql": VIEW, "since": hour, "bucket": "events",
@@ -215,8 +203,8 @@ class CompanionsTest(support.NodeTest):
         self.cli("view", "create", "pages", VIEW)
         with socket.create_server(("127.0.0.1", 0)) as carbon:
             carbon.settimeout(30)
-            self.run_beside(support.CLI, "--endpoint", self.node.grpc, "graphite", "pages",
-                            f"127.0.0.1:{carbon.getsockname()[1]}")
+            self.spawn(support.CLI, "--endpoint", self.node.grpc, "graphite", "pages",
+                       f"127.0.0.1:{carbon.getsockname()[1]}")
             for _ in range(2):
                 with carbon.accept()[0] as connection, connection.makefile() as file:
                     self.assertEqual(file.readline(), f"pages.home_1.n 3 {first}\n")
@@ -245,17 +233,17 @@ CACHE_QUERY_PORT = {query}
 """)
         with open(os.path.join(self.root, "storage-schemas.conf"), "w", encoding="utf-8") as file:
             file.write("[all]\npattern = .*\nretentions = 1s:1h\n")
-        self.run_beside(CARBON, f"--config={config}", "--nodaemon", "start",
-                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.spawn(CARBON, f"--config={config}", "--nodaemon", "start",
+                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         first = int(time.time()) - 30
         self.load([(first, "WEB", 3)])
         self.cli("view", "create", "pages", VIEW)
         for name, at, mode in (("lines", port, []), ("pickled", pickles, ["--pickle"])):
-            self.run_beside(support.CLI, "--endpoint", self.node.grpc, "graphite", "pages",
-                            f"127.0.0.1:{at}", "--names", name + ".{page}.{column}", *mode,
-                            stderr=subprocess.DEVNULL)
+            self.spawn(support.CLI, "--endpoint", self.node.grpc, "graphite", "pages",
+                       f"127.0.0.1:{at}", "--names", name + ".{page}.{column}", *mode,
+                       stderr=subprocess.DEVNULL)
             path = os.path.join(self.root, "whisper", name, "home_1", "n.wsp")
-            self.await_true(lambda file=path: os.path.exists(file), "carbon has made its file")
+            self.wait_until(lambda file=path: os.path.exists(file), "carbon has made its file")
 
 
 if __name__ == "__main__":

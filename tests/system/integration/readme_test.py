@@ -8,7 +8,6 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import unittest
 
@@ -66,22 +65,10 @@ def stable(line):
     return VARYING.sub("#", " ".join(line.split()))
 
 
-def free_ports(count):
-    """They differ, as all are held until the last one is found."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
-    finally:
-        for one in sockets:
-            one.close()
-
-
 class ReadmeTest(support.NodeTest):
     def setUp(self):
         super().setUp()
-        self.ports = dict(zip(map(str, PORTS), map(str, free_ports(len(PORTS)))))
+        self.ports = {str(port): str(support.free_port()) for port in PORTS}
         self.add_program("carillon")
         self.add_program("carillond", "--listen 127.0.0.1:7480 --http 127.0.0.1:7481")
         self.add_program("carillon-collector", "--endpoint 127.0.0.1:7480 --http 127.0.0.1:7490")
@@ -176,22 +163,27 @@ exec setpriv --pdeathsig KILL {program} "$@"
                        env=dict(os.environ, CGO_ENABLED="0"), timeout=GO_BUILD_SECONDS)
         return "./order"
 
-    def test_examples_of_sending_store_their_events(self):
+    def assert_orders_arrive(self, *senders):
         (curl,) = blocks(SENDING, "sh", "7490/v1/events")
-        python, reader = blocks(SENDING, "python")
-        (script,) = blocks(SENDING, "js")
-        (program,) = blocks(SENDING, "go")
-        senders = [f"python3 - <<'END'\n{python}END",
-                   f"node --input-type=module - <<'END'\n{script}END"]
-        if shutil.which("go"):
-            senders.append(self.build_go(program))
+        _, reader = blocks(SENDING, "python")
         self.start_as_in_the_tutorial("carillond", "carillon-collector")
         self.assertEqual(self.type(curl), blocks(SENDING, "")[0].splitlines())
         for sender in senders:
             self.type(sender)
         self.wait_until(
             lambda: self.type(f"python3 - <<'END'\n{reader}END") == ["12.5"] * len(senders),
-            "the events of Python, JavaScript, and Go if it is installed")
+            "one order of each sender")
+
+    def test_examples_of_sending_in_python_and_javascript(self):
+        python, _ = blocks(SENDING, "python")
+        (script,) = blocks(SENDING, "js")
+        self.assert_orders_arrive(f"python3 - <<'END'\n{python}END",
+                                  f"node --input-type=module - <<'END'\n{script}END")
+
+    @unittest.skipUnless(shutil.which("go"), "Go is not installed")
+    def test_example_of_sending_in_go(self):
+        (program,) = blocks(SENDING, "go")
+        self.assert_orders_arrive(self.build_go(program))
 
     def test_example_of_sending_commits_a_chunk(self):
         (commands,) = blocks(SENDING, "sh", "/v1/chunks/")

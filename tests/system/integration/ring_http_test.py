@@ -64,7 +64,8 @@ class RingHttpTest(support.NodeTest):
         self.add_member(self.nodes, CONFIG)
         self.nodes[1].kill()
         away = self.wait_until(
-            lambda: [one for one in self.get("/v1/nodes") if "error" in one], "node2 is unreachable")
+            lambda: [one for one in self.get("/v1/nodes") if "error" in one],
+            "node2 is unreachable")
         self.assertEqual([sorted(one) for one in away], [["error", "name"]])
         self.assertEqual(away[0]["name"], "node2")
 

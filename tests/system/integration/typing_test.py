@@ -60,7 +60,8 @@ class WordsTest(support.NodeTest):
     def test_what_was_meant_is_named(self):
         self.assert_advice("help raed", "no command 'raed'", "did you mean read?")
         self.assert_advice("tenants list", "no command 'tenants'", "did you mean tenant?")
-        self.assert_advice("tenant ls", "no command 'ls'", "did you mean list?", "show, create, set")
+        self.assert_advice("tenant ls", "no command 'ls'", "did you mean list?",
+                           "show, create, set")
         self.assert_advice("ring leaf d", "did you mean leave?")
         self.assert_advice("status", "or ring status")
         self.assert_advice("read --since 1h", "no flag --since", "did you mean --from?")
