@@ -59,7 +59,7 @@ services:
     restart: unless-stopped
     command: carillon-collector --endpoint node1:7480,node2:7480,node3:7480 --http 0.0.0.0:7490 --spool /var/lib/carillon-collector/spool --insecure-listen
     ports: ["127.0.0.1:7490:7490"]
-    depends_on: {node1: {condition: service_healthy}}
+    depends_on: {tenant: {condition: service_completed_successfully}}
     volumes: [collector:/var/lib/carillon-collector]
 
 volumes: {node1: {}, node2: {}, node3: {}, collector: {}}
