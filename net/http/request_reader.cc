@@ -157,7 +157,7 @@ RequestReader::Progress RequestReader::Feed(std::string_view bytes, std::size_t*
   } else if (error == http::error::body_limit) {
     refusal_ = {413, fmt::format("the body has more than {} bytes", limits_.max_body_bytes)};
   } else {
-    refusal_ = {400, fmt::format("invalid HTTP/1.1 request: {}", error.message())};
+    refusal_ = {400, fmt::format("invalid HTTP request: {}", error.message())};
   }
   return Progress::kBad;
 }
