@@ -51,8 +51,8 @@ StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string n
   if (std::none_of(users.begin(), users.end(),
                    [](const auto& one) { return CanLeadOthers(one.second); })) {
     return FailedPrecondition(
-        "cannot remove the last admin: one user with a password or a token must be admin of every "
-        "bucket");
+        "the cluster would have no admin: one user with a password or a token must be admin of "
+        "every bucket");
   }
   if (users.size() > kMaxUsers || SectionBytes(next.users) > kMaxUserSectionBytes) {
     return ResourceExhausted("too many users: the limit is {} users and {} bytes of user data",
