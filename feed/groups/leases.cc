@@ -43,11 +43,11 @@ std::vector<BatchLeases::MemberWork> BatchLeases::Members(Instant now) const {
   std::vector<MemberWork> members;
   for (const auto& [member, heard] : heard_) {
     if (heard.at + kLease <= now) continue;
-    const auto batches = std::count_if(leases_.begin(), leases_.end(), [&](const auto& one) {
-      return one.second.member == member && one.second.until > now;
-    });
-    members.push_back(
-        {.member = member, .batches = static_cast<std::size_t>(batches), .trouble = heard.trouble});
+    MemberWork work{.member = member, .batches = 0, .trouble = heard.trouble};
+    for (const auto& [batch, lease] : leases_) {
+      if (lease.member == member && lease.until > now) ++work.batches;
+    }
+    members.push_back(std::move(work));
   }
   return members;
 }

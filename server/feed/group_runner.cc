@@ -288,12 +288,12 @@ void GroupRunner::HandOut(const std::string& member, std::size_t most,
   for (const auto& [start, held] : windows_) {
     if (is_full()) return;
     if (held.window == nullptr) continue;
-    const auto add = [&](const BatchId& id) -> v1::Batch* {
+    const auto add = [&, first = start](const BatchId& id) -> v1::Batch* {
       if (is_full() || !leases_.Take(id, member, now)) return nullptr;
       v1::Batch* const batch = response->add_batches();
       batch->set_id(ToString(id));
-      batch->set_first_epoch(start);
-      batch->set_limit_epoch(start + group_.window);
+      batch->set_first_epoch(first);
+      batch->set_limit_epoch(first + group_.window);
       return batch;
     };
     for (const GroupBatch& one : held.window->batches()) {
@@ -453,7 +453,9 @@ Status GroupRunner::LookAtRanges() {
     const std::lock_guard lock(mutex_);
     ranges = ranges_;
   }
-  for (const auto& [key, range] : ranges) {
+  for (const auto& entry : ranges) {
+    const ChunkKey& key = entry.first;
+    const EpochRange& range = entry.second;
     std::uint64_t& done = ranges_done_.try_emplace(key, range.first.value()).first->second;
     if (done < range.limit.value()) {
       ASSIGN_OR_RETURN(done, Compare({.first = Epoch(done), .limit = range.limit}, 0));

@@ -60,7 +60,7 @@ void CachedValue<T>::Refresh() {
 }
 
 template <typename T>
-CachedValue<T>::Value CachedValue<T>::Newest() {
+typename CachedValue<T>::Value CachedValue<T>::Newest() {
   const std::lock_guard lock(mutex_);
   Refresh();
   return value_;
