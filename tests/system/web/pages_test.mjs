@@ -105,6 +105,7 @@ test('Tail shows events as they come, filters them, and holds still', async () =
 
   await page.focus('.beats');
   await page.keyboard.press('Space');
+  await page.dispatchEvent('.beats', 'scroll'); // as a drawing just before the key causes it
   const before = await page.locator('.beats .event').count();
   await reads('.state', /Held\. \d+ new events? since/);
   assert.equal(await page.locator('.beats .event').count(), before);
