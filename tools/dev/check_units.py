@@ -36,7 +36,7 @@ def read(*patterns: str) -> dict[str, str]:
 def units(sources: list[str]) -> list[list[str]]:
     """The sources that are compiled together, as cmake/CarillonUnits.cmake groups them."""
     table = (ROOT / "cmake" / "CarillonUnits.cmake").read_text()
-    apart = {}
+    apart: dict[str, str] = {}
     for entry in re.findall(r"^carillon_unit\(([^)]*)\)", table, re.M):
         folder, *names = entry.split()
         apart |= {f"{folder}/{name}.cc": entry for name in names}

@@ -104,7 +104,8 @@ INSTANTIATE_TEST_SUITE_P(, StoreSplitTest, testing::Values(Ground::kSimulated, G
 
 // For faults that only the simulated disk can have.
 class SimulatedStoreSplitTest : public StoreSplitTest {};
-INSTANTIATE_TEST_SUITE_P(, SimulatedStoreSplitTest, testing::Values(Ground::kSimulated), GroundName);
+INSTANTIATE_TEST_SUITE_P(, SimulatedStoreSplitTest, testing::Values(Ground::kSimulated),
+                         GroundName);
 
 TEST_P(StoreSplitTest, AnswersAsBeforeAndAsIfItHadAlwaysHadSoManyPartitions) {
   Fill();

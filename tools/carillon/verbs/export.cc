@@ -109,7 +109,8 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
 
 // Files of two exports of the same events in one place would have each event twice.
 Status CheckAlone(const std::vector<DefinedGroup>& all, const Group& ours) {
-  for (const auto& [group, keys] : all) {
+  for (const DefinedGroup& defined : all) {
+    const Group& group = defined.group;
     const bool is_same = group.purpose == ours.purpose && group.bucket == ours.bucket;
     if (!is_same || group.name == ours.name) continue;
     const std::set<std::string> types = NamesIn(ours.types);
