@@ -77,7 +77,9 @@ def main() -> None:
                        f'"{scripts}", "{styles}",\n'
                        f"std::string_view({literal(data)}, {len(data)}),\n"
                        f"std::string_view({literal(packed)}, {len(packed)})}},\n")
-    out.write_text('#include "server/http/web_files.h"\n\nnamespace carillon {\nnamespace {\n\n'
+    out.write_text('#include "server/http/web_files.h"\n\n'
+                   '#pragma GCC diagnostic ignored "-Woverlength-strings"\n\n'
+                   "namespace carillon {\nnamespace {\n\n"
                    f"constexpr WebFile kFiles[] = {{\n{''.join(entries)}}};\n\n"
                    "}  // namespace\n\n"
                    "std::span<const WebFile> WebFiles() {\n  return kFiles;\n}\n\n"

@@ -70,7 +70,7 @@ def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
         for name in unit:
             groups.setdefault((str(number), *sources[name]), []).append(name)
     for (_, *flags), names in groups.items():
-        path = BUILD / "tidy" / names[0]
+        path = BUILD / "tidy" / f"{names[0]}.cxx"  # the line filter must not take it for that file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("".join(f'#include "{name}"\n' for name in names))
         joined[os.path.relpath(path, ROOT)] = flags

@@ -249,7 +249,7 @@ TEST_F(ClientTest, WaitsForItsCallsWhenItEnds) {
   server_.HoldPuts();
   for (std::uint64_t i = 0; i < 3; ++i) {
     client_->PutChunkAsync("events", Key(1, i), SharedBytes(Bytes("v")),
-                           [&answered, this](const StatusOr<PutReply>&) { ++answered; });
+                           [&answered](const StatusOr<PutReply>&) { ++answered; });
   }
   server_.Release();
   client_.reset();
