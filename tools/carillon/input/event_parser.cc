@@ -153,8 +153,8 @@ struct EventParser::State {
     Reserve(text.size());
     element root;
     auto error = parser.parse(text.data(), text.size(), false).get(root);
-    if (error == simdjson::NUMBER_ERROR) {
-      // Perhaps only too long for 64 bits, which is none of our business.
+    if (error != simdjson::SUCCESS) {  // its versions have different codes for this:
+      // Perhaps a number is only too long for 64 bits, which is none of our business.
       if (!BlankLongNumbers(text, &blanked)) return NotJson(error);
       const std::size_t size = blanked.size();
       blanked.resize(size + kTextPadding);
