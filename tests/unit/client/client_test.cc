@@ -245,7 +245,7 @@ TEST_F(ClientTest, SendsOnlyTheBucketPropertiesThatChange) {
 }
 
 TEST_F(ClientTest, WaitsForItsCallsWhenItEnds) {
-  int answered = 0;
+  std::atomic<int> answered = 0;
   server_.HoldPuts();
   for (std::uint64_t i = 0; i < 3; ++i) {
     client_->PutChunkAsync("events", Key(1, i), SharedBytes(Bytes("v")),
