@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import subprocess
+import time
 import unittest
 
 from harness import support
@@ -32,9 +33,10 @@ VARYING = re.compile(r"""
 
 # Follows the function `events` of READING.
 PRINT_ALL = """
-import json
+import json, sys
 node = "127.0.0.1:7481"
-seconds = json.load(urllib.request.urlopen(f"http://{node}/v1/seconds?chunks=1"))["seconds"]
+listed = urllib.request.urlopen(f"http://{node}/v1/seconds?chunks=1&from={sys.argv[1]}")
+seconds = json.load(listed)["seconds"]
 for key in [key for second in seconds for key in second["keys"]]:
     value = urllib.request.urlopen(f"http://{node}/v1/chunks/{key}").read()
     if zstandard.get_frame_parameters(value).dict_id:
@@ -197,17 +199,20 @@ exec setpriv --pdeathsig KILL {program} "$@"
         (python,) = blocks(READING, "python")
         self.start_as_in_the_tutorial("carillond", "carillon load")
         sample = os.path.join(self.root, "sample.ndjson")
+        first = int(time.time()) - 4000
         with open(sample, "w", encoding="utf-8") as file:
-            for number in range(3000):  # many small chunks of one type get a dictionary
-                event = {"timestamp": 1_700_000_000 + number // 20, "type": "API", "n": number,
-                         "path": f"/api/orders/{self.random.randrange(50)}", "method": "GET"}
+            for number in range(9000):  # many small chunks of one type get a dictionary
+                event = {"timestamp": first + number // 3, "type": "API", "n": number,
+                         "path": f"/api/orders/{self.random.randrange(50)}", "method": "GET",
+                         "agent": "Mozilla/5.0 (X11; Linux x86_64)"}
                 file.write(json.dumps(event) + "\n")
-        decode = f"/usr/bin/python3 - <<'END'\n{python}{PRINT_ALL}END"
-        # A load trains its dictionary in the background, and may end without having used it.
-        self.wait_until(lambda: "with a dictionary" in self.type(
-            f"carillon load --shift-to now sample.ndjson\n{decode}"), "a chunk has a dictionary")
-        self.assertEqual([line for line in self.type(decode) if line != "with a dictionary"],
-                         self.type("carillon read"))
+        self.type("carillon load sample.ndjson")
+        # A load trains its dictionary in the background, so only its later chunks have it.
+        late = first + 2900
+        decoded = self.type(f"/usr/bin/python3 - {late} <<'END'\n{python}{PRINT_ALL}END")
+        self.assertIn("with a dictionary", decoded)
+        self.assertEqual([line for line in decoded if line != "with a dictionary"],
+                         self.type(f"carillon read --from {late}"))
 
 
 if __name__ == "__main__":
