@@ -65,7 +65,7 @@ class HookTest(cluster.ClusterTest):
             return {one["name"]: one for one in json.loads(text.stdout)}
 
         self.wait_until(lambda: status()["picky"]["put_off"] == 1, "it says so")
-        self.assertIn("not now", status()["broken"]["trouble"])
+        self.wait_until(lambda: "not now" in status()["broken"]["trouble"], "it says why")
         broken.answer = well.answer
         self.wait_until(lambda: wanted <= broken.numbers(), "it catches up")
 
