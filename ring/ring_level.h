@@ -24,8 +24,12 @@ inline constexpr RingLevel kLevel1 = 1;
 // - users in the cluster state (format 7)
 inline constexpr RingLevel kLevel2 = 2;
 
+// Version 0.3 switches on:
+// - ReplicaChanges and ReplicaHours between nodes, and the checkpoints of subscriptions
+inline constexpr RingLevel kLevel3 = 3;
+
 // What this program knows. It works in a ring of any level up to it.
-inline constexpr RingLevel kNewestLevel = kLevel2;
+inline constexpr RingLevel kNewestLevel = kLevel3;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -19,6 +19,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.1";
     case kLevel2:
       return "0.2";
+    case kLevel3:
+      return "0.3";
     default:
       return "newer";
   }

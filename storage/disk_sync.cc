@@ -62,6 +62,14 @@ StatusOr<std::vector<HourDigest>> Disk::ListDigests(PartitionId partition) const
   return WithIndex([&](const Index& index) { return index.ListDigests(partition); });
 }
 
+StatusOr<std::vector<HourDigest>> Disk::ListDigestsOf(PartitionId partition,
+                                                      const std::string& bucket,
+                                                      std::uint64_t first_hour,
+                                                      std::size_t most) const {
+  return WithIndex(
+      [&](const Index& index) { return index.ListDigestsOf(partition, bucket, first_hour, most); });
+}
+
 StatusOr<std::vector<OpenRemoval>> Disk::OpenRemovals(std::span<const OpenRemoval> done,
                                                       std::size_t most) {
   const std::lock_guard writing(write_mutex_);

@@ -156,6 +156,24 @@ StatusOr<std::vector<HourDigest>> Index::ListDigests(PartitionId partition) cons
   return digests;
 }
 
+StatusOr<std::vector<HourDigest>> Index::ListDigestsOf(PartitionId partition,
+                                                       const std::string& bucket,
+                                                       std::uint64_t first_hour,
+                                                       std::size_t most) const {
+  std::vector<HourDigest> digests;
+  const Bytes limit = DigestKey(partition, bucket, kMaxEpoch);
+  const auto cursor = entries_->NewCursor(Family::kDigests);
+  for (cursor->Seek(DigestKey(partition, bucket, first_hour));
+       cursor->Valid() && cursor->key() < limit && digests.size() < most; cursor->Next()) {
+    ASSIGN_OR_RETURN(const Digest digest, DecodeDigest(cursor->value()));
+    ASSIGN_OR_RETURN(const ParsedDigestKey parsed, ParseDigestKey(cursor->key()));
+    if (digest.count == 0) continue;
+    digests.push_back({.bucket = bucket, .hour = parsed.hour, .digest = digest});
+  }
+  RETURN_IF_ERROR(cursor->status());
+  return digests;
+}
+
 Status Index::RemoveEmptyDigests(std::string_view prefix) {
   KeyValueBatch batch;
   RETURN_IF_ERROR(ForEachWithPrefix(*entries_, Family::kDigests, prefix,

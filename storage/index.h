@@ -206,6 +206,8 @@ class Index {
   StatusOr<std::vector<PartitionId>> HeldPartitions() const;
   // By bucket, then hour; only those that count something.
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const;
+  StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
+                                                  std::uint64_t first_hour, std::size_t most) const;
   // Deletes digests that count nothing any more, of keys that begin with `prefix`. While nothing is
   // applied.
   Status RemoveEmptyDigests(std::string_view prefix);

@@ -137,6 +137,9 @@ class DiskStore final : public Store {
 
   StatusOr<std::vector<PartitionId>> HeldPartitions() const override;
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const override;
+  StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
+                                                  std::uint64_t first_hour,
+                                                  std::size_t most) const override;
   StatusOr<StoreSizes> Measure() const override;
   StatusOr<EntryPage> ListEntries(PartitionId partition, const std::string& bucket,
                                   std::uint64_t hour, const Bytes& after,
@@ -261,6 +264,22 @@ StatusOr<std::vector<HourDigest>> DiskStore::ListDigests(PartitionId partition) 
   }
   std::vector<HourDigest> merged;
   for (const auto& [place, digest] : sums) merged.push_back({place.first, place.second, digest});
+  return merged;
+}
+
+StatusOr<std::vector<HourDigest>> DiskStore::ListDigestsOf(PartitionId partition,
+                                                           const std::string& bucket,
+                                                           std::uint64_t first_hour,
+                                                           std::size_t most) const {
+  std::map<std::uint64_t, Digest> sums;
+  for (const auto& disk : disks_) {
+    ASSIGN_OR_RETURN(const auto digests, disk->ListDigestsOf(partition, bucket, first_hour, most));
+    for (const HourDigest& hour : digests) sums[hour.hour].Add(hour.digest);
+  }
+  std::vector<HourDigest> merged;
+  for (const auto& [hour, digest] : sums) {
+    if (merged.size() < most) merged.push_back({bucket, hour, digest});
+  }
   return merged;
 }
 

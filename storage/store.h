@@ -253,6 +253,11 @@ class Store {
   // which DamagedEntries names, and homes may differ for hours past their lifetime: leave those
   // out. Cost: a short scan.
   virtual StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const = 0;
+  // The same of one bucket, from `first_hour` on: the first `most`. Cost: a seek, and those.
+  virtual StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition,
+                                                          const std::string& bucket,
+                                                          std::uint64_t first_hour,
+                                                          std::size_t most) const = 0;
   // The entries of one hour that would be served now: not the expired, not the damaged. `after` is
   // empty or the `next` of the page before; entries that come or go meanwhile may be seen or not.
   // A page has at most `max_entries`, at least one if there is any.

@@ -6,14 +6,11 @@
 #include <simdjson.h>
 
 #include "base/claim.h"
+#include "base/epoch_set.h"
 #include "base/json_writer.h"
 
 namespace carillon {
-namespace {
-
-constexpr std::uint64_t kHourSeconds = 3600;
-
-}  // namespace
+namespace {}  // namespace
 
 void BucketSize::Add(const BucketSize& other) {
   events += other.events;

@@ -37,4 +37,10 @@ std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
   return order;
 }
 
+bool MayHoldForOthers(const Scene& scene, MemberIndex index) {
+  const Member& member = scene.state->members[index];
+  if (member.role == MemberRole::kJoining) return false;
+  return !IsGoneForGood(member) || scene.IsUp(index);
+}
+
 }  // namespace carillon

@@ -24,4 +24,8 @@ std::vector<MemberIndex> HomesToAsk(const Scene& scene, PartitionId partition,
 std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
                                       const std::string& bucket);
 
+// Whether a member may stand in for homes that are away. One that is being removed and is dead has
+// been given up by an admin.
+bool MayHoldForOthers(const Scene& scene, MemberIndex index);
+
 }  // namespace carillon

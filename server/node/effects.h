@@ -47,6 +47,9 @@ struct ScanSeconds {  // -> ScanDone
   std::string dc;
   std::size_t max_chunks = 0;
 };
+struct ListHourDigests : ReplicaHours {  // -> HoursDone
+  OperationId operation;
+};
 // For sync (sync_target.h).
 struct ListDigests {  // -> DigestsDone
   OperationId operation;
@@ -138,18 +141,6 @@ struct WriteAnswer {
   WriteCost cost;
   bool already_stored = false;
 };
-struct SecondsAnswer {
-  std::vector<Second> seconds;
-  std::optional<Epoch> next_from;
-  std::vector<std::pair<std::string, Epoch>> watermarks;  // by dc
-  // Too few homes could be asked: acknowledged commits may be missing, and no second is complete.
-  bool partial = false;
-  // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
-  // more may also have expired, or been lost.
-  std::vector<ChunkKey> removed = {};
-  // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
-  std::vector<std::string> idle_dcs = {};
-};
 struct ClaimsAnswer {
   std::vector<ClaimVerdict> verdicts;  // in the order asked
 };
@@ -166,7 +157,8 @@ struct RingAnswer {
 struct Answer {
   RequestId request;
   Status status;  // when not OK, `value` is empty
-  std::variant<std::monostate, WriteAnswer, SecondsAnswer, BucketAnswer, RingAnswer, ClaimsAnswer>
+  std::variant<std::monostate, WriteAnswer, SecondsAnswer, BucketAnswer, RingAnswer, ClaimsAnswer,
+               HoursAnswer, ChangesAnswer>
       value;
   StateVersion version;
 };
@@ -194,7 +186,7 @@ using Effect =
     std::variant<StoreChunk, StoreCommit, StoreClaims, StatChunks, ReadChunk, ScanSeconds,
                  ListDigests, ListEntries, ListClaims, ListHeld, MeasureHeld, ListRemovals,
                  DropPartition, RenumberStore, SaveRing, AskPeer, AnswerPeer, SendGossip, SetClock,
-                 Alarm, Answer, StreamItem, StreamEnd>;
+                 Alarm, Answer, StreamItem, StreamEnd, ListHourDigests>;
 using Effects = std::vector<Effect>;
 
 }  // namespace carillon

@@ -44,6 +44,12 @@ std::vector<PartitionId> Of(const JoinCluster& /*message*/) {
 std::vector<PartitionId> Of(const MeasureStore& /*message*/) {
   return {};
 }
+std::vector<PartitionId> Of(const ReplicaChanges& /*message*/) {
+  return {};
+}
+std::vector<PartitionId> Of(const ReplicaHours& /*message*/) {
+  return {};
+}
 std::vector<PartitionId> Of(const EchoRequest& /*message*/) {
   return {};
 }

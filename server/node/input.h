@@ -82,6 +82,16 @@ struct ListSecondsInput {
   std::uint32_t max_chunks = 0;  // 0: kMaxListedChunks
   bool allow_partial = false;    // too few homes: what there is, not UNAVAILABLE
 };
+struct ListHoursInput {  // -> HoursAnswer
+  RequestId request;
+  std::string bucket;
+  EpochRange range;  // every hour that it overlaps
+};
+struct ListChangesInput {  // -> ChangesAnswer
+  RequestId request;
+  std::string bucket;  // empty: all
+  ChangeCursor cursor;
+};
 // Streams: items are emitted while the consumer has credit (CreditInput).
 struct GetChunksInput {
   RequestId request;
@@ -205,6 +215,11 @@ struct DigestsDone {
   std::vector<HourName> damaged;  // hours with entries that are damaged here: digests do not tell
   bool more_damaged = false;      // there are more than are told at a time
 };
+struct HoursDone {
+  OperationId operation;
+  Status status;
+  HoursReply page;
+};
 struct EntriesDone {
   OperationId operation;
   Status status;
@@ -269,6 +284,7 @@ using Input =
                  RingChangeInput, PlanInput, RecoverInput, RepairInput, WriteDone, ClaimsDone,
                  StatDone, ReadDone, ScanDone, DigestsDone, EntriesDone, ClaimsListed, HeldDone,
                  MeasuredDone, RemovalsDone, DropDone, RenumberDone, SavedDone, PeerReplied,
-                 PeerRequest, GossipReceived, StartInput, TickInput>;
+                 PeerRequest, GossipReceived, StartInput, TickInput, ListHoursInput,
+                 ListChangesInput, HoursDone>;
 
 }  // namespace carillon

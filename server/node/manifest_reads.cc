@@ -31,14 +31,6 @@ void KeepEachOnce(std::vector<ChunkInfo>* chunks) {
   chunks->erase(std::unique(chunks->begin(), chunks->end(), is_same), chunks->end());
 }
 
-// Whether a member may stand in for homes that are away. One that is being removed and is dead has
-// been given up by an admin.
-bool MayHoldForOthers(const Scene& scene, MemberIndex index) {
-  const Member& member = scene.state->members[index];
-  if (member.role == MemberRole::kJoining) return false;
-  return !IsGoneForGood(member) || scene.IsUp(index);
-}
-
 }  // namespace
 
 void ManifestReads::Start(const std::string& bucket, EpochRange range, const std::string& dc,

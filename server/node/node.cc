@@ -45,6 +45,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .reachability = &ring_.reachability(),
             .watermarks = &watermarks_,
             .foreign = &foreign_,
+            .changes = &changes_,
             .time = time,
             .set_back_seconds = SetBackSeconds(time),
             .mutations = options_.mutations};
@@ -217,6 +218,18 @@ void Node::Handle(ListSecondsInput input) {
   Begin(request, ListCoordinator(std::move(input)));
 }
 
+void Node::Handle(ListHoursInput input) {
+  const RequestId request = input.request;
+  if (Status admitted = Admit(0); !admitted.ok()) return Refuse(request, std::move(admitted));
+  Begin(request, HoursCoordinator(std::move(input)));
+}
+
+void Node::Handle(ListChangesInput input) {
+  const RequestId request = input.request;
+  if (Status admitted = Admit(0); !admitted.ok()) return Refuse(request, std::move(admitted));
+  Begin(request, ChangesCoordinator(std::move(input)));
+}
+
 void Node::Handle(GetChunksInput input) {
   const RequestId request = input.request;
   if (Status admitted = Admit(0); !admitted.ok()) {
@@ -265,7 +278,7 @@ constexpr bool kGoesByNumbers =
     std::is_same_v<Completion, ScanDone> || std::is_same_v<Completion, DigestsDone> ||
     std::is_same_v<Completion, EntriesDone> || std::is_same_v<Completion, ClaimsListed> ||
     std::is_same_v<Completion, HeldDone> || std::is_same_v<Completion, DropDone> ||
-    std::is_same_v<Completion, MeasuredDone>;
+    std::is_same_v<Completion, MeasuredDone> || std::is_same_v<Completion, HoursDone>;
 
 }  // namespace
 
@@ -296,6 +309,7 @@ void Node::Handle(Completion completion) {
   const OperationId operation = completion.operation;
   const auto owner = operations_.End(operation, scene_.time.now);
   if (!owner) return;
+  if constexpr (std::is_same_v<Completion, WriteDone>) changes_.End(operation);
   if constexpr (requires { LookForLosses(&completion); }) LookForLosses(&completion);
   if constexpr (std::is_same_v<Completion, DigestsDone>) {
     const auto pull = pulls_.find(owner->request);
@@ -332,5 +346,6 @@ template void Node::Handle(EntriesDone);
 template void Node::Handle(HeldDone);
 template void Node::Handle(DropDone);
 template void Node::Handle(MeasuredDone);
+template void Node::Handle(HoursDone);
 
 }  // namespace carillon

@@ -15,6 +15,7 @@
 #include "base/random.h"
 #include "server/node/admission.h"
 #include "server/node/bucket_quota.h"
+#include "server/node/change_coordinators.h"
 #include "server/node/claim_coordinator.h"
 #include "server/node/commit_coordinator.h"
 #include "server/node/conflict_repair.h"
@@ -103,7 +104,7 @@ class Node {
   using Coordinator =
       std::variant<PutCoordinator, CommitCoordinator, ClaimCoordinator, ListCoordinator,
                    GetCoordinator, RangeCoordinator, ReplicaRequest, SyncTarget, Handoff, PlanSizes,
-                   ConflictRepair, RemovalUpkeep>;
+                   ConflictRepair, RemovalUpkeep, HoursCoordinator, ChangesCoordinator>;
   struct Running {  // a pull, by its request
     PullKey key;
     SyncReason reason = SyncReason::kAntiEntropy;
@@ -116,6 +117,8 @@ class Node {
   void Handle(CommitInput input);
   void Handle(ClaimInput input);
   void Handle(ListSecondsInput input);
+  void Handle(ListHoursInput input);
+  void Handle(ListChangesInput input);
   void Handle(GetChunksInput input);
   void Handle(ReadRangeInput input);
   void Handle(CreditInput input);
@@ -217,6 +220,7 @@ class Node {
   SharedState state_;  // in force
   Watermarks watermarks_;
   ForeignPartitions foreign_;
+  ChangeLog changes_;
   Losses losses_;
   MemberClocks clocks_;
   BucketQuota quota_;

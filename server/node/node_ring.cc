@@ -353,6 +353,8 @@ bool Node::Holds(const Input& input) const {
   return std::holds_alternative<PutChunkInput>(input) ||
          std::holds_alternative<CommitInput>(input) || std::holds_alternative<ClaimInput>(input) ||
          std::holds_alternative<ListSecondsInput>(input) ||
+         std::holds_alternative<ListHoursInput>(input) ||
+         std::holds_alternative<ListChangesInput>(input) ||
          std::holds_alternative<GetChunksInput>(input) ||
          std::holds_alternative<CreditInput>(input) ||
          std::holds_alternative<ReadRangeInput>(input);

@@ -31,6 +31,7 @@ Duration TimeoutOf(const PeerMessage& message) {
   const bool bulk =
       std::holds_alternative<ReplicaScan>(message) ||
       std::holds_alternative<SyncDigests>(message) ||
+      std::holds_alternative<ReplicaHours>(message) ||
       std::holds_alternative<SyncEntries>(message) || std::holds_alternative<SyncClaims>(message) ||
       std::holds_alternative<MeasureStore>(message) || std::holds_alternative<SyncFetch>(message);
   return bulk ? std::chrono::seconds(15) : std::chrono::seconds(5);
@@ -102,6 +103,10 @@ OperationId Outbox::Write(MemberIndex member, const ReplicaWrite& write) {
     if (const auto foreign = ForeignLineOf(*scene_, write)) {
       scene_->foreign->Take(*foreign);
       operations_->MarkForeign(operation, *foreign);
+    }
+    const auto* lines = std::get_if<ReplicaCommit>(&write);
+    if (lines != nullptr && !lines->commit.chunks.empty()) {
+      scene_->changes->Begin(operation, lines->commit.bucket, lines->commit.epoch);
     }
     std::visit([&](const auto& one) { Do(LocalOf(operation, one)); }, write);
     return operation;

@@ -10,6 +10,7 @@
 
 #include "ring/preference_list.h"
 #include "ring/staging.h"
+#include "server/node/change_log.h"
 #include "server/node/effects.h"
 #include "server/node/foreign_partitions.h"
 #include "server/node/node_mutations.h"
@@ -95,6 +96,7 @@ struct Scene {
   const Reachability* reachability = nullptr;
   Watermarks* watermarks = nullptr;
   ForeignPartitions* foreign = nullptr;
+  ChangeLog* changes = nullptr;
   NodeTime time;
   // How far the wall clock is behind what it would be if it had not been set back since the start:
   // whoever is right, the clients may still go by the other time.

@@ -15,7 +15,7 @@ using peer::PutFlag;
 using peer::PutHash;
 
 constexpr std::size_t kKinds = std::variant_size_v<PeerValue>;
-static_assert(kKinds == 13, "the order is on the wire: add at the end, here and in FORMATS");
+static_assert(kKinds == 15, "the order is on the wire: add at the end, here and in FORMATS");
 
 constexpr std::size_t kValueOverhead = 8 + kMaxPeerStatusBytes + 8;  // of a value, in the head
 constexpr std::size_t kReadReplyBytes = kMaxPeerReplyBytes - kMaxStateBytes - (4 << 10);
@@ -197,6 +197,34 @@ void Put(Bytes* out, const SizesReply& value) {
   PutVarint(out, value.free_bytes);
 }
 
+void Put(Bytes* out, const ChangesReply& value) {
+  PutVarint(out, value.position.boot);
+  PutVarint(out, value.position.sequence);
+  PutFlag(out, value.has_gap);
+  PutVarint(out, value.changed.size());
+  for (const auto& [bucket, epochs] : value.changed) {
+    const std::vector<EpochRange> ranges = epochs.ranges();
+    PutString(out, bucket);
+    PutVarint(out, ranges.size());
+    for (const EpochRange& range : ranges) {
+      PutVarint(out, range.first.value());
+      PutVarint(out, range.limit.value() - range.first.value());
+    }
+  }
+}
+
+void Put(Bytes* out, const HoursReply& value) {
+  PutVarint(out, value.partition_bits);
+  PutVarint(out, value.lines.size());
+  for (const HourLine& line : value.lines) {
+    peer::PutPartition(out, line.partition);
+    PutVarint(out, line.hour);
+    peer::PutHash(out, line.sum);
+  }
+  PutFlag(out, value.next_hour.has_value());
+  if (value.next_hour) PutVarint(out, *value.next_hour);
+}
+
 void TakeChunkLine(FieldReader* reader, ChunkInfo* info) {
   info->events = reader->Number();
   info->raw_bytes = reader->Number();
@@ -325,6 +353,30 @@ void Take(FieldReader* reader, SizesReply* value) {
     }
   }
   value->free_bytes = reader->Number();
+}
+
+void Take(FieldReader* reader, ChangesReply* value) {
+  value->position.boot = reader->Number();
+  value->position.sequence = reader->Number();
+  value->has_gap = reader->Flag();
+  for (std::uint64_t left = reader->Number(kMaxPeerLines); left > 0 && reader->ok(); --left) {
+    EpochSet& epochs = value->changed[reader->Name()];
+    for (std::uint64_t more = reader->Number(kMaxPeerLines); more > 0 && reader->ok(); --more) {
+      const std::uint64_t first = reader->Number(kMaxEpoch);
+      epochs.Add(EpochsFrom(first, first + reader->Number(kMaxEpoch + 1 - first)));
+    }
+  }
+}
+
+void Take(FieldReader* reader, HoursReply* value) {
+  value->partition_bits = static_cast<std::uint32_t>(reader->Number(kMaxPartitionBits));
+  value->lines = reader->List(kMaxPeerLines, [reader] {
+    HourLine line{.partition = reader->Partition()};
+    line.hour = reader->Number(kMaxEpoch / kHourSeconds);
+    line.sum = reader->Hash();
+    return line;
+  });
+  if (reader->Flag()) value->next_hour = reader->Number(kMaxEpoch / kHourSeconds);
 }
 
 // The values follow the head.

@@ -16,11 +16,12 @@ using peer::PutPartition;
 using peer::PutPlace;
 
 constexpr std::size_t kKinds = std::variant_size_v<PeerMessage>;
-static_assert(kKinds == 15, "the order is on the wire: add at the end, here and in FORMATS");
+static_assert(kKinds == 17, "the order is on the wire: add at the end, here and in FORMATS");
 constexpr std::array<std::string_view, kKinds> kNames = {
-    "ReplicaPut",  "ReplicaCommit", "ReplicaStat",   "ReplicaRead", "ReplicaScan",
-    "SyncDigests", "SyncEntries",   "SyncFetch",     "SyncOffer",   "JoinCluster",
-    "EchoRequest", "Register",      "ReplicaClaims", "SyncClaims",  "MeasureStore"};
+    "ReplicaPut",     "ReplicaCommit", "ReplicaStat",   "ReplicaRead", "ReplicaScan",
+    "SyncDigests",    "SyncEntries",   "SyncFetch",     "SyncOffer",   "JoinCluster",
+    "EchoRequest",    "Register",      "ReplicaClaims", "SyncClaims",  "MeasureStore",
+    "ReplicaChanges", "ReplicaHours"};
 
 constexpr auto kLastSync = static_cast<std::uint8_t>(SyncMode::kOs);
 constexpr auto kLastClaimMode = static_cast<std::uint8_t>(ClaimMode::kCopy);
@@ -89,6 +90,16 @@ void Put(Bytes* out, const SyncFetch& message) {
   for (const ChunkKey& key : message.keys) PutKey(out, key);
 }
 void Put(Bytes* /*out*/, const MeasureStore& /*message*/) {}
+void Put(Bytes* out, const ReplicaChanges& message) {
+  PutString(out, message.bucket);
+  PutVarint(out, message.since.boot);
+  PutVarint(out, message.since.sequence);
+}
+void Put(Bytes* out, const ReplicaHours& message) {
+  PutString(out, message.bucket);
+  PutVarint(out, message.first_hour);
+  PutVarint(out, message.limit_hour);
+}
 void Put(Bytes* out, const SyncOffer& message) {
   PutPartition(out, message.partition);
 }
@@ -204,6 +215,16 @@ void Take(FieldReader* reader, SyncFetch* message) {
   message->keys = reader->List(kMaxPeerChunks, [reader] { return reader->Key(); });
 }
 void Take(FieldReader* /*reader*/, MeasureStore* /*message*/) {}
+void Take(FieldReader* reader, ReplicaChanges* message) {
+  message->bucket = reader->NameOrNothing();
+  message->since.boot = reader->Number();
+  message->since.sequence = reader->Number();
+}
+void Take(FieldReader* reader, ReplicaHours* message) {
+  message->bucket = reader->Name();
+  message->first_hour = reader->Number(kMaxEpoch / kHourSeconds + 1);
+  message->limit_hour = reader->Number(kMaxEpoch / kHourSeconds + 1);
+}
 void Take(FieldReader* reader, SyncOffer* message) {
   message->partition = reader->Partition();
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/ids.h"
+#include "base/listings.h"
 #include "base/store_write.h"
 #include "ring/cluster_state.h"
 #include "ring/register_messages.h"
@@ -102,10 +104,22 @@ struct SyncClaims {
 // "How much do you hold?" For plans of the ring. -> SizesReply
 struct MeasureStore {};
 
+// "Which seconds have you written to since then?" From kLevel3 on. -> ChangesReply
+struct ReplicaChanges {
+  std::string bucket;  // empty: all
+  LogPosition since;
+};
+// The digests of a bucket's hours, of every partition that is held. From kLevel3 on. -> HoursReply
+struct ReplicaHours {
+  std::string bucket;
+  std::uint64_t first_hour = 0;
+  std::uint64_t limit_hour = 0;
+};
+
 using PeerMessage =
     std::variant<ReplicaPut, ReplicaCommit, ReplicaStat, ReplicaRead, ReplicaScan, SyncDigests,
                  SyncEntries, SyncFetch, SyncOffer, JoinCluster, EchoRequest, RegisterMessage,
-                 ReplicaClaims, SyncClaims, MeasureStore>;
+                 ReplicaClaims, SyncClaims, MeasureStore, ReplicaChanges, ReplicaHours>;
 
 // --- Replies.
 
@@ -201,9 +215,27 @@ struct SizesReply {
   std::uint64_t free_bytes = 0;      // before the replier's disks count as full
 };
 
-using PeerValue = std::variant<std::monostate, WriteReply, StatReply, ReadReply, ScanReply,
-                               DigestsReply, EntriesReply, OfferReply, StateReply, EchoReply,
-                               ClaimsReply, ClaimEntriesReply, SizesReply>;
+struct ChangesReply {
+  LogPosition position;  // the end of the log
+  bool has_gap = false;  // the log does not reach back to the position that was asked for
+  std::map<std::string, EpochSet> changed;  // by bucket
+};
+struct HourLine {
+  PartitionId partition;
+  std::uint64_t hour = 0;
+  Hash128Value sum;
+};
+struct HoursReply {
+  static constexpr std::size_t kMaxLines = 32'768;
+  std::uint32_t partition_bits = 0;
+  std::vector<HourLine> lines;
+  std::optional<std::uint64_t> next_hour;  // `lines` may lack some from this hour on
+};
+
+using PeerValue =
+    std::variant<std::monostate, WriteReply, StatReply, ReadReply, ScanReply, DigestsReply,
+                 EntriesReply, OfferReply, StateReply, EchoReply, ClaimsReply, ClaimEntriesReply,
+                 SizesReply, ChangesReply, HoursReply>;
 
 struct PeerReply {
   Status status;  // OK: `value` is of the kind the request wants

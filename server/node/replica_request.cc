@@ -85,6 +85,14 @@ void ReplicaRequest::Begin(MeasureStore& /*message*/, Outbox* out) {
   out->Do(MeasureHeld{.operation = out->Begin()});
 }
 
+void ReplicaRequest::Begin(ReplicaChanges& message, Outbox* out) {
+  Reply(OkStatus(), out->scene().changes->Read(message, out->scene().boot.id), out);
+}
+
+void ReplicaRequest::Begin(ReplicaHours& message, Outbox* out) {
+  out->Do(ListHourDigests{std::move(message), out->Begin()});
+}
+
 void ReplicaRequest::Begin(SyncFetch& message, Outbox* out) {
   std::vector<ChunkPlace> chunks;
   for (ChunkKey& key : message.keys) {
@@ -174,6 +182,10 @@ void ReplicaRequest::Handle(ClaimsDone done, Outbox* out) {
 
 void ReplicaRequest::Handle(MeasuredDone done, Outbox* out) {
   Reply(std::move(done.status), std::move(done.sizes), out);
+}
+
+void ReplicaRequest::Handle(HoursDone done, Outbox* out) {
+  Reply(std::move(done.status), std::move(done.page), out);
 }
 
 void ReplicaRequest::Handle(ClaimsListed done, Outbox* out) {

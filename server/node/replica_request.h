@@ -29,6 +29,7 @@ class ReplicaRequest {
   void Handle(ClaimsDone done, Outbox* out);
   void Handle(ClaimsListed done, Outbox* out);
   void Handle(MeasuredDone done, Outbox* out);
+  void Handle(HoursDone done, Outbox* out);
 
   // Whether a write's partition changed while it was under way: it is stored, but may not be in
   // what a new home has pulled, so that it must not count.
@@ -54,6 +55,8 @@ class ReplicaRequest {
   void Begin(ReplicaClaims& message, Outbox* out);
   void Begin(SyncClaims& message, Outbox* out);
   void Begin(MeasureStore& message, Outbox* out);
+  void Begin(ReplicaChanges& message, Outbox* out);
+  void Begin(ReplicaHours& message, Outbox* out);
   void ReadAll(const std::string& bucket, std::vector<ChunkPlace> chunks, Outbox* out);
   void Reply(Status status, PeerValue value, Outbox* out);
 

@@ -6,15 +6,14 @@
 
 #include "base/event_time.h"
 #include "base/hash.h"
+#include "feed/documents.h"
 #include "net/frames/call.h"
-#include "server/local/node_calls.h"
 #include "server/node/node_view.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kDaySeconds = 86'400;
 constexpr auto kShareTimeout = std::chrono::minutes(5);
 constexpr auto kTellEvery = std::chrono::milliseconds(500);  // whoever asks gives up the silent
 // What is read first where the newest rows are wanted.

@@ -99,6 +99,32 @@ DigestsDone StoreEffects::Do(const ListDigests& effect) const {
   return done;
 }
 
+HoursDone StoreEffects::Do(const ListHourDigests& effect) const {
+  const auto held = store_->HeldPartitions();
+  HoursDone done{.operation = effect.operation, .status = held.status(), .page = {}};
+  if (!held.ok()) return done;
+  HoursReply& page = done.page;
+  page.partition_bits = store_->partition_bits();
+  const std::uint64_t hours = effect.limit_hour - std::min(effect.first_hour, effect.limit_hour);
+  const std::size_t share = HoursReply::kMaxLines / std::max<std::size_t>(held->size(), 1);
+  for (const PartitionId partition : *held) {
+    const auto digests = store_->ListDigestsOf(partition, effect.bucket, effect.first_hour,
+                                               std::min<std::uint64_t>(hours, share + 1));
+    if (!digests.ok())
+      return {.operation = effect.operation, .status = digests.status(), .page = {}};
+    for (std::size_t i = 0; i < digests->size(); ++i) {
+      const HourDigest& one = (*digests)[i];
+      if (one.hour >= effect.limit_hour || IsClaimSlot(one.hour)) break;
+      if (i == share) {
+        page.next_hour = std::min(one.hour, page.next_hour.value_or(one.hour));
+      } else {
+        page.lines.push_back({.partition = partition, .hour = one.hour, .sum = one.digest.sum});
+      }
+    }
+  }
+  return done;
+}
+
 EntriesDone StoreEffects::Do(const ListEntries& effect) const {
   auto page = store_->ListEntries(effect.partition, effect.bucket, effect.hour, effect.after,
                                   entries_per_page_);

@@ -23,6 +23,7 @@ class StoreEffects {
   ReadDone Do(const ReadChunk& effect) const;
   ScanDone Do(const ScanSeconds& effect) const;
   DigestsDone Do(const ListDigests& effect) const;
+  HoursDone Do(const ListHourDigests& effect) const;
   EntriesDone Do(const ListEntries& effect) const;
   ClaimsListed Do(const ListClaims& effect) const;
   HeldDone Do(const ListHeld& effect) const;

@@ -129,7 +129,16 @@ inline std::vector<PeerMessage> SampleRequests() {
                  .bucket = "claims",
                  .slot = ClaimSlotOf(1'428'415'043),
                  .after = Bytes("\0\1cursor", 8)},
-      MeasureStore{}};
+      MeasureStore{},
+      ReplicaChanges{.bucket = "events", .since = {.boot = 77, .sequence = 123'456}},
+      ReplicaHours{.bucket = "events", .first_hour = 396'781, .limit_hour = 396'800}};
+}
+
+inline ChangesReply SampleChanges() {
+  ChangesReply reply{.position = {.boot = 77, .sequence = 123'460}, .has_gap = true, .changed = {}};
+  reply.changed["events"].Add(EpochsFrom(1'428'415'043, 1'428'415'046));
+  reply.changed["events"].Add(EpochsFrom(0, 1));
+  return reply;
 }
 
 inline ReadReply SampleValues() {
@@ -182,7 +191,11 @@ inline std::vector<PeerReply> SampleReplies() {
                         .next = Bytes("\0\2", 2)},
       SizesReply{.partitions = {{.partition = PartitionId(0), .chunks = 3, .bytes = 1'500},
                                 {.partition = PartitionId(4095), .chunks = 1, .bytes = 0}},
-                 .free_bytes = std::uint64_t{1} << 40}};
+                 .free_bytes = std::uint64_t{1} << 40},
+      SampleChanges(),
+      HoursReply{.partition_bits = 6,
+                 .lines = {{.partition = PartitionId(63), .hour = 396'781, .sum = {1, 2}}},
+                 .next_hour = 396'790}};
   std::vector<PeerReply> replies;
   for (const PeerValue& value : values) {
     replies.push_back({.status = {}, .version = StateVersion(44), .newer = {}, .value = value});

@@ -5,7 +5,6 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kHourSeconds = 3600;
 constexpr std::uint64_t kNow = 1000 * kHourSeconds;
 using Looked = ColumnUpkeep::Looked;
 constexpr std::uint64_t kRoom = 1'000'000;

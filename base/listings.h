@@ -1,0 +1,70 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/chunk_info.h"
+#include "base/epoch_set.h"
+#include "base/hash.h"
+#include "base/ids.h"
+
+// What a node answers when it is asked what a bucket holds and what has changed, as plain data.
+// Design: docs/design/0021-change-feed.md.
+namespace carillon {
+
+// One page of a bucket's manifests.
+struct SecondsAnswer {
+  std::vector<Second> seconds;
+  std::optional<Epoch> next_from;
+  std::vector<std::pair<std::string, Epoch>> watermarks;  // by dc
+  // Too few homes could be asked: acknowledged commits may be missing, and no second is complete.
+  bool partial = false;
+  // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
+  // more may also have expired, or been lost.
+  std::vector<ChunkKey> removed = {};
+  // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
+  std::vector<std::string> idle_dcs = {};
+};
+
+// By hours since 1970. An hour in which nothing is stored has no token.
+//
+// An hour's token changes with each acknowledged commit to the hour. It may also change without
+// one: it counts uncommitted and expired chunks, and replicas that differ. It is the same on every
+// node, and survives restarts and ring changes. Tokens of two clusters are not comparable.
+using HourTokens = std::map<std::uint64_t, Hash128Value>;
+
+// One page of a bucket's tokens.
+struct HoursAnswer {
+  HourTokens tokens;
+  std::optional<Epoch> next_from;  // the start of an hour
+  bool partial = false;            // as of SecondsAnswer
+};
+
+// How far the change log of one member has been read.
+struct LogPosition {
+  std::uint64_t boot = 0;  // a log lasts as long as its process
+  std::uint64_t sequence = 0;
+  friend bool operator==(const LogPosition&, const LogPosition&) = default;
+};
+using ChangeCursor = std::map<NodeId, LogPosition>;
+
+// The seconds whose manifests were written to since a cursor.
+struct ChangesAnswer {
+  ChangeCursor cursor;                      // for the next request
+  std::map<std::string, EpochSet> changed;  // by bucket
+  // Changes may be missing: the cursor is empty or too old, or a member is new or has restarted.
+  // The tokens of the hours show what has changed.
+  bool has_gap = false;
+  // Members that did not answer. A later answer has their changes. While they are fewer than a
+  // bucket's `w`, this answer has every acknowledged commit to the bucket.
+  std::uint32_t silent_members = 0;
+  // The cluster's upgrade is not finished, so only this node's log was read, and there are no
+  // tokens.
+  bool is_local = false;
+};
+
+}  // namespace carillon
