@@ -46,4 +46,18 @@ std::uint64_t ChunkNumberOf(const EventOrigin& first, ByteSpan lines) {
   return PlaceInNumber(first.record) << kHashBits | Hash64(parts) >> (64 - kHashBits);
 }
 
+bool IsRemainderOf(const ChunkKey& chunk, const ChunkKey& removed) {
+  const bool may_be =
+      chunk.epoch == removed.epoch && PlaceOfNumber(chunk.number) == PlaceOfNumber(removed.number);
+  if (!may_be) return false;  // told without a copy, as most are
+  ChunkKey next = removed;
+  next.number = chunk.number;
+  if (next != chunk) return false;
+  next.number = removed.number;
+  for (int i = 0; i < kMaxNextNumbers && next.number != chunk.number; ++i) {
+    next.number = NextChunkNumber(next.number);
+  }
+  return next.number == chunk.number;
+}
+
 }  // namespace carillon

@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "base/bytes.h"
+#include "base/chunk_key.h"
 
 // Events that can be read again, from a file say, are stored once however often they are loaded:
 // their chunks have numbers that follow from where their lines stand and what they say.
@@ -26,6 +27,10 @@ std::uint64_t NextChunkNumber(std::uint64_t number);
 // Whether lines have this number, or one of the kMaxNextNumbers after it.
 bool IsChunkNumberOf(std::uint64_t number, const EventOrigin& first, ByteSpan lines);
 inline constexpr int kMaxNextNumbers = 100;
+
+// Whether `chunk` has a key under which the remaining events of `removed` are stored, after one or
+// more deletions of single events.
+bool IsRemainderOf(const ChunkKey& chunk, const ChunkKey& removed);
 
 // What such a number says of the place of its first event: of `record`, and of `number`.
 std::uint64_t PlaceInNumber(std::uint64_t record);

@@ -57,21 +57,6 @@ bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
   return is_batch;
 }
 
-// Whether `chunk` holds what is left of `removed` (ReplaceChunk).
-bool IsRestOf(const ChunkKey& chunk, const ChunkKey& removed) {
-  const bool may_be =
-      chunk.epoch == removed.epoch && PlaceOfNumber(chunk.number) == PlaceOfNumber(removed.number);
-  if (!may_be) return false;  // told without a copy, as most are
-  ChunkKey next = removed;
-  next.number = chunk.number;
-  if (next != chunk) return false;
-  next.number = removed.number;
-  for (int i = 0; i < kMaxNextNumbers && next.number != chunk.number; ++i) {
-    next.number = NextChunkNumber(next.number);
-  }
-  return next.number == chunk.number;
-}
-
 }  // namespace
 
 std::string ToString(const BatchId& id) {
@@ -175,7 +160,7 @@ void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gon
     const StatusOr<ChunkKey> chunk = ParseChunkKey(key);
     if (!chunk.ok() || !IsDone(key)) continue;
     std::erase_if(*fresh, [&](const ChunkInfo* one) {
-      if (!IsRestOf(one->key, *chunk)) return false;
+      if (!IsRemainderOf(one->key, *chunk)) return false;
       batch->chunks.push_back(ToString(one->key));
       batch->bytes += one->value_bytes;
       return true;
