@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/second_digest.h"
-#include "server/local/node_calls.h"
+#include "feed/documents.h"
 #include "server/query/query_run.h"
 #include "server/query/view_pieces.h"
 
@@ -36,7 +36,7 @@ std::uint64_t LookAtHourAfter(std::uint64_t age) {
 GroupRunner::GroupRunner(const NodeContext& parts, Group group)
     : parts_(parts),
       group_(std::move(group)),
-      versions_(parts.node, kGroupsBucket),
+      versions_(parts.store, kGroupsBucket),
       thread_([this] { Loop(); }) {}
 
 GroupRunner::~GroupRunner() {
@@ -103,9 +103,9 @@ Status GroupRunner::Load() {
   std::vector<std::uint64_t> to_read;
   std::optional<Epoch> from(OldestRecord(now));
   while (from) {
-    ASSIGN_OR_RETURN(
-        const SecondsAnswer page,
-        ListSeconds(parts_.node, kGroupsBucket, {.first = *from, .limit = Epoch(now + kHour)}));
+    ASSIGN_OR_RETURN(const SecondsAnswer page,
+                     parts_.store->ListSeconds(kGroupsBucket,
+                                               {.first = *from, .limit = Epoch(now + kHour)}, {}));
     for (const Second& second : page.seconds) {
       for (const ChunkInfo& chunk : second.chunks) {
         if (chunk.key.type != kGroupWindowType || chunk.key.subtype != group_.name ||
@@ -165,8 +165,8 @@ Status GroupRunner::ReadWindow(std::uint64_t start) {
   held.window = std::make_unique<GroupWindow>(start);
   if (held.stored.empty()) return OkStatus();
   const Epoch epoch(start);
-  auto lines = ReadLines(parts_.node, kGroupsBucket, {.first = epoch, .limit = Epoch(start + 1)},
-                         kGroupWindowType, group_.name);
+  auto lines = ReadLines(parts_.store, kGroupsBucket, {.first = epoch, .limit = Epoch(start + 1)},
+                         {.type = kGroupWindowType, .subtype = group_.name});
   Status status = lines.status();
   if (status.ok()) {
     std::erase_if(*lines, [&](const StoredLine& one) { return one.key != held.stored.back(); });
@@ -402,8 +402,9 @@ Status GroupRunner::LookForward(std::uint64_t now) {
 StatusOr<bool> GroupRunner::IsComplete(const EpochRange& range) {
   std::optional<Epoch> from = range.first;
   while (from) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, group_.bucket,
-                                                           {.first = *from, .limit = range.limit}));
+    ASSIGN_OR_RETURN(
+        const SecondsAnswer page,
+        parts_.store->ListSeconds(group_.bucket, {.first = *from, .limit = range.limit}, {}));
     const auto is_idle = [&](const std::string& dc) {
       return !page.partial && std::ranges::find(page.idle_dcs, dc) != page.idle_dcs.end();
     };
@@ -470,7 +471,7 @@ Status GroupRunner::LookAtRanges() {
       const std::lock_guard lock(mutex_);
       ranges_.erase(key);
     }
-    RETURN_IF_ERROR(RemoveChunks(parts_.node, kGroupsBucket, {key}));
+    RETURN_IF_ERROR(RemoveChunks(parts_.store, kGroupsBucket, {key}));
   }
   return OkStatus();
 }
@@ -483,7 +484,7 @@ Status GroupRunner::Forget(std::uint64_t oldest) {
       ++at;
       continue;
     }
-    RETURN_IF_ERROR(RemoveChunks(parts_.node, kGroupsBucket, held.stored));
+    RETURN_IF_ERROR(RemoveChunks(parts_.store, kGroupsBucket, held.stored));
     at = windows_.erase(at);
   }
   return OkStatus();
@@ -498,7 +499,7 @@ StatusOr<std::uint64_t> GroupRunner::Compare(const EpochRange& range, std::uint6
     for (std::optional<Epoch> from(at); end == at;) {
       ASSIGN_OR_RETURN(
           const SecondsAnswer page,
-          ListSeconds(parts_.node, group_.bucket, {.first = *from, .limit = range.limit}));
+          parts_.store->ListSeconds(group_.bucket, {.first = *from, .limit = range.limit}, {}));
       for (const Second& second : page.seconds) {
         Listed& listed = windows[group_.WindowOf(second.epoch.value())];
         listed.digest = DigestWith(listed.digest, second);

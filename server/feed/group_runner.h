@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "carillon/v1/groups.pb.h"
+#include "feed/documents.h"
 #include "feed/groups/group.h"
 #include "feed/groups/leases.h"
 #include "feed/groups/window.h"
-#include "server/local/node_calls.h"
 #include "server/query/query_service.h"
 
 namespace carillon {

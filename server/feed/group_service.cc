@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/log.h"
+#include "feed/documents.h"
 #include "net/frames/call.h"
-#include "server/local/node_calls.h"
 #include "server/query/query_run.h"
 
 namespace carillon {

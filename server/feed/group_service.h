@@ -21,7 +21,7 @@ class GroupService {
 
   // All of `parts` outlives it.
   explicit GroupService(const NodeContext& parts)
-      : parts_(parts), definitions_(parts.node, kGroupsBucket) {}
+      : parts_(parts), definitions_(parts.store, kGroupsBucket) {}
   ~GroupService() { Stop(); }
 
   // Until then calls wait. Requires: the node has started.

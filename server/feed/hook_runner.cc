@@ -7,8 +7,8 @@
 #include "base/event_origin.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "feed/documents.h"
 #include "server/feed/hook_post.h"
-#include "server/local/node_calls.h"
 #include "server/query/query_run.h"
 #include "server/query/view_pieces.h"
 
@@ -45,10 +45,10 @@ ChunkKey AnswerKeyOf(const Hook& hook, std::uint64_t epoch) {
 }
 
 // The chunks whose keys are `key` but for their numbers.
-StatusOr<std::vector<ChunkKey>> VersionsOf(NodeLoop* node, const std::string& bucket,
+StatusOr<std::vector<ChunkKey>> VersionsOf(BucketStore* store, const std::string& bucket,
                                            ChunkKey key) {
   const EpochRange second{.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)};
-  ASSIGN_OR_RETURN(const SecondsAnswer listed, ListSeconds(node, bucket, second, false, key.dc));
+  ASSIGN_OR_RETURN(const SecondsAnswer listed, store->ListSeconds(bucket, second, {.dc = key.dc}));
   std::vector<ChunkKey> versions;
   for (const Second& of_dc : listed.seconds) {
     for (const ChunkInfo& chunk : of_dc.chunks) {
@@ -65,8 +65,8 @@ HookRunner::HookRunner(const NodeContext& parts, DefinitionCache* lines, Hook ho
     : parts_(parts),
       lines_(lines),
       hook_(std::move(hook)),
-      opener_(parts.node),
-      versions_(parts.node, kHooksBucket),
+      opener_(parts.store),
+      versions_(parts.store, kHooksBucket),
       thread_([this] { Loop(); }) {}
 
 HookRunner::~HookRunner() {
@@ -119,13 +119,13 @@ Status HookRunner::Load() {
   const std::uint64_t now = WallSeconds(parts_.clock->WallNow());
   const Epoch first(now - std::min(now, kHookLookBack));
   ASSIGN_OR_RETURN(const std::vector<StoredLine> lines,
-                   ReadLines(parts_.node, kHooksBucket, {.first = first, .limit = Epoch(now + 1)},
-                             kDeliveredType, hook_.name));
+                   ReadLines(parts_.store, kHooksBucket, {.first = first, .limit = Epoch(now + 1)},
+                             {.type = kDeliveredType, .subtype = hook_.name}));
   hours_.clear();
   end_ = hook_.since;
   for (const StoredLine& one : lines) {        // of one hour the last counts
     if (one.key.cell != hook_.RecordCell()) {  // of an earlier hook of this name
-      RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, {one.key}));
+      RETURN_IF_ERROR(RemoveChunks(parts_.store, kHooksBucket, {one.key}));
       continue;
     }
     ASSIGN_OR_RETURN(Delivered delivered, Delivered::Decode(one.line));
@@ -185,7 +185,7 @@ Status HookRunner::LookBack(std::uint64_t now) {
 // What hours before `oldest` had.
 Status HookRunner::Forget(std::uint64_t oldest) {
   while (!hours_.empty() && hours_.begin()->first < oldest) {
-    RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, hours_.begin()->second.stored));
+    RETURN_IF_ERROR(RemoveChunks(parts_.store, kHooksBucket, hours_.begin()->second.stored));
     hours_.erase(hours_.begin());
   }
   return OkStatus();
@@ -216,7 +216,7 @@ Status HookRunner::DoReplays() {
                      DeliverRange({.first = Epoch(replay.first), .limit = Epoch(replay.limit)},
                                   "&replay=1", true));
     if (!goes_on) return OkStatus();
-    RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, {one.key}));
+    RETURN_IF_ERROR(RemoveChunks(parts_.store, kHooksBucket, {one.key}));
     RETURN_IF_ERROR(lines_->Read().status());  // what was listed before still has it
   }
   return OkStatus();
@@ -224,8 +224,9 @@ Status HookRunner::DoReplays() {
 
 StatusOr<bool> HookRunner::DeliverRange(const EpochRange& range, std::string_view why, bool again) {
   for (std::optional<Epoch> from = range.first; from && *from < range.limit;) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page, ListSeconds(parts_.node, hook_.bucket,
-                                                           {.first = *from, .limit = range.limit}));
+    ASSIGN_OR_RETURN(
+        const SecondsAnswer page,
+        parts_.store->ListSeconds(hook_.bucket, {.first = *from, .limit = range.limit}, {}));
     std::set<std::uint64_t> with_deletions;
     for (const ChunkKey& key : page.removed) {
       if (hook_.Wants(key)) with_deletions.insert(key.epoch.value());
@@ -304,9 +305,9 @@ StatusOr<Bytes> HookRunner::BodyOf(const std::vector<ChunkInfo>& chunks) {
     }
     return "[" + body + "]";
   }
-  ChunkValues values(parts_.node, hook_.bucket, chunks);
+  const auto values = parts_.store->GetChunks(hook_.bucket, chunks);
   for (const ChunkInfo& chunk : chunks) {
-    ASSIGN_OR_RETURN(const SharedBytes value, values.Next());
+    ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
     ASSIGN_OR_RETURN(const Bytes events, opener_.Open(hook_.bucket, chunk.key, value.view()));
     body += events;
     if (!body.empty() && body.back() != '\n') body += '\n';
@@ -324,9 +325,9 @@ Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, Byte
   key.number = Hash64(fmt::format("{} {} {}", hook_.name, epoch, revision)) >> 2;
   Status status;
   for (int i = 0; i < kMaxTries; ++i, key.number = NextChunkNumber(key.number)) {
-    ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, VersionsOf(parts_.node, bucket, key));
+    ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, VersionsOf(parts_.store, bucket, key));
     if (std::find(before.begin(), before.end(), key) != before.end()) return OkStatus();
-    status = StoreLine(parts_.node, bucket, key, lines, before);
+    status = StoreLine(parts_.store, bucket, key, lines, before);
     const bool was_removed = status.code() == StatusCode::kNotFound;
     if (was_removed && before.empty()) return OkStatus();  // somebody has deleted it
     if (!was_removed && status.code() != StatusCode::kAlreadyExists) return status;
@@ -338,9 +339,9 @@ Status HookRunner::StoreAnswer(std::uint64_t epoch, std::uint64_t revision, Byte
 Status HookRunner::RemoveAnswer(std::uint64_t epoch) {
   if (hook_.store.empty()) return OkStatus();
   const std::string bucket = hook_.StoreBucket();
-  const auto versions = VersionsOf(parts_.node, bucket, AnswerKeyOf(hook_, epoch));
+  const auto versions = VersionsOf(parts_.store, bucket, AnswerKeyOf(hook_, epoch));
   const Status status =
-      versions.ok() ? RemoveChunks(parts_.node, bucket, *versions) : versions.status();
+      versions.ok() ? RemoveChunks(parts_.store, bucket, *versions) : versions.status();
   return IsRefusal(status) ? OkStatus() : status;
 }
 

@@ -8,11 +8,11 @@
 #include <thread>
 #include <vector>
 
+#include "feed/bucket_store.h"
+#include "feed/documents.h"
 #include "feed/hooks/backoff.h"
 #include "feed/hooks/delivered.h"
 #include "feed/hooks/hook.h"
-#include "server/local/chunk_values.h"
-#include "server/local/node_calls.h"
 #include "server/query/query_service.h"
 
 namespace carillon {

@@ -15,7 +15,7 @@ constexpr auto kTidyAfter = 3 * kHookLinesAge;
 }  // namespace
 
 HookService::HookService(const NodeContext& parts)
-    : parts_(parts), lines_(parts.node, kHooksBucket), thread_([this] { Loop(); }) {}
+    : parts_(parts), lines_(parts.store, kHooksBucket), thread_([this] { Loop(); }) {}
 
 HookService::~HookService() {
   {
@@ -72,7 +72,7 @@ Status HookService::RemoveLeftRecords() {
   const Epoch limit(WallSeconds(parts_.clock->WallNow()) + 1);
   for (std::optional<Epoch> from = Epoch(1); from;) {
     ASSIGN_OR_RETURN(const SecondsAnswer page,
-                     ListSeconds(parts_.node, kHooksBucket, {.first = *from, .limit = limit}));
+                     parts_.store->ListSeconds(kHooksBucket, {.first = *from, .limit = limit}, {}));
     ASSIGN_OR_RETURN(const DefinitionCache::Lines lines, lines_.Read());
     const auto is_defined = [&](const std::string& name) {
       return std::any_of(lines->begin(), lines->end(), [&](const StoredLine& one) {
@@ -85,7 +85,7 @@ Status HookService::RemoveLeftRecords() {
         const bool is_left = chunk.key.type == kDeliveredType && !is_defined(chunk.key.subtype);
         if (is_left) left.push_back(chunk.key);
       }
-      RETURN_IF_ERROR(RemoveChunks(parts_.node, kHooksBucket, left));
+      RETURN_IF_ERROR(RemoveChunks(parts_.store, kHooksBucket, left));
     }
     from = page.next_from;
   }

@@ -8,8 +8,8 @@
 #include <string>
 #include <thread>
 
+#include "feed/documents.h"
 #include "server/feed/hook_runner.h"
-#include "server/local/node_calls.h"
 
 namespace carillon {
 

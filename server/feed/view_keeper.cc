@@ -112,7 +112,7 @@ Status ViewKeeper::FollowDefinitions() {
 }
 
 void ViewKeeper::FollowRing() {
-  ChunkOwners places = CurrentOwners(parts_);
+  ChunkOwners places = parts_.store->Owners();
   if (places_ && !places.IsSameAs(*places_)) upkeep_.HandleNewHomes();
   places_ = std::move(places);
 }
@@ -159,7 +159,7 @@ Status ViewKeeper::CarryOut(const MaintainedView& view, const ViewPiece& piece) 
   ViewRefresh::Step step = look.Start();
   while (true) {
     if (const auto* list = std::get_if<ViewRefresh::List>(&step)) {
-      step = look.HandleListed(ListSeconds(parts_.node, list->bucket, list->range));
+      step = look.HandleListed(parts_.store->ListSeconds(list->bucket, list->range, {}));
     } else if (const auto* make = std::get_if<ViewRefresh::Make>(&step)) {
       step = look.HandleMade(Make(view, make->range));
     } else if (const auto* merge = std::get_if<ViewRefresh::Merge>(&step)) {
@@ -170,7 +170,7 @@ Status ViewKeeper::CarryOut(const MaintainedView& view, const ViewPiece& piece) 
                                           : StatusOr<Made>(partial.status()));
     } else if (const auto* store = std::get_if<ViewRefresh::Store>(&step)) {
       step = look.HandleStored(
-          StoreLine(parts_.node, view.name, store->key, store->partial.view(), store->replaced));
+          StoreLine(parts_.store, view.name, store->key, store->partial.view(), store->replaced));
     } else {
       return std::get<Status>(step);
     }

@@ -7,9 +7,9 @@
 #include <string>
 #include <thread>
 
+#include "feed/documents.h"
 #include "server/feed/view_refresh.h"
 #include "server/feed/view_upkeep.h"
-#include "server/local/node_calls.h"
 #include "server/query/query_run.h"
 
 namespace carillon {

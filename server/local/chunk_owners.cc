@@ -27,4 +27,10 @@ std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key) cons
   return kNobody;
 }
 
+bool ChunkOwners::IsOurs(const std::string& bucket, const ChunkKey& key) const {
+  if (state_->FindBucket(bucket) == nullptr) return false;
+  const std::size_t first = Of(bucket, key);
+  return first != kNobody && IsSelf(first);
+}
+
 }  // namespace carillon

@@ -20,6 +20,9 @@ class ChunkOwners {
   static constexpr std::size_t kNobody = ~std::size_t{0};
   std::size_t Of(const std::string& bucket, const ChunkKey& key) const;
 
+  // Whether that is this node. False if there is no such bucket.
+  bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
+
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }
   // Requires: they are of the same node. Else the first homes of some chunks are others.

@@ -300,9 +300,9 @@ class ChunkComputer::Job {
   Computed all_;
 };
 
-ChunkComputer::ChunkComputer(NodeLoop* node, const Store* store, ColumnFiles* columns,
+ChunkComputer::ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns,
                              std::size_t threads, const sql::Limits& limits)
-    : store_(store), columns_(columns), limits_(limits), opener_(node) {
+    : store_(store), columns_(columns), limits_(limits), opener_(buckets) {
   for (std::size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { Loop(); });
 }
 

@@ -11,8 +11,8 @@
 #include <thread>
 #include <vector>
 
+#include "feed/bucket_store.h"
 #include "query/compute.h"
-#include "server/local/chunk_values.h"
 #include "server/query/compute_messages.h"
 #include "server/query/partial_cache.h"
 #include "server/shell/node_loop.h"
@@ -51,7 +51,7 @@ class ChunkComputer {
   using Done = std::function<void(StatusOr<Computed>)>;
 
   // All outlive it; `columns` may be null. `limits` hold for each thread of a task.
-  ChunkComputer(NodeLoop* node, const Store* store, ColumnFiles* columns, std::size_t threads,
+  ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
                 const sql::Limits& limits);
   ~ChunkComputer();  // Stop
 

@@ -8,7 +8,7 @@
 #include "base/claim.h"
 #include "base/hash.h"
 #include "base/log.h"
-#include "server/local/node_calls.h"
+#include "feed/documents.h"
 #include "server/query/view_pieces.h"
 
 namespace carillon {
@@ -30,7 +30,7 @@ ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnF
       store_(store),
       files_(files),
       options_(options),
-      opener_(parts.node),
+      opener_(parts.store),
       thread_([this] { Loop(); }) {}
 
 ColumnKeeper::~ColumnKeeper() {
@@ -133,7 +133,7 @@ Status ColumnKeeper::ForEachChunk(const HourName& hour,
   std::optional<Epoch> from = Epoch(hour.hour * ViewPiece::kHour);
   while (from) {
     ASSIGN_OR_RETURN(const SecondsAnswer page,
-                     ListSeconds(parts_.node, hour.bucket, {.first = *from, .limit = limit}));
+                     parts_.store->ListSeconds(hour.bucket, {.first = *from, .limit = limit}, {}));
     for (const Second& second : page.seconds) {
       for (const ChunkInfo& chunk : second.chunks) {
         if (stopping_) return Cancelled("the node is shutting down");
@@ -147,7 +147,7 @@ Status ColumnKeeper::ForEachChunk(const HourName& hour,
 
 // After an error, and when a chunk was removed, the hour has no file.
 StatusOr<ColumnUpkeep::Looked> ColumnKeeper::LookAt(const HourName& hour, const Digest& state) {
-  const ChunkOwners places = CurrentOwners(parts_);
+  const ChunkOwners places = parts_.store->Owners();
   if (const auto file = files_->Find(hour)) {
     ASSIGN_OR_RETURN(const Coverage coverage, Compare(hour, *file, places));
     switch (coverage) {

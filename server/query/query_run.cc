@@ -39,24 +39,17 @@ StatusOr<SecondsAnswer> ListFor(const QueryRequest& order, const NodeContext& pa
   constexpr char kWhat[] = "the list of seconds";
   const Instant began = parts.clock->Now();
   if (order.waits) order.waits(kWhat, began, std::nullopt);
-  auto page = ListSeconds(parts.node, bucket, range, order.allow_partial);
+  auto page = parts.store->ListSeconds(bucket, range, {.allow_partial = order.allow_partial});
   if (order.waits) order.waits(kWhat, began, parts.clock->Now());
   return page;
 }
 
 }  // namespace
 
-ChunkOwners CurrentOwners(const NodeContext& parts) {
-  std::optional<ChunkOwners> places;
-  parts.node->Look(
-      [&](const Node& node) { places.emplace(ViewOf(node, parts.clock->Now(), 0), parts.self); });
-  return *std::move(places);
-}
-
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key) {
   if (parts.node->state()->FindBucket(bucket) == nullptr) return std::nullopt;
-  const ChunkOwners places = CurrentOwners(parts);
+  const ChunkOwners places = parts.store->Owners();
   const std::size_t first = places.Of(bucket, key);
   if (first == ChunkOwners::kNobody) return std::nullopt;
   return places.MemberOf(first);
@@ -89,7 +82,7 @@ QueryRun::QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag canc
       order_(std::move(order)),
       cancelled_(std::move(cancelled)),
       progress_(std::move(progress)),
-      opener_(parts.node) {}
+      opener_(parts.store) {}
 
 Status QueryRun::CheckCancelled() const {
   return cancelled_->load() ? Cancelled("the query was cancelled") : OkStatus();
@@ -213,7 +206,8 @@ StatusOr<QueryAnswer> QueryRun::Answer() {
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
-  ASSIGN_OR_RETURN(views_, ReadViews(parts_.views));
+  ASSIGN_OR_RETURN(const auto definitions, parts_.views->Read({}, order_.allow_partial));
+  views_ = ViewsOf(*definitions);
   RETURN_IF_ERROR(Plan());
   if (source_->bucket.empty()) {  // SELECT 1
     RETURN_IF_ERROR(partial_->Add({}, {}));
@@ -415,10 +409,10 @@ Status QueryRun::ComputeHere(const Chunks& chunks) {
     const Chunks some(
         chunks.begin() + static_cast<std::ptrdiff_t>(first),
         chunks.begin() + static_cast<std::ptrdiff_t>(std::min(first + kAtOnce, chunks.size())));
-    ChunkValues values(parts_.node, source_->bucket, some);
+    const auto values = parts_.store->GetChunks(source_->bucket, some);
     for (const ChunkInfo& chunk : some) {
       RETURN_IF_ERROR(CheckCancelled());
-      const StatusOr<SharedBytes> value = values.Next();
+      const StatusOr<SharedBytes> value = values->Next();
       const StatusOr<Bytes> events = value.ok()
                                          ? opener_.Open(source_->bucket, chunk.key, value->view())
                                          : StatusOr<Bytes>(value.status());

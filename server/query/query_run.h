@@ -8,9 +8,6 @@
 
 namespace carillon {
 
-// What this node sees of the ring now. Cost: O(members).
-ChunkOwners CurrentOwners(const NodeContext& parts);
-
 // The first of a key's homes that is up, which does what one node is to do. nullopt: no such
 // bucket, or none is up.
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,

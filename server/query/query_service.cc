@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/local/node_calls.h"
+#include "feed/documents.h"
 #include "server/query/column_keeper.h"
 #include "server/query/query_run.h"
 #include "server/query/view_pieces.h"
@@ -24,12 +24,14 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
                            const NodeId& self, const QueryOptions& options)
     : options_(options),
       store_(store),
+      buckets_(node, clock),
       columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories)),
-      computer_(node, store, options.column_percent == 0 ? nullptr : columns_.get(),
+      computer_(&buckets_, store, options.column_percent == 0 ? nullptr : columns_.get(),
                 ThreadsOf(options), options.limits),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
-      views_(std::make_unique<DefinitionCache>(node, kViewsBucket)),
+      views_(std::make_unique<DefinitionCache>(&buckets_, kViewsBucket)),
       parts_({.node = node,
+              .store = &buckets_,
               .computer = &computer_,
               .links = &links_,
               .views = views_.get(),

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "net/frames/frame_links.h"
+#include "server/local/local_store.h"
 #include "server/query/chunk_computer.h"
 
 namespace carillon {
@@ -63,6 +64,7 @@ struct QueryOptions {
 // What a question needs of its node. All of it outlives the question.
 struct NodeContext {
   NodeLoop* node = nullptr;
+  LocalStore* store = nullptr;
   ChunkComputer* computer = nullptr;
   FrameLinks* links = nullptr;
   DefinitionCache* views = nullptr;  // their definitions
@@ -120,6 +122,7 @@ class QueryService {
 
   const QueryOptions options_;
   const Store* const store_;
+  LocalStore buckets_;
   const std::unique_ptr<ColumnFiles> columns_;
   ChunkComputer computer_;
   FrameLinks links_;

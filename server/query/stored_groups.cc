@@ -20,8 +20,8 @@ StoredGroups::StoredGroups(const NodeContext& parts, std::string view, const sql
       cancelled_(std::move(cancelled)) {}
 
 Status StoredGroups::Merge(const Pieces& pieces, sql::Partial* source) const {
-  ChunkValues values(parts_.node, view_, pieces);
-  for (std::size_t i = 0; i < pieces.size(); ++i) RETURN_IF_ERROR(MergeNext(&values, source));
+  const auto values = parts_.store->GetChunks(view_, pieces);
+  for (std::size_t i = 0; i < pieces.size(); ++i) RETURN_IF_ERROR(MergeNext(values.get(), source));
   return OkStatus();
 }
 
@@ -99,11 +99,11 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
     known.push_back(parts_.days->Find(KeyOf(what, {&day, 1})));
     if (known.back() == nullptr) unknown.push_back(day);
   }
-  ChunkValues values(parts_.node, view_, unknown);
+  const auto values = parts_.store->GetChunks(view_, unknown);
   for (std::size_t i = 0; i < days.size(); ++i) {
     if (known[i] == nullptr) {
       sql::Partial groups(&source_, parts_.limits);
-      RETURN_IF_ERROR(MergeNext(&values, &groups));
+      RETURN_IF_ERROR(MergeNext(values.get(), &groups));
       ASSIGN_OR_RETURN(const sql::Result rows, groups.Finish());
       known[i] = Keep(KeyOf(what, {&days[i], 1}), sql::EncodeRows(rows));
     }
@@ -112,7 +112,7 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
   return OkStatus();
 }
 
-Status StoredGroups::MergeNext(ChunkValues* values, sql::Partial* source) const {
+Status StoredGroups::MergeNext(ValueStream* values, sql::Partial* source) const {
   if (cancelled_->load()) return Cancelled("the query was cancelled");
   ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
   ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));

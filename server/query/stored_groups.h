@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "feed/bucket_store.h"
 #include "query/compute.h"
-#include "server/local/chunk_values.h"
 #include "server/query/query_service.h"
 
 namespace carillon {
@@ -46,7 +46,7 @@ class StoredGroups {
   Status GroupDays(const Pieces& days);
   Status ReadRows(const Pieces& days);
   Status ForEachDay(const Pieces& days, const RowsVisitor& visit) const;
-  Status MergeNext(ChunkValues* values, sql::Partial* source) const;
+  Status MergeNext(ValueStream* values, sql::Partial* source) const;
   PartialCache::Key KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const;
   SharedPart Keep(const PartialCache::Key& key, Bytes bytes) const;
 

@@ -1,0 +1,118 @@
+#include "feed/documents.h"
+
+#include <algorithm>
+
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/second_digest.h"
+
+namespace carillon {
+namespace {
+
+StatusOr<std::vector<StoredLine>> ReadListed(BucketStore* store, const std::string& bucket,
+                                             const std::vector<ChunkInfo>& chunks) {
+  std::vector<StoredLine> lines;
+  if (chunks.empty()) return lines;
+  const std::unique_ptr<ValueStream> values = store->GetChunks(bucket, chunks);
+  for (const ChunkInfo& chunk : chunks) {
+    ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
+    ASSIGN_OR_RETURN(Bytes line, DecodeChunkValue(value.view()));
+    lines.push_back({chunk.key, std::move(line)});
+  }
+  return lines;
+}
+
+}  // namespace
+
+StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
+                                            const EpochRange& range, const ListFilter& filter) {
+  constexpr int kMaxLists = 10;
+  if (!store->FindBucket(bucket)) return std::vector<StoredLine>();
+  for (int lists = 1;; ++lists) {
+    ASSIGN_OR_RETURN(const std::vector<ChunkInfo> chunks, ListChunks(store, bucket, range, filter));
+    StatusOr<std::vector<StoredLine>> lines = ReadListed(store, bucket, chunks);
+    // A document that is gone since the list may have a successor.
+    if (lines.status().code() != StatusCode::kNotFound || lists == kMaxLists) return lines;
+  }
+}
+
+Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& key, ByteSpan lines,
+                 const std::vector<ChunkKey>& replaced) {
+  Bytes value = EncodeChunkValue(lines);
+  const ChunkInfo info{.key = key,
+                       .events = ForEachEvent(lines, [](std::string_view) { return true; }),
+                       .raw_bytes = lines.size(),
+                       .value_bytes = static_cast<std::uint32_t>(value.size()),
+                       .value_crc = Crc32c(value)};
+  RETURN_IF_ERROR(store->PutChunk(bucket, key, std::move(value)));
+  Commit commit{.bucket = bucket, .epoch = key.epoch, .dc = key.dc, .chunks = {info}};
+  for (const ChunkKey& old : replaced) commit.chunks.push_back(RemovalLine(old));
+  return store->CommitSecond(std::move(commit));
+}
+
+StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
+                                            const std::vector<ChunkKey>& stored) {
+  key.number = 0;
+  const ChunkKey name = key;
+  std::vector<ChunkKey> replaced = stored;
+  key.number = stored.empty() ? 1 : stored.back().number + 1;
+  // A node that died, or is slow, has put this one without committing it: it never will.
+  if (const auto taken = taken_.find(name); taken != taken_.end() && taken->second >= key.number) {
+    key.number = taken->second;
+    replaced.push_back(key);
+    ++key.number;
+  }
+  const Status status = StoreLine(store_, bucket_, key, lines, replaced);
+  const StatusCode code = status.code();
+  if (code == StatusCode::kAlreadyExists || code == StatusCode::kNotFound ||
+      code == StatusCode::kFailedPrecondition) {
+    taken_[name] = key.number;
+    return Aborted("another node has written {}", ToString(key));
+  }
+  RETURN_IF_ERROR(status);
+  taken_.erase(name);
+  return key;
+}
+
+StatusOr<DefinitionCache::Lines> DefinitionCache::Read(Duration max_age, bool allow_partial) {
+  Known known;
+  {
+    const std::lock_guard lock(mutex_);
+    known = known_;
+  }
+  const Instant now = store_->clock().Now();
+  if (known.lines != nullptr && now - known.listed_at < max_age) return known.lines;
+  const ListFilter filter{.dc = "1", .allow_partial = allow_partial};
+  SecondsAnswer page;
+  if (store_->FindBucket(bucket_)) {
+    ASSIGN_OR_RETURN(page, store_->ListSeconds(bucket_, kDefinitionsSecond, filter));
+  }
+  if (allow_partial && page.partial && known.lines != nullptr) return known.lines;
+  std::uint64_t revision = 0;
+  for (const Second& second : page.seconds) revision = DigestWith(revision, second);
+  if (known.lines == nullptr || revision != known.revision) {
+    ASSIGN_OR_RETURN(std::vector<StoredLine> lines,
+                     ReadLines(store_, bucket_, kDefinitionsSecond, filter));
+    known.lines = std::make_shared<const std::vector<StoredLine>>(std::move(lines));
+  }
+  const std::lock_guard lock(mutex_);
+  if (known_.listed_at <= now) known_ = {known.lines, revision, now};
+  return known.lines;
+}
+
+sql::Views ViewsOf(const std::vector<StoredLine>& lines) {
+  sql::Views views;
+  for (const StoredLine& one : lines) {
+    if (one.key.type != kViewType) continue;
+    auto view = sql::DecodeView(one.line);  // one that is unreadable hinders no other
+    if (view.ok()) views.insert_or_assign(std::move(view->first), std::move(view->second));
+  }
+  return views;
+}
+
+StatusOr<sql::Views> ReadViews(DefinitionCache* lines, Duration max_age) {
+  ASSIGN_OR_RETURN(const DefinitionCache::Lines all, lines->Read(max_age));
+  return ViewsOf(*all);
+}
+
+}  // namespace carillon

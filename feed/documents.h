@@ -1,0 +1,80 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "feed/bucket_store.h"
+#include "query/view.h"
+
+// Small documents that are stored as chunks: definitions, and the progress of followers.
+namespace carillon {
+
+// Where a system bucket has its definitions.
+inline constexpr EpochRange kDefinitionsSecond = EpochsFrom(0, 1);
+
+struct StoredLine {
+  ChunkKey key;
+  Bytes line;
+};
+// By time. If there is no such bucket, there are none.
+StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
+                                            const EpochRange& range, const ListFilter& filter);
+// Stores lines as a chunk, and takes those out that it replaces, together.
+Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& key, ByteSpan lines,
+                 const std::vector<ChunkKey>& replaced = {});
+
+// A document that one node after another keeps up to date, as chunks whose numbers count its
+// versions. Two nodes that both think that it is theirs write the same number, and one of them
+// fails. Threads: one caller at a time.
+class VersionedDocument {
+ public:
+  // `store` outlives it.
+  VersionedDocument(BucketStore* store, std::string bucket)
+      : store_(store), bucket_(std::move(bucket)) {}
+
+  // Stores `lines` in the place of `stored`, the versions that there are, the newest last. `key`:
+  // of all versions; its number does not matter. Returns the new version's key. ABORTED: another
+  // node has written, or died while it did: read what is there, and try again.
+  StatusOr<ChunkKey> Store(ChunkKey key, ByteSpan lines, const std::vector<ChunkKey>& stored);
+
+ private:
+  BucketStore* const store_;
+  const std::string bucket_;
+  std::map<ChunkKey, std::uint64_t> taken_;  // versions that somebody has put; by keys of number 0
+};
+
+// The small documents of a bucket's second 0 in dc 1, where definitions are. They are read again
+// when the second has changed; else a list is all that a look costs. Threads: any, at once.
+class DefinitionCache {
+ public:
+  using Lines = std::shared_ptr<const std::vector<StoredLine>>;
+
+  // `store` outlives it.
+  DefinitionCache(BucketStore* store, std::string bucket)
+      : store_(store), bucket_(std::move(bucket)) {}
+
+  // None before there is the bucket. `max_age`: what was listed so lately counts. `allow_partial`:
+  // with too few replicas, what was read last, or else what they have.
+  StatusOr<Lines> Read(Duration max_age = {}, bool allow_partial = false);
+
+ private:
+  BucketStore* const store_;
+  const std::string bucket_;
+  struct Known {
+    Lines lines;
+    std::uint64_t revision = 0;
+    Instant listed_at{};
+  };
+  std::mutex mutex_;
+  Known known_;
+};
+
+// All that are defined in kViewsBucket.
+sql::Views ViewsOf(const std::vector<StoredLine>& lines);
+StatusOr<sql::Views> ReadViews(DefinitionCache* lines, Duration max_age = {});
+
+}  // namespace carillon

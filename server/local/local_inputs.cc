@@ -1,0 +1,44 @@
+#include "server/local/local_inputs.h"
+
+#include <utility>
+
+#include "base/checksum.h"
+#include "server/node/node.h"
+#include "server/node/node_view.h"
+
+namespace carillon {
+
+ListSecondsInput ListInputOf(const std::string& bucket, const EpochRange& range,
+                             const ListFilter& filter) {
+  return {.request = {},
+          .bucket = bucket,
+          .range = range,
+          .filter = {.dc = filter.dc, .cell = {}, .type = filter.type, .subtype = filter.subtype},
+          .max_chunks = 0,
+          .allow_partial = filter.allow_partial};
+}
+
+GetChunksInput GetInputOf(const std::string& bucket, const std::vector<ChunkInfo>& chunks) {
+  GetChunksInput input{.request = {}, .bucket = bucket, .keys = {}};
+  for (const ChunkInfo& chunk : chunks) {
+    input.keys.push_back(ToString(chunk.key));
+    if (chunk.value_bytes > 0) input.listed_crcs.push_back(chunk.value_crc);
+  }
+  return input;
+}
+
+PutChunkInput PutInputOf(const std::string& bucket, const ChunkKey& key, Bytes value) {
+  PutChunkInput input;
+  input.bucket = bucket;
+  input.key = ToString(key);
+  input.value_crc = Crc32c(value);
+  input.computed_crc = input.value_crc;
+  input.value = Rope(std::move(value));
+  return input;
+}
+
+ChunkOwners OwnersSeenBy(const Node& node, Instant now) {
+  return {ViewOf(node, now, 0), node.self()};
+}
+
+}  // namespace carillon

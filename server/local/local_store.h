@@ -1,0 +1,38 @@
+#pragma once
+
+#include "feed/bucket_store.h"
+#include "server/local/chunk_owners.h"
+
+namespace carillon {
+
+class NodeLoop;
+
+// The cluster's buckets through this node: its clients' calls, without a client. When the node
+// stops, every call fails with UNAVAILABLE.
+class LocalStore final : public BucketStore {
+ public:
+  // `node` and `clock` outlive it.
+  LocalStore(NodeLoop* node, const Clock* clock) : node_(node), clock_(clock) {}
+
+  // What this node sees of the ring now. Cost: O(members).
+  ChunkOwners Owners() const;
+
+  const Clock& clock() const override { return *clock_; }
+  std::optional<BucketProperties> FindBucket(const std::string& name) const override;
+  bool IsUpgraded() const override;
+  IsOwner Ownership() const override;
+  StatusOr<SecondsAnswer> ListSeconds(const std::string& bucket, const EpochRange& range,
+                                      const ListFilter& filter) override;
+  StatusOr<HoursAnswer> ListHours(const std::string& bucket, const EpochRange& range) override;
+  StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& cursor) override;
+  std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
+                                         const std::vector<ChunkInfo>& chunks) override;
+  Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) override;
+  Status CommitSecond(Commit commit) override;
+
+ private:
+  NodeLoop* const node_;
+  const Clock* const clock_;
+};
+
+}  // namespace carillon
