@@ -6,12 +6,12 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "base/system_buckets.h"
 
 // A consumer group has each chunk of a bucket once: its members share them as batches.
 namespace carillon {
 
-// The bucket with the definitions, in second 0, and with what groups have had, window by window.
-inline constexpr char kGroupsBucket[] = "groups";
+// kGroupsBucket has the definitions, in second 0, and what groups have had, window by window.
 // Chunks there: their type; the subtype is the group's name.
 inline constexpr char kGroupType[] = "group";
 inline constexpr char kGroupRangeType[] = "range";

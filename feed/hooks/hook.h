@@ -6,12 +6,12 @@
 
 #include "base/chunk_key.h"
 #include "base/status.h"
+#include "base/system_buckets.h"
 
 // A hook hands each second of a bucket to a program that listens beside the node.
 namespace carillon {
 
-// The bucket with the definitions, in second 0, and with what hooks have had, hour by hour.
-inline constexpr char kHooksBucket[] = "hooks";
+// kHooksBucket has the definitions, in second 0, and what hooks have had, hour by hour.
 // Chunks there: their type; the subtype is the hook's name.
 inline constexpr char kHookType[] = "hook";
 inline constexpr char kReplayType[] = "replay";

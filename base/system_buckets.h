@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/bucket.h"
+
+// The buckets in which the cluster keeps its own data. Their names are reserved, but earlier
+// versions let users take them: a bucket with such a name and another ttl is a user's. Pure.
+namespace carillon {
+
+// kViewsBucket is in query/view.h, and kDictionaryBucket in base/chunk/dictionary.h.
+inline constexpr char kHooksBucket[] = "hooks";
+inline constexpr char kGroupsBucket[] = "groups";
+inline constexpr char kJobsBucket[] = "jobs";
+// "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
+inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
+
+// Whether second 0 of the bucket has documents on which nodes act. Such a bucket has no ttl.
+constexpr bool HasDefinitions(std::string_view bucket) {
+  return bucket == "views" || bucket == kHooksBucket || bucket == kGroupsBucket ||
+         bucket == kJobsBucket;
+}
+
+// Whether the name is reserved.
+constexpr bool IsSystemBucket(std::string_view name) {
+  return HasDefinitions(name) || name == "dictionaries" || name.starts_with(kClaimsBucketPrefix);
+}
+
+// Whether the system would create the bucket `name` with this ttl.
+inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
+  if (HasDefinitions(name)) return ttl_seconds == 0;
+  if (name == "dictionaries") return ttl_seconds == 0 || ttl_seconds == kMaxTtlSeconds;
+  return name == fmt::format("{}{}s", kClaimsBucketPrefix, ttl_seconds);
+}
+
+// Whether an existing bucket is the system's, as far as its properties show.
+inline bool IsSystemBucket(std::string_view name, const BucketProperties& properties) {
+  return IsSystemTtl(name, properties.ttl_seconds);
+}
+
+}  // namespace carillon
