@@ -1,6 +1,6 @@
 #include "base/bucket.h"
 
-#include "base/chunk_key.h"
+#include "base/duration_text.h"
 
 namespace carillon {
 
@@ -43,22 +43,11 @@ Status Validate(const BucketProperties& properties) {
 }
 
 StatusOr<std::uint64_t> ParseTtl(std::string_view text) {
-  constexpr std::string_view kUnits = "smhdw";
-  constexpr std::uint64_t kUnitSeconds[] = {1, 60, 3600, 86400, 7 * 86400};
   if (text == "forever") return 0;
-  std::uint64_t unit = 1;
-  std::string_view digits = text;
-  const std::size_t named = text.empty() ? std::string_view::npos : kUnits.find(text.back());
-  if (named != std::string_view::npos) {
-    unit = kUnitSeconds[named];
-    digits.remove_suffix(1);
-    if (digits.ends_with(' ')) digits.remove_suffix(1);
-  }
-  const auto count = ParseDecimal("ttl", digits, kMaxTtlSeconds / unit);
-  if (count.ok() && *count > 0) return *count * unit;
+  const StatusOr<std::uint64_t> seconds = ParseDurationIn(text, std::chrono::seconds(1));
+  if (seconds.ok() && *seconds > 0 && *seconds <= kMaxTtlSeconds) return seconds;
   return InvalidArgument(
-      "ttl '{}': want a whole number with its unit (s, m, h, d, w), up to {}, as in 8d or 36h; or "
-      "forever",
+      "ttl '{}': want whole seconds up to {}, as in 8d or 1d12h (units s m h d w); or forever",
       text, FormatTtl(kMaxTtlSeconds));
 }
 

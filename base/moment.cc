@@ -1,54 +1,14 @@
 #include "base/moment.h"
 
 #include <algorithm>
-#include <charconv>
-#include <limits>
 #include <optional>
 #include <utility>
 
+#include "base/duration_text.h"
 #include "base/event_time.h"
 
 namespace carillon {
 namespace {
-
-// Far more than lies between 1970 and any epoch, and room to add to it.
-constexpr std::int64_t kLongestSpanUs = std::numeric_limits<std::int64_t>::max() / 4;
-
-std::optional<std::int64_t> UnitUs(char unit) {
-  switch (unit) {
-    case 's':
-      return kSecondUs;
-    case 'm':
-      return 60 * kSecondUs;
-    case 'h':
-      return 3600 * kSecondUs;
-    case 'd':
-      return kDayUs;
-    case 'w':
-      return 7 * kDayUs;
-    default:
-      return std::nullopt;
-  }
-}
-
-// "5m", "1h30m".
-std::optional<std::int64_t> SpanUs(std::string_view text) {
-  if (text.empty()) return std::nullopt;
-  std::int64_t span = 0;
-  while (!text.empty()) {
-    std::uint64_t count = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-    if (error != std::errc() || text.empty()) return std::nullopt;
-    const std::optional<std::int64_t> unit = UnitUs(text.front());
-    if (!unit.has_value()) return std::nullopt;
-    text.remove_prefix(1);
-    const auto most = static_cast<std::uint64_t>(kLongestSpanUs / *unit);
-    span += static_cast<std::int64_t>(std::min(count, most)) * *unit;
-    span = std::min(span, kLongestSpanUs);
-  }
-  return span;
-}
 
 std::optional<std::int64_t> NumberUs(std::string_view text) {
   if (text.find_first_not_of("0123456789.") != std::string_view::npos) return std::nullopt;
@@ -75,7 +35,7 @@ std::optional<std::int64_t> MomentUs(std::string_view text, std::int64_t now) {
   const bool back = text.starts_with('-');
   if (from_now && !ahead && !back) return std::nullopt;
   if (ahead || back) text.remove_prefix(1);
-  if (const auto span = SpanUs(text)) return ahead ? now + *span : now - *span;
+  if (const auto span = ParseDuration(text, {})) return now + (ahead ? *span : -*span).count();
   if (ahead || back) return std::nullopt;
   if (const auto number = NumberUs(text)) return number;
   if (const auto clock = TimeOfClock(text)) return midnight + *clock;

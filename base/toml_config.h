@@ -16,6 +16,7 @@
 #include <toml++/toml.h>
 
 #include "base/byte_size.h"
+#include "base/duration_text.h"
 #include "base/status.h"
 #include "base/text_mark.h"
 
@@ -134,6 +135,11 @@ struct TomlConfig<Config>::Assign {
       const StatusOr<std::uint64_t> bytes = ParseByteSize(*text);
       if (!bytes.ok()) return Annotate(bytes.status(), key.name);
       got = static_cast<std::int64_t>(*bytes / unit);
+    }
+    if (const auto time_unit = TimeUnitOfKey(key.name); time_unit && text) {
+      const StatusOr<std::uint64_t> count = ParseDurationIn(*text, *time_unit);
+      if (!count.ok()) return Annotate(count.status(), key.name);
+      got = static_cast<std::int64_t>(*count);
     }
     if (!got)
       return Wrong(unit > 1 ? "a whole number, or a text such as '64MiB'" : "a whole number");

@@ -87,7 +87,8 @@ Status ReadAgentKey(std::string_view key, const toml::node& value, AgentConfig* 
   if (key == kHost) {
     agent->host.every_seconds = 10;
     return ReadTable(kHost, value,
-                     {{"every_seconds", WholeOf(&agent->host.every_seconds, 1, kMostEverySeconds)},
+                     {{"every_seconds", WholeOf(&agent->host.every_seconds, 1, kMostEverySeconds,
+                                                std::chrono::seconds(1))},
                       {"tenant", TextOf(&agent->host.tenant)},
                       {"stream", TextOf(&agent->host.stream)},
                       {"name", TextOf(&agent->host_name)}});

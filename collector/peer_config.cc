@@ -69,7 +69,8 @@ Status ReadPeerKey(std::string_view key, const toml::node& value, PeerConfig* pe
                     {"key_file", TextOf(&replica->key_file)},
                     {"ca_file", TextOf(&replica->ca_file)},
                     {"max_mib", WholeOf(&replica->max_mib, 64, std::int64_t{1} << 24)},
-                    {"alone_after_ms", WholeOf(&replica->alone_after_ms, 100, 600'000)}});
+                    {"alone_after_ms", WholeOf(&replica->alone_after_ms, 100, 600'000,
+                                               std::chrono::milliseconds(1))}});
 }
 
 std::string_view AddressOf(std::string_view url) {

@@ -8,6 +8,7 @@
 #include <toml++/toml.h>
 
 #include "base/bucket.h"
+#include "base/duration_text.h"
 #include "base/text_mark.h"
 #include "collector/dialects/json_document.h"
 #include "collector/dialects/json_text.h"
@@ -81,6 +82,16 @@ auto Whole(Number* out, std::int64_t most = std::int64_t{1} << 40) {
     }
     *out = static_cast<Number>(*number);
     return OkStatus();
+  };
+}
+
+// Seconds, or a duration such as "7d".
+auto TimeSpan(std::int64_t* out, std::int64_t most) {
+  return [out, most](const toml::node& node) -> Status {
+    const auto text = node.value_exact<std::string>();
+    if (!text) return Whole(out, most)(node);
+    ASSIGN_OR_RETURN(const std::uint64_t seconds, ParseDurationIn(*text, std::chrono::seconds(1)));
+    return Whole(out, most)(toml::value(static_cast<std::int64_t>(seconds)));
   };
 }
 
@@ -366,8 +377,8 @@ StatusOr<Tenant> ReadTenant(std::string_view name, const toml::node& node) {
        {"deduplicate",
         [&](const toml::node& value) { return ReadLifetime(value, &tenant.deduplicate_seconds); }},
        {"ack", [&](const toml::node& value) { return ReadAck(value, &tenant.ack); }},
-       {"max_age_seconds", Whole(&tenant.max_age_seconds, kMostAge)},
-       {"max_ahead_seconds", Whole(&tenant.max_ahead_seconds, 86'400)}}));
+       {"max_age_seconds", TimeSpan(&tenant.max_age_seconds, kMostAge)},
+       {"max_ahead_seconds", TimeSpan(&tenant.max_ahead_seconds, 86'400)}}));
   // Beside `enrich`, in whatever order they stand.
   tenant.enrich.parse_user_agent = parse_user_agent;
   tenant.enrich.user_agent_fields = std::move(fields);

@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/byte_size.h"
+#include "base/duration_text.h"
 #include "tools/carillon/output/typing_advice.h"
 
 namespace carillon {
@@ -68,13 +69,13 @@ CommandNode DescribeApp(const CLI::App& app, const ValuesOf& values) {
   return node;
 }
 
-// Has CLI11 read the number that "100k" stands for.
-void ReadAsSize(CLI::Option* option) {
+// Has CLI11 read the number that a text such as "100k" stands for.
+void ReadAs(CLI::Option* option, std::function<StatusOr<std::uint64_t>(std::string_view)> parse) {
   option->transform(CLI::Validator(
-      [](std::string& text) {
-        const StatusOr<std::uint64_t> bytes = ParseByteSize(text);
-        if (!bytes.ok()) return std::string(Message(bytes.status()));
-        text = std::to_string(*bytes);
+      [parse = std::move(parse)](std::string& text) {
+        const StatusOr<std::uint64_t> number = parse(text);
+        if (!number.ok()) return std::string(Message(number.status()));
+        text = std::to_string(*number);
         return std::string();
       },
       ""));
@@ -123,14 +124,20 @@ void Command::Value(const std::string& names, std::optional<std::uint64_t>* to,
 void Command::Size(const std::string& names, std::uint64_t* to, const std::string& help) {
   CLI::Option* option = AddValue(app_, names, to, help);
   option->capture_default_str();
-  ReadAsSize(option);
+  ReadAs(option, ParseByteSize);
 }
 
 void Command::Size(const std::string& names, std::optional<std::uint64_t>* to,
                    const std::string& help) {
   CLI::Option* option = AddValue(app_, names, to, help);
   option->type_name("N");
-  ReadAsSize(option);
+  ReadAs(option, ParseByteSize);
+}
+
+void Command::TimeSpan(const std::string& names, std::uint64_t* to, const std::string& help,
+                       std::chrono::seconds unit) {
+  ReadAs(AddValue(app_, names, to, help)->capture_default_str(),
+         [unit](std::string_view text) { return ParseDurationIn(text, unit); });
 }
 
 void Command::Values(const std::string& names, std::vector<std::string>* to,

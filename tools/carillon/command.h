@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -58,6 +59,9 @@ class Command {
   // Bytes: "8000", "100k", "8MiB" (ParseByteSize).
   void Size(const std::string& names, std::uint64_t* to, const std::string& help);
   void Size(const std::string& names, std::optional<std::uint64_t>* to, const std::string& help);
+  // A whole number of `unit`s: "90", "1m30s" (ParseDurationIn).
+  void TimeSpan(const std::string& names, std::uint64_t* to, const std::string& help,
+                std::chrono::seconds unit = std::chrono::seconds(1));
   // May be given again and again.
   void Values(const std::string& names, std::vector<std::string>* to, const std::string& help);
   void Flag(const std::string& names, bool* to, const std::string& help);

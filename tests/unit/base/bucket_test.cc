@@ -44,10 +44,12 @@ TEST(TtlTest, ParsesEveryUnit) {
   EXPECT_EQ(*ParseTtl("2w"), 1209600u);
   EXPECT_EQ(*ParseTtl("30 d"), 2592000u);
   EXPECT_EQ(*ParseTtl("45"), 45u);
+  EXPECT_EQ(*ParseTtl("1d12h"), 129600u);
+  EXPECT_EQ(*ParseTtl("1.5h"), 5400u);
 }
 
 TEST(TtlTest, RefusesWhatIsNoDuration) {
-  for (const char* bad : {"", "d", "0", "0d", "-1d", "1.5h", "1y", "8dd", " 8d", "8  d", "01d",
+  for (const char* bad : {"", "d", "0", "0d", "-1d", "1.5s", "1y", "8dd", " 8d", "8  d", "1d12",
                           "36601d", "99999999999999999999", "Forever", "213504000000000d"}) {
     EXPECT_EQ(ParseTtl(bad).status().code(), StatusCode::kInvalidArgument) << bad;
   }

@@ -58,7 +58,7 @@ TEST(MomentTest, WhatLiesBefore1970Is1970) {
 
 TEST(MomentTest, RefusesEverythingElse) {
   for (const char* text : {"", "-", "-5", "-m", "-5x", "+5m", "now5m", "now+", "1e9", "--5m", "12x",
-                           "-5.5m", "tomorrow", "25:00", "2015-02-29", "2015-04-07 13:57 IST"}) {
+                           "-5.5.5m", "tomorrow", "25:00", "2015-02-29", "2015-04-07 13:57 IST"}) {
     const auto moment = ParseMoment("from", text, Epoch{kNow});
     EXPECT_EQ(moment.status().code(), StatusCode::kInvalidArgument) << text;
   }

@@ -1,9 +1,7 @@
 #include "tools/carillon/input/time_argument.h"
 
-#include <charconv>
-#include <optional>
-
 #include "base/ascii.h"
+#include "base/duration_text.h"
 #include "base/moment.h"
 #include "tools/carillon/input/time_text.h"
 
@@ -11,22 +9,7 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kDefaultRangeSeconds = 5 * 60;
-constexpr double kMaxSecondsArgument = 366.0 * 86400;
-
-std::optional<std::uint64_t> UnitSeconds(char unit) {
-  switch (unit) {
-    case 's':
-      return 1;
-    case 'm':
-      return 60;
-    case 'h':
-      return 3600;
-    case 'd':
-      return 86400;
-    default:
-      return std::nullopt;
-  }
-}
+constexpr std::chrono::days kMaxSecondsArgument(366);
 
 }  // namespace
 
@@ -64,21 +47,12 @@ std::vector<std::string> JoinDashedValues(const std::vector<std::string>& argume
 }
 
 StatusOr<double> ParseSecondsArgument(std::string_view option, std::string_view text) {
-  std::string_view digits = text;
-  double unit = 1;
-  if (!digits.empty() && UnitSeconds(digits.back()).has_value()) {
-    unit = static_cast<double>(*UnitSeconds(digits.back()));
-    digits.remove_suffix(1);
+  const auto duration = ParseDuration(text, std::chrono::seconds(1));
+  if (!duration || duration->count() == 0 || *duration > kMaxSecondsArgument) {
+    return InvalidArgument("{} '{}': want a duration above zero, up to a year (30, 0.5, 1m30s)",
+                           option, text);
   }
-  double value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value,
-                                            std::chars_format::fixed);
-  const bool whole = error == std::errc{} && end == digits.data() + digits.size();
-  if (!whole || !(value > 0) || value * unit > kMaxSecondsArgument) {
-    return InvalidArgument("{} '{}' is no number of seconds above zero (30, 0.5, 5m)", option,
-                           text);
-  }
-  return value * unit;
+  return std::chrono::duration<double>(*duration).count();
 }
 
 }  // namespace carillon

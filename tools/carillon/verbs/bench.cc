@@ -142,7 +142,7 @@ void AddBench(CommandParser* parser, Session* session) {
   auto options = std::make_shared<Options>();
   Command verb = parser->root().AddVerb(kBenchText);
   verb.Value("--dir", &options->directory, "temporary data goes here: the disk to measure");
-  verb.Value("--seconds", &options->seconds, "of each measurement");
+  verb.TimeSpan("--seconds", &options->seconds, "of each measurement");
   verb.Choice("--only", &options->only,
               {"all", "machine", "log", "rpc", "events", "many", "echo-server"},
               "a part of it. many: a node with --chunks small chunks (not in all); echo-server:\n"

@@ -141,7 +141,7 @@ void AddWorkload(Command* bench, Session* session, const Text& text) {
   verb.Choice("--sync", &options->sync, {"always", "interval", "os"}, "of the bucket");
   verb.Value("--connections", &to->at_once, "operations at once, in each process");
   verb.Value("--processes", &to->processes, "processes that make the load");
-  verb.Value("--seconds,--duration", &options->seconds, "how long");
+  verb.TimeSpan("--seconds,--duration", &options->seconds, "how long");
   verb.Value("--rate", &options->per_second,
              "operations due a second, in all (as fast as it goes)");
   verb.Value("--runs", &to->runs, "measure so often; the median counts");
@@ -152,7 +152,7 @@ void AddWorkload(Command* bench, Session* session, const Text& text) {
   verb.Value("--dir", &to->directory, "the disk for --local, and to calibrate by");
   if (name != "put" && name != "get") verb.Value("--chunks", &to->load.chunks, "of a second");
   if (name == "range" || name == "mixed") {
-    verb.Value("--range-seconds", &to->load.range_seconds, "seconds of a range");
+    verb.TimeSpan("--range-seconds", &to->load.range_seconds, "seconds of a range");
   }
   if (name == "get") verb.Value("--keys", &to->load.keys, "stored before, to choose from");
   if (name == "mixed") verb.Value("--readers", &to->readers, "ranges read at once");

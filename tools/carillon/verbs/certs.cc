@@ -213,8 +213,9 @@ void AddCerts(CommandParser* parser, Session* session) {
   };
   const auto add_owner = [&](Command* verb) {
     verb->Positional("NAME", &options->name, "name of the node or user");
-    verb->Value("--days", &options->days,
-                fmt::format("days until the certificate expires ({})", kDays));
+    verb->TimeSpan("--days", &options->days,
+                   fmt::format("days until the certificate expires ({})", kDays),
+                   std::chrono::days(1));
     verb->Flag("--again", &options->again, "replace an existing certificate");
   };
   add({"init", "", "Create a cluster's certificate authority and an admin certificate",

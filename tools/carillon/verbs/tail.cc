@@ -151,7 +151,7 @@ void AddTail(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kTailText);
   verb.Value("--from", &options->range.from, "first second (now)");
   AddFilter(&verb, &options->range);
-  verb.Value("--look-back", &options->look_back, "seconds to look for late chunks");
+  verb.TimeSpan("--look-back", &options->look_back, "seconds to look for late chunks");
   verb.Value("--for", &options->run_for, "end after so many seconds");
   verb.Value("--where", &options->where, kWhereHelp);
   verb.Flag("--with-second", &options->with_second, kWithSecondHelp);

@@ -35,6 +35,8 @@ TEST(TimeArgumentTest, ReadsDurations) {
   EXPECT_EQ(ParseSecondsArgument("--for", "30").value(), 30);
   EXPECT_EQ(ParseSecondsArgument("--for", "0.5").value(), 0.5);
   EXPECT_EQ(ParseSecondsArgument("--for", "5m").value(), 300);
+  EXPECT_EQ(ParseSecondsArgument("--every", "1m30s").value(), 90);
+  EXPECT_EQ(ParseSecondsArgument("--for", "1w").value(), 604800);
 }
 
 TEST(TimeArgumentTest, RefusesDurationsThatAreNone) {

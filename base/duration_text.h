@@ -1,0 +1,31 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/status.h"
+
+// The one grammar of durations in flags, configuration keys, and routes. Pure.
+//
+// A duration is a sum of terms: "90s", "1h30m", "1.5d", "1w 2d", "30 d". The units are ms, s, m, h,
+// d, and w. A number without a unit must stand alone, and its unit is that of the flag or key.
+namespace carillon {
+
+// Far more than lies between 1970 and any epoch, with room to add to it.
+inline constexpr std::chrono::microseconds kLongestDuration = std::chrono::microseconds::max() / 4;
+
+// `plain_unit`: of a number without a unit; zero if a unit is required. A longer duration than
+// kLongestDuration is returned as that. nullopt: `text` is not a duration.
+std::optional<std::chrono::microseconds> ParseDuration(std::string_view text,
+                                                       std::chrono::microseconds plain_unit);
+
+// For a setting that counts `unit`s: "2m" is 120 if `unit` is a second, and so is "120".
+// INVALID_ARGUMENT: `text` is not a duration, or not a whole number of units.
+StatusOr<std::uint64_t> ParseDurationIn(std::string_view text, std::chrono::microseconds unit);
+
+// The unit that the name of a key ends in: a second for "idle_seconds". nullopt: it names none.
+std::optional<std::chrono::microseconds> TimeUnitOfKey(std::string_view name);
+
+}  // namespace carillon
