@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bucket_changes.h"
 #include "base/chunk_info.h"
 #include "base/epoch_set.h"
 #include "base/hash.h"
@@ -29,6 +30,11 @@ struct SecondsAnswer {
   // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
   std::vector<std::string> idle_dcs = {};
 };
+
+// SecondsAnswer::removed has the order of the seconds, so this finds the keys of each in one pass.
+inline bool IsOfSecond(const ChunkKey& key, const Second& second) {
+  return key.epoch == second.epoch && key.dc == second.dc;
+}
 
 // By hours since 1970. An hour in which nothing is stored has no token.
 //
@@ -65,6 +71,7 @@ struct ChangesAnswer {
   // The cluster's upgrade is not finished, so only this node's log was read, and there are no
   // tokens.
   bool is_local = false;
+  AddedChunks added = {};  // as of BucketChanges; only if the request names a bucket
 };
 
 }  // namespace carillon

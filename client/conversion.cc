@@ -141,6 +141,7 @@ v1::ListSecondsRequest ToMessage(const ListQuery& query) {
   message.set_to(query.range.limit.value());
   Fill(query.filter, message.mutable_filter());
   message.set_max_chunks(query.max_chunks);
+  message.set_omit_chunks(query.omit_chunks);
   message.set_allow_partial(query.allow_partial);
   return message;
 }
@@ -179,6 +180,11 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
     for (const v1::ChunkInfo& chunk : listed.chunks()) {
       ASSIGN_OR_RETURN(ChunkInfo info, FromMessage(chunk));
       second.chunks.push_back(std::move(info));
+    }
+    for (const std::string& text : listed.removed()) {
+      auto key = ParseChunkKey(text);
+      if (!key.ok()) return Internal("the node listed a malformed key: {}", Message(key.status()));
+      page.removed.push_back(*std::move(key));
     }
     page.seconds.push_back(std::move(second));
   }

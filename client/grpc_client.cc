@@ -12,6 +12,7 @@
 #include "base/process_tuning.h"
 #include "client/chunk_feed.h"
 #include "client/conversion.h"
+#include "client/feed_calls.h"
 #include "client/group_call.h"
 #include "client/grpc_range_stream.h"
 #include "client/messages.h"
@@ -40,6 +41,19 @@ StatusOr<SqlAnswer> Client::Query(const SqlQuestion& /*question*/,
 
 StatusOr<BatchAnswer> Client::TakeBatches(const BatchOrder& /*order*/) {
   return Unimplemented("this client is no member of groups");
+}
+
+StatusOr<HoursPage> Client::ListHours(const std::string& /*bucket*/, const EpochRange& /*range*/) {
+  return Unimplemented("this client lists no hours");
+}
+
+StatusOr<BucketChanges> Client::ListChanges(const std::string& /*bucket*/,
+                                            const std::string& /*cursor*/) {
+  return Unimplemented("this client lists no changes");
+}
+
+StatusOr<Uuid> Client::GetClusterId() {
+  return Unimplemented("this client has no cluster");
 }
 
 namespace {
@@ -229,6 +243,19 @@ StatusOr<SecondsPage> GrpcClient::ListSeconds(const ListQuery& query) {
                    Invoke<v1::ListSecondsResponse>(
                        &calls_, "/carillon.v1.EventsService/ListSeconds", ToMessage(query)));
   return FromMessage(response);
+}
+
+StatusOr<HoursPage> GrpcClient::ListHours(const std::string& bucket, const EpochRange& range) {
+  return CallListHours(&calls_, bucket, range);
+}
+
+StatusOr<BucketChanges> GrpcClient::ListChanges(const std::string& bucket,
+                                                const std::string& cursor) {
+  return CallListChanges(&calls_, bucket, cursor);
+}
+
+StatusOr<Uuid> GrpcClient::GetClusterId() {
+  return CallGetClusterId(&calls_);
 }
 
 // One quick call to the first home; a miss, a failure, or a node that is slow is looked into by

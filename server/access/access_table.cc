@@ -21,6 +21,10 @@ constexpr AccessRule kCalls[] = {
     {"GetChunks", Need::kRead},
     {"ReadRange", Need::kRead},
 
+    // FeedService
+    {"ListHours", Need::kRead},
+    {"ListChanges", Need::kRead},
+
     {"Query", Need::kReadSome},
     {"TakeBatches", Need::kReadSome},
 
@@ -73,6 +77,8 @@ constexpr AccessRule kRoutes[] = {
     {"web", Need::kLogin},
     {"events", Need::kRead},
     {"seconds", Need::kReadOrWrite},
+    {"hours", Need::kRead},
+    {"changes", Need::kRead},
     {"commit", Need::kWrite},
     {"get_chunk", Need::kRead},
     {"put_chunk", Need::kWrite},

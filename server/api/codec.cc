@@ -106,14 +106,19 @@ void ToProto(const ChunkInfo& info, v1::ChunkInfo* message) {
   message->set_value_crc32c(info.value_crc);
 }
 
-void ToProto(const SecondsAnswer& answer, v1::ListSecondsResponse* message) {
+void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsResponse* message) {
+  auto removed = answer.removed.begin();
   for (const Second& second : answer.seconds) {
     v1::Second* one = message->add_seconds();
     one->set_epoch(second.epoch.value());
     one->set_dc(second.dc);
     one->set_complete(second.complete);
     one->set_revision(second.revision);
+    if (omit_chunks) continue;
     for (const ChunkInfo& chunk : second.chunks) ToProto(chunk, one->add_chunks());
+    for (; removed != answer.removed.end() && IsOfSecond(*removed, second); ++removed) {
+      one->add_removed(ToString(*removed));
+    }
   }
   if (answer.next_from) message->set_next_from(answer.next_from->value());
   message->set_partial(answer.partial);

@@ -20,7 +20,7 @@ StatusOr<ClaimOrder> FromProto(const v1::ClaimRequest& request);
 StatusOr<BucketChange> FromProto(const v1::BucketProperties& properties);
 
 void ToProto(const ChunkInfo& info, v1::ChunkInfo* message);
-void ToProto(const SecondsAnswer& answer, v1::ListSecondsResponse* message);
+void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsResponse* message);
 void ToProto(const ClaimsAnswer& answer, v1::ClaimResponse* message);
 void ToProto(const std::string& name, const BucketProperties& properties, v1::Bucket* message);
 void ToProto(const WriteCost& cost, v1::Cost* message);

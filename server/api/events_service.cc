@@ -152,9 +152,9 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
                          .allow_partial = request->allow_partial()};
   node_->Ask(
       id, std::move(input),
-      [call, response](const Answer& answer) {
+      [call, request, response](const Answer& answer) {
         if (const auto* seconds = std::get_if<SecondsAnswer>(&answer.value)) {
-          ToProto(*seconds, response);
+          ToProto(*seconds, request->omit_chunks(), response);
           response->set_state_version(answer.version.value());
         }
         call.Finish(answer.status);

@@ -11,6 +11,7 @@
 #include "server/api/acceptor.h"
 #include "server/api/cluster_service.h"
 #include "server/api/events_service.h"
+#include "server/api/feed_grpc.h"
 #include "server/api/group_grpc.h"
 #include "server/api/query_grpc.h"
 #include "server/api/user_service.h"
@@ -43,6 +44,7 @@ class AcceptingServer final : public GrpcServer {
       : acceptor_(std::move(acceptor)),
         door_(door),
         events_(core->node(), core->metrics(), core->gate()),
+        feed_(core->node(), core->metrics(), core->gate()),
         cluster_(core->node(), core->metrics(), core->gate(), members),
         users_(core->node(), core->metrics(), core->gate()),
         peers_(peers) {
@@ -70,6 +72,7 @@ class AcceptingServer final : public GrpcServer {
       builder.AddChannelArgument(argument.name, argument.value);
     }
     builder.RegisterService(&events_);
+    builder.RegisterService(&feed_);
     builder.RegisterService(&cluster_);
     builder.RegisterService(&users_);
     if (queries_) builder.RegisterService(&*queries_);
@@ -132,6 +135,7 @@ class AcceptingServer final : public GrpcServer {
   const std::unique_ptr<Acceptor> acceptor_;
   const TlsDoor door_;
   EventsService events_;
+  FeedGrpc feed_;
   ClusterService cluster_;
   UserService users_;
   std::optional<QueryGrpc> queries_;

@@ -8,6 +8,7 @@
 #include "server/http/chunks_route.h"
 #include "server/http/cluster_route.h"
 #include "server/http/events_route.h"
+#include "server/http/feed_route.h"
 #include "server/http/members_route.h"
 #include "server/http/node_route.h"
 #include "server/http/problem_json.h"
@@ -86,6 +87,8 @@ std::vector<HttpRoute> NodeRoutes() {
       {"GET", "/", "index", 0, HandleIndex},
       {"GET", "/v1/events", "events", 0, HandleEvents},
       {"GET", "/v1/seconds", "seconds", 0, HandleListSeconds},
+      {"GET", "/v1/hours", "hours", 0, HandleListHours},
+      {"GET", "/v1/changes", "changes", 0, HandleListChanges},
       {"POST", "/v1/seconds/", "commit", kMaxCommitBodyBytes, HandleCommit},
       {"GET", "/v1/chunks/", "get_chunk", 0, HandleGetChunk, RouteKind::kChange,
        RouteObject::kChunkOfPath},

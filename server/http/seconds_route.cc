@@ -1,6 +1,7 @@
 #include "server/http/seconds_route.h"
 
 #include <limits>
+#include <span>
 
 #include "server/http/commit_json.h"
 #include "server/http/json_text.h"
@@ -11,7 +12,8 @@
 namespace carillon {
 namespace {
 
-void AppendSecond(const Second& second, bool with_keys, std::string* out) {
+void AppendSecond(const Second& second, std::span<const ChunkKey> removed, bool with_keys,
+                  std::string* out) {
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
   std::uint64_t raw_bytes = 0;
@@ -30,6 +32,11 @@ void AppendSecond(const Second& second, bool with_keys, std::string* out) {
     for (const ChunkInfo& chunk : second.chunks) {
       if (&chunk != &second.chunks.front()) out->push_back(',');
       AppendJsonString(ToString(chunk.key), out);
+    }
+    out->append(R"(],"removed":[)");
+    for (const ChunkKey& key : removed) {
+      if (&key != &removed.front()) out->push_back(',');
+      AppendJsonString(ToString(key), out);
     }
     out->push_back(']');
   }
@@ -54,9 +61,12 @@ StatusOr<ListSecondsRequest> ParseListSeconds(std::string_view query, std::uint6
 
 std::string SecondsJson(const SecondsAnswer& answer, bool with_keys) {
   std::string out = R"({"seconds":[)";
+  auto removed = answer.removed.begin();
   for (const Second& second : answer.seconds) {
+    const auto first = removed;
+    while (removed != answer.removed.end() && IsOfSecond(*removed, second)) ++removed;
     if (&second != &answer.seconds.front()) out.push_back(',');
-    AppendSecond(second, with_keys, &out);
+    AppendSecond(second, {first, removed}, with_keys, &out);
   }
   out.append(R"(],"next_from":)");
   out.append(answer.next_from ? fmt::format("{}", *answer.next_from) : "null");

@@ -93,6 +93,9 @@ void ChangesCoordinator::Add(const NodeId& member, const ChangesReply& reply) {
   answer_.cursor[member] = reply.position;
   answer_.has_gap = answer_.has_gap || reply.has_gap;
   for (const auto& [bucket, epochs] : reply.changed) answer_.changed[bucket].Add(epochs);
+  for (const auto& [epoch, hashes] : reply.added) {
+    answer_.added[epoch].insert(hashes.begin(), hashes.end());
+  }
 }
 
 void ChangesCoordinator::Handle(PeerReplied replied, Outbox* out) {

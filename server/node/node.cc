@@ -309,7 +309,7 @@ void Node::Handle(Completion completion) {
   const OperationId operation = completion.operation;
   const auto owner = operations_.End(operation, scene_.time.now);
   if (!owner) return;
-  if constexpr (std::is_same_v<Completion, WriteDone>) changes_.End(operation);
+  if constexpr (std::is_same_v<Completion, WriteDone>) changes_.End(completion);
   if constexpr (requires { LookForLosses(&completion); }) LookForLosses(&completion);
   if constexpr (std::is_same_v<Completion, DigestsDone>) {
     const auto pull = pulls_.find(owner->request);

@@ -106,7 +106,7 @@ OperationId Outbox::Write(MemberIndex member, const ReplicaWrite& write) {
     }
     const auto* lines = std::get_if<ReplicaCommit>(&write);
     if (lines != nullptr && !lines->commit.chunks.empty()) {
-      scene_->changes->Begin(operation, lines->commit.bucket, lines->commit.epoch);
+      scene_->changes->Begin(operation, *lines);
     }
     std::visit([&](const auto& one) { Do(LocalOf(operation, one)); }, write);
     return operation;

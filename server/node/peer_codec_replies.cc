@@ -211,6 +211,12 @@ void Put(Bytes* out, const ChangesReply& value) {
       PutVarint(out, range.limit.value() - range.first.value());
     }
   }
+  PutVarint(out, value.added.size());
+  for (const auto& [epoch, hashes] : value.added) {
+    PutVarint(out, epoch.value());
+    PutVarint(out, hashes.size());
+    for (const std::uint64_t hash : hashes) PutFixed(out, hash);
+  }
 }
 
 void Put(Bytes* out, const HoursReply& value) {
@@ -364,6 +370,12 @@ void Take(FieldReader* reader, ChangesReply* value) {
     for (std::uint64_t more = reader->Number(kMaxPeerLines); more > 0 && reader->ok(); --more) {
       const std::uint64_t first = reader->Number(kMaxEpoch);
       epochs.Add(EpochsFrom(first, first + reader->Number(kMaxEpoch + 1 - first)));
+    }
+  }
+  for (std::uint64_t left = reader->Number(kMaxPeerLines); left > 0 && reader->ok(); --left) {
+    std::set<std::uint64_t>& hashes = value->added[reader->TakeEpoch()];
+    for (std::uint64_t more = reader->Number(kMaxPeerLines); more > 0 && reader->ok(); --more) {
+      hashes.insert(reader->Fixed<std::uint64_t>());
     }
   }
 }

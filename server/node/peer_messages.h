@@ -219,6 +219,7 @@ struct ChangesReply {
   LogPosition position;  // the end of the log
   bool has_gap = false;  // the log does not reach back to the position that was asked for
   std::map<std::string, EpochSet> changed;  // by bucket
+  AddedChunks added = {};                   // only if the request names a bucket
 };
 struct HourLine {
   PartitionId partition;

@@ -138,6 +138,7 @@ inline ChangesReply SampleChanges() {
   ChangesReply reply{.position = {.boot = 77, .sequence = 123'460}, .has_gap = true, .changed = {}};
   reply.changed["events"].Add(EpochsFrom(1'428'415'043, 1'428'415'046));
   reply.changed["events"].Add(EpochsFrom(0, 1));
+  reply.added[Epoch(1'428'415'043)] = {7, 0xffff'ffff'ffff'fff0};
   return reply;
 }
 

@@ -1,0 +1,30 @@
+#pragma once
+
+#include "carillon/v1/feed.grpc.pb.h"
+#include "server/access/access_gate.h"
+#include "server/shell/metrics.h"
+#include "server/shell/node_loop.h"
+
+namespace carillon {
+
+// carillon.v1.FeedService: translates, asks the node, translates back. Threads: gRPC's.
+class FeedGrpc final : public v1::FeedService::CallbackService {
+ public:
+  // All outlive it.
+  FeedGrpc(NodeLoop* node, Metrics* metrics, AccessGate* gate)
+      : node_(node), metrics_(metrics), gate_(gate) {}
+
+  grpc::ServerUnaryReactor* ListHours(grpc::CallbackServerContext* context,
+                                      const v1::ListHoursRequest* request,
+                                      v1::ListHoursResponse* response) override;
+  grpc::ServerUnaryReactor* ListChanges(grpc::CallbackServerContext* context,
+                                        const v1::ListChangesRequest* request,
+                                        v1::ListChangesResponse* response) override;
+
+ private:
+  NodeLoop* const node_;
+  Metrics* const metrics_;
+  AccessGate* const gate_;
+};
+
+}  // namespace carillon
