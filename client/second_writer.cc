@@ -16,10 +16,10 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/removed_chunk.h"
-#include "client/chunk_decoder.h"
 #include "client/commit_ledger.h"
 #include "client/dictionary_store.h"
 #include "client/retry.h"
+#include "client/rewrite_store.h"
 #include "client/second_batcher.h"
 #include "client/writer_seals.h"
 
@@ -93,14 +93,15 @@ class ClientSecondWriter final : public SecondWriter {
   void DropWaiting();
   void SendCommits(std::vector<CommitOrder> orders);
   void SendReady();
-  void HandleCommit(RoundId round, const Status& status);
+  void SendCommit(CommitOrder order);
+  void HandleCommit(CommitOrder order, Status status);
   void Break(const Status& status);
 
   Client* const client_;
   const SecondWriterOptions options_;
   SecondBatcher batcher_;  // the caller's thread only
   std::optional<DictionaryMaker> dictionaries_;
-  ChunkDecoder decoder_;
+  ClientRewriteStore chunks_;
   std::atomic<std::uint64_t> events_{0};
   std::atomic<std::uint64_t> raw_bytes_{0};
   std::atomic<bool> broken_{false};  // failure_ is set
@@ -138,7 +139,7 @@ ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions optio
       batcher_({.max_chunk_bytes = options_.max_chunk_bytes,
                 .max_buffered_bytes = options_.max_buffered_bytes,
                 .max_open_seconds = options_.max_open_seconds}),
-      decoder_(client, options_.bucket),
+      chunks_(client, options_.bucket),
       ledger_({.bucket = options_.bucket, .dc = options_.dc, .cell = options_.cell},
               options_.writer),
       seals_(client, options_.bucket, options_.dc, options_.writer) {
@@ -345,9 +346,9 @@ void ClientSecondWriter::SendPut(Put put) {
 }
 
 void ClientSecondWriter::HandlePut(Put put, const Status& status) {
-  if (status.code() == StatusCode::kAlreadyExists) {
+  if (const KeyConflict conflict = KeyConflictOf(status); conflict != KeyConflict::kNone) {
     // Only a home that was away may still give what was removed.
-    put.was_removed = SaysNumberOfRemoved(status);
+    put.was_removed = conflict == KeyConflict::kRemoved;
     if (put.numbered_by_lines) {
       const std::lock_guard lock(mutex_);
       if (stopping_ || !failure_.ok()) {
@@ -357,6 +358,8 @@ void ClientSecondWriter::HandlePut(Put put, const Status& status) {
       taken_.push_back(std::move(put));
       return work_.notify_one();
     }
+    // An earlier run with this writer's number has delivered it. HandleCommit leaves it out.
+    if (put.was_removed) return HandleStored(std::move(put));
     if (Renumber(&put)) return SendPut(std::move(put));
   }
   if (!status.ok()) return Break(Annotate(status, fmt::format("put {}", ToString(put.info.key))));
@@ -364,7 +367,8 @@ void ClientSecondWriter::HandlePut(Put put, const Status& status) {
 }
 
 // Somebody stored a chunk under the number that follows from these lines: an interrupted load of
-// them, which may have packed them in another way, or, by a chance of one in 2^31, other lines.
+// them, which may have packed them in another way; a deletion, which left some of them; or, by a
+// chance of one in 2^31, other lines.
 void ClientSecondWriter::TakeOver(Put put) {
   const ChunkKey& key = put.info.key;
   const StatusOr<Bytes> there =
@@ -375,14 +379,22 @@ void ClientSecondWriter::TakeOver(Put put) {
     put.info.key.number = NextChunkNumber(put.info.key.number);
     return SendPut(std::move(put));
   }
-  const StatusOr<Bytes> lines = there.ok() ? decoder_.Decode(key, *there) : there;
-  const StatusOr<Bytes> ours = decoder_.Decode(key, put.value.view());
+  const StatusOr<Bytes> lines = there.ok() ? chunks_.Decode(key, *there) : there;
+  const StatusOr<Bytes> ours = chunks_.Decode(key, put.value.view());
   if (lines.ok() && ours.ok() && *lines == *ours) {
     put.info.value_bytes = static_cast<std::uint32_t>(there->size());
     put.info.value_crc = Crc32c(*there);
     return HandleStored(std::move(put));
   }
-  // Others of a chunk that single events were removed from, and that nobody lists.
+  if (lines.ok() && ours.ok() && HasOnlyLinesOf(*lines, *ours)) {
+    StatusOr<ChunkInfo> whole = RestoreChunk(&chunks_, key, *ours, options_.max_chunk_bytes);
+    if (whole.ok()) {
+      put.info = *std::move(whole);
+      return HandleStored(std::move(put));
+    }
+    if (!SaysRemoved(whole.status())) return Break(whole.status());
+  }
+  // Other lines, or a remainder that nobody lists.
   if (++put.removals <= kMaxNextNumbers) {
     put.info.key.number = NextChunkNumber(put.info.key.number);
     return SendPut(std::move(put));
@@ -457,13 +469,11 @@ void ClientSecondWriter::SendReady() {
   sending_ = true;
   ++in_flight_;  // this is there until it is done
   while (!ready_.empty() && committing_ < kMaxCommits) {
-    const CommitOrder order = std::move(ready_.front());
+    CommitOrder order = std::move(ready_.front());
     ready_.pop_front();
     ++committing_;
     lock.unlock();
-    client_->CommitSecondAsync(order.commit, [this, round = order.round](const Status& status) {
-      HandleCommit(round, status);
-    });
+    SendCommit(std::move(order));
     lock.lock();
   }
   sending_ = false;
@@ -471,7 +481,22 @@ void ClientSecondWriter::SendReady() {
   space_.notify_all();
 }
 
-void ClientSecondWriter::HandleCommit(RoundId round, const Status& status) {
+void ClientSecondWriter::SendCommit(CommitOrder order) {
+  const auto sent = std::make_shared<const CommitOrder>(std::move(order));
+  client_->CommitSecondAsync(sent->commit,
+                             [this, sent](const Status& status) { HandleCommit(*sent, status); });
+}
+
+void ClientSecondWriter::HandleCommit(CommitOrder order, Status status) {
+  // An earlier attempt succeeded, and the chunk has been deleted since: it counts as delivered.
+  if (const std::optional<ChunkInfo> removed = TakeRemovedChunk(status, &order.commit)) {
+    {
+      const std::lock_guard lock(mutex_);
+      acknowledged_.deleted_events += removed->events;
+    }
+    if (!order.commit.chunks.empty() || order.commit.seal) return SendCommit(std::move(order));
+    status = OkStatus();
+  }
   {
     const std::lock_guard lock(mutex_);
     --committing_;
@@ -481,7 +506,7 @@ void ClientSecondWriter::HandleCommit(RoundId round, const Status& status) {
   {
     const std::lock_guard lock(mutex_);
     ++acknowledged_.seconds;
-    ledger_.HandleCommitted(round, &orders);
+    ledger_.HandleCommitted(order.round, &orders);
     if (stopping_ || !failure_.ok()) orders.clear();
     in_flight_ += orders.size();
   }

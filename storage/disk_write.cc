@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/event_origin.h"
 #include "base/log.h"
 #include "base/removed_chunk.h"
 #include "storage/planned_write.h"
@@ -42,6 +43,28 @@ std::uint64_t LaterExpiry(std::uint64_t a, std::uint64_t b) {
 bool HasRemovals(const Commit& commit) {
   return std::any_of(commit.chunks.begin(), commit.chunks.end(),
                      [](const ChunkInfo& chunk) { return IsRemoval(chunk.key); });
+}
+
+// Refuses a new remainder of a chunk that is removed already: the commit was made from an old list,
+// and would bring back deleted events, or double the others. Clients of version 0.2 send such
+// commits when two deletions meet.
+Status CheckRemainders(const Commit& commit, PartitionId partition, const IndexUpdate& overlay) {
+  const auto adds = [](const ChunkInfo& line) { return !IsRemoval(line.key); };
+  if (std::none_of(commit.chunks.begin(), commit.chunks.end(), adds)) return OkStatus();
+  for (const ChunkInfo& removal : commit.chunks) {
+    if (adds(removal)) continue;
+    ASSIGN_OR_RETURN(const auto removed, overlay.FindLine(partition, commit.bucket, removal.key));
+    if (!removed) continue;
+    const ChunkKey old = RemovedBy(removal.key);
+    for (const ChunkInfo& chunk : commit.chunks) {
+      if (!adds(chunk) || !IsRemainderOf(chunk.key, old)) continue;
+      ASSIGN_OR_RETURN(const auto listed, overlay.FindLine(partition, commit.bucket, chunk.key));
+      if (listed) continue;
+      return AlreadyExists("another deletion has changed chunk {} meanwhile: try again",
+                           ToString(old));
+    }
+  }
+  return OkStatus();
 }
 
 // Whether the request does nothing but remove chunks: a full disk takes it.
@@ -206,7 +229,7 @@ Status Disk::PlanRemovals(const CommitWrite& write, const IndexUpdate& overlay,
     }
     *expire_at = LaterExpiry(*expire_at, line->expire_at);
   }
-  return OkStatus();
+  return write.merges ? OkStatus() : CheckRemainders(write.commit, partition, overlay);
 }
 
 bool Disk::PlanCommit(const CommitWrite& write, IndexUpdate* overlay, WriteOutcome* outcome,

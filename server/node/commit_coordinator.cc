@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/removed_chunk.h"
 #include "ring/bucket_change.h"
 #include "server/node/request_checks.h"
 
@@ -90,17 +91,16 @@ void CommitCoordinator::BeginAgain(Outbox* out) {
 Status CommitCoordinator::CheckContested(std::size_t chunk) const {
   if (stats_.IsAgreed(chunk)) return OkStatus();
   const ChunkInfo& info = stats_.chunks()[chunk];
+  const auto& others = stats_.Others(chunk);
+  if (std::ranges::any_of(others, [](const auto& one) { return one.second.value_bytes == 0; })) {
+    return FailedPrecondition("chunk {}", Message(IsNumberOfRemoved(info.key)));
+  }
   if (stats_.IsFound(chunk) && stats_.MayBeAgreed(chunk)) {
     return Unavailable(
         "chunk {} is stored with other bytes, too, and too few homes answer to decide",
         ToString(info.key));
   }
-  const auto& others = stats_.Others(chunk);
   const ChunkFound other = others.empty() ? ChunkFound() : others.front().second;
-  if (!others.empty() && other.value_bytes == 0) {
-    return FailedPrecondition("chunk {} was removed: its number is not used again",
-                              ToString(info.key));
-  }
   return FailedPrecondition(
       "chunk {} is stored with {} bytes and crc {:08x}, the commit says {} and {:08x}",
       ToString(info.key), other.value_bytes, other.value_crc, info.value_bytes, info.value_crc);

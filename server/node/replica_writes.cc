@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/removed_chunk.h"
+
 namespace carillon {
 namespace {
 
@@ -81,7 +83,8 @@ void ReplicaWrites::Handle(const WriteDone& done, Outbox* out) {
   } else if (done.status.code() == StatusCode::kAlreadyExists &&
              std::holds_alternative<ReplicaPut>(message_)) {
     contested_ = true;
-    error_ = done.status;
+    // A removal wins over the bytes of other replicas, and the writer must hear of it.
+    if (KeyConflictOf(error_) != KeyConflict::kRemoved) error_ = done.status;
   } else {
     if (!contested_) error_ = done.status;
     if (!IsWorthAnother(done.status)) {

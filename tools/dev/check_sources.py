@@ -52,7 +52,8 @@ LAYERS = {
               "collector/host", "collector/tenant"],
 }
 # Decisions only: they take time and chance as arguments.
-PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
+PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
+        "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "feed/tail_window", "server/node/",
         "server/local/chunk_owners", "server/local/local_inputs", "server/feed/view_refresh", "server/query/view_pieces", "server/feed/view_upkeep",
         "server/query/column_upkeep",

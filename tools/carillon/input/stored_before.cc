@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/hash.h"
+#include "base/removed_chunk.h"
 
 namespace carillon {
 namespace {
@@ -87,12 +88,14 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, std:
   for (const Known& chunk : stream.chunks) {
     if (chunk.raw_bytes != size) continue;
     if (!IsChunkNumberOf(chunk.number, {source_, stream.records[0].record}, stream.lines)) continue;
+    if (chunk.events != stream.records.size()) {
+      const Status restored =
+          restore_({held->first.first, stream.type, stream.subtype}, chunk.number, stream.lines);
+      if (SaysRemoved(restored)) return Release(held);
+      RETURN_IF_ERROR(restored);
+    }
     events_ += chunk.events;
-    const std::uint64_t number = chunk.number;
-    const bool is_whole = chunk.events == stream.records.size();
-    const Epoch epoch = held->first.first;
-    const Held all = Take(held);
-    if (!is_whole) return restore_({epoch, all.type, all.subtype}, number, all.lines);
+    Take(held);
     return OkStatus();
   }
   std::erase_if(stream.chunks, [&](const Known& chunk) { return chunk.raw_bytes <= size; });

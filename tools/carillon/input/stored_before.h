@@ -28,7 +28,7 @@ class StoredBefore {
  public:
   // What the bucket has in a range, of the events' dc and cell.
   using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
-  // Stores the lines of a chunk that has only some of them now.
+  // Stores the lines of a chunk that has only some of them now. IsRemoved: the chunk is gone.
   using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
   using Sink = std::function<Status(const EventOrigin&, const EventPlace&, std::string_view text)>;
 

@@ -7,7 +7,7 @@
 #include "base/hash.h"
 #include "base/json_writer.h"
 #include "base/units.h"
-#include "client/range_removal.h"
+#include "client/rewrite_store.h"
 #include "client/second_writer.h"
 #include "ring/bucket_change.h"
 #include "tools/carillon/input/loader.h"
@@ -271,10 +271,14 @@ class LoadRun {
   }
 
   Status Restore(const EventPlace& place, std::uint64_t number, ByteSpan lines) {
-    const ChunkInfo before{.key = {place.epoch, options_.dc, options_.cell, std::string(place.type),
-                                   std::string(place.subtype), number},
-                           .raw_bytes = lines.size()};
-    return ReplaceChunk(client_, bucket_, before, lines, rules_.max_chunk_bytes);
+    const ChunkKey key{place.epoch,
+                       options_.dc,
+                       options_.cell,
+                       std::string(place.type),
+                       std::string(place.subtype),
+                       number};
+    ClientRewriteStore store(client_, bucket_);
+    return RestoreChunk(&store, key, lines, rules_.max_chunk_bytes).status();
   }
 
   Status Reject(const LoadInput& input, const InputEvent& event, const Status& why) {

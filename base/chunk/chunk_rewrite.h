@@ -1,0 +1,151 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/chunk_info.h"
+#include "base/status.h"
+
+// How committed chunks are removed or replaced while others do the same: the one implementation
+// behind the node's deletion jobs, the client's functions, and `carillon load`.
+//
+// The successor of a chunk has one key, the next on its NextChunkNumber chain. A key keeps the
+// first bytes that it gets, so the put to that key decides between rivals. Removing a whole chunk
+// removes that key too. Design: docs/design/0015-deleting-events.md.
+namespace carillon {
+
+// One bucket. Each call returns when it has its answer, with the errors of the RPC.
+class RewriteStore {
+ public:
+  virtual ~RewriteStore() = default;
+  // All chunks of the second; none if there is no such second.
+  virtual StatusOr<Second> List(Epoch epoch, const std::string& dc) = 0;
+  // A chunk without a size may have any bytes.
+  virtual StatusOr<Bytes> Get(const ChunkInfo& chunk) = 0;
+  // The lines in a value.
+  virtual StatusOr<Bytes> Decode(const ChunkKey& key, ByteSpan value) = 0;
+  virtual Status Put(const ChunkKey& key, Bytes value) = 0;
+  // Requires: at least one line, and all of one second.
+  virtual Status CommitLines(std::vector<ChunkInfo> lines) = 0;
+};
+
+// Rules that can be broken, one at a time, to prove that a test notices. Only tests set any.
+struct DeletionMutations {
+  // A deleted event never returns.
+  bool leaves_successors = false;  // removing a whole chunk ignores what replaces it meanwhile
+  // An event that was not deleted stays exactly once.
+  bool keeps_predecessor = false;  // a commit adds the remainder, and removes nothing
+  // Two deletions at once have the effect of both.
+  bool trusts_rival = false;  // a rival's remainder is committed, and not filtered again
+  friend bool operator==(const DeletionMutations&, const DeletionMutations&) = default;
+};
+
+struct DeletedCounts {
+  std::uint64_t seconds = 0;
+  std::uint64_t chunks = 0;       // removed or replaced
+  std::uint64_t events = 0;       // deleted
+  std::uint64_t value_bytes = 0;  // of `chunks`
+
+  DeletedCounts& operator+=(const DeletedCounts& other);
+  friend bool operator==(const DeletedCounts&, const DeletedCounts&) = default;
+};
+
+// Removes the chunks of `second`, which are all or some of those listed, and their successors.
+// Writes nothing but removals, so a full disk takes it. After an error, call it again.
+// `is_closed`: the bucket takes no chunks, so there can be no successors.
+// Cost: one commit for each 250 chunks, and one list.
+StatusOr<DeletedCounts> RemoveWholeChunks(RewriteStore* store, const Second& second,
+                                          bool is_closed = false, DeletionMutations mutations = {});
+
+// Replaces chunks of one second by others with different lines.
+//
+//   unread --rule changes it--> planned --put--> stored --still listed; commit--> done
+//     ^                                            |
+//     +-- the successor: a rival's bytes were -----+
+//         committed, or the chunk is gone
+//
+// Threads: one caller at a time. Memory: the compressed successors.
+class ChunkRewrite {
+ public:
+  // The lines that a chunk should have; none removes it. The rule is applied again to each
+  // successor that a rival has made.
+  using Rule = std::function<StatusOr<Bytes>(const ChunkKey& key, ByteSpan lines)>;
+  static constexpr std::size_t kMaxChunks = 500;  // of one rewrite
+
+  // `store` outlives it. `max_chunk_bytes`: of the bucket.
+  ChunkRewrite(RewriteStore* store, Rule rule, std::size_t max_chunk_bytes,
+               DeletionMutations mutations = {});
+
+  // Adds a listed chunk, and applies the rule to `value`. Without a value, Run reads it.
+  // FAILED_PRECONDITION: the successor does not fit in a chunk. Other errors: of Decode and Rule.
+  Status Add(const ChunkInfo& chunk, std::optional<ByteSpan> value = {});
+  // Whether Run has nothing to do.
+  bool empty() const { return items_.empty(); }
+
+  // Returns when the rule holds for every chunk that was added, or for its successor. After an
+  // error, call it again. ABORTED: rivals kept it from finishing.
+  Status Run();
+
+  // So far. Events that this rewrite removed count, whoever committed the change.
+  const DeletedCounts& counts() const { return counts_; }
+  // The chunks in which the rule holds. A chunk that a rival removed entirely has none.
+  const std::vector<ChunkInfo>& results() const { return results_; }
+
+ private:
+  enum class State : std::uint8_t {
+    kUnread,
+    kMissing,     // it was removed before it could be read
+    kPlanned,     // `value` is to be put under `next.key`
+    kOurs,        // `next` is stored, and the rule holds for it
+    kTheirs,      // `next` is a rival's successor
+    kKeyRemoved,  // `next.key` was removed
+    kKeyTaken,    // `next.key` has lines that are no remainder of the chunk
+    kDone,
+  };
+  struct Item {
+    ChunkInfo chunk;
+    State state = State::kUnread;
+    ChunkInfo next = {};
+    Bytes value = {};
+    std::uint64_t events = 0;   // in `value`
+    std::uint64_t deleted = 0;  // events that `value` lacks
+    int waits = 0;              // lists since the key was found taken
+    bool is_load = false;       // the taken key has the complete chunk
+    bool is_counted = false;
+    std::vector<ChunkKey> abandoned = {};  // keys of interrupted loads, which the commit removes
+  };
+
+  Status Plan(Item* item, ByteSpan value);
+  Status Read(Item* item);
+  Status Store(Item* item, std::set<ChunkKey>* targets);
+  Status Compare(Item* item);
+  bool Review(Item* item, const std::vector<ChunkInfo>& listed, std::vector<Item>* successors);
+  void Count(Item* item);
+  Status CommitItems(const std::vector<Item*>& items);
+  Status RunRound();
+
+  RewriteStore* const store_;
+  const Rule rule_;
+  const std::size_t max_chunk_bytes_;
+  const DeletionMutations mutations_;
+  std::vector<Item> items_;
+  Status refusal_;  // the last one that a rival caused
+  DeletedCounts counts_;
+  std::vector<ChunkInfo> results_;
+};
+
+// Whether `part` has only lines of `all`, in their order.
+bool HasOnlyLinesOf(ByteSpan part, ByteSpan all);
+
+// Replaces `remainder`, or its successor, by a chunk with all `lines` that a load once stored.
+// Returns the new chunk. NOT_FOUND: nothing of the chunk is left; store the lines anew.
+StatusOr<ChunkInfo> RestoreChunk(RewriteStore* store, const ChunkKey& remainder, ByteSpan lines,
+                                 std::size_t max_chunk_bytes);
+
+}  // namespace carillon

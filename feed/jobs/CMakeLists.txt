@@ -1,0 +1,2 @@
+# feed/jobs: work that the cluster finishes by itself: deleting events and removing buckets. Pure.
+carillon_library(feed)

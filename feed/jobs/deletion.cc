@@ -1,0 +1,162 @@
+#include "feed/jobs/deletion.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "query/event_filter.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::uint64_t kMaxPieceBytes = 16u << 20;
+
+void AppendPieces(Second second, std::deque<Second>* pieces) {
+  std::uint64_t bytes = kMaxPieceBytes;
+  for (ChunkInfo& chunk : second.chunks) {
+    if (bytes >= kMaxPieceBytes || pieces->back().chunks.size() >= ChunkRewrite::kMaxChunks) {
+      pieces->push_back({.epoch = second.epoch, .dc = second.dc, .chunks = {}});
+      bytes = 0;
+    }
+    bytes += chunk.value_bytes;
+    pieces->back().chunks.push_back(std::move(chunk));
+  }
+}
+
+}  // namespace
+
+StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,
+                                        Epoch from) {
+  const DeletionFilter& filter = request.filter;
+  ASSIGN_OR_RETURN(SecondsAnswer page,
+                   store->ListSeconds(request.bucket, {.first = from, .limit = request.range.limit},
+                                      {.dc = filter.dc.value_or(""),
+                                       .type = filter.type.value_or(""),
+                                       .subtype = filter.subtype}));
+  for (Second& second : page.seconds) {
+    std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
+      return filter.cell && chunk.key.cell != *filter.cell;
+    });
+  }
+  std::erase_if(page.seconds, [](const Second& second) { return second.chunks.empty(); });
+  if (page.next_from && *page.next_from >= request.range.limit) page.next_from.reset();
+  return page;
+}
+
+StatusOr<Second> BucketRewriteStore::List(Epoch epoch, const std::string& dc) {
+  ASSIGN_OR_RETURN(
+      SecondsAnswer page,
+      store_->ListSeconds(bucket_, EpochsFrom(epoch.value(), epoch.value() + 1), {.dc = dc}));
+  if (page.seconds.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
+  return std::move(page.seconds.front());
+}
+
+StatusOr<Bytes> BucketRewriteStore::Get(const ChunkInfo& chunk) {
+  ASSIGN_OR_RETURN(const SharedBytes value, store_->GetChunks(bucket_, {chunk})->Next());
+  return Bytes(value.view());
+}
+
+StatusOr<Bytes> BucketRewriteStore::Decode(const ChunkKey& key, ByteSpan value) {
+  return opener_.Open(bucket_, key, value);
+}
+
+Status BucketRewriteStore::Put(const ChunkKey& key, Bytes value) {
+  return store_->PutChunk(bucket_, key, std::move(value));
+}
+
+Status BucketRewriteStore::CommitLines(std::vector<ChunkInfo> lines) {
+  Commit commit{.bucket = bucket_, .epoch = lines.front().key.epoch, .dc = lines.front().key.dc};
+  commit.chunks = std::move(lines);
+  return store_->CommitSecond(std::move(commit));
+}
+
+Deletion::Deletion(BucketStore* store, DeletionRequest request, DeletionMutations mutations)
+    : store_(store),
+      request_(std::move(request)),
+      mutations_(mutations),
+      chunks_(store, request_.bucket),
+      next_page_(request_.range.first) {}
+
+Deletion::~Deletion() = default;
+
+Status Deletion::ListPage() {
+  if (request_.where && remaining_ == nullptr) {
+    ASSIGN_OR_RETURN(
+        remaining_,
+        EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", *request_.where), request_.now));
+  }
+  ASSIGN_OR_RETURN(SecondsAnswer page, ListForDeletion(store_, request_, *next_page_));
+  next_page_ = page.next_from;
+  for (Second& second : page.seconds) {
+    if (request_.where) {
+      AppendPieces(std::move(second), &pieces_);
+    } else {
+      pieces_.push_back(std::move(second));
+    }
+  }
+  return OkStatus();
+}
+
+Status Deletion::PlanRewrite(std::uint32_t max_chunk_bytes) {
+  const std::vector<ChunkInfo>& chunks = pieces_.front().chunks;
+  ChunkRewrite rewrite(
+      &chunks_,
+      [this](const ChunkKey& key, ByteSpan lines) { return remaining_->Choose(key, lines); },
+      max_chunk_bytes, mutations_);
+  const std::unique_ptr<ValueStream> values = store_->GetChunks(request_.bucket, chunks);
+  for (const ChunkInfo& chunk : chunks) {
+    const StatusOr<SharedBytes> value = values->Next();
+    if (value.status().code() != StatusCode::kNotFound) RETURN_IF_ERROR(value.status());
+    RETURN_IF_ERROR(value.ok() ? rewrite.Add(chunk, value->view()) : rewrite.Add(chunk));
+  }
+  rewrite_.emplace(std::move(rewrite));
+  return OkStatus();
+}
+
+void Deletion::Count(Epoch epoch, DeletedCounts counts) {
+  if (counts.chunks == 0) return;
+  counts.seconds = std::exchange(counted_, epoch) == epoch ? 0 : 1;
+  counts_ += counts;
+}
+
+Status Deletion::Advance() {
+  const std::optional<BucketProperties> bucket = store_->FindBucket(request_.bucket);
+  if (!bucket) return NotFound("no bucket '{}'", request_.bucket);
+  const bool is_closed = bucket->max_chunk_bytes == 0;
+  if (is_closed && request_.where) {
+    return FailedPrecondition("bucket {} is being removed", request_.bucket);
+  }
+  if (pieces_.empty()) return next_page_ ? ListPage() : OkStatus();
+  const Second& piece = pieces_.front();
+  if (request_.where) {
+    if (!rewrite_) RETURN_IF_ERROR(PlanRewrite(bucket->max_chunk_bytes));
+    RETURN_IF_ERROR(rewrite_->Run());
+    Count(piece.epoch, rewrite_->counts());
+    rewrite_.reset();
+  } else {
+    ASSIGN_OR_RETURN(const DeletedCounts counts,
+                     RemoveWholeChunks(&chunks_, piece, is_closed, mutations_));
+    Count(piece.epoch, counts);
+  }
+  pieces_.pop_front();
+  return OkStatus();
+}
+
+StatusOr<bool> Deletion::Step() {
+  const Status status = Advance();
+  if (status.code() == StatusCode::kOutOfRange && !pieces_.empty()) {
+    // The second has expired since the list. A new list leaves it out.
+    next_page_ = pieces_.front().epoch;
+    pieces_.clear();
+    rewrite_.reset();
+  }
+  RETURN_IF_ERROR(status);
+  return pieces_.empty() && !next_page_;
+}
+
+bool IsFinalJobError(const Status& status) {
+  const StatusCode code = status.code();
+  return code == StatusCode::kInvalidArgument || code == StatusCode::kNotFound ||
+         code == StatusCode::kFailedPrecondition || code == StatusCode::kDataLoss;
+}
+
+}  // namespace carillon

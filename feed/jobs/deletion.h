@@ -1,0 +1,99 @@
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/chunk/chunk_rewrite.h"
+#include "feed/bucket_store.h"
+
+namespace carillon {
+
+class EventFilter;
+
+inline constexpr EpochRange kEverySecond = EpochsFrom(0, kMaxEpoch + 1);
+
+// Which chunks a deletion looks at. An absent field means any.
+struct DeletionFilter {
+  std::optional<std::string> dc = {};
+  std::optional<std::string> cell = {};
+  std::optional<std::string> type = {};     // or several, separated by commas
+  std::optional<std::string> subtype = {};  // the same; the empty subtype can be asked for
+  friend bool operator==(const DeletionFilter&, const DeletionFilter&) = default;
+};
+
+struct DeletionRequest {
+  std::string bucket = {};
+  EpochRange range = {};
+  DeletionFilter filter = {};
+  std::optional<std::string> where = {};  // a condition in SQL; absent: all events of the chunks
+  WallTime now = {};                      // what `now()` means in `where`
+};
+
+// One page of the chunks that `request` looks at, from `from` on. Seconds without any are left out.
+StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,
+                                        Epoch from);
+
+// One bucket of a BucketStore, for base/chunk/chunk_rewrite.h. Threads: any, at once.
+class BucketRewriteStore final : public RewriteStore {
+ public:
+  // `store` outlives it.
+  BucketRewriteStore(BucketStore* store, std::string bucket)
+      : store_(store), bucket_(std::move(bucket)), opener_(store) {}
+
+  StatusOr<Second> List(Epoch epoch, const std::string& dc) override;
+  StatusOr<Bytes> Get(const ChunkInfo& chunk) override;
+  StatusOr<Bytes> Decode(const ChunkKey& key, ByteSpan value) override;
+  Status Put(const ChunkKey& key, Bytes value) override;
+  Status CommitLines(std::vector<ChunkInfo> lines) override;
+
+ private:
+  BucketStore* const store_;
+  const std::string bucket_;
+  ChunkOpener opener_;
+};
+
+// Deletes the events that a request names, oldest second first. Any number of deletions and loads
+// may work on the same chunks at once. Events that are committed meanwhile may stay.
+//
+// A deletion may be abandoned at any call, and begun anew on any node. Only the counts are lost.
+// Threads: one caller at a time. Memory: a page of the list, and 16 MiB of compressed events.
+class Deletion {
+ public:
+  // `store` outlives it.
+  Deletion(BucketStore* store, DeletionRequest request, DeletionMutations mutations = {});
+  ~Deletion();
+  Deletion(const Deletion&) = delete;
+  Deletion& operator=(const Deletion&) = delete;
+
+  // Lists one page, or works on the chunks of one second. True: the deletion is complete.
+  // After any error, call it again: see IsFinalJobError.
+  StatusOr<bool> Step();
+
+  const DeletedCounts& progress() const { return counts_; }
+
+ private:
+  Status ListPage();
+  Status PlanRewrite(std::uint32_t max_chunk_bytes);
+  Status Advance();
+  void Count(Epoch epoch, DeletedCounts counts);
+
+  BucketStore* const store_;
+  const DeletionRequest request_;
+  const DeletionMutations mutations_;
+  BucketRewriteStore chunks_;
+  std::unique_ptr<EventFilter> remaining_;  // chooses the events that stay
+  std::optional<Epoch> next_page_;
+  std::deque<Second> pieces_;            // listed, and not done; a large second has several
+  std::optional<ChunkRewrite> rewrite_;  // of the first piece
+  std::optional<Epoch> counted_;         // the last second in `counts_`
+  DeletedCounts counts_;
+};
+
+// Whether repeating a step cannot help: the request is invalid, the bucket is gone, or a chunk
+// cannot be read or replaced.
+bool IsFinalJobError(const Status& status);
+
+}  // namespace carillon
