@@ -5,6 +5,7 @@
 
 #include "base/chunk_info.h"
 #include "base/epoch_refusal.h"
+#include "base/removed_chunk.h"
 
 namespace carillon {
 namespace {
@@ -145,6 +146,10 @@ void SendSchedule::HandlePut(OutboxId id, const Status& status, const SendTime& 
     }
     second.commit_at = std::max(second.commit_at, chunk->what.commit_at);
     second.stored.push_back(id);
+  } else if (KeyConflictOf(status) == KeyConflict::kRemoved) {
+    // It was committed before a crash or a lost answer, and has been deleted or replaced since.
+    chunks_.erase(id);
+    effects->committed.push_back(id);
   } else if (status.code() == StatusCode::kAlreadyExists) {
     ++effects->failures;
     ++chunk->attempts;
@@ -185,7 +190,7 @@ void SendSchedule::Uncommit(const CommitToSend& commit, const Status& status, co
   const bool is_bad = status.code() == StatusCode::kInvalidArgument;
   const bool is_the_bad_one = is_bad && commit.chunks.size() == 1;
   second.one_by_one = second.one_by_one || is_bad;
-  // The store does not have a chunk that it said it has: put all of them again.
+  // The store does not have a chunk that it said it has, or has removed it: put all of them again.
   const bool put_again = status.code() == StatusCode::kFailedPrecondition;
   if (!put_again) ++effects->failures;
   for (const OutboxId id : commit.chunks) {

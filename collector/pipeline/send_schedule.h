@@ -82,6 +82,7 @@ struct SendEffects {
 //                       +--- refused for good, K times, or expired --> burying --> (gone)
 //                       +--- a clock is off: tried again, however often
 //                       +--- its key is somebody else's --> renumbering --> waiting
+//                       +--- its key was removed: it was delivered, and deleted --> (gone)
 //
 // Live chunks (StaleBudget) go before stale ones, which get their share; within each the tenants
 // take turns, and each tenant's go in order of arrival. While there is more than one tenant, none

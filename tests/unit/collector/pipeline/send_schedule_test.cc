@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/removed_chunk.h"
+
 #include "base/epoch_refusal.h"
 
 namespace carillon {
@@ -251,6 +253,16 @@ TEST_F(SendScheduleTest, AsksForAnotherNumberWhenItsOwnIsSomebodyElses) {
   EXPECT_THAT(Puts(), IsEmpty());
   PassTo(schedule_.Deadline(Time()).value());
   EXPECT_THAT(Puts(), ElementsAre(1));
+}
+
+TEST_F(SendScheduleTest, AChunkWhoseKeyWasRemovedCountsAsDelivered) {
+  Add(1);
+  Puts();
+  const SendEffects effects = Put(1, IsNumberOfRemoved({Epoch(5), "1", "c", "WEB", "", 1}));
+  EXPECT_THAT(effects.committed, ElementsAre(OutboxId(1)));
+  EXPECT_THAT(effects.renumberings, IsEmpty());
+  EXPECT_EQ(schedule_.chunks(), 0u);
+  EXPECT_THAT(Tick().commits, IsEmpty());
 }
 
 TEST_F(SendScheduleTest, PutsAgainWhatTheStoreDoesNotHaveWhenItCommits) {
