@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/chunk_key.h"
+#include "base/system_buckets.h"
 #include "ring/settling.h"
 
 namespace carillon {
@@ -31,6 +32,10 @@ StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::strin
   }
   const BucketProperties wanted = Apply({}, properties);
   RETURN_IF_ERROR(Validate(wanted));
+  if (IsSystemBucket(name) && !IsSystemBucket(name, wanted)) {
+    return InvalidArgument("the name '{}' is reserved for a system bucket: choose another name",
+                           name);
+  }
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} created", name));
   next.buckets[name] = wanted;
   return next;

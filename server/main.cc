@@ -21,6 +21,7 @@
 #include "base/process_tuning.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
+#include "server/catalog/catalog_service.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
 #include "server/feed/group_service.h"
@@ -69,6 +70,8 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
   options.store.index_bytes = (config.index_buffer_mib / 2 + 8) * kMiB;
   options.store.min_free = static_cast<double>(config.min_free_percent) / 100;
   options.store.watermark_free = static_cast<double>(config.watermark_free_percent) / 100;
+  options.requests = std::make_shared<RequestLog>(
+      RequestLog::Options{.slow = std::chrono::milliseconds(config.slow_request_ms)});
   options.openness.while_no_users = config.insecure_listen_anywhere || ListensHere(config);
   options.openness.any_node = config.insecure_listen_anywhere;
   return options;
@@ -245,16 +248,24 @@ void SayReady(const ServerConfig& config, ServerCore* core, const GrpcServer& gr
 // nullptr: the configuration wants none.
 StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, const TlsDoor& door,
                                                 ServerCore* core, QueryService* queries,
-                                                MemberReports* members) {
+                                                MemberReports* members, CatalogService* catalog) {
   if (config.http.empty()) return nullptr;
   HttpServerOptions options{.address = config.http,
                             .insecure_public = config.insecure_listen_anywhere,
                             .names = config.http_names,
                             .tls = door};
   options.limits.max_connections = config.max_connections;
-  ASSIGN_OR_RETURN(auto http, HttpServer::Start(options, core, queries, members));
+  ASSIGN_OR_RETURN(auto http, HttpServer::Start(options, core, queries, members, catalog));
   members->SetHttpAddress(http->address());
   return http;
+}
+
+CatalogService::Parts CatalogPartsOf(ServerCore* core, QueryService* queries,
+                                     GroupService* groups) {
+  return {.node = core->node(),
+          .store = queries->parts().store,
+          .gate = core->gate(),
+          .take_batches = std::bind_front(&GroupService::Take, groups)};
 }
 
 // Opens, serves until SIGTERM or SIGINT, stops in order: sockets, node, disk.
@@ -271,8 +282,6 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   ServerCoreOptions core_options = CoreOptions(config);
   CheckDescriptors(config, core_options.store);
   core_options.metrics = metrics;
-  core_options.requests = std::make_shared<RequestLog>(
-      RequestLog::Options{.slow = std::chrono::milliseconds(config.slow_request_ms)});
   core_options.address = config.advertise.empty() ? acceptor->address() : config.advertise;
   core_options.open_peers = [&network](const Uuid& cluster) { return network.Open(cluster); };
   if (!config.join.empty()) {
@@ -292,14 +301,16 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
                        QueryOptionsOf(config, core_options, SecurityOf(door)));
   Register(queries, metrics.get());
   GroupService groups(queries.parts());
+  CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
-  ASSIGN_OR_RETURN(const auto http, StartHttp(config, door, core.get(), &queries, &members));
+  ASSIGN_OR_RETURN(const auto http,
+                   StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
                                        &members, &groups);
   peers = PeerServer::Start(core->node(), calls.get(), core->metrics(), core->self(), 1, door,
                             core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
-                                                      &queries, &groups, &members, door));
+                                                      &queries, &groups, &members, door, &catalog));
   SayReady(config, core.get(), *grpc, http.get());
   network.LearnAddresses(*core->node()->state());
   core->node()->Start();
@@ -314,6 +325,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   };
   const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
+  catalog.Stop();
   hooks.reset();
   groups.Stop();
   views.Stop();

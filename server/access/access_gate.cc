@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/loopback.h"
 #include "base/retry_hint.h"
+#include "base/system_buckets.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
@@ -55,6 +56,8 @@ bool ChangesSomething(std::string_view call, Need need) {
   switch (need) {
     case Need::kAdmin:
     case Need::kNewBucket:
+    case Need::kAdminSome:
+    case Need::kNewHook:
     case Need::kAdminAll:
     case Need::kSelf:
     case Need::kFirstUser:
@@ -64,6 +67,7 @@ bool ChangesSomething(std::string_view call, Need need) {
     case Need::kUsers:
     case Need::kRead:
     case Need::kWrite:
+    case Need::kWriteOwn:
     case Need::kReadOrWrite:
     case Need::kReadSome:
     case Need::kWriteSome:
@@ -78,6 +82,13 @@ bool ChangesSomething(std::string_view call, Need need) {
 bool NamesBucket(Need need) {
   return need == Need::kRead || need == Need::kWrite || need == Need::kReadOrWrite ||
          need == Need::kAdmin || need == Need::kNewBucket;
+}
+
+// A bucket with a ttl cannot hold definitions, whatever its name.
+bool WritesOwnBucket(const ClusterState& state, Need need, const std::string& bucket) {
+  if (need != Need::kWrite || !HasDefinitions(bucket)) return false;
+  const BucketProperties* const properties = state.FindBucket(bucket);
+  return properties != nullptr && !IsSystemBucket(bucket, *properties);
 }
 
 }  // namespace
@@ -220,12 +231,17 @@ StatusOr<CallerRef> AccessGate::CheckPassword(const UserSection& users, const st
 Status AccessGate::Check(const Caller& caller, std::string_view call,
                          const std::string& object) const {
   const auto state = options_.state();
+  if (HasDefinitions(object)) {
+    const AccessRule* const rule = FindAccessRule(call);
+    if (rule != nullptr && rule->need == Need::kWrite) return CheckNeed(caller, rule->need, object);
+  }
   RETURN_IF_ERROR(CheckCall(state->users, options_.openness, caller, call, object, Now()));
   return state->users.users.empty() ? OkStatus() : CheckCutOff(call, FindAccessRule(call)->need);
 }
 
 Status AccessGate::CheckNeed(const Caller& caller, Need need, const std::string& object) const {
   const auto state = options_.state();
+  if (WritesOwnBucket(*state, need, object)) need = Need::kWriteOwn;
   RETURN_IF_ERROR(
       carillon::CheckNeed(state->users, options_.openness, caller, need, object, Now()));
   return state->users.users.empty() ? OkStatus() : CheckCutOff({}, need);
@@ -238,6 +254,16 @@ Status AccessGate::CheckAgain(const Visit& visit) const {
 Status AccessGate::CheckAlso(const Visit& visit, Need need, const std::string& bucket) const {
   if (visit.trace != nullptr && !bucket.empty()) visit.trace->SetObject(bucket);
   return Noted(visit, bucket, CheckNeed(*visit.caller, need, bucket));
+}
+
+Status AccessGate::CheckQuery(const Visit& visit, const std::string& bucket,
+                              const std::string& view) const {
+  if (view.empty()) return CheckAlso(visit, Need::kRead, bucket);
+  if (!CheckNeed(*visit.caller, Need::kRead, bucket).ok()) {
+    return CheckAlso(visit, Need::kRead, view);
+  }
+  if (visit.trace != nullptr) visit.trace->SetObject(view);
+  return OkStatus();
 }
 
 Status AccessGate::CheckChunks(const Visit& visit, Need need, const std::string& bucket,

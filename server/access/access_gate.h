@@ -65,6 +65,8 @@ class AccessGate {
   Status CheckAgain(const Visit& visit) const;
   // `need` of a bucket that shows while the call is answered.
   Status CheckAlso(const Visit& visit, Need need, const std::string& bucket) const;
+  // The right to read `bucket`, which includes its views, or else `view` alone; it may be empty.
+  Status CheckQuery(const Visit& visit, const std::string& bucket, const std::string& view) const;
   // `need`, which is kRead or kWrite, for each chunk of `bucket` (ObjectOf).
   Status CheckChunks(const Visit& visit, Need need, const std::string& bucket,
                      std::span<const std::string_view> keys) const;

@@ -106,12 +106,47 @@ constexpr AccessRule kRoutes[] = {
     {"metrics", Need::kReadSome},
 };
 
+// CatalogService, and its routes. The catalog checks the rights on the bucket of a definition.
+constexpr AccessRule kCatalog[] = {
+    {"CreateView", Need::kAdminSome, kAudited},
+    {"ListViews", Need::kLogin},
+    {"GetView", Need::kReadSome},
+    {"RemoveView", Need::kAdminSome, kAudited},
+    {"CreateHook", Need::kNewHook, kAudited},
+    {"ListHooks", Need::kLogin},
+    {"GetHook", Need::kReadSome},
+    {"ReplayHook", Need::kAdminSome, kAudited},
+    {"RemoveHook", Need::kAdminSome, kAudited},
+    {"CreateGroup", Need::kAdminSome, kAudited},
+    {"ListGroups", Need::kLogin},
+    {"GetGroup", Need::kReadSome},
+    {"ResetGroup", Need::kAdminSome, kAudited},
+    {"RemoveGroup", Need::kAdminSome, kAudited},
+    {"OpenExport", Need::kReadSome, kAudited},
+
+    {"views", Need::kLogin},
+    {"view", Need::kReadSome},
+    {"put_view", Need::kAdminSome, kAudited},
+    {"delete_view", Need::kAdminSome, kAudited},
+    {"hooks", Need::kLogin},
+    {"hook", Need::kReadSome},
+    {"put_hook", Need::kNewHook, kAudited},
+    {"replay_hook", Need::kAdminSome, kAudited},
+    {"delete_hook", Need::kAdminSome, kAudited},
+    {"groups", Need::kLogin},
+    {"group", Need::kReadSome},
+    {"put_group", Need::kAdminSome, kAudited},
+    {"reset_group", Need::kAdminSome, kAudited},
+    {"delete_group", Need::kAdminSome, kAudited},
+};
+
 }  // namespace
 
 std::span<const AccessRule> AccessRules() {
   static const auto* const rules = [] {
     auto* all = new std::vector<AccessRule>(std::begin(kCalls), std::end(kCalls));  // for ever
     all->insert(all->end(), std::begin(kRoutes), std::end(kRoutes));
+    all->insert(all->end(), std::begin(kCatalog), std::end(kCatalog));
     return all;
   }();
   return *rules;

@@ -11,15 +11,18 @@ namespace carillon {
 // "The bucket" is the one that the request names; "all" are those who have the right on every
 // bucket. Admins of something may do all of it.
 enum class Need : std::uint8_t {
-  kNothing,  // no login
-  kLogin,    // any user; the answer has only what the user may see
-  kRead,     // of the bucket
-  kWrite,    //
+  kNothing,   // no login
+  kLogin,     // any user; the answer has only what the user may see
+  kRead,      // of the bucket
+  kWrite,     //
+  kWriteOwn,  // kWrite of a user's bucket whose name is now reserved; no call has it by itself
   kReadOrWrite,
   kAdmin,      //
   kNewBucket,  // kAdmin; writers may make those that they need themselves (caller.cc)
   kReadSome,   // of any bucket at all: which, shows while the call is answered
   kWriteSome,  //
+  kAdminSome,  //
+  kNewHook,    // an admin of all, or of the bucket `hooks`
   kReadAll,    //
   kWriteAll,   //
   kAdminAll,   //

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/chunk_key.h"
+#include "base/system_buckets.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::string_view kDictionaryOf = "dictionaries/";
-constexpr std::string_view kClaims = "claims-";
 
 Status NotLoggedIn() {
   return MakeStatus(StatusCode::kUnauthenticated,
@@ -19,11 +19,6 @@ Status NotLoggedIn() {
 Status Denied(const Caller& caller, std::string_view what) {
   return MakeStatus(StatusCode::kPermissionDenied,
                     fmt::format("'{}' may not do this: it needs {}", caller.name, what));
-}
-
-// What is defined there acts with the node's rights: a view reads any bucket, and a hook sends any.
-bool HasDefinitions(std::string_view bucket) {
-  return bucket == "views" || bucket == "hooks" || bucket == "groups";
 }
 
 bool MaySome(const User& user, Right right) {
@@ -42,6 +37,7 @@ Status Require(bool may, const Caller& caller, std::string_view right, const std
                                                : fmt::format("'{}' on '{}'", right, bucket));
 }
 
+// A definition acts with the node's rights: a view reads any bucket, and a hook sends any.
 Status CheckWrite(const User& user, const Caller& caller, const std::string& bucket) {
   if (!HasDefinitions(bucket)) {
     return Require(user.May(Right::kWrite, bucket), caller, "write", bucket);
@@ -50,8 +46,9 @@ Status CheckWrite(const User& user, const Caller& caller, const std::string& buc
 }
 
 Status CheckNewBucket(const User& user, const Caller& caller, const std::string& bucket) {
-  const bool is_writers = (bucket == kDictionaries && MaySome(user, Right::kWrite)) ||
-                          (bucket.starts_with(kClaims) && user.May(Right::kWrite, kEveryBucket));
+  const bool is_writers =
+      (bucket == kDictionaries && MaySome(user, Right::kWrite)) ||
+      (bucket.starts_with(kClaimsBucketPrefix) && user.May(Right::kWrite, kEveryBucket));
   return Require(is_writers || user.May(Right::kAdmin, bucket), caller, "admin", bucket);
 }
 
@@ -71,6 +68,8 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
       return Require(user.May(Right::kRead, object), caller, "read", object);
     case Need::kWrite:
       return CheckWrite(user, caller, object);
+    case Need::kWriteOwn:
+      return Require(user.May(Right::kWrite, object), caller, "write", object);
     case Need::kReadOrWrite:
       return Require(MayEither(user, object), caller, "read", object);
     case Need::kAdmin:
@@ -83,6 +82,11 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
     case Need::kWriteSome:
       if (MaySome(user, Right::kWrite)) return OkStatus();
       return Denied(caller, "'write' on some bucket");
+    case Need::kAdminSome:
+      if (MaySome(user, Right::kAdmin)) return OkStatus();
+      return Denied(caller, "'admin' on the bucket concerned");
+    case Need::kNewHook:
+      return Require(user.May(Right::kAdmin, kHooksBucket), caller, "admin", kEveryBucket);
     case Need::kReadAll:
       return Require(user.May(Right::kRead, kEveryBucket), caller, "read", kEveryBucket);
     case Need::kWriteAll:

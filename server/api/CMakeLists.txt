@@ -1,2 +1,2 @@
 # server/api: the gRPC side of a node: translation and validation only, and the accept loop.
-carillon_library(server_feed server_members server_peer gRPC::grpc++_reflection)
+carillon_library(server_catalog server_feed server_members server_peer gRPC::grpc++_reflection)

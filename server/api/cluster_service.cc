@@ -5,6 +5,7 @@
 #include "server/api/codec.h"
 #include "server/api/ring_codec.h"
 #include "server/api/unary_call.h"
+#include "server/catalog/bucket_checks.h"
 #include "server/node/node.h"
 
 namespace carillon {
@@ -87,13 +88,17 @@ grpc::ServerUnaryReactor* ClusterService::SetBucket(grpc::CallbackServerContext*
   if (call.is_refused()) return call.reactor();
   const auto change = FromProto(request->bucket().properties());
   if (!change.ok()) return call.Finish(change.status());
-  const RequestId id = node_->NewRequest();
-  node_->Ask(id,
-             SetBucketInput{.request = id,
-                            .name = request->bucket().name(),
-                            .change = *change,
-                            .deadline = call.AnswerBy()},
-             AnswerBucket(call, response));
+  const std::string& name = request->bucket().name();
+  IfBucketMayChange(
+      catalog_, call.visit().caller, name, *change,
+      [this, call, name, change = *change, response](const Status& may) {
+        if (!may.ok()) return (void)call.Finish(may);
+        const RequestId id = node_->NewRequest();
+        node_->Ask(id,
+                   SetBucketInput{
+                       .request = id, .name = name, .change = change, .deadline = call.AnswerBy()},
+                   AnswerBucket(call, response));
+      });
   return call.reactor();
 }
 

@@ -2,6 +2,7 @@
 
 #include "carillon/v1/cluster.grpc.pb.h"
 #include "server/access/access_gate.h"
+#include "server/catalog/catalog_service.h"
 #include "server/members/member_reports.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
@@ -14,9 +15,10 @@ namespace carillon {
 class ClusterService final : public v1::ClusterService::CallbackService {
  public:
   // All outlive the service. Without `members` nobody says what they do, or hears what collectors
-  // say.
-  ClusterService(NodeLoop* node, Metrics* metrics, AccessGate* gate, MemberReports* members)
-      : node_(node), metrics_(metrics), gate_(gate), members_(members) {}
+  // say. Without `catalog` no bucket is protected.
+  ClusterService(NodeLoop* node, Metrics* metrics, AccessGate* gate, MemberReports* members,
+                 CatalogService* catalog)
+      : node_(node), metrics_(metrics), gate_(gate), members_(members), catalog_(catalog) {}
 
   grpc::ServerUnaryReactor* GetClusterState(grpc::CallbackServerContext* context,
                                             const v1::GetClusterStateRequest* request,
@@ -94,6 +96,7 @@ class ClusterService final : public v1::ClusterService::CallbackService {
   Metrics* metrics_;
   AccessGate* gate_;
   MemberReports* members_;
+  CatalogService* catalog_;
 };
 
 }  // namespace carillon

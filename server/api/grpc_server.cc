@@ -9,6 +9,7 @@
 #include "proto/transport.h"
 #include "proto/wire.h"
 #include "server/api/acceptor.h"
+#include "server/api/catalog_grpc.h"
 #include "server/api/cluster_service.h"
 #include "server/api/events_service.h"
 #include "server/api/feed_grpc.h"
@@ -40,16 +41,17 @@ class AcceptingServer final : public GrpcServer {
  public:
   AcceptingServer(std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers,
                   QueryService* queries, GroupService* groups, MemberReports* members,
-                  const TlsDoor& door)
+                  const TlsDoor& door, CatalogService* catalog)
       : acceptor_(std::move(acceptor)),
         door_(door),
         events_(core->node(), core->metrics(), core->gate()),
         feed_(core->node(), core->metrics(), core->gate()),
-        cluster_(core->node(), core->metrics(), core->gate(), members),
+        cluster_(core->node(), core->metrics(), core->gate(), members, catalog),
         users_(core->node(), core->metrics(), core->gate()),
         peers_(peers) {
     if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate());
     if (groups != nullptr) groups_.emplace(groups, core->metrics(), core->gate());
+    if (catalog != nullptr) catalog_ = MakeCatalogGrpc(catalog, core->metrics(), core->gate());
   }
   ~AcceptingServer() override { Stop(Duration::zero()); }
 
@@ -77,6 +79,7 @@ class AcceptingServer final : public GrpcServer {
     builder.RegisterService(&users_);
     if (queries_) builder.RegisterService(&*queries_);
     if (groups_) builder.RegisterService(&*groups_);
+    if (catalog_) builder.RegisterService(catalog_.get());
     constexpr auto kFromDescriptors =
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
     connections_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -140,6 +143,7 @@ class AcceptingServer final : public GrpcServer {
   UserService users_;
   std::optional<QueryGrpc> queries_;
   std::optional<GroupGrpc> groups_;
+  std::unique_ptr<grpc::Service> catalog_;
   PeerServer* const peers_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> encrypted_;  // with TLS
@@ -152,10 +156,10 @@ class AcceptingServer final : public GrpcServer {
 StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(std::unique_ptr<Acceptor> acceptor,
                                                         ServerCore* core, PeerServer* peers,
                                                         QueryService* queries, GroupService* groups,
-                                                        MemberReports* members,
-                                                        const TlsDoor& door) {
+                                                        MemberReports* members, const TlsDoor& door,
+                                                        CatalogService* catalog) {
   auto server = std::make_unique<AcceptingServer>(std::move(acceptor), core, peers, queries, groups,
-                                                  members, door);
+                                                  members, door, catalog);
   RETURN_IF_ERROR(server->Begin());
   return server;
 }

@@ -5,6 +5,7 @@
 
 #include "base/status.h"
 #include "server/api/acceptor.h"
+#include "server/catalog/catalog_service.h"
 #include "server/feed/group_service.h"
 #include "server/members/collector_reports.h"
 #include "server/peer/peer_server.h"
@@ -19,13 +20,15 @@ class GrpcServer {
   // Takes connections from `acceptor`, and gives those of other nodes to `peers`; nullptr: they are
   // closed. Without `queries` no SQL is answered, without `groups` no members of groups.
   // Without `members` nobody says what they do, or hears what collectors say. All outlive the
-  // server. `door`: as that of the acceptor's mode.
+  // server. `door`: as that of the acceptor's mode. Without `catalog` there are no definitions, and
+  // no bucket is protected.
   static StatusOr<std::unique_ptr<GrpcServer>> Start(std::unique_ptr<Acceptor> acceptor,
                                                      ServerCore* core, PeerServer* peers = nullptr,
                                                      QueryService* queries = nullptr,
                                                      GroupService* groups = nullptr,
                                                      MemberReports* members = nullptr,
-                                                     const TlsDoor& door = {});
+                                                     const TlsDoor& door = {},
+                                                     CatalogService* catalog = nullptr);
   virtual ~GrpcServer() = default;  // Stop
 
   // "HOST:PORT" as bound.

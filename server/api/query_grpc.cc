@@ -90,9 +90,7 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
     order.allow_partial = request.allow_partial();
     if (visit.trace != nullptr) visit.trace->SetSubject(order.sql);
     order.waits = WaitsInto(visit.trace);
-    order.may_read = [gate, visit](const std::string& name) {
-      return gate->CheckAlso(visit, Need::kRead, name);
-    };
+    order.may_read = std::bind_front(&AccessGate::CheckQuery, gate, visit);
     for (const v1::QueryValue& parameter : request.parameters()) {
       sql::Value& value = order.parameters.emplace_back(FromProto(parameter));
       if (!value.text.empty()) value.text = texts->emplace_back(value.text);

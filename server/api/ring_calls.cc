@@ -11,6 +11,7 @@
 #include "server/api/ring_change_call.h"
 #include "server/api/ring_codec.h"
 #include "server/api/unary_call.h"
+#include "server/catalog/bucket_checks.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
 
@@ -135,12 +136,17 @@ grpc::ServerUnaryReactor* ClusterService::RemoveBucket(grpc::CallbackServerConte
                                                        v1::RemoveBucketResponse* response) {
   const UnaryCall call("RemoveBucket", context, metrics_, gate_, request->name());
   if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), finish = request->finish()](const ClusterState& state) {
-        return finish ? WithoutBucket(state, name) : WithBucketClosed(state, name);
-      },
-      response);
+  const auto remove = [this, call, request, response](const Status& may) {
+    if (!may.ok()) return (void)call.Finish(may);
+    ChangeState(
+        node_, call, std::nullopt,
+        [name = request->name(), finish = request->finish()](const ClusterState& state) {
+          return finish ? WithoutBucket(state, name) : WithBucketClosed(state, name);
+        },
+        response);
+  };
+  IfBucketIsUnused(catalog_, call.visit().caller, request->name(), ViewRemoval::kYes, remove);
+  return call.reactor();
 }
 
 // Levels are those that this node heard; a member that joins meanwhile makes another version.

@@ -1,7 +1,12 @@
 #include "server/http/buckets_route.h"
 
+#include <fmt/ranges.h>
+
 #include "ring/bucket_change.h"
+#include "server/catalog/bucket_checks.h"
+#include "server/catalog/views.h"
 #include "server/http/bucket_json.h"
+#include "server/http/json_text.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 
@@ -17,24 +22,70 @@ HttpResponse BucketResponse(const Answer& answer, int http_status) {
   return response;
 }
 
-void SetBucket(NodeLoop* node, const std::string& name, const BucketChange& change, Reply reply) {
-  const RequestId id = node->NewRequest();
-  node->Ask(
-      id, SetBucketInput{.request = id, .name = name, .change = change, .deadline = {}},
-      [reply = std::move(reply)](const Answer& answer) { reply(BucketResponse(answer, 200)); });
+// The bucket's JSON gets the member "warnings" if views suffer from its new ttl.
+void ReplyWithWarnings(CatalogService* catalog, const CallerRef& caller, const BucketAnswer& bucket,
+                       Reply reply) {
+  const auto json = std::make_shared<std::string>(BucketJson(bucket.name, bucket.properties));
+  const auto add_warnings = [json, name = bucket.name](const CatalogCall& call) {
+    std::vector<std::string> warnings = ViewWarningsOf(call, name);
+    if (warnings.empty()) return OkStatus();
+    for (std::string& warning : warnings) warning = JsonString(warning);
+    json->insert(json->size() - 1, fmt::format(R"(,"warnings":[{}])", fmt::join(warnings, ",")));
+    return OkStatus();
+  };
+  catalog->Run(caller, add_warnings, [json, reply = std::move(reply)](const Status&) {
+    reply(TextResponse(kJsonType, *json + "\n"));
+  });
+}
+
+struct BucketPut {
+  NodeLoop* node = nullptr;
+  CatalogService* catalog = nullptr;
+  CallerRef caller;
+  std::string name;
+  BucketChange change;
+  Reply reply;
+};
+
+void SetBucket(const BucketPut& put) {
+  const auto answered = [put](const Answer& answer) {
+    const bool may_warn = answer.status.ok() && put.catalog != nullptr &&
+                          IsTooShortForViews(put.change.ttl_seconds.value_or(0));
+    if (!may_warn) return put.reply(BucketResponse(answer, 200));
+    ReplyWithWarnings(put.catalog, put.caller, std::get<BucketAnswer>(answer.value), put.reply);
+  };
+  IfBucketMayChange(
+      put.catalog, put.caller, put.name, put.change, [put, answered](const Status& may) {
+        if (!may.ok()) return put.reply(Problem(may));
+        const RequestId id = put.node->NewRequest();
+        put.node->Ask(
+            id,
+            SetBucketInput{.request = id, .name = put.name, .change = put.change, .deadline = {}},
+            answered);
+      });
 }
 
 // Somebody else may create it first: then it is changed.
-void CreateBucket(NodeLoop* node, const std::string& name, const BucketChange& change,
-                  Reply reply) {
+void CreateBucket(const BucketPut& put) {
+  const RequestId id = put.node->NewRequest();
+  put.node->Ask(
+      id,
+      CreateBucketInput{.request = id, .name = put.name, .properties = put.change, .deadline = {}},
+      [put](const Answer& answer) {
+        if (answer.status.code() == StatusCode::kAlreadyExists) return SetBucket(put);
+        put.reply(BucketResponse(answer, 201));
+      });
+}
+
+void RemoveBucket(NodeLoop* node, const std::string& name, bool finish, Reply reply) {
+  const auto change = [name, finish](const ClusterState& state) {
+    return finish ? WithoutBucket(state, name) : WithBucketClosed(state, name);
+  };
   const RequestId id = node->NewRequest();
-  node->Ask(id,
-            CreateBucketInput{.request = id, .name = name, .properties = change, .deadline = {}},
-            [node, name, change, reply = std::move(reply)](const Answer& answer) {
-              if (answer.status.code() == StatusCode::kAlreadyExists) {
-                return SetBucket(node, name, change, reply);
-              }
-              reply(BucketResponse(answer, 201));
+  node->Ask(id, RingChangeInput{.request = id, .expected = {}, .change = change, .deadline = {}},
+            [reply = std::move(reply)](const Answer& answer) {
+              if (!answer.status.ok()) return reply(Problem(answer.status));
+              reply(TextResponse(kJsonType, fmt::format("{{\"version\":{}}}\n", answer.version)));
             });
 }
 
@@ -73,11 +124,14 @@ void HandlePutBucket(const RouteContext& context, HttpRequest request, Reply rep
   }
   const auto change = ParseBucketJson(request.body);
   if (!change.ok()) return reply(Problem(change.status()));
-  NodeLoop* node = context.core->node();
-  if (node->state()->FindBucket(request.parameter) != nullptr) {
-    return SetBucket(node, request.parameter, *change, std::move(reply));
-  }
-  CreateBucket(node, request.parameter, *change, std::move(reply));
+  const BucketPut put{.node = context.core->node(),
+                      .catalog = context.catalog,
+                      .caller = request.visit.caller,
+                      .name = request.parameter,
+                      .change = *change,
+                      .reply = std::move(reply)};
+  if (put.node->state()->FindBucket(put.name) != nullptr) return SetBucket(put);
+  CreateBucket(put);
 }
 
 void HandleDeleteBucket(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -85,21 +139,12 @@ void HandleDeleteBucket(const RouteContext& context, HttpRequest request, Reply 
   if (!query.ok()) return reply(Problem(query.status()));
   const auto finish = query->Flag("finish");
   if (!finish.ok()) return reply(Problem(finish.status()));
-  const RequestId id = context.core->node()->NewRequest();
-  context.core->node()->Ask(
-      id,
-      RingChangeInput{.request = id,
-                      .expected = {},
-                      .change =
-                          [name = request.parameter, finish = *finish](const ClusterState& state) {
-                            return finish ? WithoutBucket(state, name)
-                                          : WithBucketClosed(state, name);
-                          },
-                      .deadline = {}},
-      [reply = std::move(reply)](const Answer& answer) {
-        if (!answer.status.ok()) return reply(Problem(answer.status));
-        reply(TextResponse(kJsonType, fmt::format("{{\"version\":{}}}\n", answer.version)));
-      });
+  IfBucketIsUnused(context.catalog, request.visit.caller, request.parameter, ViewRemoval::kNo,
+                   [node = context.core->node(), name = request.parameter, finish = *finish,
+                    reply = std::move(reply)](const Status& may) {
+                     if (!may.ok()) return reply(Problem(may));
+                     RemoveBucket(node, name, finish, reply);
+                   });
 }
 
 }  // namespace carillon

@@ -15,7 +15,8 @@ constexpr std::size_t kMaxThreads = 16;
 
 StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const HttpServerOptions& options,
                                                         ServerCore* core, QueryService* queries,
-                                                        MemberReports* members) {
+                                                        MemberReports* members,
+                                                        CatalogService* catalog) {
   if (options.threads < 1 || options.threads > kMaxThreads) {
     return InvalidArgument("{} HTTP threads, want 1..{}", options.threads, kMaxThreads);
   }
@@ -24,9 +25,12 @@ StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const HttpServerOptions&
   if (!is_private && !options.insecure_public && options.tls.takes_plain()) {
     return FailedPrecondition("{} is public: whoever logs in there needs TLS", options.address);
   }
-  auto host = std::make_unique<RouteHost>(
-      RouteContext{.core = core, .clock = &core->clock(), .queries = queries, .members = members},
-      options, is_private);
+  auto host = std::make_unique<RouteHost>(RouteContext{.core = core,
+                                                       .clock = &core->clock(),
+                                                       .queries = queries,
+                                                       .members = members,
+                                                       .catalog = catalog},
+                                          options, is_private);
   const auto make = [host = host.get()](SocketLoop* loop) {
     return std::make_unique<RouteService>(loop, host);
   };

@@ -28,6 +28,7 @@ struct HttpLimits {
   Duration stop_grace = std::chrono::seconds(5);  // for what is under way at Stop
 };
 
+class CatalogService;
 class MemberReports;
 class QueryService;
 class RouteHost;
@@ -50,12 +51,13 @@ struct HttpServerOptions {
 class HttpServer {
  public:
   // Binds, listens, serves. All outlive it; without `queries` no SQL is answered, without `members`
-  // nothing of what each says of itself.
+  // nothing of what each says of itself, without `catalog` nothing of views, hooks, and groups.
   // INVALID_ARGUMENT: the address. FAILED_PRECONDITION: it is public. UNAVAILABLE: it is taken.
   static StatusOr<std::unique_ptr<HttpServer>> Start(const HttpServerOptions& options,
                                                      ServerCore* core,
                                                      QueryService* queries = nullptr,
-                                                     MemberReports* members = nullptr);
+                                                     MemberReports* members = nullptr,
+                                                     CatalogService* catalog = nullptr);
   ~HttpServer();  // Stop
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

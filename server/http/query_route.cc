@@ -114,10 +114,8 @@ void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) 
   const std::string sql = order->sql;
   if (request.visit.trace != nullptr) request.visit.trace->SetSubject(sql);
   order->waits = WaitsInto(request.visit.trace);
-  order->may_read = [gate = context.core->gate(),
-                     visit = std::move(request.visit)](const std::string& name) {
-    return gate->CheckAlso(visit, Need::kRead, name);
-  };
+  order->may_read =
+      std::bind_front(&AccessGate::CheckQuery, context.core->gate(), std::move(request.visit));
   const CancelFlag cancelled = context.queries->Ask(
       *std::move(order), {},
       [reply = std::move(reply), sql,

@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "server/http/buckets_route.h"
+#include "server/http/catalog_route.h"
 #include "server/http/chunks_route.h"
 #include "server/http/cluster_route.h"
 #include "server/http/events_route.h"
@@ -26,6 +27,8 @@ namespace {
 std::optional<std::string_view> MatchPath(const HttpRoute& route, std::string_view path) {
   const bool has_parameter = route.path.size() > 1 && route.path.ends_with('/');
   if (!has_parameter) return path == route.path ? std::optional(std::string_view()) : std::nullopt;
+  if (!path.ends_with(route.action)) return std::nullopt;
+  path.remove_suffix(route.action.size());
   if (!path.starts_with(route.path)) return std::nullopt;
   const std::string_view segment = path.substr(route.path.size());
   if (segment.empty() || segment.find('/') != std::string_view::npos) return std::nullopt;
@@ -130,6 +133,8 @@ std::vector<HttpRoute> NodeRoutes() {
       {"GET", "/readyz", "readyz", 0, HandleReady},
       {"GET", "/healthz", "healthz", 0, HandleReady},
   };
+  const std::vector<HttpRoute> catalog = CatalogRoutes();
+  routes.insert(routes.end(), catalog.begin(), catalog.end());
   const std::vector<HttpRoute> files = WebRoutes();
   routes.insert(routes.end(), files.begin(), files.end());
   return routes;

@@ -14,6 +14,7 @@
 
 namespace carillon {
 
+class CatalogService;
 class LoopPoster;
 class MemberReports;
 class QueryService;
@@ -26,8 +27,9 @@ struct RouteContext {
   StreamPermits* followers = nullptr;  // of those without an end
   LoopPoster* poster = nullptr;
   DictionaryCache* dictionaries = nullptr;
-  QueryService* queries = nullptr;   // null: none are answered
-  MemberReports* members = nullptr;  // null: nobody is asked
+  QueryService* queries = nullptr;    // null: none are answered
+  MemberReports* members = nullptr;   // null: nobody is asked
+  CatalogService* catalog = nullptr;  // null: there are no definitions
 };
 
 // Answers one request; must not block, and calls `reply` exactly once, now or later.
@@ -47,6 +49,7 @@ struct HttpRoute {
   RouteHandler handler = nullptr;
   RouteKind kind = RouteKind::kChange;
   RouteObject about = RouteObject::kBucketOfQuery;
+  std::string_view action = {};  // what follows the parameter in the path: "/replay"
 };
 
 struct RouteMatch {

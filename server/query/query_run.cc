@@ -109,7 +109,7 @@ Status QueryRun::Plan() {
       [&](const Node& node) { view = std::make_unique<ClusterView>(ViewOf(node, time_.now, 0)); });
   if (source_->bucket.empty()) return OkStatus();
   if (order_.may_read) {
-    RETURN_IF_ERROR(order_.may_read(source_->view.empty() ? source_->bucket : source_->view));
+    RETURN_IF_ERROR(order_.may_read(source_->bucket, source_->view));
   }
   const auto bucket = view->state->buckets.find(source_->bucket);
   if (bucket == view->state->buckets.end()) {

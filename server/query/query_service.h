@@ -29,8 +29,9 @@ struct QueryRequest {
   std::shared_ptr<const std::deque<std::string>> texts = {};
   bool all = false;            // also without a lower bound of time
   bool allow_partial = false;  // of lists that miss something: what there is
-  // Whether whoever asks may read the bucket or view that the SQL turns out to name; null: it may.
-  std::function<Status(const std::string& name)> may_read = {};
+  // Whether whoever asks may read the bucket that the SQL turns out to read, or else the view of it
+  // that the SQL names (empty: none); null: it may.
+  std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
   // Is told when the answer waits for something, such as a member's share, and again when that has
   // `ended`. Null: nobody wants to know.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =

@@ -1,6 +1,6 @@
 // How many claims a second a cluster takes: carillon-claim-bench ENDPOINTS [SECONDS [IDS [AT_ONCE
 // [REPEATS]]]] asks for IDS ids a request, AT_ONCE requests at once, of which REPEATS % were
-// claimed before. Makes the bucket `claims-bench`. CPU time of the nodes: see `carillon top`, or
+// claimed before. Makes the bucket `bench-claims`. CPU time of the nodes: see `carillon top`, or
 // /proc.
 #include <algorithm>
 #include <atomic>
@@ -18,7 +18,7 @@
 namespace carillon {
 namespace {
 
-constexpr char kBucket[] = "claims-bench";
+constexpr char kBucket[] = "bench-claims";
 
 Uuid RandomUuid(Random* random) {
   Uuid uuid;

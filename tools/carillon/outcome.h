@@ -25,6 +25,12 @@ inline Outcome UsageError(Status why) {
   return outcome;
 }
 
+// Of a request that the node checks: INVALID_ARGUMENT is an error of usage.
+inline Outcome OutcomeOfRequest(Status status) {
+  if (status.code() == StatusCode::kInvalidArgument) return UsageError(std::move(status));
+  return status;
+}
+
 }  // namespace carillon
 
 // As ASSIGN_OR_RETURN, for what the user gave: an error of it is one of usage.

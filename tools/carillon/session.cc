@@ -12,6 +12,8 @@
 #include <fmt/ranges.h>
 
 #include "base/clock.h"
+#include "base/random.h"
+#include "client/catalog.h"
 #include "net/tls/tls_door.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_argument.h"
@@ -104,6 +106,7 @@ void Session::BePatient() {
   client_.reset();
   admin_.reset();
   users_.reset();
+  catalog_.reset();
 }
 
 StatusOr<Client*> Session::client() {
@@ -127,6 +130,13 @@ StatusOr<UserAdmin*> Session::users() {
   return users_.get();
 }
 
+StatusOr<Catalog*> Session::catalog() {
+  if (catalog_ != nullptr) return catalog_.get();
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  ASSIGN_OR_RETURN(catalog_, Catalog::Connect(std::move(client_options)));
+  return catalog_.get();
+}
+
 StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& address) const {
   ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
   client_options.endpoints = {address};
@@ -138,7 +148,8 @@ StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& addr
 
 std::string Session::ExplainFailure(const Status& status) const {
   const auto endpoints = ParseEndpoints(options.endpoint);
-  const bool has_asked = client_ != nullptr || admin_ != nullptr || users_ != nullptr;
+  const bool has_asked =
+      client_ != nullptr || admin_ != nullptr || users_ != nullptr || catalog_ != nullptr;
   if (!IsUnanswered(status) || !has_asked || !endpoints.ok()) return Explain(status);
   for (const std::string& endpoint : *endpoints) {
     if (!IsAnybodyAt(endpoint, kLookTimeout)) continue;
@@ -206,6 +217,12 @@ bool Confirm(std::string_view question) {
 std::string Explain(const Status& status) {
   if (status.code() == StatusCode::kCancelled) return std::string(Message(status));  // by the user
   return fmt::format("{} ({})", Message(status), CodeName(status.code()));
+}
+
+std::string MemberName() {
+  char host[65] = "host";
+  (void)::gethostname(host, sizeof host - 1);  // a name for people
+  return fmt::format("{}-{}-{:04x}", host, ::getpid(), RandomSeed() & 0xffff);
 }
 
 Epoch Now() {

@@ -12,6 +12,8 @@
 
 namespace carillon {
 
+class Catalog;
+
 // The general options, before or behind the verb.
 struct GeneralOptions {
   std::string endpoint = kDefaultEndpoint;
@@ -48,6 +50,8 @@ class Session {
   // The same for changes of the ring.
   StatusOr<ClusterAdmin*> admin();
   StatusOr<UserAdmin*> users();
+  // Views, hooks, groups, and exports (client/catalog.h).
+  StatusOr<Catalog*> catalog();
   // Of one member, asked once and not for long.
   StatusOr<std::unique_ptr<ClusterAdmin>> AdminOf(const std::string& address) const;
   // Of a call that failed, what people can do: nobody is at --endpoint, or somebody else than a
@@ -71,6 +75,7 @@ class Session {
   std::unique_ptr<Client> client_;
   std::unique_ptr<ClusterAdmin> admin_;
   std::unique_ptr<UserAdmin> users_;
+  std::shared_ptr<Catalog> catalog_;
   Output out_{1};
 };
 
@@ -85,6 +90,9 @@ StatusOr<std::string> ReadPassword(const std::string& question);
 
 // Asks on standard error; true: whoever types has said yes. Requires: IsTerminal(0).
 bool Confirm(std::string_view question);
+
+// A name that no other member of a group has: host, process, and a random number.
+std::string MemberName();
 
 // The second it is.
 Epoch Now();

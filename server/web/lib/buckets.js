@@ -1,24 +1,28 @@
 // What a bucket is for: events of people, the groups of a view, or the store itself.
 
-import { ask, call } from './api.js';
+import { call } from './api.js';
 import { name as quoted, question, sql } from './sql.js';
 
-const own = new Set(['dictionaries', 'views', 'hooks', 'groups']);
-
-/** Dictionaries to unpack events with, ids that were seen, and definitions. @param {string} name */
-export const ofStore = (name) => own.has(name) || name.startsWith('claims-');
+const defining = new Set(['views', 'hooks', 'groups', 'jobs']);
 
 /**
- * All buckets, and the SELECT of those that are views. Who may not read the definitions knows of no views.
+ * Dictionaries to unpack events with, ids that were seen, and definitions. With a ttl, a bucket named `groups` is a user's.
+ * @param {{name: string, ttl: string}} bucket
+ */
+export const ofStore = ({ name, ttl }) =>
+  name === 'dictionaries' || /^claims-\d+s$/.test(name) || (defining.has(name) && ttl === 'forever');
+
+/**
+ * All buckets, and the SELECT of the views that the user may see.
  * @param {AbortSignal} [signal]
  * @returns {Promise<{buckets: any[], views: Map<string, string>}>}
  */
 export async function readBuckets(signal) {
-  const { buckets } = await call('v1/buckets', { signal });
-  const defined = buckets.some((/** @type {any} */ { name }) => name === 'views')
-    ? await ask(sql`SELECT name, sql FROM views WHERE epoch = 0 AND type = 'view'`, signal).catch(() => null)
-    : null;
-  return { buckets, views: new Map(defined?.rows.map(([name, select]) => [name, select])) };
+  const [{ buckets }, { views }] = await Promise.all([
+    call('v1/buckets', { signal }),
+    call('v1/views', { signal }).catch(() => ({ views: [] })),
+  ]);
+  return { buckets, views: new Map(views.map((/** @type {any} */ view) => [view.name, view.sql])) };
 }
 
 /** A first question to a view, over a time that fits its bins. @param {string} name @param {string} select */

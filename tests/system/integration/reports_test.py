@@ -103,9 +103,10 @@ class ReportsTest(support.NodeTest):
             self.assertIn(b"now()", self.node.cli("view", "create", "usage", view).stderr)
 
     def test_a_removal_that_was_interrupted_can_be_repeated(self):
-        self.cli("view", "create", "usage", VIEW, "--since", "now")
-        with self.node.client() as client:  # how far the first one came
-            self.assertEqual(client.request("DELETE", "/v1/buckets/usage").status // 100, 2)
+        self.cli("bucket", "create", "views", "--ttl", "forever")
+        left = {"type": "view", "name": "usage", "sql": VIEW, "since": 0}  # without its bucket
+        self.cli("--bucket", "views", "load", "--time", 0, "-", stdin=json.dumps(left).encode())
+        self.assertIn("partly removed", self.cli("view", "list"))
         self.assertIn("removed view usage", self.cli("view", "remove", "usage", "--yes"))
         self.cli("view", "create", "usage", VIEW)
 

@@ -109,6 +109,8 @@ bool Expected(const std::string& role, Need need) {
       {Need::kAdmin, {"owner", "admin"}},
       {Need::kNewBucket, {"owner", "admin"}},
       {Need::kReadSome, {"reader", "owner", "neighbour", "monitor", "admin"}},
+      {Need::kAdminSome, {"owner", "neighbour", "admin"}},
+      {Need::kNewHook, {"admin"}},
       {Need::kReadAll, {"monitor", "admin"}},
       {Need::kWriteAll, {"collector", "admin"}},
       {Need::kAdminAll, {"admin"}},
@@ -154,6 +156,8 @@ std::string RightsPage() {
       "* Some calls, such as SQL queries, name their bucket in the body. The node checks the "
       "rights on\n"
       "  that bucket once it has read the name.\n"
+      "* A call about a view, hook, group, or export also needs a right on the bucket that the\n"
+      "  definition reads. [The catalog](CATALOG.md#rights) lists these rights.\n"
       "* Users may also change their own password and tokens.\n"
       "* Only nodes may make the calls in the last table.\n\n"
       "A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/access_test`.\n\n";
@@ -165,7 +169,9 @@ std::string RightsPage() {
   page += "\n| HTTP " + head;
   for (const HttpRoute& route : NodeRoutes()) {
     if (route.name == "web") continue;
-    page += row(fmt::format("`{} {}`", route.method, route.path), route.name);
+    page += row(fmt::format("`{} {}{}{}`", route.method, route.path,
+                            route.action.empty() ? "" : "NAME", route.action),
+                route.name);
   }
   page += row("files of the dashboard", "web") + "\n| between nodes " + head;
   for (const std::string& name : AllFrameMethods()) {
@@ -350,6 +356,7 @@ TEST_F(DoorsTest, EveryRouteAsEveryRole) {
     std::string target(route.path);
     if (route.about == RouteObject::kBucketOfPath) target += kBucket;
     if (route.about == RouteObject::kChunkOfPath) target += "5:1:c:WEB:app:chunk1";
+    target += route.action;
     if (route.name == "commit") target += "5-1";
     if (route.about != RouteObject::kBucketOfPath) target += std::string("?bucket=") + kBucket;
     for (const Role& role : kRoles) {

@@ -26,9 +26,15 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
   node->queries_ =
       std::make_unique<QueryService>(core->node(), &core->store(), &core->clock(), core->self());
   node->groups_ = std::make_unique<GroupService>(node->queries_->parts());
+  node->catalog_ = std::make_unique<CatalogService>(CatalogService::Parts{
+      .node = core->node(),
+      .store = node->queries_->parts().store,
+      .gate = core->gate(),
+      .take_batches = std::bind_front(&GroupService::Take, node->groups_.get())});
   node->members_ = std::make_unique<MemberReports>(core, std::vector{pattern});
-  ASSIGN_OR_RETURN(node->http_, HttpServer::Start({.address = "127.0.0.1:0"}, core,
-                                                  node->queries_.get(), node->members_.get()));
+  ASSIGN_OR_RETURN(node->http_,
+                   HttpServer::Start({.address = "127.0.0.1:0"}, core, node->queries_.get(),
+                                     node->members_.get(), node->catalog_.get()));
   node->calls_ =
       std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(),
                                    node->queries_.get(), node->members_.get(), node->groups_.get());
@@ -36,13 +42,14 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
                                    1, {}, core->gate());
   ASSIGN_OR_RETURN(node->grpc_, GrpcServer::Start(std::move(acceptor), core, node->peers_.get(),
                                                   node->queries_.get(), node->groups_.get(),
-                                                  node->members_.get()));
+                                                  node->members_.get(), {}, node->catalog_.get()));
   core->node()->Start();
   node->groups_->Start();
   return node;
 }
 
 void WholeNode::Stop() {
+  if (catalog_) catalog_->Stop();
   if (groups_) groups_->Stop();
   if (queries_) queries_->Stop();
   if (members_) members_->Stop();
@@ -53,6 +60,7 @@ void WholeNode::Stop() {
   grpc_.reset();
   http_.reset();
   members_.reset();
+  catalog_.reset();
   groups_.reset();
   queries_.reset();
   core_.reset();

@@ -46,6 +46,7 @@ class WholeNode {
   std::unique_ptr<ServerCore> core_;
   std::unique_ptr<QueryService> queries_;
   std::unique_ptr<GroupService> groups_;
+  std::unique_ptr<CatalogService> catalog_;
   std::unique_ptr<MemberReports> members_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<GrpcServer> grpc_;

@@ -3,6 +3,7 @@
 
 #include "base/json_writer.h"
 #include "base/units.h"
+#include "client/catalog.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -171,6 +172,16 @@ Status CheckShorterTtl(Session* session, const NamedBucket& bucket, std::uint64_
   return Confirm(what + ". Hide them?") ? OkStatus() : Unchanged();
 }
 
+// The change is made, so an error here is not worth reporting.
+void PrintWarningsOfViews(Session* session, const std::string& bucket) {
+  const StatusOr<Catalog*> catalog = session->catalog();
+  if (!catalog.ok()) return;
+  for (const v1::View& view : (*catalog)->ListViews().value_or(std::vector<v1::View>())) {
+    if (view.bucket() != bucket && view.name() != bucket) continue;
+    for (const std::string& warning : view.warnings()) PrintError(warning);
+  }
+}
+
 Outcome RunCreate(Session* session, const BucketOptions& options) {
   ASSIGN_OR_USAGE(const BucketChange change, MakeChange(options));
   RETURN_IF_ERROR(CheckUnit(options));
@@ -188,6 +199,7 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->SetBucket(options.name, change));
+  if (change.ttl_seconds) PrintWarningsOfViews(session, options.name);
   return PrintOne(session, bucket);
 }
 

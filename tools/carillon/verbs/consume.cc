@@ -5,12 +5,14 @@
 #include "base/backoff.h"
 #include "base/moment.h"
 #include "base/units.h"
+#include "client/catalog.h"
 #include "client/group_member.h"
+#include "feed/groups/group_message.h"
 #include "query/event_lines.h"
 #include "tools/carillon/batch_reader.h"
-#include "tools/carillon/group_setup.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -165,32 +167,39 @@ class Consumer {
 // The group as it is defined; made if there is none.
 StatusOr<Group> OpenGroup(Session* session, Client* client, const ConsumeOptions& options,
                           Epoch since) {
-  const StatusOr<DefinedGroup> found = FindGroup(client, options.group);
-  if (found.ok()) {
-    const Group& group = found->group;
-    if (!options.types.empty() && options.types != group.types) {
-      return InvalidArgument("group {} has {}: --type cannot change that", group.name,
-                             group.types.empty() ? "all types" : "type " + group.types);
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  StatusOr<v1::Group> found = catalog->FindGroup(options.group);
+  if (found.status().code() == StatusCode::kNotFound) {
+    v1::CreateGroupRequest request;
+    request.set_name(options.group);
+    request.set_bucket(session->options.bucket);
+    request.set_types(options.types);
+    request.set_since(since.value());
+    const StatusOr<v1::Group> created = catalog->CreateGroup(request);
+    if (created.ok()) {
+      GiveTypeHints(client, created->bucket(), created->types());
+      PrintError(fmt::format("created group {}", created->name()));
+      return GroupOfMessage(*created);
     }
-    if (!options.from.empty()) {
-      PrintError(
-          fmt::format("group {} continues from its position; to change the position: carillon "
-                      "group reset {} --to {}",
-                      group.name, group.name, options.from));
+    if (created.status().code() == StatusCode::kPermissionDenied) {
+      return Annotate(created.status(), fmt::format("cannot create group {}", options.group));
     }
-    if (group.files) return InvalidArgument("group {} belongs to carillon export", group.name);
-    return group;
+    if (created.status().code() != StatusCode::kAlreadyExists) return created.status();
+    found = catalog->FindGroup(options.group);  // another member was first
   }
-  if (found.status().code() != StatusCode::kNotFound) return found.status();
-  RETURN_IF_ERROR(session->FindBucket().status());
-  RETURN_IF_ERROR(session->CheckUpgraded("cannot create groups"));
-  const Group group{.name = options.group,
-                    .bucket = session->options.bucket,
-                    .types = options.types,
-                    .generation = Now().value(),
-                    .since = since.value()};
-  RETURN_IF_ERROR(DefineGroup(client, group));
-  PrintError(fmt::format("created group {}", group.name));
+  RETURN_IF_ERROR(found.status());
+  Group group = GroupOfMessage(*found);
+  if (!options.types.empty() && options.types != group.types) {
+    return InvalidArgument("group {} has {}: --type cannot change that", group.name,
+                           group.types.empty() ? "all types" : "type " + group.types);
+  }
+  if (!options.from.empty()) {
+    PrintError(
+        fmt::format("group {} continues from its position; to change the position: carillon "
+                    "group reset {} --to {}",
+                    group.name, group.name, options.from));
+  }
+  if (group.files) return InvalidArgument("group {} belongs to carillon export", group.name);
   return group;
 }
 

@@ -11,10 +11,12 @@
 #include "base/hash.h"
 #include "base/moment.h"
 #include "base/units.h"
+#include "client/catalog.h"
+#include "feed/groups/group_message.h"
 #include "tools/carillon/exporter.h"
-#include "tools/carillon/group_setup.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -107,61 +109,17 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
   return plan;
 }
 
-// Files of two exports of the same events in one place would have each event twice.
-Status CheckAlone(const std::vector<DefinedGroup>& all, const Group& ours) {
-  for (const DefinedGroup& defined : all) {
-    const Group& group = defined.group;
-    const bool is_same = group.purpose == ours.purpose && group.bucket == ours.bucket;
-    if (!is_same || group.name == ours.name) continue;
-    const std::set<std::string> types = NamesIn(ours.types);
-    const bool is_shared = types.empty() || group.types.empty() ||
-                           std::any_of(types.begin(), types.end(), [&](const std::string& type) {
-                             return IsInNameList(type, group.types);
-                           });
-    if (!is_shared) continue;
-    return FailedPrecondition(
-        "{} already has files of these events, written with a different --every, --type, or "
-        "--packing: use the same settings or another destination, or remove the files and run "
-        "carillon group remove {}",
-        ours.purpose, group.name);
-  }
-  return OkStatus();
-}
-
-// The group of this destination, which remembers what is there. It may have been made for a range,
-// and be a service from now on. True: it is new.
-StatusOr<bool> OpenExportGroup(Client* client, const Plan& plan) {
-  ASSIGN_OR_RETURN(const std::vector<DefinedGroup> all, ReadGroups(client));
-  RETURN_IF_ERROR(CheckAlone(all, plan.group));
-  const auto found = std::find_if(all.begin(), all.end(), [&](const DefinedGroup& one) {
-    return one.group.name == plan.group.name;
-  });
-  if (found == all.end()) {
-    RETURN_IF_ERROR(DefineGroup(client, plan.group));
-    return true;
-  }
-  if (plan.once || found->group.since != Group::kNever) return false;
-  Group live = found->group;  // of the same generation: what it has had stays
-  live.since = plan.group.since;
-  RETURN_IF_ERROR(DefineGroup(client, live));
-  for (const ChunkKey& key : found->keys) {
-    RETURN_IF_ERROR(Undefine(client, kGroupsBucket, key));
-  }
-  return false;
-}
-
 // Threads that make files until all is done, or somebody stops them.
 class ExportRun {
  public:
   ExportRun(Session* session, Client* client, const Plan& plan, Destination* destination)
       : session_(session),
-        client_(client),
         plan_(plan),
         destination_(destination),
         member_(client, plan.group.name, MemberName()),
         exporter_(client, plan.group, plan.packing, destination, &member_, &counts_) {}
 
-  Status Run(std::uint64_t parallel) {
+  Status Run(Catalog* catalog, std::uint64_t parallel) {
     StopSignal stop;
     std::vector<std::thread> threads;
     for (std::uint64_t i = 0; i < parallel; ++i) threads.emplace_back([this] { Work(); });
@@ -169,12 +127,12 @@ class ExportRun {
       if (IsTerminal(2)) Draw();
       if (!plan_.once) continue;
       // The ring takes the range out when all its files are there.
-      const auto ranges = ReadDefinitions(client_, kGroupsBucket, kFirstSecond, kGroupRangeType);
-      const auto is_ours = [&](const Definition& one) {
-        return one.key.subtype == plan_.group.name;
-      };
-      if (!ranges.ok() || std::any_of(ranges->begin(), ranges->end(), is_ours)) continue;
-      if (!IsThere()) Fail(Aborted("group {} was removed during the export", plan_.group.name));
+      const StatusOr<v1::Group> group = catalog->FindGroup(plan_.group.name);
+      if (group.status().code() == StatusCode::kNotFound) {
+        Fail(Aborted("group {} was removed during the export", plan_.group.name));
+      } else if (!group.ok() || !group->ranges().empty()) {
+        continue;
+      }
       break;
     }
     is_stopped_ = stop.IsRaised();
@@ -201,11 +159,6 @@ class ExportRun {
 
  private:
   bool is_cut_off() const { return is_stopped_ && plan_.once && failure_.ok(); }
-
-  bool IsThere() {
-    const auto found = FindGroup(client_, plan_.group.name);
-    return found.status().code() != StatusCode::kNotFound;
-  }
 
   void Fail(const Status& status) {
     const std::lock_guard lock(mutex_);
@@ -256,7 +209,6 @@ class ExportRun {
   }
 
   Session* const session_;
-  Client* const client_;
   const Plan plan_;
   Destination* const destination_;
   ExportCounts counts_;
@@ -274,13 +226,13 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
   ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place()));
   session->BePatient();
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  RETURN_IF_ERROR(session->FindBucket().status());
-  RETURN_IF_ERROR(session->CheckUpgraded("cannot export"));
-  ASSIGN_OR_RETURN(const bool is_new, OpenExportGroup(client, plan));
-  if (plan.once) {
-    RETURN_IF_ERROR(Define(client, kGroupsBucket, kGroupRangeType, plan.group.name,
-                           EncodeGroupRange(plan.range)));
-  }
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  v1::Group wanted;
+  WriteGroupMessage(plan.group, &wanted);
+  ASSIGN_OR_RETURN(
+      const v1::OpenExportResponse opened,
+      catalog->OpenExport(wanted, plan.once ? std::optional(plan.range) : std::nullopt));
+  if (opened.created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
   constexpr std::uint64_t kMaxParallel = 64;
   std::string summary;
   bool is_partial = false;
@@ -288,15 +240,13 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
   Status status;
   {
     ExportRun run(session, client, plan, destination.get());
-    status = run.Run(std::clamp<std::uint64_t>(options.parallel, 1, kMaxParallel));
+    status = run.Run(catalog, std::clamp<std::uint64_t>(options.parallel, 1, kMaxParallel));
     summary = run.Summary();
     is_partial = run.is_partial();
     has_written = run.has_written();
   }
-  if (!status.ok() && is_new && !has_written) {  // a mistake leaves nothing behind
-    if (const auto group = FindGroup(client, plan.group.name); group.ok()) {
-      (void)RemoveGroup(client, *group);  // best effort
-    }
+  if (!status.ok() && opened.created() && !has_written) {  // a mistake leaves nothing behind
+    (void)catalog->RemoveGroup(plan.group.name);           // best effort
   }
   RETURN_IF_ERROR(status);
   RETURN_IF_ERROR(session->out().Write(summary));

@@ -13,9 +13,9 @@
 #include "base/event_time.h"
 #include "base/moment.h"
 #include "base/units.h"
+#include "client/catalog.h"
 #include "client/sql.h"
 #include "query/sql.h"
-#include "tools/carillon/definitions.h"
 #include "tools/carillon/output/graphite.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -136,9 +136,10 @@ Status CheckPaths(const Series& series) {
       fmt::join(parts, ", "));
 }
 
-StatusOr<Series> SeriesOf(Client* client, const GraphiteOptions& options) {
-  ASSIGN_OR_RETURN(const DefinedView defined, FindView(client, options.view));
-  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(defined.view.sql, {}));
+StatusOr<Series> SeriesOf(Session* session, const GraphiteOptions& options) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const v1::View view, catalog->FindView(options.view));
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(view.sql(), {}));
   Series series{.paths = GraphiteName(options.view)};
   for (const sql::Output& output : query->outputs) {
     const std::size_t column = series.names.size();
@@ -241,10 +242,10 @@ void KeepLastOfEach(std::vector<GraphitePoint>* points, Sent* sent) {
 }
 
 // Sends what has changed since the last time. The view may have been made anew meanwhile.
-StatusOr<std::size_t> SendChanges(Client* client, const GraphiteOptions& options, Carbon* carbon,
-                                  Sent* sent) {
+StatusOr<std::size_t> SendChanges(Session* session, Client* client, const GraphiteOptions& options,
+                                  Carbon* carbon, Sent* sent) {
   ASSIGN_OR_RETURN(const Epoch first, ParseMoment("--last", options.last, Now()));
-  ASSIGN_OR_RETURN(const Series series, SeriesOf(client, options));
+  ASSIGN_OR_RETURN(const Series series, SeriesOf(session, options));
   const SqlValue after{.kind = SqlValue::Kind::kInteger,
                        .integer = static_cast<std::int64_t>(first.value()) - series.bin_seconds};
   ASSIGN_OR_RETURN(const SqlAnswer answer,
@@ -275,7 +276,7 @@ Outcome RunGraphite(Session* session, const GraphiteOptions& options) {
   StopSignal stop;
   std::string told;
   while (true) {
-    const auto points = SendChanges(client, options, &carbon, &sent);
+    const auto points = SendChanges(session, client, options, &carbon, &sent);
     if (options.once) {
       RETURN_IF_ERROR(points.status());
       RETURN_IF_ERROR(session->out().Write(fmt::format("sent {}\n", Counted(*points, "number"))));

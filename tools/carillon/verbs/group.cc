@@ -4,9 +4,11 @@
 #include "base/json_writer.h"
 #include "base/moment.h"
 #include "base/units.h"
-#include "tools/carillon/group_setup.h"
+#include "client/catalog.h"
+#include "feed/groups/group.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -22,74 +24,62 @@ const VerbText kGroupText = {
         "  carillon group reset billing --to -1d",
 };
 
-// What a group has not had yet.
-struct Lag {
-  GroupStatus status;
-  double seconds = 0;
-  std::uint64_t bytes = 0;  // of chunks
-};
-
-StatusOr<Lag> ReadLag(Client* client, const Group& group) {
-  constexpr int kMaxPages = 100;  // of a group that is far behind, the size is a lower bound
-  ASSIGN_OR_RETURN(BatchAnswer answer, client->TakeBatches({.group = group.name}));
-  Lag lag{.status = std::move(answer.status)};
-  lag.bytes = lag.status.open_bytes;
-  const Epoch now = Now();
-  const bool is_live = group.since != Group::kNever;
-  Epoch oldest = is_live ? lag.status.position : now;
-  if (lag.status.oldest_open.value() != 0) oldest = std::min(oldest, lag.status.oldest_open);
-  lag.seconds = static_cast<double>(now.value() - std::min(now, oldest).value());
-  if (!is_live) return lag;
-  ListQuery query{.bucket = group.bucket,
-                  .range = {.first = lag.status.position, .limit = Epoch(now.value() + 1)},
-                  .filter = {.type = group.types}};
-  for (int i = 0; i < kMaxPages && query.range.first < query.range.limit; ++i) {
-    ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
-    for (const Second& second : page.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) lag.bytes += chunk.value_bytes;
-    }
-    if (!page.next_from) break;
-    query.range.first = *page.next_from;
-  }
-  return lag;
-}
-
-std::string ToJson(const Group& group, const Lag& lag) {
+// What is unknown is null.
+std::string GroupJson(const v1::Group& group) {
+  const v1::GroupStatus& status = group.status();
   JsonWriter json;
-  json.BeginObject().Field("name", group.name).Field("bucket", group.bucket);
-  json.Field("types", group.types).Field("position", lag.status.position.value());
-  json.Key("behind_seconds").Decimal(lag.seconds);
-  json.Field("behind_bytes", lag.bytes).Field("open_batches", lag.status.open);
+  json.BeginObject().Field("name", group.name()).Field("bucket", group.bucket());
+  json.Field("types", group.types());
+  if (group.has_lag()) {
+    json.Field("position", status.position());
+    json.Key("behind_seconds").Decimal(static_cast<double>(group.lag().seconds()));
+    json.Field("behind_bytes", group.lag().bytes()).Field("open_batches", status.open());
+    if (group.lag().has_more_bytes()) json.Key("has_more_bytes").Bool(true);
+  } else {
+    for (const char* key : {"position", "behind_seconds", "behind_bytes", "open_batches"}) {
+      json.Key(key).Null();
+    }
+  }
   json.Key("members").BeginArray();
-  for (const MemberStatus& member : lag.status.members) {
-    json.BeginObject().Field("name", member.name).Field("batches", member.batches);
-    if (!member.trouble.text.empty()) {
-      json.Field("trouble", member.trouble.text).Field("since", member.trouble.since.value());
+  for (const v1::GroupMember& member : status.members()) {
+    json.BeginObject().Field("name", member.name()).Field("batches", member.batches());
+    if (!member.trouble().empty()) {
+      json.Field("trouble", member.trouble()).Field("since", member.trouble_since());
     }
     json.EndObject();
   }
-  return json.EndArray().Field("trouble", lag.status.trouble).EndObject().Take() + "\n";
+  return json.EndArray().Field("trouble", status.trouble()).EndObject().Take() + "\n";
 }
 
-// The ring's, or else that of the member which has had it for longest.
-std::string TroubleOf(const GroupStatus& status) {
-  if (!status.trouble.empty()) return status.trouble;
-  const MemberStatus* worst = nullptr;
-  for (const MemberStatus& member : status.members) {
-    const bool is_worse = worst == nullptr || member.trouble.since < worst->trouble.since;
-    if (!member.trouble.text.empty() && is_worse) worst = &member;
+// The cluster's, or else that of the member which has had it for longest.
+std::string TroubleOf(const v1::GroupStatus& status) {
+  if (!status.trouble().empty()) return status.trouble();
+  const v1::GroupMember* worst = nullptr;
+  for (const v1::GroupMember& member : status.members()) {
+    const bool is_worse = worst == nullptr || member.trouble_since() < worst->trouble_since();
+    if (!member.trouble().empty() && is_worse) worst = &member;
   }
   if (worst == nullptr) return "";
-  return fmt::format("{} since {}: {}", worst->name, FormatTime(worst->trouble.since),
-                     worst->trouble.text);
+  return fmt::format("{} since {}: {}", worst->name(), FormatTime(Epoch(worst->trouble_since())),
+                     worst->trouble());
+}
+
+std::string LagSeconds(const v1::GroupLag& lag) {
+  return FormatSeconds(static_cast<double>(lag.seconds()));
+}
+
+std::string LagBytes(const v1::GroupLag& lag) {
+  return (lag.has_more_bytes() ? "over " : "") + FormatBytes(lag.bytes());
 }
 
 Outcome RunGroupList(Session* session) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const std::vector<DefinedGroup> all, ReadGroups(client));
-  if (all.empty() && !session->json()) {
-    return session->out().Write("no groups: see carillon help consume\n");
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const std::vector<v1::Group> all, catalog->ListGroups());
+  if (session->json()) {
+    for (const v1::Group& group : all) RETURN_IF_ERROR(session->out().Write(GroupJson(group)));
+    return ExitCode::kDone;
   }
+  if (all.empty()) return session->out().Write("no groups: see carillon help consume\n");
   Table table({{"group"},
                {"bucket"},
                {"types"},
@@ -98,41 +88,38 @@ Outcome RunGroupList(Session* session) {
                {"bytes", Table::Align::kRight},
                {"writes to"},
                {"trouble"}});
-  for (const DefinedGroup& one : all) {
-    ASSIGN_OR_RETURN(const Lag lag, ReadLag(client, one.group));
-    if (session->json()) {
-      RETURN_IF_ERROR(session->out().Write(ToJson(one.group, lag)));
-      continue;
-    }
-    table.Add({one.group.name, one.group.bucket, one.group.types.empty() ? "all" : one.group.types,
-               FormatCount(lag.status.members.size()), FormatSeconds(lag.seconds),
-               FormatBytes(lag.bytes), one.group.purpose, TroubleOf(lag.status)});
+  for (const v1::Group& group : all) {
+    const auto known = [&](const std::string& text) { return group.has_lag() ? text : "?"; };
+    table.Add({group.name(), group.bucket(), group.types().empty() ? "all" : group.types(),
+               known(FormatCount(static_cast<std::uint64_t>(group.status().members_size()))),
+               known(LagSeconds(group.lag())), known(LagBytes(group.lag())), group.purpose(),
+               TroubleOf(group.status())});
   }
-  return session->json() ? OkStatus() : session->out().Write(table.Render());
+  return session->out().Write(table.Render());
 }
 
 Outcome RunGroupShow(Session* session, const std::string& name) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const DefinedGroup found, FindGroup(client, name));
-  ASSIGN_OR_RETURN(const Lag lag, ReadLag(client, found.group));
-  if (session->json()) return session->out().Write(ToJson(found.group, lag));
-  const Group& group = found.group;
-  std::string text = fmt::format("group {}: bucket {}, {}\n", group.name, group.bucket,
-                                 group.types.empty() ? "all types" : "type " + group.types);
-  if (!group.purpose.empty()) text += fmt::format("exports to {}\n", group.purpose);
-  if (group.since != Group::kNever) {
-    text += fmt::format("assigned up to {}\n", FormatTime(lag.status.position));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const v1::Group group, catalog->GroupStatus(name));
+  const v1::GroupStatus& status = group.status();
+  if (!group.has_lag()) return Unavailable("group {}: {}", name, status.trouble());
+  if (session->json()) return session->out().Write(GroupJson(group));
+  std::string text = fmt::format("group {}: bucket {}, {}\n", group.name(), group.bucket(),
+                                 group.types().empty() ? "all types" : "type " + group.types());
+  if (!group.purpose().empty()) text += fmt::format("exports to {}\n", group.purpose());
+  if (group.since() != Group::kNever) {
+    text += fmt::format("assigned up to {}\n", FormatTime(Epoch(status.position())));
   }
-  text += fmt::format("behind {}, {} in chunks; {} not done\n", FormatSeconds(lag.seconds),
-                      FormatBytes(lag.bytes),
-                      lag.status.open == 1 ? "1 batch" : FormatCount(lag.status.open) + " batches");
-  if (!lag.status.trouble.empty()) text += fmt::format("trouble: {}\n", lag.status.trouble);
-  if (lag.status.members.empty()) text += "no members: events are not being consumed\n";
+  text += fmt::format("behind {}, {} in chunks; {} not done\n", LagSeconds(group.lag()),
+                      LagBytes(group.lag()),
+                      status.open() == 1 ? "1 batch" : FormatCount(status.open()) + " batches");
+  if (!status.trouble().empty()) text += fmt::format("trouble: {}\n", status.trouble());
+  if (status.members().empty()) text += "no members: events are not being consumed\n";
   Table table({{"member"}, {"batches", Table::Align::kRight}, {"failing since"}, {"last error"}});
-  for (const MemberStatus& member : lag.status.members) {
-    const bool fails = !member.trouble.text.empty();
-    table.Add({member.name, FormatCount(member.batches),
-               fails ? FormatTime(member.trouble.since) : "", member.trouble.text});
+  for (const v1::GroupMember& member : status.members()) {
+    const bool fails = !member.trouble().empty();
+    table.Add({member.name(), FormatCount(member.batches()),
+               fails ? FormatTime(Epoch(member.trouble_since())) : "", member.trouble()});
   }
   return session->out().Write(text + (table.rows() > 0 ? table.Render() : ""));
 }
@@ -144,29 +131,16 @@ struct ResetOptions {
 
 Outcome RunReset(Session* session, const ResetOptions& options) {
   if (options.to.empty()) return UsageError(InvalidArgument("--to is missing: --to -1h"));
-  const Epoch now = Now();
-  ASSIGN_OR_USAGE(const Epoch to, ParseMoment("--to", options.to, now));
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const DefinedGroup found, FindGroup(client, options.name));
-  Group group = found.group;
-  if (group.files) {
-    return FailedPrecondition(
-        "group {} has written files to {}: remove the files, run carillon group remove {}, and "
-        "export again",
-        group.name, group.purpose, group.name);
-  }
-  group.generation = std::max(now.value(), group.generation + 1);
-  group.since = to.value();
-  RETURN_IF_ERROR(DefineGroup(client, group));
-  RETURN_IF_ERROR(RemoveGroup(client, found, &group));
+  ASSIGN_OR_USAGE(const Epoch to, ParseMoment("--to", options.to, Now()));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  RETURN_IF_ERROR(catalog->ResetGroup(options.name, to));
   return session->out().Write(
-      fmt::format("group {} was reset to {}\n", group.name, FormatTime(to)));
+      fmt::format("group {} was reset to {}\n", options.name, FormatTime(to)));
 }
 
 Outcome RunGroupRemove(Session* session, const std::string& name) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const DefinedGroup found, FindGroup(client, name));
-  RETURN_IF_ERROR(RemoveGroup(client, found));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  RETURN_IF_ERROR(catalog->RemoveGroup(name));
   return session->out().Write(fmt::format("removed group {}\n", name));
 }
 
@@ -176,26 +150,20 @@ struct GroupCreateOptions {
 };
 
 Outcome RunGroupCreate(Session* session, const GroupCreateOptions& options) {
-  const Epoch now = Now();
-  Group group = options.group;
-  Epoch since = now;
-  if (!options.from.empty()) {
-    ASSIGN_OR_USAGE(since, ParseMoment("--from", options.from, now));
-  }
-  group.since = since.value();
-  group.bucket = session->options.bucket;
-  group.types = NamesOf(group.types);
-  group.generation = now.value();
-  if (const Status valid = Validate(group); !valid.ok()) return UsageError(valid);
+  ASSIGN_OR_USAGE(const Epoch since,
+                  ParseMoment("--from", options.from.empty() ? "now" : options.from, Now()));
+  v1::CreateGroupRequest request;
+  request.set_name(options.group.name);
+  request.set_bucket(session->options.bucket);
+  request.set_types(NamesOf(options.group.types));
+  request.set_since(since.value());
+  request.set_batch_bytes(options.group.batch_bytes);
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const StatusOr<v1::Group> group = catalog->CreateGroup(request);
+  if (!group.ok()) return OutcomeOfRequest(group.status());
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  if (FindGroup(client, group.name).ok()) {
-    return AlreadyExists("group {} already exists: see carillon group show {}", group.name,
-                         group.name);
-  }
-  RETURN_IF_ERROR(session->FindBucket().status());
-  RETURN_IF_ERROR(session->CheckUpgraded("cannot create groups"));
-  RETURN_IF_ERROR(DefineGroup(client, group));
-  return session->out().Write(fmt::format("created group {}\n", group.name));
+  GiveTypeHints(client, group->bucket(), group->types());
+  return session->out().Write(fmt::format("created group {}\n", group->name()));
 }
 
 }  // namespace

@@ -1,22 +1,16 @@
-#include <algorithm>
 #include <memory>
 
 #include "base/event_name.h"
 #include "base/json_writer.h"
 #include "base/moment.h"
-#include "base/random.h"
 #include "base/units.h"
-#include "feed/hooks/delivered.h"
-#include "feed/hooks/hook.h"
-#include "tools/carillon/definitions.h"
+#include "client/catalog.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
 namespace {
-
-constexpr std::uint64_t kLooksBack = 86'400;  // of status, for seconds that were put off
 
 const VerbText kHookText = {
     .name = "hook",
@@ -32,135 +26,64 @@ const VerbText kHookText = {
         "  carillon hook replay alarm --from -1h",
 };
 
-struct Defined {
-  Hook hook;
-  ChunkKey key;
-};
-
-StatusOr<std::vector<Defined>> Definitions(Client* client) {
-  ASSIGN_OR_RETURN(const std::vector<Definition> lines,
-                   ReadDefinitions(client, kHooksBucket, kFirstSecond, kHookType));
-  std::vector<Defined> all;
-  for (const Definition& one : lines) {
-    StatusOr<Hook> hook = DecodeHook(one.line);  // one that is unreadable hinders no other
-    if (hook.ok()) all.push_back({*std::move(hook), one.key});
-  }
-  std::sort(all.begin(), all.end(),
-            [](const Defined& a, const Defined& b) { return a.hook.name < b.hook.name; });
-  return all;
-}
-
-StatusOr<Defined> FindHook(Client* client, const std::string& name) {
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
-  for (const Defined& one : all) {
-    if (one.hook.name == name) return one;
-  }
-  return NotFound("no hook '{}': see carillon hook list", name);
-}
-
 struct HookOptions {
-  Hook hook;
+  std::string name;
+  std::string url;
+  std::string types;
+  bool events = false;
+  std::string store;
   std::string since = "now";
 };
 
+std::string HookJson(const v1::Hook& hook) {
+  JsonWriter json;
+  json.BeginObject().Field("name", hook.name()).Field("url", hook.url());
+  json.Field("bucket", hook.bucket())
+      .Field("types", hook.types())
+      .Key("events")
+      .Bool(hook.events());
+  json.Field("store", hook.store()).Field("since", hook.since()).Field("id", hook.id());
+  return json.EndObject().Take() + "\n";
+}
+
 Outcome RunHookCreate(Session* session, const HookOptions& options) {
-  Hook hook = options.hook;
-  hook.bucket = session->options.bucket;
-  hook.types = NamesOf(hook.types);
   ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since, Now()));
-  hook.since = since.value();
-  if (const Status status = Validate(hook); !status.ok()) return UsageError(status);
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  RETURN_IF_ERROR(session->CheckUpgraded("cannot create hooks"));
-  RETURN_IF_ERROR(session->FindBucket(hook.bucket).status());
-  if (!hook.store.empty()) {
-    RETURN_IF_ERROR(session->FindBucket(hook.StoreBucket()).status());
-  }
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
-  for (const Defined& one : all) {
-    if (one.hook.name == hook.name) return AlreadyExists("hook '{}' already exists", hook.name);
-  }
-  if (all.size() >= kMaxHooks) {
-    return FailedPrecondition(
-        "a cluster can have at most {} hooks: remove one with carillon hook remove", kMaxHooks);
-  }
-  constexpr std::uint64_t kIds = std::uint64_t{1} << 53;  // any reader of JSON keeps them whole
-  hook.id = RandomSeed() % kIds;
-  RETURN_IF_ERROR(Define(client, kHooksBucket, kHookType, hook.name, EncodeHook(hook)));
-  if (session->json()) return session->out().Write(EncodeHook(hook));
+  v1::CreateHookRequest request;
+  request.set_name(options.name);
+  request.set_url(options.url);
+  request.set_bucket(session->options.bucket);
+  request.set_types(NamesOf(options.types));
+  request.set_events(options.events);
+  request.set_store(options.store);
+  request.set_since(since.value());
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const StatusOr<v1::Hook> hook = catalog->CreateHook(request);
+  if (!hook.ok()) return OutcomeOfRequest(hook.status());
+  if (session->json()) return session->out().Write(HookJson(*hook));
   return session->out().Write(
-      fmt::format("created hook {0}: see carillon hook status\n", hook.name));
+      fmt::format("created hook {}: see carillon hook status\n", hook->name()));
 }
 
 Outcome RunHookList(Session* session) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const std::vector<v1::Hook> all, catalog->ListHooks(false));
   if (session->json()) {
-    for (const Defined& one : all) RETURN_IF_ERROR(session->out().Write(EncodeHook(one.hook)));
+    for (const v1::Hook& hook : all) RETURN_IF_ERROR(session->out().Write(HookJson(hook)));
     return ExitCode::kDone;
   }
   if (all.empty()) return session->out().Write("no hooks: see carillon hook create --help\n");
   Table table({{"hook"}, {"bucket"}, {"types"}, {"gets"}, {"stores"}, {"since"}, {"url"}});
-  for (const Defined& one : all) {
-    table.Add({one.hook.name, one.hook.bucket, one.hook.types.empty() ? "all" : one.hook.types,
-               one.hook.events ? "events" : "keys",
-               one.hook.store.empty() ? "nothing" : one.hook.store,
-               FormatTime(Epoch(one.hook.since)), one.hook.url});
+  for (const v1::Hook& hook : all) {
+    table.Add({hook.name(), hook.bucket(), hook.types().empty() ? "all" : hook.types(),
+               hook.events() ? "events" : "keys", hook.store().empty() ? "nothing" : hook.store(),
+               FormatTime(Epoch(hook.since())), hook.url()});
   }
   return session->out().Write(table.Render());
 }
 
-struct Progress {
-  std::uint64_t end = 0;
-  std::uint64_t put_off = 0;
-  std::string trouble;
-  std::string why_put_off;  // of the newest such second
-};
-
-// By name and RecordCell of the hooks.
-using ProgressOfAll = std::map<std::pair<std::string, std::string>, Progress>;
-
-StatusOr<ProgressOfAll> ReadProgress(Client* client) {
-  const std::uint64_t now = Now().value();
-  ASSIGN_OR_RETURN(
-      const std::vector<Definition> lines,
-      ReadDefinitions(client, kHooksBucket,
-                      {.first = Epoch(now - std::min(now, kLooksBack)), .limit = Epoch(now + 1)},
-                      kDeliveredType));
-  ProgressOfAll all;
-  for (const Definition& one : lines) {
-    ASSIGN_OR_RETURN(const Delivered delivered, Delivered::Decode(one.line));
-    Progress& progress = all[{one.key.subtype, one.key.cell}];
-    progress.put_off += delivered.put_off().size();
-    if (!delivered.put_off().empty()) progress.why_put_off = delivered.put_off().rbegin()->second;
-    if (delivered.end() < progress.end) continue;
-    progress.end = delivered.end();
-    progress.trouble = delivered.trouble;
-  }
-  return all;
-}
-
-// The first second from `end` on that the hook is to get; `now` if there is none. Nodes write down
-// seldom how far they are while nothing comes.
-StatusOr<std::uint64_t> NextOf(Client* client, const Hook& hook, std::uint64_t end,
-                               std::uint64_t now) {
-  if (end >= now) return now;
-  ASSIGN_OR_RETURN(const SecondsPage page,
-                   client->ListSeconds({.bucket = hook.bucket,
-                                        .range = {.first = Epoch(end), .limit = Epoch(now)}}));
-  for (const Second& second : page.seconds) {
-    for (const ChunkInfo& chunk : second.chunks) {
-      if (hook.Wants(chunk.key)) return second.epoch.value();
-    }
-  }
-  return page.next_from.value_or(Epoch(now)).value();
-}
-
 Outcome RunHookStatus(Session* session) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const std::vector<Defined> all, Definitions(client));
-  ASSIGN_OR_RETURN(auto progress, ReadProgress(client));
-  const std::uint64_t now = Now().value();
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const std::vector<v1::Hook> all, catalog->ListHooks(true));
   JsonWriter json;
   json.BeginArray();
   Table table({{"hook"},
@@ -168,16 +91,14 @@ Outcome RunHookStatus(Session* session) {
                {"behind", Table::Align::kRight},
                {"postponed", Table::Align::kRight},
                {"trouble"}});
-  for (const Defined& one : all) {
-    const Progress& of = progress[{one.hook.name, one.hook.RecordCell()}];
-    const std::uint64_t end = std::max(of.end, one.hook.since);
-    const std::uint64_t behind = now - NextOf(client, one.hook, end, now).value_or(end);
-    const std::string& trouble = of.trouble.empty() ? of.why_put_off : of.trouble;
-    json.BeginObject().Field("name", one.hook.name).Field("delivered_to", end);
-    json.Field("behind_seconds", behind).Field("put_off", of.put_off);
-    json.Field("trouble", trouble).EndObject();
-    table.Add({one.hook.name, FormatTime(Epoch(end)), FormatSeconds(static_cast<double>(behind)),
-               FormatCount(of.put_off), trouble});
+  for (const v1::Hook& hook : all) {
+    const v1::HookStatus& status = hook.status();
+    json.BeginObject().Field("name", hook.name()).Field("delivered_to", status.delivered_to());
+    json.Field("behind_seconds", status.behind_seconds()).Field("put_off", status.postponed());
+    json.Field("trouble", status.trouble()).EndObject();
+    table.Add({hook.name(), FormatTime(Epoch(status.delivered_to())),
+               FormatSeconds(static_cast<double>(status.behind_seconds())),
+               FormatCount(status.postponed()), status.trouble()});
   }
   if (session->json()) return session->out().Write(json.EndArray().Take() + "\n");
   return session->out().Write(all.empty() ? "no hooks\n" : table.Render());
@@ -194,24 +115,16 @@ Outcome RunReplay(Session* session, const ReplayOptions& options) {
   if (options.from.empty()) return UsageError(InvalidArgument("--from is missing: --from -1h"));
   ASSIGN_OR_USAGE(const Epoch first, ParseMoment("--from", options.from, now));
   ASSIGN_OR_USAGE(const Epoch limit, ParseMoment("--to", options.to, now, Edge::kLimit));
-  if (first >= limit) return UsageError(InvalidArgument("--from must be before --to"));
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  RETURN_IF_ERROR(FindHook(client, options.name).status());
-  const Replay replay{.first = first.value(), .limit = limit.value()};
-  RETURN_IF_ERROR(Define(client, kHooksBucket, kReplayType, options.name, EncodeReplay(replay)));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const Status replayed = catalog->ReplayHook(options.name, {.first = first, .limit = limit});
+  if (!replayed.ok()) return OutcomeOfRequest(replayed);
   return session->out().Write(fmt::format("hook {} will replay {} seconds\n", options.name,
-                                          FormatCount(replay.limit - replay.first)));
+                                          FormatCount(limit.value() - first.value())));
 }
 
 Outcome RunHookRemove(Session* session, const std::string& name) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const Defined one, FindHook(client, name));
-  ASSIGN_OR_RETURN(const std::vector<Definition> replays,
-                   ReadDefinitions(client, kHooksBucket, kFirstSecond, kReplayType));
-  for (const Definition& replay : replays) {
-    if (replay.key.subtype == name) RETURN_IF_ERROR(Undefine(client, kHooksBucket, replay.key));
-  }
-  RETURN_IF_ERROR(Undefine(client, kHooksBucket, one.key));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  RETURN_IF_ERROR(catalog->RemoveHook(name));
   return session->out().Write(fmt::format("removed hook {}\n", name));
 }
 
@@ -237,12 +150,12 @@ void AddHook(CommandParser* parser, Session* session) {
        "delivered before.\n\n"
        "  carillon hook create alarm http://127.0.0.1:9000/ --events\n"
        "  carillon hook create scores http://127.0.0.1:9001/ --events --store events:score"});
-  create.Positional("NAME", &created->hook.name, "name of the hook", Names::kOther);
-  create.Positional("URL", &created->hook.url, "the program's URL, on the node's own machine",
+  create.Positional("NAME", &created->name, "name of the hook", Names::kOther);
+  create.Positional("URL", &created->url, "the program's URL, on the node's own machine",
                     Names::kOther);
-  create.Flag("--events", &created->hook.events, "send events, not the keys of their chunks");
-  create.Value("--type", &created->hook.types, "only these types: web,api");
-  create.Value("--store", &created->hook.store,
+  create.Flag("--events", &created->events, "send events, not the keys of their chunks");
+  create.Value("--type", &created->types, "only these types: web,api");
+  create.Value("--store", &created->store,
                "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
   create.OnRun([=] { return RunHookCreate(session, *created); });

@@ -56,4 +56,10 @@ void TypeHint::Give(Client* client, const std::string& bucket, EpochRange range)
   }
 }
 
+void GiveTypeHints(Client* client, const std::string& bucket, const std::string& types) {
+  constexpr std::uint64_t kLately = 86'400;  // seconds
+  const std::uint64_t now = Now().value();
+  TypeHint(types).Give(client, bucket, {.first = Epoch(now - kLately), .limit = Epoch(now + 1)});
+}
+
 }  // namespace carillon

@@ -22,4 +22,7 @@ class TypeHint {
   std::set<std::string> missing_;
 };
 
+// Gives the hints for the last day of `bucket`, when a group for `types` is created.
+void GiveTypeHints(Client* client, const std::string& bucket, const std::string& types);
+
 }  // namespace carillon

@@ -1,0 +1,76 @@
+#include "server/api/catalog_grpc.h"
+
+#include "carillon/v1/catalog.grpc.pb.h"
+#include "server/api/unary_call.h"
+#include "server/catalog/groups.h"
+#include "server/catalog/hooks.h"
+#include "server/catalog/views.h"
+
+namespace carillon {
+namespace {
+
+// The RPC `Name` runs the catalog's function of that name.
+#define CARILLON_CATALOG_RPC(Name)                                                               \
+  grpc::ServerUnaryReactor* Name(grpc::CallbackServerContext* context,                           \
+                                 const v1::Name##Request* request, v1::Name##Response* response) \
+      override {                                                                                 \
+    return Serve(#Name, carillon::Name, context, request, response);                             \
+  }
+
+class CatalogGrpc final : public v1::CatalogService::CallbackService {
+ public:
+  CatalogGrpc(CatalogService* catalog, Metrics* metrics, AccessGate* gate)
+      : catalog_(catalog), metrics_(metrics), gate_(gate) {}
+
+  CARILLON_CATALOG_RPC(CreateView)
+  CARILLON_CATALOG_RPC(ListViews)
+  CARILLON_CATALOG_RPC(GetView)
+  CARILLON_CATALOG_RPC(RemoveView)
+  CARILLON_CATALOG_RPC(CreateHook)
+  CARILLON_CATALOG_RPC(ListHooks)
+  CARILLON_CATALOG_RPC(GetHook)
+  CARILLON_CATALOG_RPC(ReplayHook)
+  CARILLON_CATALOG_RPC(RemoveHook)
+  CARILLON_CATALOG_RPC(CreateGroup)
+  CARILLON_CATALOG_RPC(ListGroups)
+  CARILLON_CATALOG_RPC(GetGroup)
+  CARILLON_CATALOG_RPC(ResetGroup)
+  CARILLON_CATALOG_RPC(RemoveGroup)
+  CARILLON_CATALOG_RPC(OpenExport)
+
+ private:
+  template <typename Request, typename Response>
+  grpc::ServerUnaryReactor* Serve(std::string_view method,
+                                  Status (*function)(const CatalogCall&, const Request&, Response*),
+                                  grpc::CallbackServerContext* context, const Request* request,
+                                  Response* response) {
+    std::string name;  // for the audit log
+    if constexpr (requires { request->name(); }) name = request->name();
+    if constexpr (requires { request->group(); }) name = request->group().name();
+    if (!CheckName("name", name).ok()) name.clear();
+    const UnaryCall call(method, context, metrics_, gate_, std::move(name));
+    if (call.is_refused()) return call.reactor();
+    catalog_->Run(
+        call.visit().caller,
+        [function, request, response](const CatalogCall& catalog) {
+          return function(catalog, *request, response);
+        },
+        [call](const Status& status) { call.Finish(status); });
+    return call.reactor();
+  }
+
+  CatalogService* const catalog_;
+  Metrics* const metrics_;
+  AccessGate* const gate_;
+};
+
+#undef CARILLON_CATALOG_RPC
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeCatalogGrpc(CatalogService* catalog, Metrics* metrics,
+                                               AccessGate* gate) {
+  return std::make_unique<CatalogGrpc>(catalog, metrics, gate);
+}
+
+}  // namespace carillon

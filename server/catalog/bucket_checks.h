@@ -1,0 +1,18 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "server/catalog/bucket_rules.h"
+#include "server/catalog/catalog_service.h"
+
+// The rules of bucket_rules.h for the threads that serve. Nothing here waits. `then` is called once
+// with the verdict, from any thread, and must not block. Without a `catalog` the verdict is OK.
+namespace carillon {
+
+void IfBucketIsUnused(CatalogService* catalog, CallerRef caller, const std::string& bucket,
+                      ViewRemoval view, std::function<void(const Status&)> then);
+void IfBucketMayChange(CatalogService* catalog, CallerRef caller, const std::string& bucket,
+                       const BucketChange& change, std::function<void(const Status&)> then);
+
+}  // namespace carillon

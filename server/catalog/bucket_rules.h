@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "feed/bucket_store.h"
+#include "ring/tenant_section.h"
+
+// The changes of buckets that the catalog forbids, whoever asks for them.
+// Threads: any that may wait for the cluster.
+namespace carillon {
+
+// A view's own bucket goes only with the view. The command line of 0.2.0 removes a view by closing
+// that bucket with the RPC RemoveBucket, and removes the definition last.
+enum class ViewRemoval : std::uint8_t { kNo, kYes };
+
+// Whether a bucket may be closed and removed. OK if it is closed already, or does not exist.
+// FAILED_PRECONDITION, with the reason: it is a system bucket or a view's own; a view, hook, group,
+// export, or tenant uses it; or a definition that may use it is unreadable.
+// Cost: reads all definitions.
+Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
+                         const std::string& bucket, ViewRemoval view = ViewRemoval::kNo);
+
+// FAILED_PRECONDITION: the change would damage a system bucket. Waits only if the bucket's name is
+// reserved (IsSystemBucket).
+Status CheckBucketChange(BucketStore* store, const std::string& bucket, const BucketChange& change);
+
+}  // namespace carillon

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "carillon/v1/groups.pb.h"
+#include "feed/bucket_store.h"
+#include "ring/cluster_state.h"
+
+namespace carillon {
+
+// What the catalog needs of its node. Calls return when they have their answer.
+// Threads: any, at once.
+class CatalogHost {
+ public:
+  virtual ~CatalogHost() = default;
+
+  virtual BucketStore* store() = 0;
+  // The newest that the node knows. Does not wait.
+  virtual std::shared_ptr<const ClusterState> state() const = 0;
+
+  // Errors: as of ring/bucket_change.h.
+  virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
+  // With its chunks, whoever uses it. Continues an interrupted removal. NOT_FOUND: it is gone.
+  virtual Status RemoveBucket(const std::string& name) = 0;
+
+  // One for each name, within a few seconds.
+  virtual std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(
+      const std::vector<std::string>& names) = 0;
+
+  // Waits for `time` to twice as long, so that callers who collide part. False: the node stops.
+  virtual bool Pause(Duration time) = 0;
+};
+
+// One request to the catalog.
+struct CatalogCall {
+  CatalogHost* host = nullptr;
+  // OK if the caller has the right on the bucket; otherwise the refusal.
+  std::function<Status(Right, const std::string& bucket)> require;
+
+  BucketStore* store() const { return host->store(); }
+  bool May(Right right, const std::string& bucket) const { return require(right, bucket).ok(); }
+};
+
+}  // namespace carillon

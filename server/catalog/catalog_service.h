@@ -1,0 +1,74 @@
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "base/status.h"
+#include "server/access/caller.h"
+
+namespace carillon {
+
+namespace v1 {
+class TakeBatchesRequest;
+class TakeBatchesResponse;
+}  // namespace v1
+
+class AccessGate;
+class BucketStore;
+class CatalogHost;
+class NodeLoop;
+struct CatalogCall;
+
+// Runs the catalog's calls, which wait for the cluster, away from the threads that serve. Its
+// threads exist only while there is work. Threads: any, at once.
+class CatalogService {
+ public:
+  static constexpr std::size_t kMaxThreads = 8;
+  static constexpr std::size_t kMaxWaiting = 1024;
+
+  // As GroupService::Take.
+  using TakeBatches = std::function<void(v1::TakeBatchesRequest,
+                                         std::function<void(StatusOr<v1::TakeBatchesResponse>)>)>;
+  struct Parts {  // all outlive the service
+    NodeLoop* node = nullptr;
+    BucketStore* store = nullptr;
+    AccessGate* gate = nullptr;
+    TakeBatches take_batches;
+  };
+  explicit CatalogService(Parts parts);
+  ~CatalogService();  // Stop
+
+  using Work = std::function<Status(const CatalogCall&)>;
+  // Runs `work` with the rights of `caller`, and then `done` with its result. `done` is called
+  // once, and must not block. RESOURCE_EXHAUSTED: too many calls wait. UNAVAILABLE: after Stop.
+  void Run(CallerRef caller, Work work, std::function<void(const Status&)> done);
+
+  // Waits for the calls under way, and refuses the others. Requires: the node still runs.
+  void Stop();
+
+ private:
+  class Host;
+  struct Task {
+    CallerRef caller;
+    Work work;
+    std::function<void(const Status&)> done;
+  };
+  void Drain(std::list<std::thread>::iterator self);
+
+  const Parts parts_;
+  const std::unique_ptr<CatalogHost> host_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable changed_;
+  std::deque<Task> waiting_;
+  std::list<std::thread> threads_;
+  std::list<std::thread> ended_;  // not joined yet
+  bool stopping_ = false;
+};
+
+}  // namespace carillon

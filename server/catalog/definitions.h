@@ -1,0 +1,99 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "feed/documents.h"
+#include "server/catalog/catalog_host.h"
+
+// What all kinds of definitions share: how they are stored, named, found, and removed, and who may
+// do so. A definition is a line of JSON in second 0 of its kind's system bucket (docs/FORMATS.md).
+//
+// A new kind needs a DefinitionKind, a line in bucket_rules.cc, and its own calls.
+// Threads: any, at once; every function may wait for the cluster.
+namespace carillon {
+
+// What the shared rules know of a definition.
+struct DefinitionSummary {
+  std::string name;
+  std::string bucket;       // whose events it reads; rights on that bucket decide
+  std::string target = {};  // another bucket that it needs, if any
+  std::string label = {};   // for messages: "hook alarm"
+  // Older versions can leave two definitions of a name. The highest rank counts, and the first key
+  // among equals. Without ranks the last key counts.
+  std::optional<std::uint64_t> rank = {};
+};
+
+struct DefinitionKind {
+  const char* type;          // of its chunks, and its name in messages and commands
+  const char* bucket;        // the system bucket
+  const char* request_type;  // of the chunks with work that waits for a definition; may be empty
+  std::size_t limit;         // of definitions in a cluster
+  Right right_to_see;        // on the definition's bucket
+  bool has_own_bucket;       // with its name; rights on that bucket count too
+  StatusOr<DefinitionSummary> (*summarize)(std::string_view line);
+};
+
+struct Definition : DefinitionSummary {
+  Bytes line = {};
+  std::vector<ChunkKey> keys = {};  // of all definitions with this name
+};
+
+// Second 0 of a system bucket, as one list showed it.
+struct Definitions {
+  std::map<std::string, Definition> by_name;
+  std::vector<ChunkKey> unreadable;  // definitions that are damaged, or of a later version
+  std::vector<StoredLine> requests;  // their subtype is the name of a definition
+  std::vector<ChunkKey> keys;        // of all chunks that there are or were
+};
+
+// None if the system bucket does not exist, or is a user's. Cost: a list, and a read of each chunk.
+StatusOr<Definitions> ReadDefinitions(BucketStore* store, const DefinitionKind& kind);
+
+// Whether the bucket exists and holds the system's data, and not a user's events under a name that
+// is now reserved. Cost: up to two lists, for a reserved name only.
+StatusOr<bool> HoldsSystemData(BucketStore* store, const std::string& bucket);
+
+// Those that the caller may see, by name. `bucket`: only those that read it; empty: all.
+std::vector<const Definition*> VisibleDefinitions(const CatalogCall& call,
+                                                  const DefinitionKind& kind,
+                                                  const Definitions& all,
+                                                  const std::string& bucket = {});
+// NOT_FOUND: there is none that the caller may see.
+StatusOr<const Definition*> FindDefinition(const CatalogCall& call, const DefinitionKind& kind,
+                                           const Definitions& all, const std::string& name);
+// Whether the caller may create, change, and remove definitions that read `bucket`.
+Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind, const std::string& bucket);
+// FAILED_PRECONDITION: the cluster's upgrade from 0.1.0 is not finished.
+Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind);
+// INVALID_ARGUMENT, naming `field`: no event can have this second.
+Status CheckSecond(std::string_view field, std::uint64_t second);
+// NOT_FOUND: no such bucket. FAILED_PRECONDITION: it is being removed.
+Status CheckBucketOpen(const CatalogCall& call, const std::string& bucket);
+// ALREADY_EXISTS: the name is taken. FAILED_PRECONDITION: the kind's limit is reached.
+Status CheckRoomFor(const DefinitionKind& kind, const Definitions& all, const std::string& name);
+
+// Returns the line to store; nullopt: nothing is to change. `serial` is a number below 2^53 that
+// no earlier definition of the name had.
+using DecideDefinition =
+    std::function<StatusOr<std::optional<std::string>>(const Definitions&, std::uint64_t serial)>;
+// Stores the definition `name` in the place of those that there are, and creates the system bucket
+// if necessary. Concurrent callers want the same key, and one gets it; the others decide again.
+// `prepare` runs when the key is this caller's, just before the definition becomes visible.
+// FAILED_PRECONDITION: a user's bucket has the system bucket's name. ABORTED: try again.
+Status StoreDefinition(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
+                       const DecideDefinition& decide, const std::function<Status()>& prepare = {});
+// Adds work for the definition `name`. FAILED_PRECONDITION: too much is waiting.
+Status StoreRequest(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
+                    const std::string& line);
+// Removes a definition with its requests. An admin of the system bucket also removes one that is
+// unreadable. `prepare` runs first, if the definition is readable.
+Status RemoveDefinition(const CatalogCall& call, const DefinitionKind& kind,
+                        const std::string& name, const std::function<Status()>& prepare = {});
+
+}  // namespace carillon

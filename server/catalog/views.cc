@@ -1,0 +1,193 @@
+#include "server/catalog/views.h"
+
+#include <utility>
+
+#include "base/system_buckets.h"
+#include "query/fingerprint.h"
+#include "query/sql.h"
+#include "ring/bucket_change.h"
+#include "server/catalog/bucket_rules.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::uint64_t kViewHour = 3600;
+constexpr std::uint64_t kDefaultViewTtl = 24 * kViewHour * 400;
+constexpr std::size_t kMaxViewSqlBytes = std::size_t{64} << 10;
+
+StatusOr<DefinitionSummary> SummarizeView(std::string_view line) {
+  ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(line));
+  const auto query = sql::ParseSql(decoded.second.sql, {});
+  return DefinitionSummary{.name = decoded.first,
+                           .bucket = query.ok() ? (*query)->bucket : "",
+                           .label = "view " + decoded.first};
+}
+
+// Returns the bucket that the view reads.
+StatusOr<std::string> CheckViewSql(const std::string& text) {
+  if (text.size() > kMaxViewSqlBytes) {
+    return InvalidArgument("a view's SELECT has {} bytes; the limit is {}", text.size(),
+                           kMaxViewSqlBytes);
+  }
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(text, {}));
+  RETURN_IF_ERROR(sql::CheckView(*query));
+  constexpr std::int64_t kLaterUs = 1'234'567'890'123'456;  // any other day and time of day
+  ASSIGN_OR_RETURN(const auto later, sql::ParseSql(text, {.now_us = kLaterUs}));
+  if (sql::FingerprintOf(*later) != sql::FingerprintOf(*query)) {
+    return InvalidArgument(
+        "a view cannot depend on now(), because its rows are stored: use now() in queries on the "
+        "view");
+  }
+  return query->bucket;
+}
+
+void AddViewWarnings(const BucketStore& store, v1::View* view) {
+  const std::optional<BucketProperties> source = store.FindBucket(view->bucket());
+  if (!source) {
+    view->add_warnings(
+        fmt::format("view {} reads bucket {}, which does not exist", view->name(), view->bucket()));
+  }
+  const auto check = [&](const std::string& bucket, std::uint64_t ttl) {
+    if (!IsTooShortForViews(ttl)) return;
+    view->add_warnings(fmt::format(
+        "view {0} may lose its rows: a view stores only whole hours, and bucket {1} has a ttl of "
+        "{2}. Use at least 2h: carillon bucket set {1} --ttl 2h",
+        view->name(), bucket, FormatTtl(ttl)));
+  };
+  if (source) check(view->bucket(), source->ttl_seconds);
+  check(view->name(), view->ttl_seconds());
+}
+
+Status DescribeView(const BucketStore& store, std::string_view line, v1::View* view) {
+  ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(line));
+  view->set_name(decoded.first);
+  view->set_sql(decoded.second.sql);
+  view->set_since(decoded.second.since);
+  const std::optional<BucketProperties> own = store.FindBucket(view->name());
+  view->set_partly_removed(!own || IsClosed(*own));
+  if (own) view->set_ttl_seconds(own->ttl_seconds);
+  const auto query = sql::ParseSql(view->sql(), {});
+  if (!query.ok()) {
+    view->add_warnings(
+        fmt::format("view {} cannot be computed: {}", view->name(), Message(query.status())));
+    return OkStatus();
+  }
+  view->set_bucket((*query)->bucket);
+  for (const sql::Output& output : (*query)->outputs) view->add_columns(output.name);
+  AddViewWarnings(store, view);
+  return OkStatus();
+}
+
+Status CountViewRows(BucketStore* store, const std::string& view, v1::ViewRows* kept) {
+  if (!store->FindBucket(view)) return OkStatus();
+  return ForEachPage(store, view, kEveryEpoch, {}, [&](const SecondsAnswer& page) {
+    for (const Second& second : page.seconds) {
+      bool has_hour = false;  // in one version or more
+      bool has_day = false;
+      for (const ChunkInfo& chunk : second.chunks) {
+        has_hour = has_hour || chunk.key.type == kHourType;
+        has_day = has_day || chunk.key.type == kDayType;
+        kept->set_bytes(kept->bytes() + chunk.value_bytes);
+      }
+      if (has_day) kept->set_days(kept->days() + 1);
+      if (!has_hour) continue;
+      if (kept->hours() == 0) kept->set_from(second.epoch.value());
+      kept->set_hours(kept->hours() + 1);
+      kept->set_to(second.epoch.value() + kViewHour);
+    }
+    return OkStatus();
+  });
+}
+
+}  // namespace
+
+const DefinitionKind kViewKind = {.type = kViewType,
+                                  .bucket = kViewsBucket,
+                                  .request_type = "",
+                                  .limit = kMaxBuckets,
+                                  .right_to_see = Right::kRead,
+                                  .has_own_bucket = true,
+                                  .summarize = SummarizeView};
+
+bool IsTooShortForViews(std::uint64_t ttl_seconds) {
+  return ttl_seconds != 0 && ttl_seconds < 2 * kViewHour;
+}
+
+Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
+                  v1::CreateViewResponse* response) {
+  const std::string& name = request.name();
+  const std::uint64_t ttl = request.has_ttl_seconds() ? request.ttl_seconds() : kDefaultViewTtl;
+  RETURN_IF_ERROR(CheckName("view", name));
+  if (IsSystemBucket(name)) {
+    return InvalidArgument("the name '{}' is reserved for a system bucket", name);
+  }
+  RETURN_IF_ERROR(Validate(BucketProperties{.ttl_seconds = ttl}));
+  RETURN_IF_ERROR(CheckSecond("since", request.since()));
+  ASSIGN_OR_RETURN(const std::string source, CheckViewSql(request.sql()));
+  if (!call.May(Right::kAdmin, name) || !call.May(Right::kAdmin, kViewsBucket)) {
+    RETURN_IF_ERROR(call.require(Right::kAdmin, source));
+  }
+  RETURN_IF_ERROR(CheckCanDefine(call, kViewKind));
+  RETURN_IF_ERROR(CheckBucketOpen(call, source));
+  const std::string line = sql::EncodeView(name, {.sql = request.sql(), .since = request.since()});
+  bool has_bucket = false;  // this call has created it
+  const auto decide = [&](const Definitions& all,
+                          std::uint64_t) -> StatusOr<std::optional<std::string>> {
+    RETURN_IF_ERROR(CheckRoomFor(kViewKind, all, name));
+    if (all.by_name.contains(source)) {
+      return InvalidArgument("{} is a view: a view must select FROM a bucket of events", source);
+    }
+    if (has_bucket || !call.store()->FindBucket(name)) return line;
+    return AlreadyExists("bucket {} exists: a view needs a name that no bucket has", name);
+  };
+  const auto create_bucket = [&] {
+    if (std::exchange(has_bucket, true)) return OkStatus();
+    return call.host->CreateBucket(name,
+                                   {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit});
+  };
+  RETURN_IF_ERROR(StoreDefinition(call, kViewKind, name, decide, create_bucket));
+  return DescribeView(*call.store(), line, response->mutable_view());
+}
+
+Status ListViews(const CatalogCall& call, const v1::ListViewsRequest& request,
+                 v1::ListViewsResponse* response) {
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kViewKind));
+  for (const Definition* one : VisibleDefinitions(call, kViewKind, all, request.bucket())) {
+    RETURN_IF_ERROR(DescribeView(*call.store(), one->line, response->add_views()));
+  }
+  return OkStatus();
+}
+
+Status GetView(const CatalogCall& call, const v1::GetViewRequest& request,
+               v1::GetViewResponse* response) {
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kViewKind));
+  ASSIGN_OR_RETURN(const Definition* const one,
+                   FindDefinition(call, kViewKind, all, request.name()));
+  RETURN_IF_ERROR(DescribeView(*call.store(), one->line, response->mutable_view()));
+  if (!request.status()) return OkStatus();
+  return CountViewRows(call.store(), one->name, response->mutable_view()->mutable_kept());
+}
+
+// The definition goes last, so that an interrupted removal can be repeated.
+Status RemoveView(const CatalogCall& call, const v1::RemoveViewRequest& request,
+                  v1::RemoveViewResponse* /*response*/) {
+  return RemoveDefinition(call, kViewKind, request.name(), [&] {
+    RETURN_IF_ERROR(CheckBucketUnused(call.store(), call.host->state()->tenants, request.name(),
+                                      ViewRemoval::kYes));
+    const Status removed = call.host->RemoveBucket(request.name());
+    return removed.code() == StatusCode::kNotFound ? OkStatus() : removed;
+  });
+}
+
+std::vector<std::string> ViewWarningsOf(const CatalogCall& call, const std::string& bucket) {
+  v1::ListViewsResponse listed;
+  (void)ListViews(call, {}, &listed);  // a warning is not worth failing a change that was made
+  std::vector<std::string> warnings;
+  for (const v1::View& view : listed.views()) {
+    if (view.bucket() != bucket && view.name() != bucket) continue;
+    warnings.insert(warnings.end(), view.warnings().begin(), view.warnings().end());
+  }
+  return warnings;
+}
+
+}  // namespace carillon

@@ -1,0 +1,121 @@
+#include "server/http/catalog_route.h"
+
+#include <memory>
+#include <utility>
+
+#include "server/catalog/catalog_service.h"
+#include "server/catalog/groups.h"
+#include "server/catalog/hooks.h"
+#include "server/catalog/views.h"
+#include "server/http/message_json.h"
+#include "server/http/problem_json.h"
+#include "server/http/query_string.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::size_t kMaxDefinitionBodyBytes = std::size_t{256} << 10;
+
+// The name comes from the path, and the other fields from the body. Lists take the parameter
+// `bucket`, and all that can report a status take `status`.
+template <typename Request>
+StatusOr<Request> ReadCatalogRequest(const HttpRequest& http, Epoch now) {
+  Request request;
+  constexpr bool kIsList = !requires {
+    request.name();
+  };
+  constexpr bool kHasStatus = requires {
+    request.status();
+  };
+  RETURN_IF_ERROR(ReadMessageJson(http.body, now, &request));
+  ASSIGN_OR_RETURN(const QueryString query, QueryString::Parse(http.query, {"bucket", "status"}));
+  if constexpr (kIsList) {
+    ASSIGN_OR_RETURN(*request.mutable_bucket(), query.NonEmpty("bucket", ""));
+  } else {
+    if (query.Find("bucket")) return InvalidArgument("unknown parameter 'bucket'");
+    if (!request.name().empty() && request.name() != http.parameter) {
+      return InvalidArgument("the body names '{}', but the path '{}'", request.name(),
+                             http.parameter);
+    }
+    RETURN_IF_ERROR(CheckName("name", http.parameter));
+    request.set_name(http.parameter);
+  }
+  if constexpr (kHasStatus) {
+    ASSIGN_OR_RETURN(const bool status, query.Flag("status"));
+    request.set_status(status);
+  } else if (query.Find("status")) {
+    return InvalidArgument("unknown parameter 'status'");
+  }
+  return request;
+}
+
+// A response that only wraps one message is that message.
+std::string CatalogResponseJson(const google::protobuf::Message& response) {
+  const google::protobuf::Descriptor& type = *response.GetDescriptor();
+  const bool is_wrapper = type.field_count() == 1 && !type.field(0)->is_repeated() &&
+                          type.field(0)->message_type() != nullptr;
+  return MessageJson(is_wrapper ? response.GetReflection()->GetMessage(response, type.field(0))
+                                : response) +
+         "\n";
+}
+
+template <typename Request, typename Response>
+void ServeCatalog(Status (*function)(const CatalogCall&, const Request&, Response*), int success,
+                  const RouteContext& context, const HttpRequest& http, Reply reply) {
+  if (context.catalog == nullptr) return reply(Problem(Unimplemented("this node has no catalog")));
+  StatusOr<Request> request =
+      ReadCatalogRequest<Request>(http, Epoch(WallSeconds(context.clock->WallNow())));
+  if (!request.ok()) return reply(Problem(request.status()));
+  const auto response = std::make_shared<Response>();
+  context.catalog->Run(
+      http.visit.caller,
+      [function, request = *std::move(request), response](const CatalogCall& call) {
+        return function(call, request, response.get());
+      },
+      [success, response, reply = std::move(reply)](const Status& status) {
+        if (!status.ok()) return reply(Problem(status));
+        HttpResponse answer = TextResponse(kJsonType, CatalogResponseJson(*response));
+        answer.status = success;
+        reply(std::move(answer));
+      });
+}
+
+template <auto kFunction, int kSuccess = 200>
+void HandleCatalog(const RouteContext& context, HttpRequest request, Reply reply) {
+  ServeCatalog(kFunction, kSuccess, context, request, std::move(reply));
+}
+
+HttpRoute RouteOfDefinition(std::string_view method, std::string_view path, std::string_view name,
+                            RouteHandler handler, std::string_view action = {}) {
+  return {.method = method,
+          .path = path,
+          .name = name,
+          .max_body_bytes = method == "PUT" || method == "POST" ? kMaxDefinitionBodyBytes : 0,
+          .handler = handler,
+          .about = RouteObject::kBucketOfPath,
+          .action = action};
+}
+
+}  // namespace
+
+std::vector<HttpRoute> CatalogRoutes() {
+  constexpr int kCreated = 201;
+  return {
+      {"GET", "/v1/views", "views", 0, HandleCatalog<ListViews>},
+      RouteOfDefinition("GET", "/v1/views/", "view", HandleCatalog<GetView>),
+      RouteOfDefinition("PUT", "/v1/views/", "put_view", HandleCatalog<CreateView, kCreated>),
+      RouteOfDefinition("DELETE", "/v1/views/", "delete_view", HandleCatalog<RemoveView>),
+      {"GET", "/v1/hooks", "hooks", 0, HandleCatalog<ListHooks>},
+      RouteOfDefinition("GET", "/v1/hooks/", "hook", HandleCatalog<GetHook>),
+      RouteOfDefinition("PUT", "/v1/hooks/", "put_hook", HandleCatalog<CreateHook, kCreated>),
+      RouteOfDefinition("POST", "/v1/hooks/", "replay_hook", HandleCatalog<ReplayHook>, "/replay"),
+      RouteOfDefinition("DELETE", "/v1/hooks/", "delete_hook", HandleCatalog<RemoveHook>),
+      {"GET", "/v1/groups", "groups", 0, HandleCatalog<ListGroups>},
+      RouteOfDefinition("GET", "/v1/groups/", "group", HandleCatalog<GetGroup>),
+      RouteOfDefinition("PUT", "/v1/groups/", "put_group", HandleCatalog<CreateGroup, kCreated>),
+      RouteOfDefinition("POST", "/v1/groups/", "reset_group", HandleCatalog<ResetGroup>, "/reset"),
+      RouteOfDefinition("DELETE", "/v1/groups/", "delete_group", HandleCatalog<RemoveGroup>),
+  };
+}
+
+}  // namespace carillon

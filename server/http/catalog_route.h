@@ -1,0 +1,12 @@
+#pragma once
+
+#include <vector>
+
+#include "server/http/router.h"
+
+namespace carillon {
+
+// /v1/views, /v1/hooks, and /v1/groups: the calls of catalog.proto (docs/operating/CATALOG.md).
+std::vector<HttpRoute> CatalogRoutes();
+
+}  // namespace carillon
