@@ -44,7 +44,26 @@ std::optional<std::int64_t> MomentUs(std::string_view text, std::int64_t now) {
 
 }  // namespace
 
+bool IsDateWithoutDashes(std::string_view text) {
+  if (text.size() != 8 && text.size() != 12 && text.size() != 14) return false;
+  if (text.find_first_not_of("0123456789") != std::string_view::npos) return false;
+  const auto is_between = [&](std::size_t at, std::string_view least, std::string_view most) {
+    if (at >= text.size()) return true;
+    return text.substr(at, most.size()) >= least && text.substr(at, most.size()) <= most;
+  };
+  return is_between(0, "1970", "2099") && is_between(4, "01", "12") && is_between(6, "01", "31") &&
+         is_between(8, "00", "23") && is_between(10, "00", "59") && is_between(12, "00", "59");
+}
+
+Status AmbiguousTime(std::string_view field, std::string_view text) {
+  return InvalidArgument(
+      "{} '{}' is ambiguous: it looks like a date, but digits count seconds since 1970. Write a "
+      "date as 2015-04-07 or 2015-04-07T13:57:23Z",
+      field, text);
+}
+
 StatusOr<Epoch> ParseMoment(std::string_view field, std::string_view text, Epoch now, Edge edge) {
+  if (IsDateWithoutDashes(text)) return AmbiguousTime(field, text);
   const std::uint64_t now_seconds = std::min(now.value(), kMaxEpoch);
   const std::optional<std::int64_t> us =
       MomentUs(text, static_cast<std::int64_t>(now_seconds) * kSecondUs);

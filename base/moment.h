@@ -21,4 +21,10 @@ enum class Edge : std::uint8_t { kFirst, kLimit };
 StatusOr<Epoch> ParseMoment(std::string_view field, std::string_view text, Epoch now,
                             Edge edge = Edge::kFirst);
 
+// Whether `text` is a date from 1970 to 2099, as 20261225, 202612251400, or 20261225140000. As a
+// number it would be another moment, so ParseMoment refuses it with AmbiguousTime.
+bool IsDateWithoutDashes(std::string_view text);
+// INVALID_ARGUMENT.
+Status AmbiguousTime(std::string_view field, std::string_view text);
+
 }  // namespace carillon

@@ -24,6 +24,11 @@ void AppendPieces(Second second, std::deque<Second>* pieces) {
 
 }  // namespace
 
+StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request) {
+  return EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", request.where.value_or("true")),
+                           request.now);
+}
+
 StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,
                                         Epoch from) {
   const DeletionFilter& filter = request.filter;
@@ -80,9 +85,7 @@ Deletion::~Deletion() = default;
 
 Status Deletion::ListPage() {
   if (request_.where && remaining_ == nullptr) {
-    ASSIGN_OR_RETURN(
-        remaining_,
-        EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", *request_.where), request_.now));
+    ASSIGN_OR_RETURN(remaining_, RemainingEventsOf(request_));
   }
   ASSIGN_OR_RETURN(SecondsAnswer page, ListForDeletion(store_, request_, *next_page_));
   next_page_ = page.next_from;

@@ -13,8 +13,6 @@ namespace carillon {
 
 class EventFilter;
 
-inline constexpr EpochRange kEverySecond = EpochsFrom(0, kMaxEpoch + 1);
-
 // Which chunks a deletion looks at. An absent field means any.
 struct DeletionFilter {
   std::optional<std::string> dc = {};
@@ -31,6 +29,9 @@ struct DeletionRequest {
   std::optional<std::string> where = {};  // a condition in SQL; absent: all events of the chunks
   WallTime now = {};                      // what `now()` means in `where`
 };
+
+// Chooses the events of a chunk that stay. INVALID_ARGUMENT: `where` is no condition.
+StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request);
 
 // One page of the chunks that `request` looks at, from `from` on. Seconds without any are left out.
 StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,

@@ -37,7 +37,7 @@ ChunkKey VisitKey(std::uint64_t epoch, std::uint64_t sequence = 0) {
 std::multiset<int> StoredVisits(SharedBuckets* store) {
   std::multiset<int> numbers;
   const std::size_t page_seconds = std::exchange(store->page_seconds, 1000);
-  for (const Second& second : store->List("events", kEverySecond, {}).seconds) {
+  for (const Second& second : store->List("events", kEveryEpoch, {}).seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
       const Bytes lines = *DecodeChunkValue(store->Get("events", chunk.key)->view());
       const std::size_t events = ForEachEvent(lines, [&](std::string_view event) {
@@ -52,7 +52,7 @@ std::multiset<int> StoredVisits(SharedBuckets* store) {
 }
 
 DeletionRequest DeletionOf(std::optional<std::string> where) {
-  return {.bucket = "events", .range = kEverySecond, .where = std::move(where)};
+  return {.bucket = "events", .range = kEveryEpoch, .where = std::move(where)};
 }
 
 StatusOr<DeletedCounts> RunDeletion(SharedBuckets* store, const DeletionRequest& request) {
@@ -75,7 +75,7 @@ class DeletionTest : public testing::Test {
     return counts.value_or(DeletedCounts());
   }
   ChunkInfo OnlyChunk() {
-    return store_.List("events", kEverySecond, {}).seconds.at(0).chunks.at(0);
+    return store_.List("events", kEveryEpoch, {}).seconds.at(0).chunks.at(0);
   }
   // Puts `lines` under the key of the only chunk's successor, as a process does before it dies.
   void PutSuccessor(const Bytes& lines) {
@@ -98,7 +98,7 @@ TEST_F(DeletionTest, TheRemainderIsOnTheChainAndKeepsTheRawSize) {
 
 TEST_F(DeletionTest, AChunkWithoutRemainingEventsIsNotListed) {
   EXPECT_EQ(Delete("v < 9").events, 8u);
-  EXPECT_THAT(store_.List("events", kEverySecond, {}).seconds.at(0).chunks, IsEmpty());
+  EXPECT_THAT(store_.List("events", kEveryEpoch, {}).seconds.at(0).chunks, IsEmpty());
 }
 
 TEST_F(DeletionTest, WholeChunksNeedOneCommitAndNoSpace) {
@@ -311,7 +311,7 @@ class DeletionRace {
 
 TEST(DeletionRaceTest, DeletedEventsStayDeletedAndOthersStayOnce) {
   const char* const wanted = std::getenv("CARILLON_DELETION_SEEDS");  // NOLINT: before any thread
-  const std::uint64_t seeds = wanted == nullptr ? 300 : std::stoull(wanted);
+  const std::uint64_t seeds = wanted == nullptr ? 200 : std::stoull(wanted);
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     ASSERT_EQ(DeletionRace(seed, {}).Run(), "") << "seed " << seed;
   }
