@@ -106,7 +106,8 @@ constexpr AccessRule kRoutes[] = {
     {"metrics", Need::kReadSome},
 };
 
-// CatalogService, and its routes. The catalog checks the rights on the bucket of a definition.
+// CatalogService, JobService, and their routes. The catalog checks the rights on the bucket of a
+// definition.
 constexpr AccessRule kCatalog[] = {
     {"CreateView", Need::kAdminSome, kAudited},
     {"ListViews", Need::kLogin},
@@ -123,7 +124,15 @@ constexpr AccessRule kCatalog[] = {
     {"ResetGroup", Need::kAdminSome, kAudited},
     {"RemoveGroup", Need::kAdminSome, kAudited},
     {"OpenExport", Need::kReadSome, kAudited},
+    {"StartDeletion", Need::kAdmin, kAudited},
+    {"StartBucketRemoval", Need::kAdmin, kAudited},
+    {"ListJobs", Need::kLogin},
+    {"GetJob", Need::kReadSome},
 
+    {"start_deletion", Need::kAdmin, kAudited},
+    {"start_bucket_removal", Need::kAdmin, kAudited},
+    {"jobs", Need::kLogin},
+    {"job", Need::kReadSome},
     {"views", Need::kLogin},
     {"view", Need::kReadSome},
     {"put_view", Need::kAdminSome, kAudited},

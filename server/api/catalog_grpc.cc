@@ -1,9 +1,11 @@
 #include "server/api/catalog_grpc.h"
 
 #include "carillon/v1/catalog.grpc.pb.h"
+#include "carillon/v1/jobs.grpc.pb.h"
 #include "server/api/unary_call.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
+#include "server/catalog/jobs.h"
 #include "server/catalog/views.h"
 
 namespace carillon {
@@ -17,28 +19,13 @@ namespace {
     return Serve(#Name, carillon::Name, context, request, response);                             \
   }
 
-class CatalogGrpc final : public v1::CatalogService::CallbackService {
+template <typename Rpcs>
+class CatalogRpcs : public Rpcs::CallbackService {
  public:
-  CatalogGrpc(CatalogService* catalog, Metrics* metrics, AccessGate* gate)
+  CatalogRpcs(CatalogService* catalog, Metrics* metrics, AccessGate* gate)
       : catalog_(catalog), metrics_(metrics), gate_(gate) {}
 
-  CARILLON_CATALOG_RPC(CreateView)
-  CARILLON_CATALOG_RPC(ListViews)
-  CARILLON_CATALOG_RPC(GetView)
-  CARILLON_CATALOG_RPC(RemoveView)
-  CARILLON_CATALOG_RPC(CreateHook)
-  CARILLON_CATALOG_RPC(ListHooks)
-  CARILLON_CATALOG_RPC(GetHook)
-  CARILLON_CATALOG_RPC(ReplayHook)
-  CARILLON_CATALOG_RPC(RemoveHook)
-  CARILLON_CATALOG_RPC(CreateGroup)
-  CARILLON_CATALOG_RPC(ListGroups)
-  CARILLON_CATALOG_RPC(GetGroup)
-  CARILLON_CATALOG_RPC(ResetGroup)
-  CARILLON_CATALOG_RPC(RemoveGroup)
-  CARILLON_CATALOG_RPC(OpenExport)
-
- private:
+ protected:
   template <typename Request, typename Response>
   grpc::ServerUnaryReactor* Serve(std::string_view method,
                                   Status (*function)(const CatalogCall&, const Request&, Response*),
@@ -59,9 +46,41 @@ class CatalogGrpc final : public v1::CatalogService::CallbackService {
     return call.reactor();
   }
 
+ private:
   CatalogService* const catalog_;
   Metrics* const metrics_;
   AccessGate* const gate_;
+};
+
+class CatalogGrpc final : public CatalogRpcs<v1::CatalogService> {
+ public:
+  using CatalogRpcs::CatalogRpcs;
+
+  CARILLON_CATALOG_RPC(CreateView)
+  CARILLON_CATALOG_RPC(ListViews)
+  CARILLON_CATALOG_RPC(GetView)
+  CARILLON_CATALOG_RPC(RemoveView)
+  CARILLON_CATALOG_RPC(CreateHook)
+  CARILLON_CATALOG_RPC(ListHooks)
+  CARILLON_CATALOG_RPC(GetHook)
+  CARILLON_CATALOG_RPC(ReplayHook)
+  CARILLON_CATALOG_RPC(RemoveHook)
+  CARILLON_CATALOG_RPC(CreateGroup)
+  CARILLON_CATALOG_RPC(ListGroups)
+  CARILLON_CATALOG_RPC(GetGroup)
+  CARILLON_CATALOG_RPC(ResetGroup)
+  CARILLON_CATALOG_RPC(RemoveGroup)
+  CARILLON_CATALOG_RPC(OpenExport)
+};
+
+class JobGrpc final : public CatalogRpcs<v1::JobService> {
+ public:
+  using CatalogRpcs::CatalogRpcs;
+
+  CARILLON_CATALOG_RPC(StartDeletion)
+  CARILLON_CATALOG_RPC(StartBucketRemoval)
+  CARILLON_CATALOG_RPC(ListJobs)
+  CARILLON_CATALOG_RPC(GetJob)
 };
 
 #undef CARILLON_CATALOG_RPC
@@ -71,6 +90,11 @@ class CatalogGrpc final : public v1::CatalogService::CallbackService {
 std::unique_ptr<grpc::Service> MakeCatalogGrpc(CatalogService* catalog, Metrics* metrics,
                                                AccessGate* gate) {
   return std::make_unique<CatalogGrpc>(catalog, metrics, gate);
+}
+
+std::unique_ptr<grpc::Service> MakeJobGrpc(CatalogService* catalog, Metrics* metrics,
+                                           AccessGate* gate) {
+  return std::make_unique<JobGrpc>(catalog, metrics, gate);
 }
 
 }  // namespace carillon

@@ -13,5 +13,8 @@ namespace carillon {
 // carillon.v1.CatalogService. All arguments outlive it. Threads: gRPC's.
 std::unique_ptr<grpc::Service> MakeCatalogGrpc(CatalogService* catalog, Metrics* metrics,
                                                AccessGate* gate);
+// The same for carillon.v1.JobService.
+std::unique_ptr<grpc::Service> MakeJobGrpc(CatalogService* catalog, Metrics* metrics,
+                                           AccessGate* gate);
 
 }  // namespace carillon

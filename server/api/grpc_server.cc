@@ -52,6 +52,7 @@ class AcceptingServer final : public GrpcServer {
     if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate());
     if (groups != nullptr) groups_.emplace(groups, core->metrics(), core->gate());
     if (catalog != nullptr) catalog_ = MakeCatalogGrpc(catalog, core->metrics(), core->gate());
+    if (catalog != nullptr) jobs_ = MakeJobGrpc(catalog, core->metrics(), core->gate());
   }
   ~AcceptingServer() override { Stop(Duration::zero()); }
 
@@ -80,6 +81,7 @@ class AcceptingServer final : public GrpcServer {
     if (queries_) builder.RegisterService(&*queries_);
     if (groups_) builder.RegisterService(&*groups_);
     if (catalog_) builder.RegisterService(catalog_.get());
+    if (jobs_) builder.RegisterService(jobs_.get());
     constexpr auto kFromDescriptors =
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
     connections_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -144,6 +146,7 @@ class AcceptingServer final : public GrpcServer {
   std::optional<QueryGrpc> queries_;
   std::optional<GroupGrpc> groups_;
   std::unique_ptr<grpc::Service> catalog_;
+  std::unique_ptr<grpc::Service> jobs_;
   PeerServer* const peers_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> encrypted_;  // with TLS

@@ -136,12 +136,20 @@ grpc::ServerUnaryReactor* ClusterService::RemoveBucket(grpc::CallbackServerConte
                                                        v1::RemoveBucketResponse* response) {
   const UnaryCall call("RemoveBucket", context, metrics_, gate_, request->name());
   if (call.is_refused()) return call.reactor();
+  if (request->finish()) {
+    FinishBucketRemoval(catalog_, call.visit().caller, request->name(),
+                        [this, call, response](const Status& status) {
+                          response->set_state_version(node_->state()->version.value());
+                          call.Finish(status);
+                        });
+    return call.reactor();
+  }
   const auto remove = [this, call, request, response](const Status& may) {
     if (!may.ok()) return (void)call.Finish(may);
     ChangeState(
         node_, call, std::nullopt,
-        [name = request->name(), finish = request->finish()](const ClusterState& state) {
-          return finish ? WithoutBucket(state, name) : WithBucketClosed(state, name);
+        [name = request->name()](const ClusterState& state) {
+          return WithBucketClosed(state, name);
         },
         response);
   };

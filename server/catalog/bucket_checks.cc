@@ -4,6 +4,7 @@
 
 #include "base/system_buckets.h"
 #include "server/catalog/catalog_host.h"
+#include "server/catalog/jobs.h"
 
 namespace carillon {
 
@@ -23,6 +24,16 @@ void IfBucketMayChange(CatalogService* catalog, CallerRef caller, const std::str
     return CheckBucketChange(call.store(), bucket, change);
   };
   catalog->Run(std::move(caller), check, std::move(then));
+}
+
+void FinishBucketRemoval(CatalogService* catalog, CallerRef caller, const std::string& bucket,
+                         std::function<void(const Status&)> then) {
+  if (catalog == nullptr) return then(Unimplemented("this node runs no jobs"));
+  const auto finish = [bucket](const CatalogCall& call) {
+    RETURN_IF_ERROR(AwaitClosedBucket(call.host, bucket));
+    return call.host->RemoveBucket(bucket);
+  };
+  catalog->Run(std::move(caller), finish, std::move(then));
 }
 
 }  // namespace carillon

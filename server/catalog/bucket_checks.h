@@ -15,4 +15,9 @@ void IfBucketIsUnused(CatalogService* catalog, CallerRef caller, const std::stri
 void IfBucketMayChange(CatalogService* catalog, CallerRef caller, const std::string& bucket,
                        const BucketChange& change, std::function<void(const Status&)> then);
 
+// Removes a closed bucket with all its chunks. Errors: as of AwaitClosedBucket and
+// RemoveBucketAndWait. UNIMPLEMENTED: there is no `catalog`.
+void FinishBucketRemoval(CatalogService* catalog, CallerRef caller, const std::string& bucket,
+                         std::function<void(const Status&)> then);
+
 }  // namespace carillon

@@ -11,6 +11,8 @@
 
 namespace carillon {
 
+class JobRunner;
+
 // What the catalog needs of its node. Calls return when they have their answer.
 // Threads: any, at once.
 class CatalogHost {
@@ -23,8 +25,11 @@ class CatalogHost {
 
   // Errors: as of ring/bucket_change.h.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
-  // With its chunks, whoever uses it. Continues an interrupted removal. NOT_FOUND: it is gone.
+  virtual Status CloseBucket(const std::string& name) = 0;
+  virtual Status ForgetBucket(const std::string& name) = 0;  // only a job may: see JobRun
+  // With its chunks, whoever uses it. Errors: as of RemoveBucketAndWait.
   virtual Status RemoveBucket(const std::string& name) = 0;
+  virtual JobRunner* jobs() = 0;
 
   // One for each name, within a few seconds.
   virtual std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(

@@ -8,6 +8,8 @@
 #include "ring/bucket_change.h"
 #include "server/access/access_gate.h"
 #include "server/catalog/catalog_host.h"
+#include "server/catalog/job_runner.h"
+#include "server/catalog/jobs.h"
 #include "server/shell/node_loop.h"
 
 namespace carillon {
@@ -31,24 +33,14 @@ class CatalogService::Host final : public CatalogHost {
         CreateBucketInput{.request = {}, .name = name, .properties = properties, .deadline = {}});
   }
 
-  Status RemoveBucket(const std::string& name) override {
-    constexpr auto kSettle = std::chrono::milliseconds(500);
-    const Status closed =
-        Change([name](const ClusterState& state) { return WithBucketClosed(state, name); });
-    if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
-    // Writes that were under way when the bucket was closed show in a later pass.
-    for (bool is_first = true;; is_first = false) {
-      ASSIGN_OR_RETURN(const std::vector<ChunkInfo> chunks,
-                       ListChunks(store(), name, kEveryEpoch, {}));
-      if (chunks.empty() && !is_first) break;
-      std::vector<ChunkKey> keys;
-      keys.reserve(chunks.size());
-      for (const ChunkInfo& chunk : chunks) keys.push_back(chunk.key);
-      RETURN_IF_ERROR(RemoveChunks(store(), name, keys));
-      if (!Pause(kSettle)) return CatalogStopped();
-    }
+  Status CloseBucket(const std::string& name) override {
+    return Change([name](const ClusterState& state) { return WithBucketClosed(state, name); });
+  }
+  Status ForgetBucket(const std::string& name) override {
     return Change([name](const ClusterState& state) { return WithoutBucket(state, name); });
   }
+  Status RemoveBucket(const std::string& name) override { return RemoveBucketAndWait(this, name); }
+  JobRunner* jobs() override { return &jobs_; }
 
   // A group is not found, or unavailable, for a moment after its creation or a failover.
   std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(
@@ -114,6 +106,7 @@ class CatalogService::Host final : public CatalogHost {
 
   CatalogService* const service_;
   const Parts& parts_;
+  JobRunner jobs_{this};
 };
 
 CatalogService::CatalogService(Parts parts)
@@ -175,6 +168,7 @@ void CatalogService::Stop() {
   std::list<std::thread> ended = std::exchange(ended_, {});
   lock.unlock();
   for (std::thread& thread : ended) thread.join();
+  host_->jobs()->Stop();
 }
 
 }  // namespace carillon

@@ -26,7 +26,7 @@ class NodeLoop;
 struct CatalogCall;
 
 // Runs the catalog's calls, which wait for the cluster, away from the threads that serve. Its
-// threads exist only while there is work. Threads: any, at once.
+// threads exist only while there is work. It also has the node's JobRunner. Threads: any, at once.
 class CatalogService {
  public:
   static constexpr std::size_t kMaxThreads = 8;

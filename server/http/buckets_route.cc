@@ -77,15 +77,17 @@ void CreateBucket(const BucketPut& put) {
       });
 }
 
-void RemoveBucket(NodeLoop* node, const std::string& name, bool finish, Reply reply) {
-  const auto change = [name, finish](const ClusterState& state) {
-    return finish ? WithoutBucket(state, name) : WithBucketClosed(state, name);
-  };
+HttpResponse StateVersionResponse(const Status& status, StateVersion version) {
+  if (!status.ok()) return Problem(status);
+  return TextResponse(kJsonType, fmt::format("{{\"version\":{}}}\n", version));
+}
+
+void CloseBucket(NodeLoop* node, const std::string& name, Reply reply) {
+  const auto change = [name](const ClusterState& state) { return WithBucketClosed(state, name); };
   const RequestId id = node->NewRequest();
   node->Ask(id, RingChangeInput{.request = id, .expected = {}, .change = change, .deadline = {}},
             [reply = std::move(reply)](const Answer& answer) {
-              if (!answer.status.ok()) return reply(Problem(answer.status));
-              reply(TextResponse(kJsonType, fmt::format("{{\"version\":{}}}\n", answer.version)));
+              reply(StateVersionResponse(answer.status, answer.version));
             });
 }
 
@@ -139,11 +141,17 @@ void HandleDeleteBucket(const RouteContext& context, HttpRequest request, Reply 
   if (!query.ok()) return reply(Problem(query.status()));
   const auto finish = query->Flag("finish");
   if (!finish.ok()) return reply(Problem(finish.status()));
+  NodeLoop* const node = context.core->node();
+  if (*finish) {
+    return FinishBucketRemoval(context.catalog, request.visit.caller, request.parameter,
+                               [node, reply = std::move(reply)](const Status& status) {
+                                 reply(StateVersionResponse(status, node->state()->version));
+                               });
+  }
   IfBucketIsUnused(context.catalog, request.visit.caller, request.parameter, ViewRemoval::kNo,
-                   [node = context.core->node(), name = request.parameter, finish = *finish,
-                    reply = std::move(reply)](const Status& may) {
+                   [node, name = request.parameter, reply = std::move(reply)](const Status& may) {
                      if (!may.ok()) return reply(Problem(may));
-                     RemoveBucket(node, name, finish, reply);
+                     CloseBucket(node, name, reply);
                    });
 }
 

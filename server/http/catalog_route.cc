@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_service.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
+#include "server/catalog/jobs.h"
 #include "server/catalog/views.h"
 #include "server/http/message_json.h"
 #include "server/http/problem_json.h"
@@ -115,6 +116,12 @@ std::vector<HttpRoute> CatalogRoutes() {
       RouteOfDefinition("PUT", "/v1/groups/", "put_group", HandleCatalog<CreateGroup, kCreated>),
       RouteOfDefinition("POST", "/v1/groups/", "reset_group", HandleCatalog<ResetGroup>, "/reset"),
       RouteOfDefinition("DELETE", "/v1/groups/", "delete_group", HandleCatalog<RemoveGroup>),
+      RouteOfDefinition("POST", "/v1/buckets/", "start_deletion", HandleCatalog<StartDeletion>,
+                        "/delete"),
+      RouteOfDefinition("POST", "/v1/buckets/", "start_bucket_removal",
+                        HandleCatalog<StartBucketRemoval>, "/remove"),
+      {"GET", "/v1/jobs", "jobs", 0, HandleCatalog<ListJobs>},
+      RouteOfDefinition("GET", "/v1/jobs/", "job", HandleCatalog<GetJob>),
   };
 }
 

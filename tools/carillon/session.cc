@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client/catalog.h"
+#include "client/jobs.h"
 #include "net/tls/tls_door.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_argument.h"
@@ -107,6 +108,7 @@ void Session::BePatient() {
   admin_.reset();
   users_.reset();
   catalog_.reset();
+  jobs_.reset();
 }
 
 StatusOr<Client*> Session::client() {
@@ -137,6 +139,13 @@ StatusOr<Catalog*> Session::catalog() {
   return catalog_.get();
 }
 
+StatusOr<Jobs*> Session::jobs() {
+  if (jobs_ != nullptr) return jobs_.get();
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  ASSIGN_OR_RETURN(jobs_, Jobs::Connect(std::move(client_options)));
+  return jobs_.get();
+}
+
 StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& address) const {
   ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
   client_options.endpoints = {address};
@@ -148,8 +157,8 @@ StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& addr
 
 std::string Session::ExplainFailure(const Status& status) const {
   const auto endpoints = ParseEndpoints(options.endpoint);
-  const bool has_asked =
-      client_ != nullptr || admin_ != nullptr || users_ != nullptr || catalog_ != nullptr;
+  const bool has_asked = client_ != nullptr || admin_ != nullptr || users_ != nullptr ||
+                         catalog_ != nullptr || jobs_ != nullptr;
   if (!IsUnanswered(status) || !has_asked || !endpoints.ok()) return Explain(status);
   for (const std::string& endpoint : *endpoints) {
     if (!IsAnybodyAt(endpoint, kLookTimeout)) continue;

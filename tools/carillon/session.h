@@ -13,6 +13,7 @@
 namespace carillon {
 
 class Catalog;
+class Jobs;
 
 // The general options, before or behind the verb.
 struct GeneralOptions {
@@ -52,6 +53,7 @@ class Session {
   StatusOr<UserAdmin*> users();
   // Views, hooks, groups, and exports (client/catalog.h).
   StatusOr<Catalog*> catalog();
+  StatusOr<Jobs*> jobs();
   // Of one member, asked once and not for long.
   StatusOr<std::unique_ptr<ClusterAdmin>> AdminOf(const std::string& address) const;
   // Of a call that failed, what people can do: nobody is at --endpoint, or somebody else than a
@@ -76,6 +78,7 @@ class Session {
   std::unique_ptr<ClusterAdmin> admin_;
   std::unique_ptr<UserAdmin> users_;
   std::shared_ptr<Catalog> catalog_;
+  std::shared_ptr<Jobs> jobs_;
   Output out_{1};
 };
 

@@ -1,5 +1,6 @@
 """`carillon delete` and `carillon bucket remove` on one node."""
 
+import concurrent.futures
 import json
 import os
 import threading
@@ -96,6 +97,89 @@ class DeleteTest(support.NodeTest):
         ended.set()
         reader.join()
         self.assertEqual(short, [])
+
+    def numbers(self):
+        return sorted(json.loads(line)["n"] for line in
+                      self.cli("read", *self.range).stdout.splitlines())
+
+    def http(self, status, method, path, body=None):
+        with self.node.client() as client:
+            answer = client.request(method, path, body=None if body is None else json.dumps(body))
+        self.assertEqual(answer.status, status, (path, answer))
+        return answer.json()
+
+    def test_deletions_at_once_have_the_effect_of_all(self):
+        self.cli("load", self.path)
+        filters = [("--where", f"n % 10 = {digit}") for digit in (0, 2, 4, 1)] + [("--type", "WEB")]
+        with concurrent.futures.ThreadPoolExecutor(len(filters)) as pool:
+            list(pool.map(lambda one: self.cli("delete", *self.range, "--yes", *one), filters))
+        self.assertEqual(self.numbers(), [n for n in range(100) if n % 10 in (6, 8)])
+        self.cli("load", self.path)
+        self.assertEqual(self.numbers(), list(range(100)))
+
+    def test_what_cannot_be_meant_is_refused_by_every_api(self):
+        self.cli("load", self.path)
+        for name, value in (("where", ""), ("type", ""), ("subtype", ""), ("dc", ""), ("cell", ""),
+                            ("where", "1=1"), ("where", "event <> 'purchase'")):
+            self.cli("delete", *self.range, f"--{name}", value, "--yes", code=2)
+            self.http(400, "POST", "/v1/buckets/events/delete",
+                      {"from": 0, "to": "now", name: value})
+        self.cli("delete", "--from", "20261225", "--to", "now", "--yes", code=2)
+        for body in ({"from": 20261225, "to": "now"}, {"to": "now"}, {"from": 0}):
+            self.http(400, "POST", "/v1/buckets/events/delete", body)
+        self.assertEqual(self.events(), 100)
+        start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.first))
+        self.assertIn(start.encode(), self.cli("delete", *self.range, code=1).stdout)
+
+    def test_a_job_needs_no_caller_and_names_what_it_does_not_reach(self):
+        self.cli("load", self.path)
+        self.cli("group", "create", "billing")
+        body = {"from": self.first, "to": "now", "where": "n < 30"}
+        preview = self.http(200, "POST", "/v1/buckets/events/delete", {**body, "dry_run": True})
+        self.assertIn("group billing", " ".join(preview["warnings"]))
+        self.assertEqual(self.http(200, "GET", "/v1/jobs"), {"jobs": []})
+        name = self.http(200, "POST", "/v1/buckets/events/delete", body)["job"]["name"]
+        self.wait_until(lambda: self.http(200, "GET", f"/v1/jobs/{name}")["state"] == "done",
+                        "the job is done")
+        self.assertEqual(self.numbers(), list(range(30, 100)))
+        self.stop(self.node)
+        self.node = self.start()
+        self.assertEqual(json.loads(self.cli("--format", "json", "job", "list").stdout),
+                         self.http(200, "GET", f"/v1/jobs/{name}"))
+        self.assertIn(b"30 events", self.cli("job", "show", name).stdout)
+        self.cli("--bucket", "jobs", "delete", "--from", "0", "--to", "now", "--yes", code=1)
+
+    def test_a_bucket_that_is_removed_by_http_leaves_nothing(self):
+        self.cli("bucket", "create", "shop")
+        self.cli("--bucket", "shop", "load", self.path)
+        self.http(409, "DELETE", "/v1/buckets/shop?finish=1")
+        self.http(200, "DELETE", "/v1/buckets/shop")
+        self.http(200, "DELETE", "/v1/buckets/shop?finish=1")
+        self.cli("bucket", "create", "shop")
+        self.assertEqual(self.events("--bucket", "shop"), 0)
+
+    def test_the_admin_of_a_bucket_needs_no_other_right(self):
+        self.cli("bucket", "create", "shop")
+        self.cli("--bucket", "shop", "load", self.path)
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("a long password 1")
+        self.cli("user", "create", "admin", "--password-file", password)
+
+        def run(user, *arguments, code=0):
+            done = self.node.cli("--user", user, "--bucket", "shop", *arguments,
+                                 environment={"CARILLON_PASSWORD_FILE": password})
+            return self.assert_done(done, code)
+
+        run("admin", "user", "create", "owner", "--admin", "shop", "--password-file", password)
+        run("admin", "user", "create", "reader", "--read", "shop", "--password-file", password)
+        erase = ("delete", *self.range, "--where", "n = 3", "--yes")
+        remove = ("bucket", "remove", "shop", "--yes")
+        for command in (erase, remove):
+            self.assertIn(b"'admin' on 'shop'", run("reader", *command, code=1).stderr)
+        self.assertIn(b"deleted 1 event", run("owner", *erase).stdout)
+        self.assertIn(b"no jobs", run("reader", "job", "list").stdout)
+        self.assertIn(b"99 events", run("owner", *remove).stdout)
 
     def test_by_http(self):
         key = f"{self.first}:1:cell0:WEB::chunk4294967297"

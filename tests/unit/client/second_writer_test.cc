@@ -12,6 +12,7 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_trainer.h"
+#include "base/removed_chunk.h"
 #include "client/chunk_decoder.h"
 #include "tests/unit/client/map_server.h"
 
@@ -196,6 +197,19 @@ TEST_F(SecondWriterTest, LinesThatWereRemovedGetTheNextNumberOfTheirOwn) {
     EXPECT_EQ(Commits()[load].chunks(0).key(), ToString(key));
   }
   EXPECT_THAT(server_.values(), SizeIs(3));
+}
+
+TEST_F(SecondWriterTest, AChunkThatWasDeletedBeforeARepeatedCommitCountsAsDelivered) {
+  const ChunkKey first{Epoch(100), "1", "cell0", "WEB", "app", std::uint64_t{7} << 32};
+  const std::string removed(Message(IsNumberOfRemoved(first)));
+  ASSERT_TRUE(Add(100, "{}").ok());
+  const grpc::Status put(grpc::StatusCode::ALREADY_EXISTS, removed);
+  const grpc::Status ok;  // for the list and the commit that announce the writer
+  server_.FailNext({put, ok, ok, {grpc::StatusCode::FAILED_PRECONDITION, "chunk " + removed}});
+  ASSERT_TRUE(writer_->Finish().ok());
+  EXPECT_THAT(server_.values(), IsEmpty());
+  EXPECT_THAT(Stored(), IsEmpty());
+  EXPECT_EQ(writer_->stats().deleted_events, 1u);
 }
 
 TEST_F(SecondWriterTest, EventsOfTwoSourcesShareNoChunk) {

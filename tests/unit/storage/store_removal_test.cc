@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "base/event_origin.h"
 #include "storage/check.h"
 #include "tests/unit/storage/store_fixture.h"
 
@@ -65,6 +66,21 @@ TEST_P(StoreRemovalTest, ARemovalWinsAgainstAllBytesForGood) {
 TEST_P(StoreRemovalTest, WhatWasNeverHereIsRemovedToo) {
   ASSERT_TRUE(Put(Removal(1)).status.ok());
   EXPECT_EQ(Put(TestChunk(1, "late")).status.code(), StatusCode::kAlreadyExists);
+}
+
+// As two clients of version 0.2 that delete from one chunk.
+TEST_P(StoreRemovalTest, ASecondRemainderOfAChunkIsRefused) {
+  const ChunkWrite chunk = TestChunk(1, "all");
+  const auto replace = [&](std::uint64_t number) {
+    std::vector<WriteRequest> requests(1);
+    requests[0].commit = TestCommit({TestChunk(number, "some")});
+    requests[0].commit->commit.chunks.push_back(RemovalLine(chunk.key));
+    return store_->Write(0, requests)[0].status.code();
+  };
+  const std::uint64_t next = NextChunkNumber(chunk.key.number);
+  EXPECT_EQ(replace(next), StatusCode::kOk);
+  EXPECT_EQ(replace(next), StatusCode::kOk);
+  EXPECT_EQ(replace(NextChunkNumber(next)), StatusCode::kAlreadyExists);
 }
 
 TEST_P(StoreRemovalTest, InOneBatchTheRemovalWins) {

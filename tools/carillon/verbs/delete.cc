@@ -1,25 +1,30 @@
 #include <map>
 #include <memory>
 
-#include "base/chunk/dictionary.h"
+#include "base/event_name.h"
 #include "base/json_writer.h"
 #include "base/units.h"
-#include "client/range_removal.h"
+#include "client/jobs.h"
+#include "feed/jobs/deletion_check.h"
 #include "query/event_filter.h"
-#include "tools/carillon/definitions.h"
 #include "tools/carillon/event_question.h"
+#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/input/time_text.h"
+#include "tools/carillon/older_node.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/second_list.h"
-#include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
 namespace {
 
-struct DeleteOptions : RangeOptions {
-  std::string where;
+// A filter that is given and empty is not the same as none.
+struct DeleteOptions {
+  std::string from;
+  std::string to;
+  DeletionFilter filter;
+  std::optional<std::string> where;
   bool yes = false;
 };
 
@@ -30,7 +35,8 @@ const VerbText kDeleteText = {
     .examples =
         "Shows the matching events by type and asks for confirmation; scripts need --yes.\n"
         "Deletion is permanent, and frees the disk space within a minute. You can load the same\n"
-        "events again. Events that are written to the range later are not deleted.\n\n"
+        "events again. Events that are written to the range later are not deleted. The cluster\n"
+        "finishes a deletion even if the command is interrupted: see carillon job list.\n\n"
         "  carillon delete --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"
         "  carillon delete --bucket shop --from 0 --to -30d --type web,api --yes\n"
         "  carillon delete --from -30d --to now --where \"visitor = 'u12345'\"",
@@ -101,103 +107,107 @@ std::string JsonOf(const RemovedSoFar& removed) {
   return json.Take() + "\n";
 }
 
-// The bucket's limit of a chunk.
-StatusOr<std::size_t> MaxChunkBytes(Session* session) {
-  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
-  const auto bucket = view.state->buckets.find(session->options.bucket);
-  if (bucket == view.state->buckets.end()) {
-    return NotFound("no bucket '{}'", session->options.bucket);
-  }
-  return bucket->second.max_chunk_bytes;
-}
-
-// Whoever erases a person's data must know where some of it stays. Who may not look is not told.
-void TellWhatStays(Session* session, Client* client, const EpochRange& range,
-                   const Content& content) {
-  const std::string& bucket = session->options.bucket;
-  const StatusOr<NamedBucket> found = session->FindBucket();
-  const std::uint64_t ttl = found.ok() ? found->properties.ttl_seconds : 0;
-  const bool has_expired = ttl != 0 && range.first.value() + ttl < Now().value() + 3600;
-  const auto views = has_expired ? ReadDefinedViews(client) : std::vector<DefinedView>();
-  for (const DefinedView& one : views.value_or(std::vector<DefinedView>())) {
-    if (!one.IsOf(bucket)) continue;
-    fmt::print(stderr, "carillon: view {} keeps its rows for hours whose events have expired\n",
-               one.name);
-  }
-  bool has_dictionary = false;
-  const ListQuery dictionaries{
-      .bucket = kDictionaryBucket, .range = kFirstSecond, .filter = {.subtype = bucket}};
-  (void)ForEachSecond(client, dictionaries, [&](const Second& second) {
-    for (const ChunkInfo& chunk : second.chunks) has_dictionary |= content.contains(chunk.key.type);
-    return OkStatus();
-  });
-  if (!has_dictionary) return;
-  fmt::print(stderr,
-             "carillon: bucket 'dictionaries' keeps samples of the first events of these types: "
-             "other chunks need them\n");
-}
-
-Outcome RunDelete(Session* session, const DeleteOptions& options) {
+StatusOr<DeletionRequest> DeletionOfOptions(const std::string& bucket,
+                                            const DeleteOptions& options) {
   if (options.from.empty() || options.to.empty()) {
-    return UsageError(InvalidArgument("--from and --to are required: deletion is permanent"));
+    return InvalidArgument("--from and --to are required: deletion is permanent");
   }
-  ASSIGN_OR_USAGE(const EpochRange range, options.Range());
-  ASSIGN_OR_USAGE(const Filter filter, options.MakeFilter());
-  // Nodes refuse it too, but only after the question.
-  RETURN_IF_ERROR(session->CheckUpgraded("cannot delete events"));
+  const Epoch now = Now();
+  ASSIGN_OR_RETURN(const EpochRange range, ParseRangeArguments(options.from, options.to, now));
+  DeletionRequest request{bucket, range, options.filter, options.where,
+                          WallTime(std::chrono::seconds(now.value()))};
+  if (request.filter.type) request.filter.type = NamesOf(*request.filter.type);
+  if (request.filter.subtype) request.filter.subtype = NamesOf(*request.filter.subtype);
+  // The node checks it too, unless it is of version 0.2.0.
+  RETURN_IF_ERROR(CheckDeletion(request));
+  return request;
+}
+
+v1::StartDeletionRequest MessageOfDeletion(const DeletionRequest& request, bool dry_run) {
+  v1::StartDeletionRequest message;
+  message.set_name(request.bucket);
+  message.set_from(request.range.first.value());
+  message.set_to(request.range.limit.value());
+  if (request.filter.dc) message.set_dc(*request.filter.dc);
+  if (request.filter.cell) message.set_cell(*request.filter.cell);
+  if (request.filter.type) message.set_type(*request.filter.type);
+  if (request.filter.subtype) message.set_subtype(*request.filter.subtype);
+  if (request.where) message.set_where(*request.where);
+  message.set_now(WallSeconds(request.now));
+  message.set_dry_run(dry_run);
+  return message;
+}
+
+// Prints what matches, and returns the number of its events. nullopt: nothing matches.
+StatusOr<std::optional<std::uint64_t>> ShowDeletion(Session* session,
+                                                    const DeletionRequest& request,
+                                                    const std::string& range_text) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  const ListQuery query{session->options.bucket, range, filter, 0, false};
+  const Filter filter{request.filter.dc.value_or(""), request.filter.cell.value_or(""),
+                      request.filter.type.value_or(""), request.filter.subtype};
   TypeHint hint(filter.type);
-  const RangeQuery events{query.bucket, range, filter};
-  std::unique_ptr<EventFilter> others;  // what stays
-  if (!options.where.empty() && FindView(client, query.bucket).ok()) {
-    return FailedPrecondition(
-        "{} is a view: its rows are computed from events and cannot be deleted directly",
-        query.bucket);
-  }
-  if (!options.where.empty()) {
-    const WallTime now = SystemClock().WallNow();
-    ASSIGN_OR_USAGE(others, EventFilter::Make(options.where, now));
-    ASSIGN_OR_USAGE(others,
-                    EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", options.where), now));
-  }
-  ASSIGN_OR_RETURN(const Content content, others == nullptr
-                                              ? Look(client, query, &hint)
-                                              : LookAtEvents(client, events, options.where));
+  ASSIGN_OR_RETURN(
+      const Content content,
+      request.where ? LookAtEvents(client, {request.bucket, request.range, filter}, *request.where)
+                    : Look(client, {request.bucket, request.range, filter}, &hint));
   OfType all;
   for (const auto& [type, of] : content) all.Add(of);
   if (!session->json()) {
-    RETURN_IF_ERROR(session->out().Write(content.empty() ? "nothing to delete in this range\n"
-                                                         : DeletionTable(content, all)));
+    RETURN_IF_ERROR(session->out().Write(
+        content.empty() ? fmt::format("nothing to delete in this range: {}\n", range_text)
+                        : fmt::format("bucket {} {}\n{}", request.bucket, range_text,
+                                      DeletionTable(content, all))));
     RETURN_IF_ERROR(session->out().Flush());
   }
-  if (content.empty() && others != nullptr) {
+  if (content.empty() && request.where) {
     PrintError("no event meets the condition. A misspelt field is null: see carillon types");
   }
-  hint.Give(client, session->options.bucket, range);
-  TellWhatStays(session, client, range, content);
-  if (!content.empty() && !options.yes) {
+  hint.Give(client, request.bucket, request.range);
+  return content.empty() ? std::nullopt : std::optional(all.events);
+}
+
+StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request,
+                                   const std::function<void(const RemovedSoFar&)>& report) {
+  const auto counts = [](const v1::Job& job) {
+    return RemovedSoFar{job.seconds(), job.chunks(), job.events(), job.stored_bytes()};
+  };
+  ASSIGN_OR_RETURN(const auto started, jobs->StartDeletion(MessageOfDeletion(request, false)));
+  ASSIGN_OR_RETURN(const v1::Job done,
+                   jobs->Await(started.job(), [&](const v1::Job& job) { report(counts(job)); }));
+  return counts(done);
+}
+
+Outcome RunDelete(Session* session, const DeleteOptions& options) {
+  ASSIGN_OR_USAGE(const DeletionRequest request,
+                  DeletionOfOptions(session->options.bucket, options));
+  ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
+  const auto checked = jobs->StartDeletion(MessageOfDeletion(request, /*dry_run=*/true));
+  const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
+  if (is_older) RETURN_IF_ERROR(session->CheckUpgraded("cannot delete events"));
+  if (!is_older && !checked.ok()) return OutcomeOfRequest(checked.status());
+  const std::string range_text = fmt::format("from {} to {}", FormatTime(request.range.first),
+                                             FormatTime(request.range.limit));
+  ASSIGN_OR_RETURN(const std::optional<std::uint64_t> events,
+                   ShowDeletion(session, request, range_text));
+  if (checked.ok()) {
+    for (const std::string& warning : checked->warnings()) PrintError(warning);
+  } else {
+    PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");
+  }
+  if (events && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
-    const std::string question =
-        fmt::format("Permanently delete {} from {}?", Counted(all.events, "event"), query.bucket);
+    const std::string question = fmt::format("Permanently delete {} of {} {}?",
+                                             Counted(*events, "event"), request.bucket, range_text);
     if (!Confirm(question)) return Cancelled("nothing was deleted");
   }
   RemovedSoFar removed;
-  if (!content.empty()) {
+  if (events) {
     const bool draws = IsTerminal(2) && !session->json();
     const auto report = [&](const RemovedSoFar& so_far) {
       if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(so_far.events));
     };
-    if (others == nullptr) {
-      ASSIGN_OR_RETURN(removed, RemoveRange(client, query, report));
-    } else {
-      ASSIGN_OR_RETURN(const std::size_t max_chunk_bytes, MaxChunkBytes(session));
-      const auto stay = [&](const ChunkKey& key, ByteSpan all_of_it) {
-        return others->Choose(key, all_of_it);
-      };
-      ASSIGN_OR_RETURN(removed, RemoveEvents(client, events, max_chunk_bytes, stay, report));
-    }
+    ASSIGN_OR_RETURN(removed, is_older ? DeleteThroughOlderNode(session, request, report)
+                                       : DeleteByJob(jobs, request, report));
     if (draws) fmt::print(stderr, "\r");
   }
   if (session->json()) return session->out().Write(JsonOf(removed));
@@ -212,7 +222,10 @@ void AddDelete(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kDeleteText);
   verb.Value("--from", &options->from, "first second; required");
   verb.Value("--to", &options->to, "second to stop before; required");
-  AddFilter(&verb, options.get());
+  verb.Value("--dc", &options->filter.dc, "only of this data centre");
+  verb.Value("--cell", &options->filter.cell, "only of this cell");
+  verb.Value("--type", &options->filter.type, "only events of this type, or of several: web,api");
+  verb.Value("--subtype", &options->filter.subtype, "only of this subtype");
   verb.Value("--where", &options->where, kWhereHelp);
   verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunDelete(session, *options); });

@@ -31,6 +31,7 @@ namespace carillon {
   VERB(AddCerts)             \
   VERB(AddBucket)            \
   VERB(AddDelete)            \
+  VERB(AddJob)               \
   VERB(AddUser)              \
   VERB(AddLogin)             \
   VERB(AddLogout)            \

@@ -41,6 +41,12 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
     ASSIGN_OR_RETURN(cluster, WithNewBucket(cluster, name, properties));
     return OkStatus();
   }
+  Status CloseBucket(const std::string& name) override {
+    ASSIGN_OR_RETURN(cluster, WithBucketClosed(cluster, name));
+    return OkStatus();
+  }
+  Status ForgetBucket(const std::string& name) override { return RemoveBucket(name); }
+  JobRunner* jobs() override { return nullptr; }
   Status RemoveBucket(const std::string& name) override {
     stored_.erase(name);
     return cluster.buckets.erase(name) == 1 ? OkStatus() : NotFound("no bucket");

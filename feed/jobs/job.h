@@ -1,0 +1,79 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "feed/jobs/deletion.h"
+
+// A job, and how it is stored: as versions of one line of JSON in kJobsBucket, under the second of
+// its creation (docs/FORMATS.md, "Jobs"). Errors are those of the BucketStore. Threads: any.
+namespace carillon {
+
+inline constexpr std::uint64_t kFinishedJobSeconds = std::uint64_t{7} * 86'400;  // it is kept
+inline constexpr std::uint64_t kMaxJobNow = 9'000'000'000;  // seconds that fit in a WallTime
+
+struct Job {
+  enum class Kind : std::uint8_t { kDeleteEvents, kRemoveBucket };
+  enum class State : std::uint8_t { kRunning, kDone, kFailed };
+
+  std::string name = {};  // MakeJobName
+  Kind kind = Kind::kDeleteEvents;
+  DeletionRequest request = {};  // of kRemoveBucket: the bucket, and every second
+  // A node whose cluster state is older does not know the bucket as the job's creator did.
+  std::uint64_t state_version = 0;
+  State state = State::kRunning;
+  Epoch position = {};  // the seconds before it are done
+  DeletedCounts deleted = {};
+  Status error = {};  // why it has failed, or why it makes no progress now
+  std::uint64_t finished_at = 0;
+  // Its versions in kJobsBucket, the newest last. None: it exists only in one node's memory.
+  std::vector<ChunkKey> versions = {};
+
+  bool is_finished() const { return state != State::kRunning; }
+};
+std::string_view ToString(Job::Kind kind);
+std::string_view ToString(Job::State state);
+
+// "1798280000-5f3a9c0e11d2b7a4".
+std::string MakeJobName(std::uint64_t now_seconds, std::uint64_t random);
+// The key of the job's versions, with the number 0. The node that owns this key runs the job.
+// NOT_FOUND: no job can have the name.
+StatusOr<ChunkKey> JobKeyOf(std::string_view name);
+
+std::string EncodeJob(const Job& job);
+// DATA_LOSS: malformed, or of a later version.
+StatusOr<Job> DecodeJob(std::string_view line);
+
+// Whether kJobsBucket exists and has been marked as the system's. Cost: a list.
+StatusOr<bool> HasJobsBucket(BucketStore* store);
+Status MarkJobsBucket(BucketStore* store);
+
+// NOT_FOUND: no such job is stored.
+StatusOr<Job> ReadJob(BucketStore* store, std::string_view name);
+// Oldest first, without those that are unreadable. Cost: reads each job.
+StatusOr<std::vector<Job>> ReadJobs(BucketStore* store);
+
+// Finds the jobs that a node has to run. Threads: one caller at a time.
+class JobScan {
+ public:
+  // `store` outlives it.
+  explicit JobScan(BucketStore* store) : store_(store) {}
+
+  // The unfinished jobs whose keys this node owns. Once an hour it also removes its old finished
+  // ones. Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of
+  // each job that is new or unfinished.
+  StatusOr<std::vector<Job>> Next();
+
+ private:
+  BucketStore* const store_;
+  bool has_bucket_ = false;
+  std::optional<Instant> scanned_all_at_;
+  Epoch first_;                  // no older job is unfinished
+  std::set<ChunkKey> finished_;  // versions that need not be read again
+};
+
+}  // namespace carillon

@@ -1,0 +1,189 @@
+#include "feed/jobs/job_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/system_buckets.h"
+
+namespace carillon {
+namespace {
+
+constexpr Duration kStepTime = std::chrono::seconds(1);
+constexpr Duration kCheckpointEvery = std::chrono::seconds(5);
+// Nodes that hear late that a bucket is closed have heard it by then.
+constexpr Duration kClosingTime = std::chrono::seconds(1);
+constexpr std::size_t kSlicesOfChunks = 64;
+constexpr std::size_t kSlicesOfEvents = 32;  // each holds the events of a chunk
+
+bool IsClosedBucket(const BucketStore& store, const std::string& name) {
+  const std::optional<BucketProperties> bucket = store.FindBucket(name);
+  return bucket && bucket->max_chunk_bytes == 0;
+}
+
+Status Superseded(const Job& job) {
+  return Cancelled("another node continues job {}", job.name);
+}
+
+}  // namespace
+
+Status StoreNewJob(BucketStore* store, Job* job) {
+  ASSIGN_OR_RETURN(const ChunkKey key, JobKeyOf(job->name));
+  ASSIGN_OR_RETURN(const ChunkKey version,
+                   VersionedDocument(store, kJobsBucket).Store(key, EncodeJob(*job), {}));
+  job->versions = {version};
+  return OkStatus();
+}
+
+JobRun::JobRun(JobHost* host, Job job)
+    : host_(host),
+      store_(host->store()),
+      job_(std::move(job)),
+      document_(store_, kJobsBucket),
+      saved_(EncodeJob(job_)),
+      started_at_(store_->clock().Now()),
+      checked_at_(started_at_),
+      settled_(job_.deleted) {}
+
+StatusOr<bool> JobRun::IsNewest() {
+  const StatusOr<Job> stored = ReadJob(store_, job_.name);
+  if (stored.status().code() == StatusCode::kNotFound) return false;
+  RETURN_IF_ERROR(stored.status());
+  return stored->versions.back() == job_.versions.back();
+}
+
+Status JobRun::Save(Job job) {
+  if (!job.versions.empty()) {
+    const std::string line = EncodeJob(job);
+    const StatusOr<ChunkKey> version = document_.Store(job.versions.back(), line, job.versions);
+    if (version.status().code() == StatusCode::kAborted) {
+      // If the rival has not committed its version, the next attempt takes its place.
+      ASSIGN_OR_RETURN(const bool is_newest, IsNewest());
+      if (!is_newest) return Superseded(job);
+    }
+    RETURN_IF_ERROR(version.status());
+    job.versions = {*version};
+    saved_ = line;
+  }
+  job_ = std::move(job);
+  return OkStatus();
+}
+
+// A node that was paused learns here that it must not go on: the events may be loaded again by now.
+Status JobRun::Checkpoint() {
+  const Instant now = store_->clock().Now();
+  if (job_.versions.empty() || now - checked_at_ < kCheckpointEvery) return OkStatus();
+  if (!store_->Ownership()(kJobsBucket, *JobKeyOf(job_.name))) return Superseded(job_);
+  ASSIGN_OR_RETURN(const bool is_newest, IsNewest());
+  if (!is_newest) return Superseded(job_);
+  if (EncodeJob(job_) != saved_) {
+    // Deleting is what frees a full disk.
+    const Status saved = Save(job_);
+    if (saved.code() != StatusCode::kResourceExhausted) RETURN_IF_ERROR(saved);
+  }
+  checked_at_ = now;
+  return OkStatus();
+}
+
+Status JobRun::PlanSlices() {
+  ASSIGN_OR_RETURN(const SecondsAnswer page, ListForDeletion(store_, job_.request, job_.position));
+  page_end_ = page.next_from.value_or(job_.request.range.limit);
+  if (!page.seconds.empty()) is_last_pass_ = false;
+  const std::size_t seconds = page.seconds.size();
+  const std::size_t count =
+      std::min(seconds, job_.request.where ? kSlicesOfEvents : kSlicesOfChunks);
+  for (std::size_t i = 0; i < count; ++i) {
+    DeletionRequest slice = job_.request;
+    slice.range = {
+        .first = page.seconds[i * seconds / count].epoch,
+        .limit = i + 1 < count ? page.seconds[(i + 1) * seconds / count].epoch : page_end_};
+    if (slice.range.first == slice.range.limit) continue;  // two dcs of one second
+    slices_.push_back(std::make_unique<Deletion>(store_, std::move(slice)));
+  }
+  return OkStatus();
+}
+
+Status JobRun::RunSlices() {
+  const bool removes_bucket = job_.kind == Job::Kind::kRemoveBucket;
+  const Instant deadline = store_->clock().Now() + kStepTime;
+  std::vector<StatusOr<bool>> results(slices_.size(), false);
+  host_->RunAll(slices_.size(), [&](std::size_t i) {
+    while (results[i].ok() && !*results[i] && store_->clock().Now() < deadline &&
+           IsClosedBucket(*store_, job_.request.bucket) == removes_bucket) {
+      results[i] = slices_[i]->Step();
+    }
+  });
+  Status error;
+  DeletedCounts unsettled;
+  for (std::size_t i = 0; i < slices_.size(); ++i) {
+    if (error.ok() || IsFinalJobError(results[i].status())) error = results[i].status();
+    const bool is_done = results[i].value_or(false);
+    (is_done ? settled_ : unsettled) += slices_[i]->progress();
+    if (is_done) slices_[i].reset();
+  }
+  std::erase(slices_, nullptr);
+  job_.deleted = settled_;
+  job_.deleted += unsettled;
+  return error;
+}
+
+// Of a bucket's removal. Writes that were under way when the bucket was closed show in a later
+// pass.
+StatusOr<bool> JobRun::EndPass() {
+  const std::string& bucket = job_.request.bucket;
+  if (!is_last_pass_) {
+    host_->Pause(std::max(Duration(), started_at_ + kClosingTime - store_->clock().Now()));
+    is_last_pass_ = store_->clock().Now() >= started_at_ + kClosingTime;
+    job_.position = job_.request.range.first;
+    return false;
+  }
+  // A deletion whose node is down must not continue in the next bucket of this name.
+  ASSIGN_OR_RETURN(const std::vector<Job> jobs, ReadJobs(store_));
+  for (const Job& other : jobs) {
+    if (other.kind != Job::Kind::kDeleteEvents || other.is_finished()) continue;
+    if (other.request.bucket == bucket) return Unavailable("waiting for job {}", other.name);
+  }
+  const Status forgotten = host_->ForgetBucket(bucket);
+  if (forgotten.ok()) return true;
+  return Unavailable("{}", Message(forgotten));  // the next step sees whether the bucket is gone
+}
+
+StatusOr<bool> JobRun::Work() {
+  const std::string& bucket = job_.request.bucket;
+  if (host_->StateVersion() < job_.state_version) {
+    return Unavailable("this node does not know cluster state {} yet", job_.state_version);
+  }
+  const bool removes_bucket = job_.kind == Job::Kind::kRemoveBucket;
+  const bool is_closed = IsClosedBucket(*store_, bucket);
+  if (removes_bucket && !is_closed) return true;
+  if (!removes_bucket && is_closed) return FailedPrecondition("bucket {} is being removed", bucket);
+  if (job_.position >= job_.request.range.limit) return removes_bucket ? EndPass() : true;
+  if (slices_.empty()) RETURN_IF_ERROR(PlanSlices());
+  RETURN_IF_ERROR(RunSlices());
+  if (slices_.empty()) job_.position = page_end_;
+  return false;
+}
+
+StatusOr<bool> JobRun::Step() {
+  if (!outcome_) {
+    RETURN_IF_ERROR(Checkpoint());
+    const StatusOr<bool> done = Work();
+    job_.error = done.status();
+    // Whatever a removal misses in a bucket that has gone, its next step ends well.
+    const bool has_failed = IsFinalJobError(done.status()) && job_.kind != Job::Kind::kRemoveBucket;
+    if (!has_failed && !done.value_or(false)) return done;
+    outcome_ = done.status();
+  }
+  Job finished = job_;
+  finished.state = outcome_->ok() ? Job::State::kDone : Job::State::kFailed;
+  finished.finished_at = store_->NowSeconds();
+  Status saved = Save(finished);
+  if (saved.code() == StatusCode::kResourceExhausted) {
+    // A full disk takes removals. No other node may repeat the job.
+    RETURN_IF_ERROR(RemoveChunks(store_, kJobsBucket, std::exchange(finished.versions, {})));
+    saved = Save(finished);
+  }
+  RETURN_IF_ERROR(saved);
+  return true;
+}
+
+}  // namespace carillon

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "feed/documents.h"
+#include "feed/jobs/job.h"
+
+namespace carillon {
+
+// What a job needs of its node. Calls return when they have their answer. Threads: any, at once.
+class JobHost {
+ public:
+  virtual ~JobHost() = default;
+  virtual BucketStore* store() = 0;
+  // Of the newest cluster state that the node knows.
+  virtual std::uint64_t StateVersion() const = 0;
+  // Takes a closed bucket out of the cluster state. Errors: as of WithoutBucket.
+  virtual Status ForgetBucket(const std::string& name) = 0;
+  // Calls `task` with each number below `count`, perhaps on several threads.
+  virtual void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) = 0;
+  // May return early.
+  virtual void Pause(Duration time) = 0;
+};
+
+// Stores a new job, so that it survives this node.
+Status StoreNewJob(BucketStore* store, Job* job);
+
+// One node's work on a job. It cuts each page of the bucket's list into slices, and runs a Deletion
+// for each. It saves the job's position every few seconds. Another node that continues the job
+// writes the same version, so one of the two stops.
+//
+// A bucket's removal repeats this until a pass finds nothing, and then forgets the bucket. It never
+// touches an open bucket: that is a new one with the same name.
+//
+// Threads: one caller at a time.
+class JobRun {
+ public:
+  // `host` outlives it.
+  JobRun(JobHost* host, Job job);
+
+  // Works for about a second. True: the job is done or has failed, and is saved so.
+  // CANCELLED: another node continues the job. After any other error, call it again.
+  StatusOr<bool> Step();
+
+  // It counts as running until Step has returned true.
+  const Job& job() const { return job_; }
+
+ private:
+  StatusOr<bool> IsNewest();
+  Status Save(Job job);
+  Status Checkpoint();
+  Status PlanSlices();
+  Status RunSlices();
+  StatusOr<bool> EndPass();
+  StatusOr<bool> Work();
+
+  JobHost* const host_;
+  BucketStore* const store_;
+  Job job_;
+  VersionedDocument document_;
+  std::string saved_;  // the line of the newest version
+  const Instant started_at_;
+  Instant checked_at_;
+  std::optional<Status> outcome_;
+  std::vector<std::unique_ptr<Deletion>> slices_;  // of the page at the job's position; null: done
+  Epoch page_end_;
+  DeletedCounts settled_;      // without the slices that are not done
+  bool is_last_pass_ = false;  // it began late enough, and has found nothing so far
+};
+
+}  // namespace carillon

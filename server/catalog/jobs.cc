@@ -1,0 +1,217 @@
+#include "server/catalog/jobs.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/chunk/dictionary.h"
+#include "base/event_name.h"
+#include "base/system_buckets.h"
+#include "feed/groups/group.h"
+#include "feed/jobs/deletion_check.h"
+#include "ring/bucket_change.h"
+#include "server/catalog/bucket_rules.h"
+#include "server/catalog/groups.h"
+#include "server/catalog/hooks.h"
+#include "server/catalog/job_runner.h"
+#include "server/catalog/views.h"
+
+namespace carillon {
+namespace {
+
+void FillJob(const Job& job, v1::Job* message) {
+  const DeletionRequest& request = job.request;
+  message->set_name(job.name);
+  message->set_kind(std::string(ToString(job.kind)));
+  message->set_state(std::string(ToString(job.state)));
+  message->set_bucket(request.bucket);
+  message->set_from(request.range.first.value());
+  message->set_to(request.range.limit.value());
+  if (request.filter.dc) message->set_dc(*request.filter.dc);
+  if (request.filter.cell) message->set_cell(*request.filter.cell);
+  if (request.filter.type) message->set_type(*request.filter.type);
+  if (request.filter.subtype) message->set_subtype(*request.filter.subtype);
+  if (request.where) message->set_where(*request.where);
+  message->set_created_at(JobKeyOf(job.name).value_or(ChunkKey()).epoch.value());
+  message->set_finished_at(job.finished_at);
+  message->set_position(job.position.value());
+  message->set_seconds(job.deleted.seconds);
+  message->set_chunks(job.deleted.chunks);
+  message->set_events(job.deleted.events);
+  message->set_stored_bytes(job.deleted.value_bytes);
+  message->set_error(std::string(Message(job.error)));
+  message->set_error_code(static_cast<std::uint32_t>(job.error.code()));
+  message->set_is_stored(!job.versions.empty());
+}
+
+StatusOr<DeletionRequest> DeletionOf(const v1::StartDeletionRequest& request,
+                                     std::uint64_t now_seconds) {
+  constexpr std::size_t kMaxRequestBytes = 200'000;  // a job is one chunk
+  if (!request.has_from() || !request.has_to()) {
+    return InvalidArgument("from and to are required: deletion is permanent");
+  }
+  if (request.now() > kMaxJobNow) return InvalidArgument("now {} is not in seconds", request.now());
+  if (request.ByteSizeLong() > kMaxRequestBytes) {
+    return InvalidArgument("the request has more than {} bytes", kMaxRequestBytes);
+  }
+  DeletionRequest deletion{
+      .bucket = request.name(),
+      .range = EpochsFrom(request.from(), request.to()),
+      .now = WallTime(std::chrono::seconds(request.now() == 0 ? now_seconds : request.now()))};
+  if (request.has_dc()) deletion.filter.dc = request.dc();
+  if (request.has_cell()) deletion.filter.cell = request.cell();
+  if (request.has_type()) deletion.filter.type = NamesOf(request.type());
+  if (request.has_subtype()) deletion.filter.subtype = NamesOf(request.subtype());
+  if (request.has_where()) deletion.where = request.where();
+  RETURN_IF_ERROR(CheckDeletion(deletion));
+  return deletion;
+}
+
+Status CheckCanRemove(const CatalogCall& call, std::string_view what) {
+  if (call.host->state()->level >= kLevel2) return OkStatus();
+  return FailedPrecondition(
+      "cannot {} before the ring's upgrade is finished: carillon ring upgrade --finish", what);
+}
+
+// A range of a system bucket in which nothing is stored does no harm.
+Status CheckNoSystemData(BucketStore* store, const DeletionRequest& request) {
+  ASSIGN_OR_RETURN(const bool is_system, HoldsSystemData(store, request.bucket));
+  if (!is_system && request.bucket != kDictionaryBucket) return OkStatus();
+  ASSIGN_OR_RETURN(const SecondsAnswer page, ListForDeletion(store, request, request.range.first));
+  if (page.seconds.empty() && !page.next_from && request.bucket != kJobsBucket) return OkStatus();
+  return FailedPrecondition("cannot delete from the system bucket '{}': the cluster needs its data",
+                            request.bucket);
+}
+
+// Whoever erases a person's data must know where some of it stays.
+StatusOr<std::vector<std::string>> WarningsOfDeletion(BucketStore* store,
+                                                      const DeletionRequest& request,
+                                                      const Definitions& views) {
+  std::vector<std::string> warnings;
+  const std::uint64_t ttl =
+      store->FindBucket(request.bucket).value_or(BucketProperties()).ttl_seconds;
+  const bool has_expired =
+      ttl != 0 && request.range.first.value() + ttl < store->NowSeconds() + kHourSeconds;
+  for (const auto& [name, view] : views.by_name) {
+    if (view.bucket != request.bucket || !has_expired) continue;
+    warnings.push_back(view.label + " keeps its rows for hours whose events have expired");
+  }
+  for (const DefinitionKind* const kind : {&kHookKind, &kGroupKind}) {
+    ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(store, *kind));
+    for (const auto& [name, one] : all.by_name) {
+      if (one.bucket != request.bucket) continue;
+      const StatusOr<Group> group = DecodeGroup(one.line);
+      warnings.push_back(
+          one.label +
+          (group.ok() && group->files
+               ? " keeps the events in its files until the export runs and rewrites them"
+               : " may have delivered the events: their receiver keeps its copies"));
+    }
+  }
+  return warnings;
+}
+
+StatusOr<Job> SubmitRemoval(CatalogHost* host, const std::string& bucket) {
+  // The job never closes a bucket: by the time it runs, a new one may have the name.
+  const Status closed = host->CloseBucket(bucket);
+  if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
+  RETURN_IF_ERROR(AwaitClosedBucket(host, bucket));
+  if (!closed.ok()) {
+    for (const auto& [name, job] : host->jobs()->LocalJobs()) {
+      const bool is_same = job.kind == Job::Kind::kRemoveBucket && job.request.bucket == bucket;
+      if (is_same && !job.is_finished()) return job;
+    }
+  }
+  return host->jobs()->Submit(
+      {.kind = Job::Kind::kRemoveBucket, .request = {.bucket = bucket, .range = kEveryEpoch}});
+}
+
+}  // namespace
+
+Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& request,
+                     v1::StartDeletionResponse* response) {
+  BucketStore* const store = call.store();
+  RETURN_IF_ERROR(call.require(Right::kAdmin, request.name()));
+  ASSIGN_OR_RETURN(DeletionRequest deletion, DeletionOf(request, store->NowSeconds()));
+  RETURN_IF_ERROR(CheckCanRemove(call, "delete events"));
+  RETURN_IF_ERROR(CheckBucketOpen(call, deletion.bucket));
+  RETURN_IF_ERROR(CheckNoSystemData(store, deletion));
+  ASSIGN_OR_RETURN(const Definitions views, ReadDefinitions(store, kViewKind));
+  if (deletion.where && views.by_name.contains(deletion.bucket)) {
+    return FailedPrecondition(
+        "{} is a view: its rows are computed from events and cannot be deleted directly",
+        deletion.bucket);
+  }
+  ASSIGN_OR_RETURN(const auto warnings, WarningsOfDeletion(store, deletion, views));
+  for (const std::string& warning : warnings) response->add_warnings(warning);
+  if (request.dry_run()) return OkStatus();
+  ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Submit({.request = std::move(deletion)}));
+  FillJob(job, response->mutable_job());
+  return OkStatus();
+}
+
+Status StartBucketRemoval(const CatalogCall& call, const v1::StartBucketRemovalRequest& request,
+                          v1::StartBucketRemovalResponse* response) {
+  const std::string& bucket = request.name();
+  RETURN_IF_ERROR(call.require(Right::kAdmin, bucket));
+  if (!call.store()->FindBucket(bucket)) return NotFound("no bucket '{}'", bucket);
+  RETURN_IF_ERROR(CheckCanRemove(call, "remove a bucket"));
+  RETURN_IF_ERROR(CheckBucketUnused(call.store(), call.host->state()->tenants, bucket));
+  if (request.dry_run()) return OkStatus();
+  ASSIGN_OR_RETURN(const Job job, SubmitRemoval(call.host, bucket));
+  FillJob(job, response->mutable_job());
+  return OkStatus();
+}
+
+Status ListJobs(const CatalogCall& call, const v1::ListJobsRequest& request,
+                v1::ListJobsResponse* response) {
+  std::map<std::string, Job> jobs = call.host->jobs()->LocalJobs();
+  ASSIGN_OR_RETURN(std::vector<Job> stored, ReadJobs(call.store()));
+  for (Job& job : stored) {
+    if (job.is_finished() || !jobs.contains(job.name)) jobs[job.name] = job;
+  }
+  for (const auto& [name, job] : jobs) {
+    const std::string& bucket = job.request.bucket;
+    const bool is_wanted = request.bucket().empty() || request.bucket() == bucket;
+    if (is_wanted && call.May(Right::kAdmin, bucket)) FillJob(job, response->add_jobs());
+  }
+  return OkStatus();
+}
+
+Status GetJob(const CatalogCall& call, const v1::GetJobRequest& request,
+              v1::GetJobResponse* response) {
+  ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Find(request.name()));
+  if (!call.May(Right::kAdmin, job.request.bucket)) return NotFound("no job '{}'", request.name());
+  FillJob(job, response->mutable_job());
+  return OkStatus();
+}
+
+Status AwaitClosedBucket(CatalogHost* host, const std::string& bucket) {
+  constexpr int kMaxLooks = 20;
+  for (int looks = 1;; ++looks) {
+    const std::optional<BucketProperties> properties = host->store()->FindBucket(bucket);
+    if (!properties) return NotFound("no bucket '{}'", bucket);
+    if (IsClosed(*properties)) return OkStatus();
+    if (looks == kMaxLooks || !host->Pause(std::chrono::milliseconds(25))) {
+      return FailedPrecondition("bucket {} is not closed", bucket);
+    }
+  }
+}
+
+Status RemoveBucketAndWait(CatalogHost* host, const std::string& bucket) {
+  constexpr Duration kPatience = std::chrono::seconds(8);  // a client's attempt lasts 10 s
+  constexpr Duration kLookEvery = std::chrono::milliseconds(20);
+  const Clock& clock = host->store()->clock();
+  const Instant deadline = clock.Now() + kPatience;
+  ASSIGN_OR_RETURN(Job job, SubmitRemoval(host, bucket));
+  while (!job.is_finished()) {
+    if (clock.Now() >= deadline || !host->Pause(kLookEvery)) {
+      return Unavailable("job {} is still removing bucket {}: see carillon job show {}", job.name,
+                         bucket, job.name);
+    }
+    ASSIGN_OR_RETURN(job, host->jobs()->Find(job.name));
+  }
+  return job.error;
+}
+
+}  // namespace carillon

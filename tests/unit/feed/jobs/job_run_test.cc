@@ -1,0 +1,154 @@
+#include "feed/jobs/job_run.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/system_buckets.h"
+#include "tests/unit/feed/jobs/shared_bucket.h"
+
+namespace carillon {
+namespace {
+
+class JobRunTest : public testing::Test, protected JobHost {
+ protected:
+  JobRunTest() {
+    store_.buckets[kJobsBucket] = {.ttl_seconds = 0};
+    EXPECT_TRUE(MarkJobsBucket(&store_).ok());
+    for (std::uint64_t second = 100; second < 106; ++second) Write(second);
+  }
+
+  BucketStore* store() override { return &store_; }
+  std::uint64_t StateVersion() const override { return state_version_; }
+  Status ForgetBucket(const std::string& name) override {
+    store_.buckets.erase(name);
+    return OkStatus();
+  }
+  void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) override {
+    for (std::size_t i = 0; i < count; ++i) task(i);
+  }
+  void Pause(Duration time) override { store_.now_seconds += time > Duration() ? 1 : 0; }
+
+  void Write(std::uint64_t second) {
+    const ChunkKey key{Epoch(second), "1", "c", "WEB", "", ++writers_ << 32};
+    EXPECT_TRUE(StoreLine(&store_, "events", key, "{\"v\":1}\n{\"v\":2}\n").ok());
+  }
+  std::uint64_t StoredEvents() {
+    std::uint64_t events = 0;
+    for (const ChunkInfo& chunk :
+         ListChunks(&store_, "events", kEveryEpoch, {}).value_or(std::vector<ChunkInfo>())) {
+      events += chunk.events;
+    }
+    return events;
+  }
+  Job Store(Job::Kind kind, std::optional<std::string> where = {}) {
+    Job job{.name = MakeJobName(store_.now_seconds, ++writers_),
+            .kind = kind,
+            .request = {.bucket = "events", .range = kEveryEpoch, .where = std::move(where)},
+            .state_version = 1};
+    EXPECT_TRUE(StoreNewJob(&store_, &job).ok());
+    return job;
+  }
+  Job Finish(const Job& job) {
+    JobRun run(this, job);
+    for (int steps = 0; !run.Step().value_or(false) && steps < 100; ++steps) {
+    }
+    return run.job();
+  }
+  void Close() { store_.buckets["events"].max_chunk_bytes = 0; }
+
+  SharedBuckets store_;
+  std::uint64_t state_version_ = 1;
+  std::uint64_t writers_ = 0;
+};
+
+TEST_F(JobRunTest, AnotherNodeFinishesAJobWhicheverCallItsNodeDiesAt) {
+  store_.page_seconds = 2;
+  for (int dies_at = 1, calls = 1; dies_at <= calls; ++dies_at) {
+    for (std::uint64_t second = 100; second < 106 && dies_at > 1; ++second) Write(second);
+    const Job job = Store(Job::Kind::kDeleteEvents, "v = 1");
+    calls = 0;
+    store_.between = [&] { return ++calls >= dies_at ? Unavailable("dead") : OkStatus(); };
+    JobRun run(this, job);
+    while (!run.Step().value_or(true)) store_.now_seconds += 5;
+    store_.between = [] { return OkStatus(); };
+    calls += calls >= dies_at ? 1 : 0;
+    for (const Job& left : JobScan(&store_).Next().value_or(std::vector<Job>())) Finish(left);
+    ASSERT_EQ(ReadJob(&store_, job.name)->state, Job::State::kDone) << dies_at;
+    ASSERT_EQ(StoredEvents(), 6u) << dies_at;
+    Finish({.request = {.bucket = "events", .range = kEveryEpoch}});
+    store_.now_seconds += kFinishedJobSeconds + 1;
+  }
+}
+
+TEST_F(JobRunTest, ANodeThatWasPausedDoesNotDeleteLaterEvents) {
+  const Job job = Store(Job::Kind::kDeleteEvents);
+  JobRun paused(this, job);
+  EXPECT_EQ(Finish(job).deleted.events, 12u);
+  Write(100);
+  store_.now_seconds += 10;
+  EXPECT_EQ(paused.Step().status().code(), StatusCode::kCancelled);
+  EXPECT_EQ(StoredEvents(), 2u);
+}
+
+TEST_F(JobRunTest, EndsOnAFullDiskAndIsNotRepeated) {
+  const Job job = Store(Job::Kind::kDeleteEvents);
+  store_.is_full = true;
+  EXPECT_EQ(Finish(job).state, Job::State::kDone);
+  EXPECT_EQ(StoredEvents(), 0u);
+  EXPECT_TRUE(JobScan(&store_).Next()->empty());
+}
+
+TEST_F(JobRunTest, StoresWhyItFailed) {
+  const Job job = Store(Job::Kind::kDeleteEvents, "v = 1");
+  store_.buckets["events"].max_chunk_bytes = 5;
+  Finish(job);
+  const Job stored = *ReadJob(&store_, job.name);
+  EXPECT_EQ(stored.state, Job::State::kFailed);
+  EXPECT_EQ(stored.error.code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(stored.request.where, "v = 1");
+}
+
+TEST_F(JobRunTest, RemovesABucketOnlyWhenItIsEmptyAndNoDeletionIsLeft) {
+  const Job deletion = Store(Job::Kind::kDeleteEvents);
+  Close();
+  const Job removal = Store(Job::Kind::kRemoveBucket);
+  EXPECT_THAT(ToString(Finish(removal).error), testing::HasSubstr(deletion.name));
+  EXPECT_EQ(Finish(deletion).state, Job::State::kFailed);
+  EXPECT_EQ(Finish(*ReadJob(&store_, removal.name)).state, Job::State::kDone);
+  EXPECT_FALSE(store_.buckets.contains("events"));
+  EXPECT_EQ(StoredEvents(), 0u);
+}
+
+TEST_F(JobRunTest, ARemovalLeavesANewBucketOfTheSameNameAlone) {
+  const Job removal = Store(Job::Kind::kRemoveBucket);
+  state_version_ = 0;  // the bucket may be closed, for all that this node knows
+  EXPECT_EQ(Finish(removal).state, Job::State::kRunning);
+  state_version_ = 2;
+  EXPECT_EQ(Finish(*ReadJob(&store_, removal.name)).state, Job::State::kDone);
+  EXPECT_EQ(StoredEvents(), 12u);
+}
+
+TEST_F(JobRunTest, AScanFindsOldJobsThatBecomeOursAndRemovesFinishedOnes) {
+  const Job job = Store(Job::Kind::kDeleteEvents);
+  JobScan scan(&store_);
+  store_.is_owner = false;
+  store_.now_seconds += 2000;
+  EXPECT_TRUE(scan.Next()->empty());
+  store_.is_owner = true;
+  ASSERT_EQ(scan.Next()->size(), 1u);
+  Finish(job);
+  EXPECT_TRUE(scan.Next()->empty());
+  EXPECT_EQ(ReadJobs(&store_)->size(), 1u);
+  store_.now_seconds += kFinishedJobSeconds + 1;
+  EXPECT_TRUE(scan.Next()->empty());
+  EXPECT_TRUE(ReadJobs(&store_)->empty());
+}
+
+TEST_F(JobRunTest, AScanMakesNoCallWithoutTheBucket) {
+  store_.buckets.erase(kJobsBucket);
+  store_.between = [] { return Internal("a call"); };
+  EXPECT_TRUE(JobScan(&store_).Next().ok());
+}
+
+}  // namespace
+}  // namespace carillon
