@@ -1,6 +1,21 @@
 #include "server/node/foreign_partitions.h"
 
+#include "base/contains.h"
+#include "ring/preference_list.h"
+
 namespace carillon {
+
+void ForeignPartitions::TakeMovedAway(const ClusterState& before, const ClusterState& now,
+                                      const NodeId& self) {
+  if (before.partitions() != now.partitions()) return;  // see Forget
+  const auto is_home = [&](const ClusterState& state, std::size_t partition) {
+    const auto index = state.IndexOf(self);
+    return index && Contains(WriteSetsOf(state.placement[partition], kMaxReplicas).members, *index);
+  };
+  for (std::size_t p = 0; p < now.partitions(); ++p) {
+    if (is_home(before, p) && !is_home(now, p)) Take(PartitionId(static_cast<std::uint16_t>(p)));
+  }
+}
 
 void ForeignPartitions::BeginLook() {
   older_.merge(taken_);

@@ -29,6 +29,10 @@ class ForeignPartitions {
   // or a look between them would forget it.
   void Take(PartitionId partition) { taken_.insert(partition); }
 
+  // The ring has changed: what has moved away from `self` is foreign from now on, not from the next
+  // look. A line may have been acknowledged by this node, and by only one of the present homes.
+  void TakeMovedAway(const ClusterState& before, const ClusterState& now, const NodeId& self);
+
   // Around a look at the store: what was taken before it began, and is not found, has gone.
   void BeginLook();
   void EndLook(const std::set<PartitionId>& held);  // what was found and is foreign

@@ -265,6 +265,7 @@ void Node::AdoptState() {
   if (bits != state_->partition_bits) ForgetNumbers();
   const SharedState before = std::exchange(state_, ring_.committed());
   ForgetKnownAddresses(*before);
+  foreign_.TakeMovedAway(*before, *state_, options_.self);
   // A change that was decided late may say where this node was once.
   if (!options_.address.empty() && !telling_address_) tell_address_at_ = scene_.time.now;
   state_since_ = scene_.time.now;

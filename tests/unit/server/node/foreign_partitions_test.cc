@@ -124,5 +124,16 @@ TEST(ForeignPartitionsLookTest, AScanSaysWhatItMayNotHaveBeenShown) {
   EXPECT_EQ(foreign.GapsAt(now + 2 * ForeignPartitions::kRemembered), ScanGaps());
 }
 
+TEST(ForeignPartitionsTest, ShowsWhatHasMovedAwayBeforeTheNextLook) {
+  const Member self{.node = NodeId(Uuid{{1}}), .name = "a"};
+  const ClusterState before = FirstState(Uuid{{9}}, self, 3);
+  ClusterState now = before;
+  now.members.push_back({.node = NodeId(Uuid{{2}}), .name = "b"});
+  now.placement[5].homes = {1};
+  ForeignPartitions foreign;
+  foreign.TakeMovedAway(before, now, self.node);
+  EXPECT_EQ(foreign.With({}), std::vector{PartitionId(5)});
+}
+
 }  // namespace
 }  // namespace carillon
