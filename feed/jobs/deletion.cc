@@ -22,6 +22,11 @@ void AppendPieces(Second second, std::deque<Second>* pieces) {
   }
 }
 
+// Events that a list misses would stay.
+Status CheckWhole(const SecondsAnswer& page) {
+  return page.partial ? Unavailable("too few nodes answer to list all events") : OkStatus();
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request) {
@@ -37,6 +42,7 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
                                       {.dc = filter.dc.value_or(""),
                                        .type = filter.type.value_or(""),
                                        .subtype = filter.subtype}));
+  RETURN_IF_ERROR(CheckWhole(page));
   for (Second& second : page.seconds) {
     std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
       return filter.cell && chunk.key.cell != *filter.cell;
@@ -51,6 +57,7 @@ StatusOr<Second> BucketRewriteStore::List(Epoch epoch, const std::string& dc) {
   ASSIGN_OR_RETURN(
       SecondsAnswer page,
       store_->ListSeconds(bucket_, EpochsFrom(epoch.value(), epoch.value() + 1), {.dc = dc}));
+  RETURN_IF_ERROR(CheckWhole(page));
   if (page.seconds.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
   return std::move(page.seconds.front());
 }
