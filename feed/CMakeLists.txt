@@ -1,5 +1,5 @@
 # feed: what follows the changes of a bucket: tail, hooks, consumer groups, exports.
-carillon_library(query)
+carillon_library(simdjson::simdjson query)
 add_subdirectory(hooks)
 add_subdirectory(groups)
 add_subdirectory(exports)

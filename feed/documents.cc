@@ -50,6 +50,57 @@ Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& 
   return store->CommitSecond(std::move(commit));
 }
 
+StatusOr<VersionsBySecond> ListVersions(BucketStore* store, const std::string& bucket,
+                                        const ChunkKey& name, const EpochRange& range) {
+  ASSIGN_OR_RETURN(std::vector<ChunkInfo> chunks,
+                   ListChunks(store, bucket, range,
+                              {.dc = name.dc, .type = name.type, .subtype = name.subtype}));
+  VersionsBySecond versions;
+  for (ChunkInfo& chunk : chunks) {
+    if (chunk.key.cell == name.cell) versions[chunk.key.epoch.value()].push_back(std::move(chunk));
+  }
+  return versions;
+}
+
+StatusOr<std::optional<std::uint64_t>> FindNewest(BucketStore* store, const std::string& bucket,
+                                                  const ChunkKey& name, const EpochRange& range) {
+  constexpr std::uint64_t kFirstSpan = 256;  // seconds
+  std::uint64_t limit = range.limit.value();
+  for (std::uint64_t span = kFirstSpan; limit > range.first.value(); span *= 8) {
+    const std::uint64_t first = std::max(range.first.value(), limit - std::min(limit, span));
+    ASSIGN_OR_RETURN(const VersionsBySecond found,
+                     ListVersions(store, bucket, name, EpochsFrom(first, limit)));
+    if (!found.empty()) return std::optional(found.rbegin()->first);
+    limit = first;
+  }
+  return std::optional<std::uint64_t>();
+}
+
+StatusOr<StoredDocument> ReadDocument(BucketStore* store, const std::string& bucket,
+                                      const std::vector<ChunkInfo>& versions) {
+  StatusOr<std::vector<StoredLine>> read = ReadListed(store, bucket, {versions.back()});
+  if (read.status().code() == StatusCode::kNotFound) {
+    return Aborted("another node has replaced {}", ToString(versions.back().key));
+  }
+  RETURN_IF_ERROR(read.status());
+  StoredDocument document{.lines = std::move(read->front().line), .versions = {}};
+  for (const ChunkInfo& version : versions) document.versions.push_back(version.key);
+  return document;
+}
+
+// A document may have been removed altogether. 0: none, or it cannot be listed now.
+std::uint64_t VersionedDocument::LastRemovedVersion(ChunkKey name) const {
+  const auto page =
+      store_->ListSeconds(bucket_, EpochsFrom(name.epoch.value(), name.epoch.value() + 1),
+                          {.dc = name.dc, .type = name.type, .subtype = name.subtype});
+  std::uint64_t last = 0;
+  if (!page.ok()) return last;
+  for (const ChunkKey& removed : page->removed) {
+    if (removed.cell == name.cell) last = std::max(last, removed.number);
+  }
+  return last;
+}
+
 StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
                                             const std::vector<ChunkKey>& stored) {
   key.number = 0;
@@ -66,7 +117,7 @@ StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
   const StatusCode code = status.code();
   if (code == StatusCode::kAlreadyExists || code == StatusCode::kNotFound ||
       code == StatusCode::kFailedPrecondition) {
-    taken_[name] = key.number;
+    taken_[name] = std::max(key.number, LastRemovedVersion(name));
     return Aborted("another node has written {}", ToString(key));
   }
   RETURN_IF_ERROR(status);

@@ -27,6 +27,22 @@ StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::strin
 Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& key, ByteSpan lines,
                  const std::vector<ChunkKey>& replaced = {});
 
+// The keys of the versions of documents, by their seconds, each with the newest last. `name`: their
+// key, but for the second and the number.
+using VersionsBySecond = std::map<std::uint64_t, std::vector<ChunkInfo>>;
+StatusOr<VersionsBySecond> ListVersions(BucketStore* store, const std::string& bucket,
+                                        const ChunkKey& name, const EpochRange& range);
+// The last second of `range` that has such a document. Cost: what lies between it and the end.
+StatusOr<std::optional<std::uint64_t>> FindNewest(BucketStore* store, const std::string& bucket,
+                                                  const ChunkKey& name, const EpochRange& range);
+// The content of the last of `versions`, and the keys of all. ABORTED: it was replaced since.
+struct StoredDocument {
+  Bytes lines;
+  std::vector<ChunkKey> versions;
+};
+StatusOr<StoredDocument> ReadDocument(BucketStore* store, const std::string& bucket,
+                                      const std::vector<ChunkInfo>& versions);
+
 // A document that one node after another keeps up to date, as chunks whose numbers count its
 // versions. Two nodes that both think that it is theirs write the same number, and one of them
 // fails. Threads: one caller at a time.
@@ -42,6 +58,8 @@ class VersionedDocument {
   StatusOr<ChunkKey> Store(ChunkKey key, ByteSpan lines, const std::vector<ChunkKey>& stored);
 
  private:
+  std::uint64_t LastRemovedVersion(ChunkKey name) const;
+
   BucketStore* const store_;
   const std::string bucket_;
   std::map<ChunkKey, std::uint64_t> taken_;  // versions that somebody has put; by keys of number 0

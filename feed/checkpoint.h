@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/chunk_key.h"
+#include "base/listings.h"
+#include "base/status.h"
+
+namespace carillon {
+
+// The type of the chunks that hold checkpoints, in the system bucket of their follower.
+inline constexpr char kCheckpointType[] = "checkpoint";
+
+// The hours that a follower is done with, each with the token that it had then. A node that takes
+// the follower over lists only the hours whose tokens differ.
+//
+// It is stored as one document a day, so that a write does not grow with the bucket. The documents
+// lie in consecutive seconds at the start of 1970, so that one short list finds them all.
+// Pure. One caller at a time. Format: docs/FORMATS.md.
+class Checkpoint {
+ public:
+  struct Entry {
+    std::uint64_t token = 0;  // its lower half
+    std::uint64_t note = 0;   // of the follower
+  };
+
+  // The second of a day's document, and back. Days count from 1970.
+  static constexpr Epoch EpochOfDay(std::uint64_t day) { return Epoch(day + 1); }
+  static constexpr std::uint64_t DayOf(const ChunkKey& document) {
+    return document.epoch.value() - 1;
+  }
+  // The seconds of the documents of all days that `range` overlaps.
+  static EpochRange DocumentsOf(const EpochRange& range);
+
+  // Changes before this second are not followed: version 0.2 had forgotten what it delivered there.
+  // nullopt: no document was read.
+  std::optional<std::uint64_t> floor;
+  std::map<std::uint64_t, Entry> hours;
+
+  // The end of the newest hour; 0 without any.
+  std::uint64_t end() const;
+  // The hours of `tokens` that have another token here, or none.
+  EpochSet Differences(const HourTokens& tokens) const;
+
+  // A line of JSON.
+  std::string EncodeDay(std::uint64_t day) const;
+  // Adds what EncodeDay wrote. DATA_LOSS: something else; a part of it may have been added.
+  Status AddDay(std::string_view line);
+};
+
+}  // namespace carillon

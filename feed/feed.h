@@ -1,0 +1,92 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/listings.h"
+
+namespace carillon {
+
+// What a node knows of the changes of all buckets: how far it has read the members' change logs,
+// and the tokens and lists that no change has outdated since. All followers and queries of a node
+// share one Feed, so that a bucket costs the same however many follow it.
+//
+// Pure. One caller at a time. Memory: 100 bytes for each hour whose token was asked for, and
+// kMaxCachedChunks. Design: docs/design/0021-change-feed.md.
+class Feed {
+ public:
+  static constexpr std::size_t kMaxCachedChunks = 50'000;
+  static constexpr Duration kPageLifetime = std::chrono::seconds(5);
+
+  // What followers are told after each read of the logs.
+  struct News {
+    std::map<std::string, EpochSet> changed;  // by bucket
+    EpochSet suspected;    // of every bucket, while the other members' logs cannot be read
+    bool has_gap = false;  // as of ChangesAnswer
+
+    EpochSet Of(const std::string& bucket) const;
+  };
+  // Counts the answers so far. An answer to another request is kept only as far as nothing has
+  // changed since the version at which it was asked for.
+  using Version = std::uint64_t;
+
+  const ChangeCursor& cursor() const { return cursor_; }
+  Version version() const { return version_; }
+  // Whether the last answer had every acknowledged commit to a bucket that wants `acks` replicas.
+  bool SeesAll(std::uint32_t acks) const { return version_ > 0 && silent_members_ < acks; }
+
+  // `answer`: to ListChanges from some earlier cursor(). `now`: seconds since 1970.
+  News HandleChanges(ChangesAnswer answer, std::uint64_t now);
+
+  struct Lookup {
+    HourTokens tokens;
+    std::vector<EpochRange> unknown;  // whole hours, ascending
+  };
+  // Of the hours that `range` overlaps.
+  Lookup FindTokens(const std::string& bucket, const EpochRange& range);
+  // `tokens`: all that `hours` has. Requires: FindTokens of the bucket came before they were asked.
+  void KeepTokens(const std::string& bucket, const EpochRange& hours, const HourTokens& tokens,
+                  Version asked_at);
+
+  using Page = std::shared_ptr<const SecondsAnswer>;
+  // The first page of exactly this range. Null: it must be listed.
+  Page FindPage(const std::string& bucket, const EpochRange& range) const;
+  void KeepPage(const std::string& bucket, const EpochRange& range, Page page, Version asked_at,
+                Instant now);
+  void ExpirePages(Instant now);
+
+ private:
+  struct Hours {
+    HourTokens tokens;  // only those of `known` count
+    EpochSet known;
+    std::map<std::uint64_t, Version> changed_at;  // by hour
+  };
+  struct CachedPage {
+    std::string bucket;
+    EpochRange range;
+    Page page;
+    std::size_t chunks = 0;
+    Instant until;
+  };
+  EpochSet Suspect(std::uint64_t now);
+
+  ChangeCursor cursor_;
+  Version version_ = 0;
+  Version gap_at_ = 0;
+  Version news_at_ = 0;  // the last one that changed anything
+  std::uint32_t silent_members_ = 0;
+  std::uint64_t suspected_at_ = 0;
+  std::map<std::string, Hours> buckets_;
+  std::deque<CachedPage> pages_;  // the oldest first
+};
+
+// `range`, grown to whole hours.
+EpochRange WholeHoursOf(const EpochRange& range);
+
+}  // namespace carillon

@@ -1,0 +1,159 @@
+#include "feed/follower.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace carillon {
+
+Follower::Follower(BucketStore* store, SharedFeed* feed, FollowerSpec spec,
+                   std::shared_ptr<Sink> sink, const FeedMutations& mutations)
+    : store_(store),
+      feed_(feed),
+      spec_(std::move(spec)),
+      sink_(std::move(sink)),
+      mutations_(mutations),
+      versions_(store, spec_.system_bucket) {}
+
+void Follower::Unload(const Status& why) {
+  state_.reset();
+  sink_->Unload(why);
+}
+
+void Follower::Close(const Status& why, bool is_kept) {
+  if (state_ && is_kept) (void)sink_->Flush();  // else the next owner repeats a few seconds
+  Unload(why);
+}
+
+Status Follower::Load() {
+  Loaded state;
+  if (!spec_.bucket.empty()) {
+    const EpochRange days = EpochsFrom(0, store_->NowSeconds() + kDaySeconds);
+    ASSIGN_OR_RETURN(const std::vector<StoredLine> lines,
+                     ReadLines(store_, spec_.system_bucket, Checkpoint::DocumentsOf(days),
+                               {.type = kCheckpointType, .subtype = spec_.checkpoint_key.subtype}));
+    for (const StoredLine& one : lines) {
+      if (one.key.cell != spec_.checkpoint_key.cell) continue;
+      state.stored[Checkpoint::DayOf(one.key)].push_back(one.key);
+      (void)state.checkpoint.AddDay(one.line);  // the hours that it lacks are compared again
+    }
+  }
+  ASSIGN_OR_RETURN(const std::uint64_t floor, sink_->Load(state.checkpoint));
+  if (!state.checkpoint.floor) state.checkpoint.floor = floor;
+  state_ = std::move(state);
+  // Before the sink's first record: records without a checkpoint are those of version 0.2.
+  const bool is_first = !spec_.bucket.empty() && state_->stored.empty() && store_->IsUpgraded();
+  return is_first ? StoreDay(0) : OkStatus();
+}
+
+void Follower::AddPending(EpochSet changed) {
+  changed.Erase(EpochsFrom(0, std::max(spec_.since, state_->checkpoint.floor.value_or(0))));
+  state_->pending.Add(changed);
+  if (!store_->IsUpgraded()) return;
+  for (const EpochRange& range : changed.ranges()) state_->unquiet.Add(WholeHoursOf(range));
+}
+
+Status Follower::CompareTokens() {
+  const StatusOr<HoursAnswer> hours = feed_->Tokens(spec_.bucket, kEveryEpoch);
+  if (hours.status().code() == StatusCode::kFailedPrecondition && !store_->IsUpgraded()) {
+    EpochSet all;
+    all.Add(EpochsFrom(0, store_->NowSeconds()));
+    AddPending(std::move(all));
+  } else {
+    RETURN_IF_ERROR(hours.status());
+    AddPending(state_->checkpoint.Differences(hours->tokens));
+  }
+  state_->has_gap = false;
+  return OkStatus();
+}
+
+StatusOr<Duration> Follower::RunTurn(const Subscription::Inbox& inbox, std::uint64_t known_until,
+                                     const PeekInbox& peek) {
+  if (!inbox.is_owner || (inbox.was_lost && state_)) {
+    Unload(Unavailable("another node runs {}", spec_.name));
+  }
+  if (!inbox.is_owner) return kNoTurn;
+  if (const Status loaded = state_ ? OkStatus() : Load(); !loaded.ok()) {
+    Unload(loaded);
+    return loaded;
+  }
+  EpochSet changed = inbox.changed;
+  if (mutations_.ignores_late) changed.Erase(EpochsFrom(0, known_until - kHourSeconds));
+  AddPending(std::move(changed));
+  if (inbox.has_gap) state_->has_gap = true;
+  const Status trouble = state_->has_gap && !spec_.bucket.empty() ? CompareTokens() : OkStatus();
+  StatusOr<Duration> next = sink_->Follow({.pending = &state_->pending,
+                                           .known_until = trouble.ok() ? known_until : 0,
+                                           .trouble = trouble});
+  if (next.ok() && !trouble.ok()) return trouble;
+  if (next.ok()) {
+    const StatusOr<Duration> look_after = UpdateCheckpoint(peek);
+    next = look_after.ok() ? std::min(*next, *look_after) : look_after;
+  }
+  if (next.status().code() == StatusCode::kAborted) Unload(next.status());
+  return next;
+}
+
+// Returns when it is to be called again, if the follower has no turn before.
+StatusOr<Duration> Follower::UpdateCheckpoint(const PeekInbox& peek) {
+  Loaded& state = *state_;
+  if (state.unrecorded.empty() && state.unquiet.empty()) return kNoTurn;
+  const Instant now = store_->clock().Now();
+  if (now < state.look_at) return state.look_at - now;
+  state.look_at = now + kQuietTime;
+  const std::uint64_t second = store_->NowSeconds();
+  const EpochRange over = EpochsFrom(0, second / kHourSeconds * kHourSeconds);
+  std::map<std::uint64_t, std::uint64_t> notes;  // by hour
+  EpochRange left = over;
+  while (const std::optional<EpochRange> next = state.unrecorded.FirstIn(left)) {
+    const std::uint64_t hour = next->first.value() / kHourSeconds;
+    const EpochRange range = EpochsOfHour(hour);
+    left.first = range.limit;
+    if (state.unquiet.Overlaps(range)) continue;
+    const auto note = state.pending.Overlaps(range) ? std::nullopt : sink_->NoteIfDone(hour);
+    if (note || mutations_.checkpoints_early) notes[hour] = note.value_or(0);
+  }
+  const bool has_unquiet = state.unquiet.Overlaps(over);
+  state.unrecorded.Add(std::exchange(state.unquiet, {}));
+  if (!notes.empty()) RETURN_IF_ERROR(Record(notes, peek));
+  if (has_unquiet || !notes.empty()) return kQuietTime;
+  if (!state.unrecorded.Overlaps({.first = over.limit, .limit = kEveryEpoch.limit})) return kNoTurn;
+  return std::chrono::seconds(over.limit.value() + kHourSeconds - second);
+}
+
+// A token may contain changes that the sink has not seen. Those are in the inbox by then.
+Status Follower::Record(const std::map<std::uint64_t, std::uint64_t>& notes,
+                        const PeekInbox& peek) {
+  RETURN_IF_ERROR(sink_->Flush());
+  ASSIGN_OR_RETURN(
+      const HoursAnswer hours,
+      feed_->Tokens(spec_.bucket, {.first = EpochsOfHour(notes.begin()->first).first,
+                                   .limit = EpochsOfHour(notes.rbegin()->first).limit}));
+  const bool sees_all = feed_->SeesAll(spec_.bucket);
+  const Subscription::Inbox inbox = peek();
+  if (hours.partial || !sees_all || inbox.has_gap || inbox.was_lost) return OkStatus();
+  std::set<std::uint64_t> days;
+  EpochSet recorded;
+  for (const auto& [hour, note] : notes) {
+    if (inbox.changed.Overlaps(EpochsOfHour(hour))) continue;
+    recorded.Add(EpochsOfHour(hour));
+    const auto token = hours.tokens.find(hour);
+    if (token == hours.tokens.end()) continue;
+    state_->checkpoint.hours[hour] = {.token = token->second.low, .note = note};
+    days.insert(hour * kHourSeconds / kDaySeconds);
+  }
+  for (const std::uint64_t day : days) RETURN_IF_ERROR(StoreDay(day));
+  for (const EpochRange& range : recorded.ranges()) state_->unrecorded.Erase(range);
+  return OkStatus();
+}
+
+Status Follower::StoreDay(std::uint64_t day) {
+  ChunkKey key = spec_.checkpoint_key;
+  key.epoch = Checkpoint::EpochOfDay(day);
+  std::vector<ChunkKey>& stored = state_->stored[day];
+  ASSIGN_OR_RETURN(key, versions_.Store(key, state_->checkpoint.EncodeDay(day), stored));
+  stored = {key};
+  return OkStatus();
+}
+
+}  // namespace carillon

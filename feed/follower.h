@@ -1,0 +1,88 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "feed/documents.h"
+#include "feed/shared_feed.h"
+#include "feed/sink.h"
+
+namespace carillon {
+
+// Rules that can be broken, one at a time, to prove that the simulator notices. Only tests set any.
+struct FeedMutations {
+  bool ignores_late = false;       // changes of hours that are over are dropped
+  bool checkpoints_early = false;  // an hour is recorded although work is left in it
+  bool trusts_views = false;       // a query uses stored hours without a check
+  bool skips_remainders = false;   // a group hands out a batch with its removed chunks
+  friend bool operator==(const FeedMutations&, const FeedMutations&) = default;
+};
+
+// What a follower follows, and where it is stored.
+struct FollowerSpec {
+  std::string name;    // for people: "hook alarms"
+  std::string bucket;  // empty: it follows none, and has no checkpoint
+  std::uint64_t since = 0;
+  std::string system_bucket;
+  ChunkKey owner_key;       // in the system bucket: its first live replica runs the follower
+  ChunkKey checkpoint_key;  // cell and subtype of its checkpoint's documents
+};
+
+// One sink with its checkpoint and the seconds that it has yet to handle.
+//
+// The checkpoint gets an hour when the hour is over, has been quiet for a while, and the sink is
+// done with it. So a node that takes over repeats work, but skips none.
+// Threads: one caller at a time. Cost of a turn without news: none beside the sink's.
+class Follower {
+ public:
+  // Returns what the subscription has collected since the turn began.
+  using PeekInbox = std::function<Subscription::Inbox()>;
+
+  // `store` and `feed` outlive it.
+  Follower(BucketStore* store, SharedFeed* feed, FollowerSpec spec, std::shared_ptr<Sink> sink,
+           const FeedMutations& mutations);
+
+  const FollowerSpec& spec() const { return spec_; }
+
+  // `known_until`: as of Sink::Turn, for the changes of `inbox`. Returns as Sink::Follow.
+  StatusOr<Duration> RunTurn(const Subscription::Inbox& inbox, std::uint64_t known_until,
+                             const PeekInbox& peek);
+  // The last call. `is_kept`: the follower goes on elsewhere, so its progress is stored.
+  void Close(const Status& why, bool is_kept);
+
+ private:
+  static constexpr Duration kQuietTime = std::chrono::seconds(3);
+
+  Status Load();
+  void Unload(const Status& why);
+  Status CompareTokens();
+  void AddPending(EpochSet changed);
+  StatusOr<Duration> UpdateCheckpoint(const PeekInbox& peek);
+  Status Record(const std::map<std::uint64_t, std::uint64_t>& notes, const PeekInbox& peek);
+  Status StoreDay(std::uint64_t day);
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  const FollowerSpec spec_;
+  const std::shared_ptr<Sink> sink_;
+  const FeedMutations mutations_;
+  VersionedDocument versions_;
+
+  struct Loaded {
+    Checkpoint checkpoint;
+    std::map<std::uint64_t, std::vector<ChunkKey>> stored;  // its documents, by day
+    bool has_gap = true;
+    EpochSet pending;
+    EpochSet unrecorded;  // whole hours that were pending since the checkpoint got them
+    EpochSet unquiet;     // those of them that changed since the last look at the checkpoint
+    Instant look_at{};
+  };
+  std::optional<Loaded> state_;
+};
+
+}  // namespace carillon

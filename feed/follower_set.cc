@@ -1,0 +1,105 @@
+#include "feed/follower_set.h"
+
+#include <utility>
+
+#include "base/log.h"
+
+namespace carillon {
+
+FollowerSet::FollowerSet(BucketStore* store, SharedFeed* feed, Executor executor,
+                         const FeedMutations& mutations)
+    : store_(store), feed_(feed), executor_(std::move(executor)), mutations_(mutations) {}
+
+void FollowerSet::Add(FollowerSpec spec, std::shared_ptr<Sink> sink) {
+  Remove(spec.name);
+  const auto entry = std::make_shared<Entry>();
+  entry->follower =
+      std::make_unique<Follower>(store_, feed_, std::move(spec), std::move(sink), mutations_);
+  const std::lock_guard lock(mutex_);
+  entries_[entry->follower->spec().name] = entry;
+}
+
+void FollowerSet::Remove(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.extract(name);
+  if (!found.empty()) Retire(found.mapped(), Unavailable("{} has changed", name), false);
+}
+
+void FollowerSet::Close() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, entry] : std::exchange(entries_, {})) {
+    Retire(entry, Unavailable("the node is shutting down"), entry->subscription.is_owner());
+  }
+}
+
+void FollowerSet::Retire(const SharedEntry& entry, Status why, bool is_kept) {
+  entry->closed = std::move(why);
+  entry->is_kept = is_kept;
+  entry->subscription.HandleRequest();
+  BeginIfDue(entry, store_->clock().Now());
+}
+
+void FollowerSet::FindOwners() {
+  const BucketStore::IsOwner is_owner = store_->Ownership();
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, entry] : entries_) {
+    const FollowerSpec& spec = entry->follower->spec();
+    entry->subscription.SetOwner(is_owner(spec.system_bucket, spec.owner_key));
+  }
+}
+
+void FollowerSet::HandleNews(const Feed::News& news, std::uint64_t asked_at) {
+  const std::lock_guard lock(mutex_);
+  known_until_ = asked_at;
+  if (news.changed.empty() && news.suspected.empty() && !news.has_gap) return;
+  for (const auto& [name, entry] : entries_) {
+    const std::string& bucket = entry->follower->spec().bucket;
+    if (!bucket.empty()) entry->subscription.HandleNews(news.Of(bucket), news.has_gap);
+  }
+}
+
+void FollowerSet::Wake(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.find(name);
+  if (found == entries_.end()) return;
+  found->second->subscription.HandleRequest();
+  BeginIfDue(found->second, store_->clock().Now());
+}
+
+void FollowerSet::Dispatch() {
+  const Instant now = store_->clock().Now();
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, entry] : entries_) BeginIfDue(entry, now);
+}
+
+void FollowerSet::BeginIfDue(const SharedEntry& entry, Instant now) {
+  if (!entry->subscription.IsDue(now)) return;
+  entry->subscription.Schedule();
+  executor_([this, entry] { RunTurn(entry); });
+}
+
+void FollowerSet::RunTurn(const SharedEntry& entry) {
+  std::unique_lock lock(mutex_);
+  const Subscription::Inbox inbox = entry->subscription.Begin();
+  const std::uint64_t known_until = known_until_;
+  const Status closed = entry->closed;
+  const bool is_kept = entry->is_kept && !inbox.was_lost;
+  lock.unlock();
+  if (!closed.ok()) return entry->follower->Close(closed, is_kept);
+  const StatusOr<Duration> next = entry->follower->RunTurn(inbox, known_until, [&] {
+    const std::lock_guard peeking(mutex_);
+    Subscription::Inbox since = entry->subscription.inbox();
+    since.was_lost = since.was_lost || !entry->closed.ok();  // it is told no news any more
+    return since;
+  });
+  const Instant now = store_->clock().Now();
+  lock.lock();
+  const bool was_failing = std::exchange(entry->is_failing, !next.ok());
+  if (!next.ok() && !was_failing && entry->closed.ok()) {
+    LogWarning("{}: {}", entry->follower->spec().name, ToString(next.status()));
+  }
+  entry->subscription.End(next.ok() ? std::optional(*next) : std::nullopt, now);
+  BeginIfDue(entry, now);
+}
+
+}  // namespace carillon

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "feed/follower.h"
+
+namespace carillon {
+
+// All followers of a node, each with its Subscription. It gives them the feed's news, and has their
+// turns run. It owns no thread and no timer.
+//
+// Threads: any, at once. No call waits for the cluster.
+class FollowerSet {
+ public:
+  // Runs a task soon, on any thread. It is called with a lock held, so never on the caller's stack.
+  using Executor = std::function<void(std::function<void()>)>;
+
+  // `store` and `feed` outlive it, and it outlives its tasks.
+  FollowerSet(BucketStore* store, SharedFeed* feed, Executor executor,
+              const FeedMutations& mutations);
+
+  // Replaces the follower of that name, if there is one. It has no owner until FindOwners.
+  void Add(FollowerSpec spec, std::shared_ptr<Sink> sink);
+  // Its sink is unloaded after the turn under way, with UNAVAILABLE.
+  void Remove(const std::string& name);
+  // Removes all followers, each after it has stored its progress.
+  void Close();
+
+  // Asks the ring which followers are this node's. Cost: a hash for each.
+  void FindOwners();
+  // As SharedFeed::Listener.
+  void HandleNews(const Feed::News& news, std::uint64_t asked_at);
+  // The follower has a request: it gets a turn at once, also if this node is not its owner.
+  void Wake(const std::string& name);
+  // Begins the turns that are due.
+  void Dispatch();
+
+ private:
+  struct Entry {
+    std::unique_ptr<Follower> follower;  // of whoever runs its turn
+    Subscription subscription;
+    Status closed;         // why it is removed; OK: it is not
+    bool is_kept = false;  // as of Follower::Close
+    bool is_failing = false;
+  };
+  using SharedEntry = std::shared_ptr<Entry>;
+
+  // With the lock held.
+  void Retire(const SharedEntry& entry, Status why, bool is_kept);
+  void BeginIfDue(const SharedEntry& entry, Instant now);
+
+  void RunTurn(const SharedEntry& entry);
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  const Executor executor_;
+  const FeedMutations mutations_;
+  std::mutex mutex_;  // guards what follows, and the entries but for their followers
+  std::map<std::string, SharedEntry> entries_;
+  std::uint64_t known_until_ = 0;
+};
+
+}  // namespace carillon

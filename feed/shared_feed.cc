@@ -1,0 +1,84 @@
+#include "feed/shared_feed.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace carillon {
+
+void SharedFeed::SetListener(Listener listener) {
+  const std::lock_guard lock(mutex_);
+  listener_ = std::move(listener);
+}
+
+Status SharedFeed::Poll() {
+  std::unique_lock lock(mutex_);
+  const ChangeCursor cursor = feed_.cursor();
+  lock.unlock();
+  const std::uint64_t now = store_->NowSeconds();
+  ASSIGN_OR_RETURN(ChangesAnswer answer, store_->ListChanges(cursor));
+  lock.lock();
+  feed_.ExpirePages(store_->clock().Now());
+  const Feed::News news = feed_.HandleChanges(std::move(answer), now);
+  if (listener_) listener_(news, now);
+  return OkStatus();
+}
+
+bool SharedFeed::SeesAll(const std::string& bucket) {
+  const std::optional<BucketProperties> properties = store_->FindBucket(bucket);
+  const std::lock_guard lock(mutex_);
+  return properties && feed_.SeesAll(properties->AcksWanted());
+}
+
+StatusOr<HoursAnswer> SharedFeed::ReadTokens(const std::string& bucket, const EpochRange& range) {
+  HoursAnswer all;
+  for (std::optional<Epoch> from = range.first; from && *from < range.limit;) {
+    ASSIGN_OR_RETURN(HoursAnswer page,
+                     store_->ListHours(bucket, {.first = *from, .limit = range.limit}));
+    all.tokens.merge(page.tokens);
+    all.partial = all.partial || page.partial;
+    from = page.next_from;
+  }
+  return all;
+}
+
+StatusOr<HoursAnswer> SharedFeed::Tokens(const std::string& bucket, const EpochRange& range) {
+  constexpr std::size_t kMaxRequests = 8;
+  const std::optional<BucketProperties> properties = store_->FindBucket(bucket);
+  if (!properties) return NotFound("no bucket '{}'", bucket);
+  RETURN_IF_ERROR(Poll());
+  std::unique_lock lock(mutex_);
+  Feed::Lookup lookup = feed_.FindTokens(bucket, range);
+  const Feed::Version version = feed_.version();
+  const bool saw_all = feed_.SeesAll(properties->AcksWanted());
+  lock.unlock();
+  if (!saw_all || lookup.unknown.size() > kMaxRequests) lookup = {{}, {WholeHoursOf(range)}};
+  HoursAnswer answer{.tokens = std::move(lookup.tokens), .next_from = {}};
+  if (lookup.unknown.empty()) return answer;
+  for (const EpochRange& hours : lookup.unknown) {
+    ASSIGN_OR_RETURN(HoursAnswer read, ReadTokens(bucket, hours));
+    answer.tokens.merge(read.tokens);
+    answer.partial = answer.partial || read.partial;
+  }
+  RETURN_IF_ERROR(Poll());
+  lock.lock();
+  if (answer.partial || !saw_all) return answer;
+  for (const EpochRange& hours : lookup.unknown) {
+    feed_.KeepTokens(bucket, hours, answer.tokens, version);
+  }
+  return answer;
+}
+
+StatusOr<Feed::Page> SharedFeed::List(const std::string& bucket, const EpochRange& range) {
+  std::unique_lock lock(mutex_);
+  if (Feed::Page page = feed_.FindPage(bucket, range)) return page;
+  const Feed::Version version = feed_.version();
+  lock.unlock();
+  ASSIGN_OR_RETURN(SecondsAnswer answer, store_->ListSeconds(bucket, range, {}));
+  Feed::Page page = std::make_shared<const SecondsAnswer>(std::move(answer));
+  lock.lock();
+  feed_.KeepPage(bucket, range, page, version, store_->clock().Now());
+  return page;
+}
+
+}  // namespace carillon

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <string>
+
+#include "feed/bucket_store.h"
+#include "feed/feed.h"
+
+namespace carillon {
+
+// A node's Feed, with the calls that keep it up to date. It reads only when it is asked to.
+// Threads: any, at once. Errors are those of the store.
+class SharedFeed {
+ public:
+  // Is told the news of each Poll before that returns, one at a time. `asked_at`: the second in
+  // which the logs were asked. It must not wait, and must not call this feed.
+  using Listener = std::function<void(const Feed::News& news, std::uint64_t asked_at)>;
+
+  // `store` outlives it.
+  explicit SharedFeed(BucketStore* store) : store_(store) {}
+
+  // Null: nobody.
+  void SetListener(Listener listener);
+
+  // Reads the members' change logs. Cost: one small request to each member.
+  Status Poll();
+
+  // Whether the last Poll had every acknowledged commit to a bucket.
+  bool SeesAll(const std::string& bucket);
+
+  // The tokens of the hours that `range` overlaps, as of now. If SeesAll holds afterwards, the
+  // listener has been told every change that they contain. Cost: a Poll, and the digests of the
+  // hours that have changed since they were last asked for. FAILED_PRECONDITION: the cluster's
+  // upgrade is not finished.
+  StatusOr<HoursAnswer> Tokens(const std::string& bucket, const EpochRange& range);
+
+  // One page of all chunks, which has every change that the listener was told of. Followers that
+  // ask for the same range share it, so its watermarks and marks of completeness may be old.
+  StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
+
+ private:
+  StatusOr<HoursAnswer> ReadTokens(const std::string& bucket, const EpochRange& range);
+
+  BucketStore* const store_;
+  std::mutex mutex_;  // guards what follows
+  Feed feed_;
+  Listener listener_;
+};
+
+}  // namespace carillon

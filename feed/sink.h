@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "feed/checkpoint.h"
+#include "feed/subscription.h"
+
+namespace carillon {
+
+// A second is delivered when it has been over for so many seconds: commits may be on their way.
+inline constexpr std::uint64_t kDeliveryDelay = 2;
+// How long version 0.2 remembered what a hook or a consumer group had delivered, in seconds.
+inline constexpr std::uint64_t kOldLookBack = 9 * kDaySeconds;
+
+// How long it is until a second of the wall clock begins; a moment, if it has begun.
+Duration UntilSecond(std::uint64_t second, const Clock& clock);
+// How long it is until the first of `pending` is to be delivered; kNoTurn without any.
+Duration UntilDue(const EpochSet& pending, const Clock& clock);
+
+// What a hook, a consumer group, or a view does with the changes of its bucket.
+//
+// A sink is told which seconds may have changed, also more often than they have. It lists them, and
+// compares them with its own records. Two nodes may both run it for a while, so it stores these as
+// VersionedDocuments. ABORTED from any call means that another node has written: the sink is then
+// unloaded, and loaded again.
+//
+// Threads: one caller at a time. A call may wait for the cluster.
+class Sink {
+ public:
+  // How long a turn works before it gives way to other followers.
+  static constexpr Duration kTimeSlice = std::chrono::milliseconds(200);
+
+  struct Turn {
+    // The seconds to look at. The sink erases those that it has handled.
+    EpochSet* pending = nullptr;
+    // `pending` has every commit that was acknowledged before this second. 0: `trouble` hinders it.
+    std::uint64_t known_until = 0;
+    Status trouble;
+  };
+
+  virtual ~Sink() = default;
+
+  // Reads its records: this node has become the owner. Returns the floor for a checkpoint that has
+  // none yet.
+  virtual StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) = 0;
+  // Returns when it wants its next turn if nothing changes, or kNoTurn.
+  virtual StatusOr<Duration> Follow(const Turn& turn) = 0;
+  // Stores what it has handled so far.
+  virtual Status Flush() { return OkStatus(); }
+  // Of an hour without pending seconds: the note for the checkpoint. nullopt: work is left in the
+  // hour, so the next owner must look at it.
+  virtual std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const = 0;
+  // Forgets what it has loaded, if anything, and fails the requests that wait with `why`.
+  virtual void Unload(const Status& why) = 0;
+};
+
+}  // namespace carillon

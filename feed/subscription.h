@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/clock.h"
+#include "base/epoch_set.h"
+
+namespace carillon {
+
+// When one follower has a turn on this node, and what it is told then.
+//
+//   idle --news, a request, its own time, a new owner--> due --Schedule, Begin--> running --End--+
+//     ^------------------------------------------------------------------------------------------+
+//
+// A follower has at most one turn at a time. After a turn that failed, news and its own time wait
+// for a backoff; requests do not. A node that does not own the follower collects nothing for it.
+// Pure. One caller at a time.
+class Subscription {
+ public:
+  static constexpr Duration kFirstPause = std::chrono::milliseconds(250);
+  static constexpr Duration kLongestPause = std::chrono::seconds(5);
+
+  struct Inbox {
+    bool is_owner = false;
+    bool was_lost = false;  // since the last turn: another node may have worked meanwhile
+    bool has_gap = false;
+    EpochSet changed;
+  };
+
+  void SetOwner(bool is_owner);
+  void HandleNews(const EpochSet& changed, bool has_gap);
+  void HandleRequest() { has_request_ = true; }
+
+  bool is_owner() const { return inbox_.is_owner; }
+  bool IsDue(Instant now) const;
+
+  // A turn is going to begin: it is not due again before that has ended. Requires: IsDue.
+  void Schedule() { is_running_ = true; }
+  Inbox Begin();
+  // What has come since Begin. It stays for the next turn.
+  const Inbox& inbox() const { return inbox_; }
+  // `again_after`: when the follower wants a turn without news; nullopt: the turn failed.
+  void End(std::optional<Duration> again_after, Instant now);
+
+ private:
+  Inbox inbox_;
+  bool has_request_ = false;
+  bool is_running_ = false;
+  std::uint64_t failures_ = 0;  // in a row
+  Instant again_at_ = Instant::max();
+};
+
+// Of Subscription::End: only news or a request give it another turn.
+inline constexpr Duration kNoTurn = Duration::max();
+
+}  // namespace carillon

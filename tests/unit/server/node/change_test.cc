@@ -1,0 +1,123 @@
+// What a node answers when it is asked what has changed.
+#include <array>
+#include <set>
+
+#include "tests/unit/server/node/three_nodes_fixture.h"
+
+namespace carillon {
+namespace {
+
+TEST(ChangeLogTest, HasAWriteFromItsBeginningUntilItWasReadAfterItsEnd) {
+  constexpr std::uint64_t kLife = 9;
+  ChangeLog log;
+  LogPosition position = log.Read({}, kLife).position;
+  const auto has_it = [&](const std::string& bucket) {
+    ChangesReply reply = log.Read({.bucket = bucket, .since = position}, kLife);
+    EXPECT_FALSE(reply.has_gap);
+    position = reply.position;
+    return reply.changed["events"].Overlaps(EpochsFrom(5, 6));
+  };
+  log.Begin(OperationId(1), "events", Epoch(5));
+  EXPECT_TRUE(has_it(""));
+  EXPECT_FALSE(has_it("others"));
+  EXPECT_TRUE(has_it("events"));
+  log.End(OperationId(1));
+  EXPECT_TRUE(has_it(""));
+  EXPECT_FALSE(has_it(""));
+}
+
+TEST(ChangeLogTest, ReportsAGapAfterARestartAndWhenItHasMovedOn) {
+  ChangeLog log;
+  const LogPosition start = log.Read({}, 9).position;
+  EXPECT_TRUE(log.Read({.since = start}, 10).has_gap);
+  for (std::uint64_t write = 1; write <= ChangeLog::kMaxEntries + 1; ++write) {
+    if (write == ChangeLog::kMaxEntries + 1) {
+      EXPECT_FALSE(log.Read({.since = start}, 9).has_gap);
+    }
+    log.Begin(OperationId(write), "events", Epoch(write));
+    log.End(OperationId(write));
+  }
+  EXPECT_TRUE(log.Read({.since = start}, 9).has_gap);
+}
+
+class ChangesTest : public ThreeNodesFixture {
+ protected:
+  static constexpr std::uint64_t kOldHour = kNow / kHourSeconds - 3;
+
+  explicit ChangesTest(RingLevel level = kLevel3) {
+    ClusterState state = State();
+    state.level = level;
+    Start({.state = Share(std::move(state)), .acceptor = {}, .lives = {54, 55}});
+  }
+
+  // The digest that each member has of one partition and hour; 0: none; -1: it does not answer.
+  StatusOr<Hash128Value> TokenOf(std::array<int, 3> digests) {
+    const auto page = [](int digest) {
+      HoursReply reply{.partition_bits = 3};
+      const Hash128Value sum{static_cast<std::uint64_t>(digest), 1};
+      if (digest > 0) reply.lines = {{.partition = PartitionId(2), .hour = kOldHour, .sum = sum}};
+      return reply;
+    };
+    Step(ListHoursInput{
+        .request = RequestId(++requests_), .bucket = "events", .range = kEveryEpoch});
+    const std::vector<ListHourDigests> own = Take<ListHourDigests>();
+    const std::vector<AskPeer> asked = TakeAsked<ReplicaHours>();
+    for (const ListHourDigests& one : own) {
+      Step(HoursDone{.operation = one.operation, .status = OkStatus(), .page = page(digests[0])});
+    }
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      const int digest = digests.at(i + 1);
+      digest < 0 ? ReplyWith(asked[i], Unavailable("down")) : Reply(asked[i], page(digest));
+    }
+    Answer answer = Take<Answer>().at(0);
+    RETURN_IF_ERROR(answer.status);
+    return std::get<HoursAnswer>(answer.value).tokens[kOldHour];
+  }
+
+  std::uint64_t requests_ = 0;
+};
+
+TEST_F(ChangesTest, ATokenDoesNotDependOnWhichOfTheEqualReplicasAnswer) {
+  EXPECT_EQ(*TokenOf({7, 7, 7}), *TokenOf({7, -1, 7}));
+  EXPECT_EQ(TokenOf({7, -1, -1}).status().code(), StatusCode::kUnavailable);
+}
+
+TEST_F(ChangesTest, ATokenChangesAsAWriteReachesEachReplica) {
+  std::set<std::uint64_t> tokens;
+  for (const auto& digests :
+       {std::array{0, 0, 0}, {0, 7, 0}, {0, 7, 7}, {7, 7, 7}, {7, 8, 7}, {7, 8, 8}, {8, 8, 8}}) {
+    EXPECT_TRUE(tokens.insert(TokenOf(digests)->low).second);
+  }
+}
+
+TEST_F(ChangesTest, GoesOnWithoutALateMemberAndKeepsItsPosition) {
+  const ChangeCursor cursor = {
+      {NodeOf(1), {kBoot.id, 0}}, {NodeOf(2), {2, 20}}, {NodeOf(3), {3, 30}}};
+  Step(ListChangesInput{.request = RequestId(1), .bucket = "", .cursor = cursor});
+  ChangesReply reply{.position = {2, 21}};
+  reply.changed["events"].Add(EpochsFrom(5, 6));
+  Reply(TakeAsked<ReplicaChanges>().at(0), reply);
+  EXPECT_TRUE(Take<Answer>().empty());
+  Pass(ChangesCoordinator::kPatience);
+  const auto answer = std::get<ChangesAnswer>(Take<Answer>().at(0).value);
+  EXPECT_EQ(answer.changed, reply.changed);
+  EXPECT_FALSE(answer.has_gap);
+  EXPECT_EQ(answer.silent_members, 1U);
+  EXPECT_EQ(answer.cursor.at(NodeOf(2)), reply.position);
+  EXPECT_EQ(answer.cursor.at(NodeOf(3)), cursor.at(NodeOf(3)));
+}
+
+class ChangesBeforeTheUpgradeTest : public ChangesTest {
+ protected:
+  ChangesBeforeTheUpgradeTest() : ChangesTest(kLevel2) {}
+};
+
+TEST_F(ChangesBeforeTheUpgradeTest, AsksNoOtherMember) {
+  Step(ListChangesInput{.request = RequestId(100), .bucket = "", .cursor = {}});
+  EXPECT_TRUE(TakeAsked<ReplicaChanges>().empty());
+  EXPECT_TRUE(std::get<ChangesAnswer>(Take<Answer>().at(0).value).is_local);
+  EXPECT_EQ(TokenOf({7, 7, 7}).status().code(), StatusCode::kFailedPrecondition);
+}
+
+}  // namespace
+}  // namespace carillon
