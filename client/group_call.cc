@@ -64,6 +64,7 @@ StatusOr<BatchAnswer> CallTakeBatches(UnaryCalls* calls, const BatchOrder& order
   request.set_wait_ms(static_cast<std::uint32_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(order.wait).count()));
   request.set_leaves(order.leaves);
+  request.set_reading(static_cast<v1::Reading>(order.reading));
   request.set_trouble(order.trouble.text);
   request.set_trouble_since(order.trouble.since.value());
   ASSIGN_OR_RETURN(

@@ -16,10 +16,11 @@ Duration SurelyOurs(Duration lease) {
 
 }  // namespace
 
-GroupMember::GroupMember(Client* client, std::string group, std::string name)
+GroupMember::GroupMember(Client* client, std::string group, std::string name, BatchReading reading)
     : client_(client),
       group_(std::move(group)),
       name_(std::move(name)),
+      reading_(reading),
       lease_(kUsualLease),
       thread_([this] { KeepTelling(); }) {}
 
@@ -37,6 +38,7 @@ GroupMember::~GroupMember() {
 StatusOr<BatchAnswer> GroupMember::Ask(BatchOrder order) {
   order.group = group_;
   order.member = name_;
+  order.reading = reading_;
   {
     const std::lock_guard lock(mutex_);
     order.trouble = trouble_;

@@ -25,8 +25,6 @@
 #include "server/cluster_network.h"
 #include "server/config.h"
 #include "server/feed/group_service.h"
-#include "server/feed/hook_service.h"
-#include "server/feed/view_keeper.h"
 #include "server/http/http_server.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
@@ -300,7 +298,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
                        QueryOptionsOf(config, core_options, SecurityOf(door)));
   Register(queries, metrics.get());
-  GroupService groups(queries.parts());
+  FollowerService followers(queries.parts());
+  GroupService groups(queries.parts(), &followers);
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   ASSIGN_OR_RETURN(const auto http,
@@ -315,9 +314,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   network.LearnAddresses(*core->node()->state());
   core->node()->Start();
   queries.KeepColumns();
-  ViewKeeper views(queries.parts(), queries.changed_hours());
-  groups.Start();
-  std::optional<HookService> hooks(std::in_place, queries.parts());
+  followers.Start();
   const auto look = [&] {
     network.LearnAddresses(*core->node()->state());
     if (certificates != nullptr) ReadAgain(certificates.get());
@@ -326,9 +323,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
   catalog.Stop();
-  hooks.reset();
-  groups.Stop();
-  views.Stop();
+  followers.Stop();
   queries.Stop();
   members.Stop();
   if (http != nullptr) http->Stop();

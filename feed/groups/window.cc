@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <utility>
 
 #include <simdjson.h>
 
@@ -141,15 +142,8 @@ void GroupWindow::MakeFilesAgain(const std::vector<std::string>& gone) {
   }
 }
 
-bool GroupWindow::IsDone(const std::string& key) const {
-  return std::any_of(batches_.begin(), batches_.end(), [&](const GroupBatch& batch) {
-    return batch.done &&
-           std::find(batch.chunks.begin(), batch.chunks.end(), key) != batch.chunks.end();
-  });
-}
-
-// Of a chunk that some events were deleted from, the others are in a new one. Who has had them is
-// not given them as new.
+// Of a chunk that some events were deleted from, the others are in a new one. They belong to the
+// batch that had the chunk, and are not new.
 void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gone, Chunks* fresh) {
   GroupBatch* batch = nullptr;
   for (const std::string& key : gone) {
@@ -158,7 +152,7 @@ void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gon
     if (batch == nullptr || is_full) batch = NewBatch(true);
     batch->removed.push_back(key);
     const StatusOr<ChunkKey> chunk = ParseChunkKey(key);
-    if (!chunk.ok() || !IsDone(key)) continue;
+    if (!chunk.ok()) continue;
     std::erase_if(*fresh, [&](const ChunkInfo* one) {
       if (!IsRemainderOf(one->key, *chunk)) return false;
       batch->chunks.push_back(ToString(one->key));
@@ -166,6 +160,56 @@ void GroupWindow::Remove(const Group& group, const std::vector<std::string>& gon
       return true;
     });
   }
+}
+
+bool GroupWindow::IsReady(const GroupBatch& batch) const {
+  if (batch.done || batch.removed.empty()) return !batch.done;
+  const std::set<std::string> removed(batch.removed.begin(), batch.removed.end());
+  const auto is_removed = [&](const std::string& key) { return removed.contains(key); };
+  return std::ranges::none_of(batches_, [&](const GroupBatch& other) {
+    return !other.done && other.number < batch.number &&
+           std::ranges::any_of(other.chunks, is_removed);
+  });
+}
+
+std::vector<std::string> GroupWindow::RemainingChunks(const GroupBatch& batch) const {
+  std::vector<std::string> chunks = batch.chunks;
+  for (std::size_t i = batch.number; i < batches_.size(); ++i) {
+    const GroupBatch& later = batches_[i];
+    if (later.removed.empty()) continue;
+    const std::set<std::string> removed(later.removed.begin(), later.removed.end());
+    std::vector<ChunkKey> remainders;
+    for (const std::string& text : later.chunks) {
+      if (const auto key = ParseChunkKey(text); key.ok()) remainders.push_back(*key);
+    }
+    for (std::string& text : std::exchange(chunks, {})) {
+      const auto key = removed.contains(text) ? ParseChunkKey(text) : NotFound("");
+      if (!key.ok()) chunks.push_back(std::move(text));
+      for (std::size_t r = 0; key.ok() && r < remainders.size(); ++r) {
+        if (IsRemainderOf(remainders[r], *key)) chunks.push_back(ToString(remainders[r]));
+      }
+    }
+  }
+  return chunks;
+}
+
+void GroupWindow::RepeatRemainders(const BatchId& id) {
+  if (id.number == 0) return;
+  const GroupBatch& batch = batches_[id.number - 1];
+  const std::set<std::string> own(batch.chunks.begin(), batch.chunks.end());
+  std::vector<std::string> remainders = RemainingChunks(batch);
+  std::erase_if(remainders, [&](const std::string& key) { return own.contains(key); });
+  if (!remainders.empty()) NewBatch(true)->chunks = std::move(remainders);
+}
+
+std::optional<EpochRange> GroupWindow::SecondsOf(const BatchId& id) const {
+  if (id.number == 0) return std::nullopt;
+  const GroupBatch& batch = batches_[id.number - 1];
+  if (batch.chunks.empty() || !batch.removed.empty()) return std::nullopt;
+  const auto first = ParseChunkKey(batch.chunks.front());
+  const auto last = ParseChunkKey(batch.chunks.back());
+  if (!first.ok() || !last.ok()) return std::nullopt;
+  return EpochRange{.first = first->epoch, .limit = Epoch(last->epoch.value() + 1)};
 }
 
 bool GroupWindow::Finish(const BatchId& id, std::string result) {

@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,17 @@ class GroupWindow {
             .revision = batch.revision};
   }
 
+  // Whether a member may have it now. A batch that retracts chunks waits until the batches that
+  // delivered them are done, so that nobody stores their events afterwards.
+  bool IsReady(const GroupBatch& batch) const;
+  // The chunks that hold the batch's events now: in the place of a removed one, what is left of it.
+  std::vector<std::string> RemainingChunks(const GroupBatch& batch) const;
+  // For a member that may have skipped the batch's removed chunks: makes a new batch of what is
+  // left of them. Requires of both: the batch exists, or `id` is of a report.
+  void RepeatRemainders(const BatchId& id);
+  // The seconds of the batch's chunks. nullopt: it has none, or it retracts others.
+  std::optional<EpochRange> SecondsOf(const BatchId& id) const;
+
   // False: there is no such batch, or it is another one by now.
   // Requires: the id is of the group's generation, and of this window.
   bool Finish(const BatchId& id, std::string result);
@@ -85,7 +97,6 @@ class GroupWindow {
   void Add(const Group& group, const Chunks& fresh, Epoch on_time);
   void MakeFilesAgain(const std::vector<std::string>& gone);
   void Remove(const Group& group, const std::vector<std::string>& gone, Chunks* fresh);
-  bool IsDone(const std::string& key) const;
 
   std::uint64_t start_;
   std::uint64_t end_ = 0;

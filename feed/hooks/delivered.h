@@ -28,8 +28,10 @@ class Delivered {
   // Whether it was delivered or put off, in whichever revision.
   bool Knows(std::uint64_t epoch) const;
   void Add(std::uint64_t epoch, std::uint64_t revision);
-  // The program refused a second: it is tried again later, with the late events.
+  // The program refused a second: it is tried again later.
   void PutOff(std::uint64_t epoch, std::string why);
+  // It is not tried again.
+  void Forget(std::uint64_t epoch) { put_off_.erase(epoch); }
   const std::map<std::uint64_t, std::string>& put_off() const { return put_off_; }
 
   // What keeps it from going on; empty: nothing.

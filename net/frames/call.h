@@ -28,7 +28,7 @@ enum class CallMethod : std::uint8_t {
   kDescribeMember = 6,
   // Of nodes: a TakeBatches for the one that shares out the group's batches.
   kTakeBatches = 7,
-  // Of nodes: hours with late events or removals, for their views (server/feed/view_keeper.h).
+  // Of nodes of version 0.2: hours with late events or removals. It is acknowledged and ignored.
   kHoursChanged = 8,
 };
 

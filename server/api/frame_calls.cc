@@ -122,10 +122,7 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
     return queries_->Compute(message,
                              [pending](StatusOr<Rope> reply) { pending.Answer(std::move(reply)); });
   }
-  if (method == CallMethod::kHoursChanged && queries_ != nullptr) {
-    const Status status = queries_->HearChanges(message.view());
-    return pending.Answer(status.ok() ? StatusOr<Rope>(Rope()) : status);
-  }
+  if (method == CallMethod::kHoursChanged) return pending.Answer(Rope());
   if (method == CallMethod::kDescribeMember && members_ != nullptr) {
     return members_->Describe(message.view(), [pending](StatusOr<std::string> report) {
       if (!report.ok()) return pending.Answer(report.status());

@@ -1,15 +1,8 @@
 #pragma once
 
-#include <condition_variable>
 #include <functional>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
 
-#include "server/feed/group_runner.h"
+#include "server/feed/follower_service.h"
 
 namespace carillon {
 
@@ -19,15 +12,9 @@ class GroupService {
  public:
   static constexpr std::size_t kMaxResultBytes = 1000;  // of a batch that is done
 
-  // All of `parts` outlives it.
-  explicit GroupService(const NodeContext& parts)
-      : parts_(parts), definitions_(parts.store, kGroupsBucket) {}
-  ~GroupService() { Stop(); }
-
-  // Until then calls wait. Requires: the node has started.
-  void Start();
-  // Answers what waits, and what comes later, with UNAVAILABLE.
-  void Stop();
+  // All of `parts`, and `followers`, outlive it.
+  GroupService(const NodeContext& parts, FollowerService* followers)
+      : parts_(parts), followers_(followers) {}
 
   using Done = std::function<void(StatusOr<v1::TakeBatchesResponse>)>;
   // `done` is called once, from any thread. NOT_FOUND: no such group.
@@ -37,19 +24,8 @@ class GroupService {
   void TakeHere(const SharedBytes& request, std::function<void(StatusOr<Rope>)> done);
 
  private:
-  void Loop();
-  Status Follow();
-  void Dispatch(GroupCall call);
-
   const NodeContext parts_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::map<std::string, std::unique_ptr<GroupRunner>> runners_;
-  std::vector<GroupCall> unknown_;  // their groups may be defined by now
-  bool stopping_ = false;
-  DefinitionCache definitions_;
-  DefinitionCache::Lines followed_;  // what the runners are by
-  std::thread thread_;
+  FollowerService* const followers_;
 };
 
 }  // namespace carillon

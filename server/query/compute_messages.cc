@@ -5,29 +5,6 @@
 
 namespace carillon {
 
-Bytes Encode(const std::set<HourName>& hours) {
-  Bytes out;
-  PutVarint(&out, hours.size());
-  for (const HourName& one : hours) {
-    PutString(&out, one.bucket);
-    PutVarint(&out, one.hour);
-  }
-  return out;
-}
-
-StatusOr<std::set<HourName>> DecodeHours(ByteSpan bytes) {
-  Decoder decoder(bytes);
-  std::set<HourName> hours;
-  for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
-    HourName one{.bucket = Bytes(decoder.String())};
-    one.hour = decoder.Varint();
-    if (one.hour > kMaxEpoch / 3600) return InvalidArgument("hour {} is out of range", one.hour);
-    hours.insert(std::move(one));
-  }
-  if (!decoder.Done()) return InvalidArgument("malformed list of changed hours");
-  return hours;
-}
-
 Bytes Encode(const ComputeRequest& order) {
   Bytes out;
   PutString(&out, order.sql);

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -45,11 +44,6 @@ struct ComputeReply {
   ComputeCounts counts;
   std::vector<std::uint32_t> missing;  // places of chunks that are not whole here
 };
-
-// Hours that have changed, for their views (CallMethod::kHoursChanged).
-Bytes Encode(const std::set<HourName>& hours);
-// INVALID_ARGUMENT: malformed.
-StatusOr<std::set<HourName>> DecodeHours(ByteSpan bytes);
 
 Bytes Encode(const ComputeRequest& order);
 // Its texts point into `bytes`. INVALID_ARGUMENT: malformed.

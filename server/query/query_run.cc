@@ -9,7 +9,7 @@
 #include "feed/documents.h"
 #include "net/frames/call.h"
 #include "server/node/node_view.h"
-#include "server/query/view_pieces.h"
+#include "server/query/view_checker.h"
 
 namespace carillon {
 namespace {
@@ -53,11 +53,6 @@ std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string
   const std::size_t first = places.Of(bucket, key);
   if (first == ChunkOwners::kNobody) return std::nullopt;
   return places.MemberOf(first);
-}
-
-bool IsFirstReplica(const NodeContext& parts, const std::string& bucket, const ChunkKey& key) {
-  const std::optional<Member> first = FirstReplicaOf(parts, bucket, key);
-  return first && first->node == parts.self;
 }
 
 struct QueryRun::Share {
@@ -152,24 +147,13 @@ Status QueryRun::ReadAll() {
 }
 
 // Hours and days that are kept, and the events of the rest.
-Status QueryRun::ReadView(EpochRange range) {
-  range.first = Epoch(range.first.value() / ViewPiece::kHour * ViewPiece::kHour);
-  StoredPieces pieces(Hash64(shared_sql_));
-  std::optional<Epoch> from = Epoch(range.first.value() / ViewPiece::kDay * ViewPiece::kDay);
-  while (from && *from < range.limit) {
-    ASSIGN_OR_RETURN(SecondsAnswer page, ListFor(order_, parts_, source_->view,
-                                                 {.first = *from, .limit = range.limit}));
-    for (Second& second : page.seconds) pieces.Add(std::move(second));
-    from = page.next_from;
-  }
-  // A whole first day costs less than its last hours. What is too old is left out by the question.
-  const Epoch day(range.first.value() / ViewPiece::kDay * ViewPiece::kDay);
-  const EpochRange first_day = {.first = day, .limit = Epoch(day.value() + ViewPiece::kDay)};
-  if (sql::GroupsWithinDays(*source_) && first_day.limit <= range.limit) {
-    const std::vector<ChunkInfo> kept = pieces.CoverOf(first_day).kept;
-    if (kept.size() == 1 && IsDay(kept[0].key)) range.first = day;
-  }
-  const StoredPieces::Cover cover = pieces.CoverOf(range);
+Status QueryRun::ReadView(const EpochRange& range) {
+  const MaintainedView view{.name = source_->view, .sql = shared_sql_, .bucket = source_->bucket};
+  // Hours before the range are left out by the query, if no group has events of two days.
+  ASSIGN_OR_RETURN(const ViewChecker::Cover cover,
+                   parts_.view_checker->CoverOf(view, range, sql::GroupsWithinDays(*source_),
+                                                order_.allow_partial));
+  answer_.partial = cover.partial;
   kept_ = std::make_unique<StoredGroups>(parts_, source_->view, query_.get(), cancelled_);
   const Status status = kept_->Read(cover.kept, partial_.get());
   met_removal_ = status.code() == StatusCode::kNotFound;
@@ -182,6 +166,7 @@ Status QueryRun::ReadView(EpochRange range) {
 StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
   RETURN_IF_ERROR(Plan());
   RETURN_IF_ERROR(Read(range));
+  listed_.partial = answer_.partial;
   return Part{.partial = partial_->Encode(), .listed = listed_};
 }
 

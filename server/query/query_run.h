@@ -12,7 +12,6 @@ namespace carillon {
 // bucket, or none is up.
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key);
-bool IsFirstReplica(const NodeContext& parts, const std::string& bucket, const ChunkKey& key);
 
 // One question from its SQL to its answer, on one thread that waits for all others.
 class QueryRun {
@@ -41,7 +40,7 @@ class QueryRun {
   Status ReadAll();
   bool HasEnough() const;
   Status Read(const EpochRange& range);
-  Status ReadView(EpochRange range);
+  Status ReadView(const EpochRange& range);
   Status Count(const std::vector<Second>& seconds, Chunks* to_read);
   Status ComputeInOrder(const Chunks& chunks);
   Status Compute(Chunks chunks);

@@ -5,7 +5,7 @@
 #include "feed/documents.h"
 #include "server/query/column_keeper.h"
 #include "server/query/query_run.h"
-#include "server/query/view_pieces.h"
+#include "server/query/view_checker.h"
 
 namespace carillon {
 namespace {
@@ -30,11 +30,15 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
                 ThreadsOf(options), options.limits),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
       views_(std::make_unique<DefinitionCache>(&buckets_, kViewsBucket)),
+      feed_(std::make_unique<SharedFeed>(&buckets_)),
+      view_checker_(std::make_unique<ViewChecker>(&buckets_, feed_.get())),
       parts_({.node = node,
               .store = &buckets_,
               .computer = &computer_,
               .links = &links_,
               .views = views_.get(),
+              .feed = feed_.get(),
+              .view_checker = view_checker_.get(),
               .days = &days_,
               .self = self,
               .clock = clock,
@@ -102,12 +106,6 @@ void QueryService::Compute(const SharedBytes& order, std::function<void(StatusOr
                                                   .counts = computed->counts,
                                                   .missing = std::move(computed->missing)})));
                   });
-}
-
-Status QueryService::HearChanges(ByteSpan message) {
-  ASSIGN_OR_RETURN(const std::set<HourName> hours, DecodeHours(message));
-  changed_hours_.Add(hours);
-  return OkStatus();
 }
 
 void QueryService::KeepColumns() {

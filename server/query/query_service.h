@@ -21,6 +21,8 @@ namespace carillon {
 class ColumnFiles;
 class ColumnKeeper;
 class DefinitionCache;
+class SharedFeed;
+class ViewChecker;
 
 // A question in SQL, as it came.
 struct QueryRequest {
@@ -69,7 +71,9 @@ struct NodeContext {
   ChunkComputer* computer = nullptr;
   FrameLinks* links = nullptr;
   DefinitionCache* views = nullptr;  // their definitions
-  PartialCache* days = nullptr;      // of views: finished rows of days, groups of hours
+  SharedFeed* feed = nullptr;
+  ViewChecker* view_checker = nullptr;
+  PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
   NodeId self;
   const Clock* clock = nullptr;
   sql::Limits limits;
@@ -98,12 +102,6 @@ class QueryService {
   // The share of this node in another one's question (ComputeRequest, ComputeReply).
   void Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done);
 
-  // What other nodes say of hours that have changed (Encode of compute_messages.h).
-  Status HearChanges(ByteSpan message);
-
-  // The hours that HearChanges has collected, for the ViewKeeper.
-  ChangedHours* changed_hours() { return &changed_hours_; }
-
   // Starts to make column files. Requires: the node has started.
   void KeepColumns();
 
@@ -128,9 +126,10 @@ class QueryService {
   ChunkComputer computer_;
   FrameLinks links_;
   const std::unique_ptr<DefinitionCache> views_;
+  const std::unique_ptr<SharedFeed> feed_;
+  const std::unique_ptr<ViewChecker> view_checker_;
   PartialCache days_{std::size_t{32} << 20};
   const NodeContext parts_;
-  ChangedHours changed_hours_;  // that others have told of
   std::unique_ptr<ColumnKeeper> column_keeper_;
 
   std::mutex mutex_;

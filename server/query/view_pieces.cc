@@ -40,15 +40,15 @@ bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest) {
 StoredPieces::StoredPieces(std::uint64_t of_sql)
     : of_sql_(of_sql), subtype_(KeyOf({}, 0, 0, of_sql).subtype) {}
 
-// Groups without a subtype were stored before there was one.
-bool StoredPieces::IsForeign(const ChunkKey& key) const {
-  return !key.subtype.empty() && key.subtype != subtype_;
-}
-
 void StoredPieces::Add(Second second) {
   for (ChunkInfo& chunk : second.chunks) {
     const bool is_day = IsDay(chunk.key);
-    if (IsForeign(chunk.key) || (!is_day && chunk.key.type != kHourType)) continue;
+    if (!is_day && chunk.key.type != kHourType) continue;
+    // Groups without a subtype were stored before there was one.
+    if (!chunk.key.subtype.empty() && chunk.key.subtype != subtype_) {
+      foreign_.push_back(std::move(chunk.key));
+      continue;
+    }
     std::vector<ChunkInfo>& versions =
         pieces_[{second.epoch.value(), is_day ? ViewPiece::kDay : ViewPiece::kHour}];
     const auto later = std::find_if(versions.begin(), versions.end(), [&](const ChunkInfo& one) {
@@ -64,6 +64,27 @@ const std::vector<ChunkInfo>& StoredPieces::Of(const ViewPiece& piece) const {
   return found == pieces_.end() ? kNone : found->second;
 }
 
+std::vector<ViewPiece> StoredPieces::pieces() const {
+  std::vector<ViewPiece> all;
+  for (const auto& [piece, versions] : pieces_) all.push_back({piece.first, piece.second});
+  return all;
+}
+
+std::vector<ChunkKey> StoredPieces::Replaced(const ViewPiece& piece) const {
+  std::vector<ChunkKey> keys;
+  for (const ChunkKey& key : foreign_) {
+    const bool is_day = piece.seconds == ViewPiece::kDay;
+    if (key.epoch.value() == piece.start && IsDay(key) == is_day) keys.push_back(key);
+  }
+  for (const ChunkInfo& version : Of(piece)) keys.push_back(version.key);
+  return keys;
+}
+
+bool StoredPieces::IsRight(const ViewPiece& piece, std::uint64_t digest) const {
+  return Of(piece).size() == 1 && Replaced(piece).size() == 1 &&
+         IsMadeFrom(Of(piece)[0].key, digest);
+}
+
 std::vector<ChunkInfo> StoredPieces::HoursOf(const ViewPiece& day) const {
   std::vector<ChunkInfo> hours;
   for (std::uint64_t start = day.start; start < day.end(); start += ViewPiece::kHour) {
@@ -74,12 +95,14 @@ std::vector<ChunkInfo> StoredPieces::HoursOf(const ViewPiece& day) const {
 }
 
 std::optional<std::uint64_t> StoredPieces::DigestOfHours(const ViewPiece& day) const {
-  std::uint64_t digest = of_sql_;
+  std::optional<std::uint64_t> digest;
   std::string text;
   for (std::uint64_t start = day.start; start < day.end(); start += ViewPiece::kHour) {
     const std::vector<ChunkInfo>& hour = Of({.start = start});
-    if (hour.empty()) return std::nullopt;
-    text.assign(fmt::format_int(digest).c_str()).append(" ").append(ToString(hour.back().key));
+    if (hour.empty()) continue;
+    text.assign(fmt::format_int(digest.value_or(of_sql_)).c_str())
+        .append(" ")
+        .append(ToString(hour.back().key));
     digest = Hash64(text);
   }
   return digest;
@@ -88,23 +111,26 @@ std::optional<std::uint64_t> StoredPieces::DigestOfHours(const ViewPiece& day) c
 StoredPieces::Cover StoredPieces::CoverOf(const EpochRange& range) const {
   Cover cover;
   const std::uint64_t limit = range.limit.value();
-  std::uint64_t at = range.first.value();
-  while (at < limit) {
-    const ViewPiece day{.start = at / ViewPiece::kDay * ViewPiece::kDay,
-                        .seconds = ViewPiece::kDay};
-    const ViewPiece hour{.start = at / ViewPiece::kHour * ViewPiece::kHour};
-    const bool is_whole_day = day.start == at && day.end() <= limit && !Of(day).empty();
-    const auto of_hours = is_whole_day ? DigestOfHours(day) : std::nullopt;
-    const bool is_right = of_hours && IsMadeFrom(Of(day).back().key, *of_hours);
-    const ViewPiece& piece = is_right ? day : hour;
-    if (!Of(piece).empty()) {
-      cover.kept.push_back(Of(piece).back());
-    } else if (!cover.missing.empty() && cover.missing.back().limit.value() == at) {
-      cover.missing.back().limit = Epoch(std::min(piece.end(), limit));
-    } else {
-      cover.missing.push_back({.first = Epoch(at), .limit = Epoch(std::min(piece.end(), limit))});
+  std::uint64_t covered = 0;  // by a day: its hours with a piece
+  for (std::uint64_t at = range.first.value(); at < limit;) {
+    const ViewPiece day{.start = at, .seconds = ViewPiece::kDay};
+    if (at % ViewPiece::kDay == 0 && day.end() <= limit && !Of(day).empty()) {
+      const std::optional<std::uint64_t> of_hours = DigestOfHours(day);
+      if (of_hours && IsMadeFrom(Of(day).back().key, *of_hours)) {
+        cover.kept.push_back(Of(day).back());
+        covered = day.end();
+      }
     }
-    at = piece.end();
+    const ViewPiece hour{.start = at / ViewPiece::kHour * ViewPiece::kHour};
+    const Epoch end(std::min(hour.end(), limit));
+    if (!Of(hour).empty()) {
+      if (at >= covered) cover.kept.push_back(Of(hour).back());
+    } else if (!cover.missing.empty() && cover.missing.back().limit.value() == at) {
+      cover.missing.back().limit = end;
+    } else {
+      cover.missing.push_back({.first = Epoch(at), .limit = end});
+    }
+    at = hour.end();
   }
   return cover;
 }
@@ -129,10 +155,35 @@ bool ListedSeconds::LacksSomeOf(const ChunkKey& hour) const {
          (count < *its_count || first > hour.epoch.value() + *its_first);
 }
 
-std::uint64_t LookAgainAfter(std::uint64_t age) {
-  constexpr std::uint64_t kMinute = 60;
-  if (age < ViewPiece::kHour) return kMinute;
-  return age < ViewPiece::kDay ? 5 * kMinute : ViewPiece::kHour;
+std::uint64_t FirstWholeHour(const std::optional<BucketProperties>& bucket, std::uint64_t now) {
+  constexpr std::uint64_t kMargin = 10;
+  if (!bucket) return kMaxEpoch;
+  if (bucket->ttl_seconds == 0 || bucket->ttl_seconds > now) return 0;
+  return (now - bucket->ttl_seconds + kMargin + kHourSeconds - 1) / kHourSeconds * kHourSeconds;
+}
+
+StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view,
+                                  const EpochRange& range, bool allow_partial) {
+  StoredPieces pieces(Hash64(view.sql));
+  RETURN_IF_ERROR(ForEachPage(store, view.name, range, {.allow_partial = allow_partial},
+                              [&](SecondsAnswer& page) {
+                                pieces.partial = pieces.partial || page.partial;
+                                for (Second& second : page.seconds) pieces.Add(std::move(second));
+                                return OkStatus();
+                              }));
+  return pieces;
+}
+
+StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedView& view,
+                                         const ViewPiece& hour, bool allow_partial) {
+  ListedSeconds listed;
+  RETURN_IF_ERROR(ForEachPage(store, view.bucket, hour.range(), {.allow_partial = allow_partial},
+                              [&](const SecondsAnswer& page) {
+                                listed.partial = listed.partial || page.partial;
+                                for (const Second& second : page.seconds) listed.Add(second);
+                                return OkStatus();
+                              }));
+  return listed;
 }
 
 }  // namespace carillon

@@ -232,13 +232,7 @@ void NodeLoop::Perform(StoreChunk effect) {
 
 void NodeLoop::Perform(StoreCommit effect) {
   const OperationId operation = effect.operation;
-  auto old_hour = ChangedHours::OldHourOf(effect, clock_->WallNow());
-  if (!old_hour) return Write(operation, ToWrite(std::move(effect)));
-  store_->Write(ToWrite(std::move(effect)),
-                [this, operation, hour = *std::move(old_hour)](WriteOutcome outcome) {
-                  if (outcome.status.ok()) changed_hours_.Add(hour);
-                  PostCompletion(ToDone(operation, std::move(outcome)));
-                });
+  Write(operation, ToWrite(std::move(effect)));
 }
 
 void NodeLoop::Write(OperationId operation, WriteRequest request) {

@@ -17,7 +17,6 @@
 #include "server/access/request_trace.h"
 #include "server/node/effects.h"
 #include "server/node/input.h"
-#include "server/shell/changed_hours.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/peer_sink.h"
 #include "server/shell/peer_transport.h"
@@ -91,8 +90,6 @@ class NodeLoop final : public PeerSink {
   void Look(const std::function<void(const Node&)>& look) const;
   std::vector<std::pair<std::string, Epoch>> WatermarksOf(const std::string& bucket) const;
 
-  ChangedHours* changed_hours() { return &changed_hours_; }
-
   // Takes no new requests, and returns when those under way are answered or `grace` has passed.
   void Stop(Duration grace);
 
@@ -154,7 +151,6 @@ class NodeLoop final : public PeerSink {
   const SaveRingState save_ring_;
   PeerTransport* const peers_;
   std::atomic<std::uint64_t> next_request_{1};
-  ChangedHours changed_hours_;
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;

@@ -99,8 +99,8 @@ TEST(ClusterSimTest, WhatIsRemovedStaysSoAndNothingElseGoes) {
   ExpectClean("cluster-removals", Seeds(16));
 }
 
-TEST(ClusterSimTest, AViewSaysWhatItsEventsSay) {
-  ExpectClean("cluster-views", Seeds(100));
+TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
+  ExpectClean("cluster-feed", Seeds(40));
 }
 
 struct BrokenRule {
@@ -122,37 +122,40 @@ TEST_P(BrokenRuleTest, IsNoticed) {
 
 INSTANTIATE_TEST_SUITE_P(
     ClusterSim, BrokenRuleTest,
-    testing::Values(BrokenRule{"cluster-two-away", "not_found_believed"},
-                    BrokenRule{"cluster-two-away", "ack_before_write"},
-                    BrokenRule{"cluster-two-away", "drop_hint_early"},
-                    BrokenRule{"cluster-two-away", "drop_unchecked"},
-                    BrokenRule{"cluster-shuffles", "no_fence"},
-                    BrokenRule{"cluster-shuffles", "dual_acks_old_only"},
-                    BrokenRule{"cluster-sizes", "one_source"},
-                    BrokenRule{"cluster-fence-script", "snapshot_before_fence"},
-                    BrokenRule{"cluster-fence-script", "ack_after_fence"},
-                    BrokenRule{"cluster-rules", "settles_at_once"},
-                    BrokenRule{"cluster-rules", "reads_by_new_rule"},
-                    BrokenRule{"cluster-rules", "settles_unpulled"},
-                    BrokenRule{"cluster-rivals", "commit_repairs_nothing"},
-                    BrokenRule{"cluster-rivals", "reads_believe_bytes"},
-                    BrokenRule{"cluster-removals", "removes_lines_only"},
-                    BrokenRule{"cluster-removals", "pulls_no_removals"},
-                    BrokenRule{"cluster-removals", "removals_stay_open"},
-                    BrokenRule{"cluster-views", "keeps_what_is_there"},
-                    BrokenRule{"cluster-views", "changes_unheard"},
-                    BrokenRule{"cluster-views", "replaces_nothing"},
-                    BrokenRule{"cluster-seals", "marks_after_scan"},
-                    BrokenRule{"cluster-two-away", "hints_not_asked"},
-                    BrokenRule{"cluster-losses", "losses_ignored"},
-                    BrokenRule{"cluster-clocks", "own_clock_believed"},
-                    BrokenRule{"cluster-claims", "taken_by_one"},
-                    BrokenRule{"cluster-claims", "sync_overrides_votes"},
-                    BrokenRule{"cluster-claim-shuffles", "new_homes_not_told"}),
+    testing::Values(
+        BrokenRule{"cluster-two-away", "not_found_believed"},
+        BrokenRule{"cluster-two-away", "ack_before_write"},
+        BrokenRule{"cluster-two-away", "drop_hint_early"},
+        BrokenRule{"cluster-two-away", "drop_unchecked"},
+        BrokenRule{"cluster-shuffles", "no_fence"},
+        BrokenRule{"cluster-shuffles", "dual_acks_old_only"},
+        BrokenRule{"cluster-sizes", "one_source"},
+        BrokenRule{"cluster-fence-script", "snapshot_before_fence"},
+        BrokenRule{"cluster-fence-script", "ack_after_fence"},
+        BrokenRule{"cluster-rules", "settles_at_once"},
+        BrokenRule{"cluster-rules", "reads_by_new_rule"},
+        BrokenRule{"cluster-rules", "settles_unpulled"},
+        BrokenRule{"cluster-rivals", "commit_repairs_nothing"},
+        BrokenRule{"cluster-rivals", "reads_believe_bytes"},
+        BrokenRule{"cluster-removals", "removes_lines_only"},
+        BrokenRule{"cluster-removals", "pulls_no_removals"},
+        BrokenRule{"cluster-removals", "removals_stay_open"},
+        BrokenRule{"cluster-feed", "leaves_successors"},
+        BrokenRule{"cluster-feed", "keeps_predecessor"}, BrokenRule{"cluster-feed", "trusts_rival"},
+        BrokenRule{"cluster-feed", "renumbers_removed"}, BrokenRule{"cluster-feed", "ignores_late"},
+        BrokenRule{"cluster-feed", "checkpoints_early"}, BrokenRule{"cluster-feed", "trusts_views"},
+        BrokenRule{"cluster-feed", "skips_remainders"},
+        BrokenRule{"cluster-seals", "marks_after_scan"},
+        BrokenRule{"cluster-two-away", "hints_not_asked"},
+        BrokenRule{"cluster-losses", "losses_ignored"},
+        BrokenRule{"cluster-clocks", "own_clock_believed"},
+        BrokenRule{"cluster-claims", "taken_by_one"},
+        BrokenRule{"cluster-claims", "sync_overrides_votes"},
+        BrokenRule{"cluster-claim-shuffles", "new_homes_not_told"}),
     [](const auto& one) { return std::string(one.param.mutation); });
 
 TEST(ClusterSimTest, RunsTheSameForTheSameSeed) {
-  for (const std::string_view scenario : {"cluster", "cluster-moves"}) {
+  for (const std::string_view scenario : {"cluster", "cluster-moves", "cluster-feed"}) {
     EXPECT_EQ(RunSeed(scenario, 5).trace_hash, RunSeed(scenario, 5).trace_hash);
   }
   EXPECT_NE(RunSeed("cluster", 5).trace_hash, RunSeed("cluster", 6).trace_hash);

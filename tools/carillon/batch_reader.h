@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "client/chunk_decoder.h"
 #include "client/client.h"
@@ -12,20 +13,23 @@ namespace carillon {
 // The events of a consumer group's batches. Threads: any, at once.
 class BatchReader {
  public:
-  BatchReader(Client* client, std::string bucket)
-      : client_(client), bucket_(std::move(bucket)), decoder_(client, bucket_) {}
+  using Visitor = std::function<Status(const ChunkKey&, Bytes)>;
+
+  BatchReader(Client* client, std::string bucket, BatchReading reading = BatchReading::kChunks)
+      : client_(client), bucket_(std::move(bucket)), reading_(reading), decoder_(client, bucket_) {}
 
   // Calls `each` with the events of every chunk, by time, until it fails. Chunks that were removed
-  // are left out. Those that are damaged are too: they are named on standard error, and counted.
-  // Another error: some chunk cannot be read at the moment.
-  Status Read(const TakenBatch& batch, const std::function<Status(const ChunkKey&, Bytes)>& each,
-              std::uint64_t* damaged);
+  // are left out; with kEvents their remainders are read instead. Damaged chunks are left out,
+  // named on standard error, and counted. Another error: some chunk cannot be read at the moment.
+  Status Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged);
 
  private:
-  StatusOr<bool> IsListed(const ChunkKey& key);
+  Status ReadChunks(const std::vector<ChunkKey>& keys, const Visitor& each, std::uint64_t* damaged);
+  Status ReadRemainders(const ChunkKey& key, const Visitor& each, std::uint64_t* damaged);
 
   Client* const client_;
   const std::string bucket_;
+  const BatchReading reading_;
   ChunkDecoder decoder_;
 };
 

@@ -17,7 +17,8 @@ inline constexpr char kSimBucketOfTwo[] = "two";  // n_val 2, w 1
 inline constexpr char kSimBucketOfRivals[] = "rivals";
 // In worlds where chunks are removed (removal_workload.h).
 inline constexpr char kSimBucketOfRemovals[] = "removals";
-// What a view over them has kept (view_world.h).
+// In worlds with followers (feed_world.h): the events, and a view of them.
+inline constexpr char kSimBucketOfFeed[] = "shop";
 inline constexpr char kSimBucketOfView[] = "pages";
 
 // Where a chunk of a world belongs: the type of its key says it.

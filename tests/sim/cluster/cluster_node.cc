@@ -69,7 +69,6 @@ void ClusterNode::Crash() {
   if (saving_ && shared_->random.OneIn(2)) EndSave();
   saving_.reset();
   node_.reset();
-  changed_hours_ = std::make_unique<ChangedHours>();
   ++incarnation_;
   work_.clear();
   writing_ = false;
@@ -192,11 +191,7 @@ void ClusterNode::Do(StoreChunk effect) {
 
 void ClusterNode::Do(StoreCommit effect) {
   const OperationId operation = effect.operation;
-  auto old_hour = ChangedHours::OldHourOf(effect, machine_->node_clock->WallNow());
-  Queue({.operation = operation,
-         .write = ToWrite(std::move(effect)),
-         .old_hour = std::move(old_hour),
-         .drop = {}});
+  Queue({.operation = operation, .write = ToWrite(std::move(effect)), .drop = {}});
 }
 
 // A write for each set: they end together.
@@ -295,7 +290,6 @@ void ClusterNode::CarryOutBatch() {
 void ClusterNode::HandleOutcome(const Work& work, bool is_claims, WriteOutcome outcome,
                                 std::vector<Input>* completions) {
   if (!is_claims) {
-    if (work.old_hour && outcome.status.ok()) changed_hours_->Add(*work.old_hour);
     completions->emplace_back(ToDone(work.operation, std::move(outcome)));
     return;
   }

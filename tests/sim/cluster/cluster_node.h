@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "server/node/node.h"
-#include "server/shell/changed_hours.h"
 #include "tests/sim/cluster/cluster_machine.h"
 #include "tests/sim/cluster/cluster_shared.h"
 
@@ -71,8 +70,6 @@ class ClusterNode {
   const Node& node() const { return *node_; }
   ClusterMachine* machine() { return machine_.get(); }
   const ClusterMachine& machine() const { return *machine_; }
-  // Of this life: what has changed.
-  ChangedHours* changed_hours() { return changed_hours_.get(); }
   // As which its first start lets it run.
   void Become(const NodeId& id) { id_ = id; }
   void Adopt(SharedState state) { machine_->saved.state = std::move(state); }
@@ -81,7 +78,6 @@ class ClusterNode {
   struct Work {  // of the thread that writes
     OperationId operation;
     std::optional<WriteRequest> write;
-    std::optional<HourName> old_hour;   // of a commit
     DropPartition drop;                 // if it is no write
     std::vector<std::uint32_t> places;  // of claims: among all that the operation stores
     bool begins_claims = false;         // the first write of its operation
@@ -124,7 +120,6 @@ class ClusterNode {
   ClusterPeers* const peers_;
   std::unique_ptr<ClusterMachine> machine_;
   std::unique_ptr<Node> node_;
-  std::unique_ptr<ChangedHours> changed_hours_ = std::make_unique<ChangedHours>();
   std::uint64_t incarnation_ = 0;
   std::uint64_t paused_until_ = 0;
   std::uint64_t last_request_ = 0;

@@ -36,14 +36,24 @@ constexpr NamedMutation kMutations[] = {
     {"sync_overrides_votes", &NodeMutations::sync_overrides_votes},
     {"own_clock_believed", &NodeMutations::own_clock_believed},
 };
-struct NamedViewMutation {
+struct NamedFeedMutation {
   std::string_view name;
-  bool ViewMutations::*rule;
+  bool FeedMutations::*rule;
 };
-constexpr NamedViewMutation kViewMutations[] = {
-    {"keeps_what_is_there", &ViewMutations::keeps_what_is_there},
-    {"changes_unheard", &ViewMutations::changes_unheard},
-    {"replaces_nothing", &ViewMutations::replaces_nothing},
+constexpr NamedFeedMutation kFeedMutations[] = {
+    {"ignores_late", &FeedMutations::ignores_late},
+    {"checkpoints_early", &FeedMutations::checkpoints_early},
+    {"trusts_views", &FeedMutations::trusts_views},
+    {"skips_remainders", &FeedMutations::skips_remainders},
+};
+struct NamedDeletionMutation {
+  std::string_view name;
+  bool DeletionMutations::*rule;
+};
+constexpr NamedDeletionMutation kDeletionMutations[] = {
+    {"leaves_successors", &DeletionMutations::leaves_successors},
+    {"keeps_predecessor", &DeletionMutations::keeps_predecessor},
+    {"trusts_rival", &DeletionMutations::trusts_rival},
 };
 struct NamedStartMutation {
   std::string_view name;
@@ -55,6 +65,7 @@ constexpr NamedStartMutation kStartMutations[] = {
     {"names_before_state", &StartMutations::names_before_state},
     {"forgets_votes", &StartMutations::forgets_votes},
 };
+constexpr std::string_view kRenumbersRemoved = "renumbers_removed";
 constexpr std::string_view kCountsUnheard = "counts_unheard";
 constexpr std::string_view kAckBeforeWrite = "ack_before_write";
 constexpr std::string_view kDropUnchecked = "drop_unchecked";
@@ -357,19 +368,18 @@ SimResult RunRemovals(std::uint64_t seed, const SimOptions& options) {
                    .slow_anti_entropy = seed % 3 == 0});
 }
 
-// Chunks that come late and go, with a view over them. Either nobody is away, and the view follows
-// within seconds; or nodes crash, are cut off, are replaced, and homes change.
-SimResult RunViews(std::uint64_t seed, const SimOptions& options) {
+// Writers and deleters, and all that follows them. Either nobody is away, and the followers are
+// there within seconds; or nodes crash, are cut off, are replaced, and homes change.
+SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
   const bool faults = seed % 4 != 1;
   return RunWorld(seed, options,
                   {.nodes_least = 3,
                    .nodes_most = 5,
-                   .storm_seconds = faults ? 20u : 8u,
+                   .storm_seconds = faults ? 20u : 12u,
                    .writes_per_second = 1,
-                   .removals_per_second = 8,
-                   .views = true,
+                   .followers = true,
                    .fault_every_ms = faults ? 1000u : 0u,
-                   .admin_every_ms = seed % 4 == 2 ? 1000u : 0u,
+                   .admin_every_ms = seed % 2 == 0 ? 1000u : 0u,
                    .crashes = faults,
                    .cuts = faults,
                    .slow_disks = faults,
@@ -391,9 +401,13 @@ ClusterMutations ClusterMutationsOf(std::string_view name) {
   for (const NamedStartMutation& mutation : kStartMutations) {
     if (mutation.name == name) mutations.start.*mutation.rule = true;
   }
-  for (const NamedViewMutation& mutation : kViewMutations) {
-    if (mutation.name == name) mutations.views.*mutation.rule = true;
+  for (const NamedFeedMutation& mutation : kFeedMutations) {
+    if (mutation.name == name) mutations.feed.*mutation.rule = true;
   }
+  for (const NamedDeletionMutation& mutation : kDeletionMutations) {
+    if (mutation.name == name) mutations.deletion.*mutation.rule = true;
+  }
+  mutations.renumbers_removed = name == kRenumbersRemoved;
   mutations.counts_unheard = name == kCountsUnheard;
   mutations.ack_before_write = name == kAckBeforeWrite;
   mutations.drop_unchecked = name == kDropUnchecked;
@@ -419,14 +433,16 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-claim-shuffles", .help = "as all homes change", .run = RunClaimShuffles},
       {.name = "cluster-rivals", .help = "two writers of the same keys", .run = RunRivals},
       {.name = "cluster-removals", .help = "chunks that are removed", .run = RunRemovals},
-      {.name = "cluster-views", .help = "a view, late events, removals", .run = RunViews},
+      {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-hundred", .help = "100 nodes, one away", .run = RunHundred},
       {.name = "cluster-thousand", .help = "1,000 nodes, one away", .run = RunThousand},
   };
   for (Scenario& scenario : scenarios) {
     for (const NamedMutation& mutation : kMutations) scenario.mutations.push_back(mutation.name);
-    for (const NamedViewMutation& one : kViewMutations) scenario.mutations.push_back(one.name);
+    for (const auto& one : kFeedMutations) scenario.mutations.push_back(one.name);
+    for (const auto& one : kDeletionMutations) scenario.mutations.push_back(one.name);
+    scenario.mutations.push_back(kRenumbersRemoved);
     scenario.mutations.push_back(kAckBeforeWrite);
     scenario.mutations.push_back(kDropUnchecked);
   }

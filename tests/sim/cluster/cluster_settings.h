@@ -2,8 +2,9 @@
 
 #include <cstdint>
 
+#include "base/chunk/chunk_rewrite.h"
+#include "feed/follower.h"
 #include "ring/cluster_state.h"
-#include "server/feed/view_upkeep.h"
 #include "server/node/node_mutations.h"
 #include "server/node/node_start.h"
 
@@ -19,12 +20,12 @@ struct ClusterSettings {
   std::uint64_t claims_per_second = 0;    // 0: none
   std::uint64_t rivals_per_second = 0;    // keys that two writers put at once; 0: none
   std::uint64_t removals_per_second = 0;  // chunks that come, and half of them go; 0: none
-  bool views = false;                   // a view over these, most of which come late (view_world.h)
-  bool writes_at_offers = false;        // into partitions that somebody is about to give away
-  std::uint64_t burst_ms = 0;           // clients work so long, and rest for the rest of each
-  std::uint64_t burst_every_ms = 1;     // of these; 0 ms: they never rest
-  std::uint64_t fault_every_ms = 1500;  // about; 0: no faults
-  std::uint64_t admin_every_ms = 0;     // about; 0: nobody changes the ring
+  bool followers = false;                 // of writers and deleters (feed_world.h)
+  bool writes_at_offers = false;          // into partitions that somebody is about to give away
+  std::uint64_t burst_ms = 0;             // clients work so long, and rest for the rest of each
+  std::uint64_t burst_every_ms = 1;       // of these; 0 ms: they never rest
+  std::uint64_t fault_every_ms = 1500;    // about; 0: no faults
+  std::uint64_t admin_every_ms = 0;       // about; 0: nobody changes the ring
   bool crashes = true;
   bool pauses = true;
   bool cuts = true;  // of the network, and what else it does to messages
@@ -60,10 +61,12 @@ struct ClusterSettings {
 struct ClusterMutations {
   NodeMutations node;
   StartMutations start;
-  ViewMutations views;
-  bool counts_unheard = false;    // admins commit joins of members that never said a word
-  bool ack_before_write = false;  // a store says OK, and writes a little later
-  bool drop_unchecked = false;    // a store drops a partition though something was added
+  FeedMutations feed;
+  DeletionMutations deletion;
+  bool renumbers_removed = false;  // a writer takes a removed key for that of another one
+  bool counts_unheard = false;     // admins commit joins of members that never said a word
+  bool ack_before_write = false;   // a store says OK, and writes a little later
+  bool drop_unchecked = false;     // a store drops a partition though something was added
   friend bool operator==(const ClusterMutations&, const ClusterMutations&) = default;
 };
 

@@ -35,7 +35,7 @@ ClusterWorld::ClusterWorld(std::uint64_t seed, const ClusterSettings& settings,
   claims_ = std::make_unique<ClaimWorkload>(&shared_, &nodes_);
   rivals_ = std::make_unique<RivalWorkload>(&shared_, &nodes_);
   removals_ = std::make_unique<RemovalWorkload>(&shared_, &nodes_);
-  view_ = std::make_unique<ViewWorld>(&shared_, &nodes_);
+  feed_ = std::make_unique<FeedWorld>(&shared_, &nodes_);
   admin_ = std::make_unique<ClusterAdmin>(&shared_, &nodes_, [this]() -> ClusterNode* {
     return nodes_.size() < kMaxNodes ? AddNode() : nullptr;
   });
@@ -78,9 +78,9 @@ void ClusterWorld::FoundCluster() {
   if (settings.rivals_per_second != 0) state.buckets[kSimBucketOfRivals] = {};
   if (settings.removals_per_second != 0) {
     state.buckets[kSimBucketOfRemovals] = {};
-    if (settings.views) state.buckets[kSimBucketOfView] = {};
     state.level = kLevel2;
   }
+  if (settings.followers) FeedWorld::AddBuckets(&state);
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),
             [](const Member& a, const Member& b) { return a.node < b.node; });
@@ -113,7 +113,7 @@ SimResult ClusterWorld::Run() {
   claims_->Start();
   rivals_->Start();
   removals_->Start();
-  view_->Start();
+  if (shared_.settings.followers) feed_->Start();
   admin_->Start();
   faults_->Start();
   script_->Start();
@@ -124,11 +124,13 @@ SimResult ClusterWorld::Run() {
   claims_->Stop();
   rivals_->Stop();
   removals_->Stop();
+  feed_->Stop();
   admin_->Stop();
   faults_->Stop();
   script_->Stop();
   sealers_->Stop();
   shared_.Tell("the storm is over");
+  if (shared_.settings.followers) CheckFollowers();
   if (!IsOver()) ComeToRest();
   // Digests do not tell of what was lost: a pull of it that failed has its next turn with the next
   // anti-entropy.
@@ -137,10 +139,10 @@ SimResult ClusterWorld::Run() {
     RunFor(kOpenRemovals);
     ComeToRest();
   }
-  if (!IsOver() && shared_.settings.views) CheckView();
   if (!IsOver()) sealers_->Check();
   if (!IsOver()) CheckReplicas();
-  if (!IsOver()) ReplayRequests();
+  // Followers give up what another node has written: their requests may be met for the first time.
+  if (!IsOver() && !shared_.settings.followers) ReplayRequests();
   if (!IsOver() && shared_.settings.claims_per_second != 0) CheckClaims();
   return Result();
 }
@@ -325,8 +327,6 @@ void ClusterWorld::ReplayRequests() {
   if (IsOver()) return;
   const auto after = digests();
   for (const auto& [place, digest] : after) {
-    // Keepers give up what another one has made: a request of theirs may be met for the first time.
-    if (place.first == kSimBucketOfView) continue;
     const auto was = before.find(place);
     if (was != before.end() && was->second == digest) continue;
     return shared_.Complain(
@@ -345,23 +345,13 @@ void ClusterWorld::CheckClaims() {
   claims_->is_idle() ? claims_->CheckAll() : shared_.Complain("I6: claims are not answered");
 }
 
-// Within seconds while nobody is away. Else word of a change may be lost, and hours that are older
-// than a day have their turn every hour.
-void ClusterWorld::CheckView() {
-  constexpr std::uint64_t kSoon = 20 * kSecond;
-  constexpr std::uint64_t kTurns = 2 * 3600 * kSecond;
-  const std::uint64_t until =
-      shared_.events.now() + (shared_.settings.nobody_away ? kSoon : kTurns);
-  const std::uint64_t soon = shared_.events.now() + kSoon;
-  while (!IsOver() && shared_.events.now() < until) {
-    view_->Compare();
-    RunFor(shared_.events.now() < soon ? kSecond : 60 * kSecond);
-    if (view_->wrong() != "") continue;
-    // An hour may still be missing: then its events are read. It must not come while others check.
-    view_->Stop();
-    return ComeToRest();
+void ClusterWorld::CheckFollowers() {
+  for (std::uint64_t second = 0; !IsOver() && !feed_->is_checked(); ++second) {
+    if (second == kCalmSeconds) shared_.Complain("I11: writers or deleters do not come to an end");
+    RunFor(kSecond);
+    admin_->Settle();
   }
-  if (!IsOver()) shared_.Complain(view_->wrong().value_or("I25: the view does not answer"));
+  feed_->End();
 }
 
 SimResult ClusterWorld::Result() const {
@@ -382,7 +372,8 @@ SimResult ClusterWorld::Result() const {
                    {"of them committed", rivals_->counts().committed},
                    {"came to be removed", removals_->committed()},
                    {"removed", removals_->removed()},
-                   {"pieces made", view_->made()},
+                   {"followed", feed_->ledger().events()},
+                   {"of them deleted", feed_->ledger().deleted()},
                    {"crashes", faults_->crashes()},
                    {"versions", shared_.ring.newest()->version.value()},
                    {"moves", shared_.ring.moves_done()},

@@ -12,7 +12,7 @@
 #include "tests/sim/cluster/removal_workload.h"
 #include "tests/sim/cluster/rival_workload.h"
 #include "tests/sim/cluster/sealing_writers.h"
-#include "tests/sim/cluster/view_world.h"
+#include "tests/sim/feed/feed_world.h"
 #include "tests/sim/scenario/scenario.h"
 
 namespace carillon {
@@ -48,7 +48,7 @@ class ClusterWorld {
   void CheckReplicas();
   void ReplayRequests();
   void CheckClaims();
-  void CheckView();
+  void CheckFollowers();
   SimResult Result() const;
   void AddLoad(SimResult* result) const;
 
@@ -59,7 +59,7 @@ class ClusterWorld {
   std::unique_ptr<ClaimWorkload> claims_;
   std::unique_ptr<RivalWorkload> rivals_;
   std::unique_ptr<RemovalWorkload> removals_;
-  std::unique_ptr<ViewWorld> view_;
+  std::unique_ptr<FeedWorld> feed_;
   std::unique_ptr<ClusterAdmin> admin_;
   std::unique_ptr<ClusterFaults> faults_;
   std::unique_ptr<FenceScript> script_;

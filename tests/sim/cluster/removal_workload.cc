@@ -4,11 +4,9 @@
 #include <set>
 
 #include "base/checksum.h"
-#include "base/chunk/chunk_codec.h"
 #include "ring/hash_ring.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
-#include "tests/sim/cluster/view_world.h"
 
 namespace carillon {
 namespace {
@@ -25,7 +23,8 @@ void RemovalWorkload::ScheduleNext() {
   const std::uint64_t gap = kSecond / shared_->settings.removals_per_second;
   shared_->events.After(gap / 2 + shared_->random.Below(gap), [this] {
     if (stopped_) return;
-    const std::string key = NewChunk(NextEpoch(), "");
+    const Epoch now(MachineClock::kWallBegin.count() + shared_->events.now() / kSecond);
+    const std::string key = NewChunk(now, "");
     Put(key, [this, key](const Status& put) {
       if (!put.ok()) return;
       Commit(key, "", [this, key](const Status& status) {
@@ -35,15 +34,6 @@ void RemovalWorkload::ScheduleNext() {
     });
     ScheduleNext();
   });
-}
-
-// The second that it is; for a view three of four are of some hours of the day before.
-Epoch RemovalWorkload::NextEpoch() {
-  const Epoch now(MachineClock::kWallBegin.count() + shared_->events.now() / kSecond);
-  if (!shared_->settings.views || shared_->random.OneIn(4)) return now;
-  constexpr std::uint64_t kHours = 4;
-  const std::uint64_t hour = shared_->random.Below(kHours) * 6;
-  return Epoch(ViewWorld::kFirst + hour * ViewPiece::kHour + shared_->random.Below(600));
 }
 
 ClusterNode* RemovalWorkload::AnyNode() {
@@ -57,10 +47,6 @@ ClusterNode* RemovalWorkload::AnyNode() {
 std::string RemovalWorkload::NewChunk(Epoch epoch, const std::string& replaces) {
   Chunk chunk;
   chunk.value = fmt::format("{} in place of '{}'", ++last_, replaces);
-  if (shared_->settings.views) {
-    chunk.value = EncodeChunkValue(
-        fmt::format("{{\"page\":\"{}\",\"ms\":{}}}\n", static_cast<char>('a' + last_ % 3), last_));
-  }
   chunk.replaces = replaces;
   chunk.info = {.key = {.epoch = epoch,
                         .dc = "1",

@@ -44,7 +44,6 @@ class RemovalWorkload {
   using Then = std::function<void(const Status&)>;
 
   void ScheduleNext();
-  Epoch NextEpoch();
   std::string NewChunk(Epoch epoch, const std::string& replaces);
   void Put(const std::string& key, Then then);
   void Remove(const std::string& key);

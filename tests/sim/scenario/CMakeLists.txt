@@ -1,4 +1,5 @@
 # tests/sim/scenario: simulated worlds that `carillon-sim` and sim_test run.
-carillon_library(tests_sim_support server_feed FOLDERS ../register ../cluster ../cluster/checkers)
+carillon_library(tests_sim_support server_feed feed_jobs
+  FOLDERS ../register ../cluster ../cluster/checkers ../feed)
 add_executable(carillon-sim ../carillon_sim_main.cc)
 target_link_libraries(carillon-sim PRIVATE tests_sim_scenario)

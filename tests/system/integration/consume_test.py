@@ -14,7 +14,7 @@ class ConsumeTest(support.NodeTest):
     def setUp(self):
         super().setUp()
         self.node = self.start()
-        self.since = int(time.time()) - 30  # what is added there is looked for each second
+        self.since = int(time.time()) - 30
         self.out = os.path.join(self.root, "out")
 
     def cli(self, *arguments, code=0, **options):
@@ -85,7 +85,7 @@ class ConsumeTest(support.NodeTest):
         self.assertRegex(shown, r"(?m)^\S+ +1 +2\d{3}-\S+ .*the command exited with 7\b")
         self.assertIn("exited with 7", self.cli("group", "list"))
 
-    def test_old_records_go_and_nothing_comes_again(self):
+    def test_records_of_expired_events_go_and_nothing_comes_again(self):
         self.cli("bucket", "set", "events", "--ttl", "forever")
         long_ago = 15 * 86400
         self.since -= long_ago
@@ -99,9 +99,11 @@ class ConsumeTest(support.NodeTest):
                               self.since - 60, "--type", "window")
             return json.loads(listed)["total"]["chunks"]
 
-        self.assertEqual(support.poll(records, lambda count: count <= 1), 1)
+        self.assertEqual(records(), 3)
+        self.cli("bucket", "set", "events", "--ttl", "8d", "--yes")
         self.stop(self.node)
         self.node = self.start()
+        self.assertEqual(support.poll(records, lambda count: count <= 1), 1)
         self.assertEqual(self.consume(), [])
 
     def test_deletions_are_told_by_key(self):

@@ -25,7 +25,8 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
   ServerCore* core = node->core_.get();
   node->queries_ =
       std::make_unique<QueryService>(core->node(), &core->store(), &core->clock(), core->self());
-  node->groups_ = std::make_unique<GroupService>(node->queries_->parts());
+  node->followers_ = std::make_unique<FollowerService>(node->queries_->parts());
+  node->groups_ = std::make_unique<GroupService>(node->queries_->parts(), node->followers_.get());
   node->catalog_ = std::make_unique<CatalogService>(CatalogService::Parts{
       .node = core->node(),
       .store = node->queries_->parts().store,
@@ -44,13 +45,13 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
                                                   node->queries_.get(), node->groups_.get(),
                                                   node->members_.get(), {}, node->catalog_.get()));
   core->node()->Start();
-  node->groups_->Start();
+  node->followers_->Start();
   return node;
 }
 
 void WholeNode::Stop() {
   if (catalog_) catalog_->Stop();
-  if (groups_) groups_->Stop();
+  if (followers_) followers_->Stop();
   if (queries_) queries_->Stop();
   if (members_) members_->Stop();
   if (http_) http_->Stop();
@@ -62,6 +63,7 @@ void WholeNode::Stop() {
   members_.reset();
   catalog_.reset();
   groups_.reset();
+  followers_.reset();
   queries_.reset();
   core_.reset();
 }

@@ -45,6 +45,7 @@ class WholeNode {
   std::unique_ptr<PeerServer> peers_;
   std::unique_ptr<ServerCore> core_;
   std::unique_ptr<QueryService> queries_;
+  std::unique_ptr<FollowerService> followers_;
   std::unique_ptr<GroupService> groups_;
   std::unique_ptr<CatalogService> catalog_;
   std::unique_ptr<MemberReports> members_;

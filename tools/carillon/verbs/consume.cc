@@ -46,6 +46,10 @@ struct ConsumeOptions {
   bool with_key = false;
 };
 
+BatchReading ReadingOf(const ConsumeOptions& options) {
+  return options.with_key ? BatchReading::kChunks : BatchReading::kEvents;
+}
+
 class Consumer {
  public:
   Consumer(Session* session, Client* client, const Group& group, const ConsumeOptions& options,
@@ -53,8 +57,8 @@ class Consumer {
       : session_(session),
         options_(options),
         lines_(std::move(lines)),
-        reader_(client, group.bucket),
-        member_(client, group.name, MemberName()) {}
+        reader_(client, group.bucket, ReadingOf(options)),
+        member_(client, group.name, MemberName(), ReadingOf(options)) {}
 
   // UNAVAILABLE: the last try has failed.
   Status Run(Instant end) {
@@ -85,6 +89,10 @@ class Consumer {
  private:
   // OK: a batch is done, or there is none.
   Status TakeOne() {
+    // Events may have been deleted since the command failed.
+    if (batch_ && std::exchange(has_failed_, false)) {
+      member_.GiveBack(*std::exchange(batch_, std::nullopt));
+    }
     if (!batch_ || member_.IsLost(*batch_)) {
       ASSIGN_OR_RETURN(batch_, member_.Next(std::chrono::milliseconds(500)));
       if (!batch_) return OkStatus();
@@ -98,8 +106,9 @@ class Consumer {
       RETURN_IF_ERROR(session_->out().Write(events_));
       return session_->out().Flush();
     }
-    if (!events_.empty()) RETURN_IF_ERROR(Execute());
-    return Finish();
+    const Status status = events_.empty() ? OkStatus() : Execute();
+    has_failed_ = !status.ok();
+    return status.ok() ? Finish() : status;
   }
 
   Status ReadBatch() {
@@ -160,6 +169,7 @@ class Consumer {
   GroupMember member_;
   std::optional<TakenBatch> batch_;  // the one that is not done
   bool is_read_ = false;             // events_ are its
+  bool has_failed_ = false;          // the command, for it
   Bytes events_;
   Status last_;
 };

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/system_buckets.h"
 #include "ring/hash_ring.h"
 
 namespace carillon {
@@ -93,9 +94,10 @@ void ReplicaChecker::CheckHome(std::size_t partition, const ClusterNode& node,
   std::set<std::string> chunks;
   std::set<std::string> lines;
   for (const SyncEntry& entry : node.machine().AllOf(IdOf(partition))) {
-    // RivalWorkload and RemovalWorkload look at theirs.
+    // RivalWorkload, RemovalWorkload, and FeedWorld look at theirs.
     if (entry.bucket == kSimBucketOfRivals || entry.bucket == kSimBucketOfRemovals ||
-        entry.bucket == kSimBucketOfView) {
+        entry.bucket == kSimBucketOfFeed || entry.bucket == kSimBucketOfView ||
+        IsSystemBucket(entry.bucket)) {
       continue;
     }
     const std::string key = ToString(entry.info.key);

@@ -114,10 +114,26 @@ TEST(GroupWindowTest, WhatIsLeftOfAChunkIsNotNewToWhoHadIt) {
     window.Compare(SomeGroup(), kLimit, {rest, other}, {whole.key}, kOnTime);
     ASSERT_EQ(window.batches().size(), 3);
     EXPECT_EQ(window.batches()[1].removed, std::vector<std::string>{ToString(whole.key)});
-    EXPECT_EQ(window.batches()[1].chunks.size(), is_done ? 1 : 0);
-    EXPECT_EQ(window.batches()[2].chunks.size(), is_done ? 1 : 2);
+    EXPECT_EQ(window.batches()[1].chunks, std::vector{ToString(rest.key)});
+    EXPECT_EQ(window.batches()[2].chunks, std::vector{ToString(other.key)});
+    EXPECT_EQ(window.IsReady(window.batches()[1]), is_done);
     EXPECT_TRUE(window.batches()[2].removed.empty());
   }
+}
+
+TEST(GroupWindowTest, ABatchFollowsItsChunksThroughDeletions) {
+  const ChunkInfo whole = Chunk(5, 77);
+  const ChunkInfo gone = Chunk(6, 78);
+  const ChunkInfo rest = Chunk(5, NextChunkNumber(77));
+  const ChunkInfo last = Chunk(5, NextChunkNumber(rest.key.number));
+  GroupWindow window(kStart);
+  window.Compare(SomeGroup(), kLimit, {whole, gone}, {}, kOnTime);
+  window.Compare(SomeGroup(), kLimit, {rest}, {whole.key, gone.key}, kOnTime);
+  window.Compare(SomeGroup(), kLimit, {last}, {whole.key, gone.key, rest.key}, kOnTime);
+  EXPECT_EQ(window.RemainingChunks(window.batches()[0]), std::vector{ToString(last.key)});
+  window.RepeatRemainders({7, kStart, 1, 0});
+  EXPECT_EQ(window.batches().back().chunks, std::vector{ToString(last.key)});
+  EXPECT_TRUE(window.batches().back().removed.empty());
 }
 
 TEST(GroupWindowTest, WhatHasExpiredIsNotRemoved) {

@@ -63,6 +63,27 @@ TEST_F(ViewPiecesTest, TakesDaysWhereTheyAreWholeAndNothingTwice) {
             "hour 24, hour 25, 93600-97200 missing, ");
 }
 
+TEST_F(ViewPiecesTest, ADayCoversOnlyTheHoursThatItWasMadeFrom) {
+  KeepHoursAndTheirDay(22);
+  EXPECT_EQ(Cover(kFirst, kFirst + kDay), "day 0, 79200-86400 missing, ");
+  pieces_.Drop({.start = kFirst});
+  EXPECT_THAT(Cover(kFirst, kFirst + kDay), testing::StartsWith("hour 1, hour 2, "));
+}
+
+TEST_F(ViewPiecesTest, AnHourKnowsWhenSecondsOfItHaveExpired) {
+  const auto listed = [](std::initializer_list<std::uint64_t> seconds) {
+    ListedSeconds all;
+    for (const std::uint64_t second : seconds)
+      all.Add({.epoch = Epoch(kFirst + second), .dc = "1"});
+    return all;
+  };
+  ChunkKey key = KeyOf({.start = kFirst}, 1, 0xabc);
+  key.cell = listed({10, 20}).Cell();
+  EXPECT_FALSE(listed({5, 10, 20}).LacksSomeOf(key));
+  EXPECT_TRUE(listed({10}).LacksSomeOf(key));
+  EXPECT_TRUE(listed({20, 30}).LacksSomeOf(key));
+}
+
 TEST_F(ViewPiecesTest, ADayWhoseHoursHaveChangedDoesNotCount) {
   KeepHoursAndTheirDay(24);
   EXPECT_EQ(Cover(kFirst, kFirst + kDay), "day 0, ");
@@ -83,6 +104,7 @@ TEST_F(ViewPiecesTest, GroupsOfAnotherSelectDoNotCount) {
   const ViewPiece other{.start = kFirst + (kSql + 1) * kHour};
   EXPECT_EQ(pieces.Of(ours).size(), 1U);
   EXPECT_EQ(pieces.Of(other).size(), 0U);
+  EXPECT_EQ(pieces.Replaced(other).size(), 1U);
   EXPECT_EQ(pieces.Of({.start = kFirst}).size(), 1U);  // stored before there were subtypes
 }
 

@@ -1,0 +1,75 @@
+#include "server/feed/follower_service.h"
+
+#include <utility>
+
+#include "server/query/query_run.h"
+
+namespace carillon {
+namespace {
+
+// By queries, so that the members compute where the chunks are.
+class QueryViewComputer final : public ViewComputer {
+ public:
+  QueryViewComputer(const NodeContext& parts, CancelFlag cancelled)
+      : parts_(parts), cancelled_(std::move(cancelled)) {}
+
+  StatusOr<Part> Make(const MaintainedView& view, const EpochRange& range) override {
+    ASSIGN_OR_RETURN(QueryRun::Part part, RunOf(view).MakePart(range));
+    return Part{.partial = std::move(part.partial), .listed = part.listed};
+  }
+  StatusOr<Bytes> Merge(const MaintainedView& view, const std::vector<ChunkInfo>& pieces) override {
+    return RunOf(view).MergeParts(view.name, pieces);
+  }
+
+ private:
+  QueryRun RunOf(const MaintainedView& view) const {
+    return {parts_, {.sql = view.sql, .all = true}, cancelled_, {}};
+  }
+
+  const NodeContext parts_;
+  const CancelFlag cancelled_;
+};
+
+Status ShuttingDown() {
+  return Unavailable("the node is shutting down");
+}
+
+}  // namespace
+
+FollowerService::FollowerService(const NodeContext& parts)
+    : computer_(std::make_unique<QueryViewComputer>(parts, stopping_)),
+      followers_({.store = parts.store,
+                  .feed = parts.feed,
+                  .computer = computer_.get(),
+                  .post = PostToHook,
+                  .executor = [this](std::function<void()> task) { pool_.Run(std::move(task)); }}) {
+}
+
+void FollowerService::Start() {
+  thread_.Start([this] { Loop(); });
+}
+
+void FollowerService::Stop() {
+  if (stopping_->exchange(true)) return;
+  for (const GroupCall& call : thread_.Stop()) call.done(ShuttingDown());
+  followers_.Close();
+  pool_.Stop();
+}
+
+void FollowerService::Take(GroupCall call) {
+  const auto done = call.done;
+  if (!thread_.Post(std::move(call))) done(ShuttingDown());
+}
+
+void FollowerService::Loop() {
+  Instant tick_at = SystemClock().Now();
+  while (auto calls = thread_.Wait(tick_at - SystemClock().Now())) {
+    if (!calls->empty()) followers_.Take(*std::move(calls));
+    if (SystemClock().Now() < tick_at) continue;
+    followers_.Tick();
+    pool_.Adjust();
+    tick_at = SystemClock().Now() + Followers::kTickEvery;
+  }
+}
+
+}  // namespace carillon

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <memory>
+
+#include "base/mailbox_thread.h"
+#include "feed/worker_pool.h"
+#include "server/feed/followers.h"
+#include "server/query/query_service.h"
+
+namespace carillon {
+
+// The threads of a node's Followers: one that reads the feed, and a pool for the turns of all.
+// Threads: any, at once; Start and Stop one caller.
+class FollowerService {
+ public:
+  // All of `parts` outlives it.
+  explicit FollowerService(const NodeContext& parts);
+  ~FollowerService() { Stop(); }
+
+  // Until then calls wait. Requires: the node has started.
+  void Start();
+  // Waits for the requests to hooks that are under way, 30 s at most. Answers the calls that wait,
+  // and those that come later, with UNAVAILABLE.
+  void Stop();
+
+  // Of a group that this node runs; else UNAVAILABLE.
+  void Take(GroupCall call);
+
+ private:
+  void Loop();
+
+  const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);
+  const std::unique_ptr<ViewComputer> computer_;
+  WorkerPool pool_;
+  Followers followers_;
+  MailboxThread<GroupCall> thread_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "feed/follower_set.h"
+#include "server/feed/group_sink.h"
+#include "server/feed/hook_sink.h"
+#include "server/feed/record_janitor.h"
+#include "server/feed/view_sink.h"
+
+namespace carillon {
+
+// Runs the views, hooks, and consumer groups that the catalog defines, as far as this node owns
+// them. It has no thread: FollowerService drives it in a node, and the simulator in its worlds.
+//
+// Threads: one caller at a time. Tick and Take wait for the cluster.
+class Followers {
+ public:
+  static constexpr Duration kTickEvery = std::chrono::milliseconds(250);
+
+  struct Parts {  // all outlive it
+    BucketStore* store = nullptr;
+    SharedFeed* feed = nullptr;
+    ViewComputer* computer = nullptr;
+    HookSink::Post post;
+    FollowerSet::Executor executor;
+    FeedMutations mutations = {};
+  };
+  explicit Followers(Parts parts);
+  ~Followers();  // Requires: Close was called, and the executor's tasks have ended.
+  Followers(const Followers&) = delete;
+  Followers& operator=(const Followers&) = delete;
+
+  // Reads the feed and the definitions that have changed, and begins the turns that are due. Call
+  // it every kTickEvery. It asks nobody while the cluster has no system bucket.
+  void Tick();
+  // Hands calls to their groups, as they are defined now. NOT_FOUND: no such group.
+  void Take(std::vector<GroupCall> calls);
+  // Has all followers store their progress, and fail their calls.
+  void Close() { set_.Close(); }
+
+ private:
+  // A definition that this version can run.
+  struct Definition {
+    FollowerSpec spec;
+    std::string identity;  // another one is another follower
+    std::uint64_t generation = 0;
+    std::function<std::shared_ptr<Sink>()> make;
+  };
+  using Definitions = std::map<ChunkKey, Definition>;
+  struct Running {
+    std::string name;  // of its spec
+    std::string identity;
+    std::shared_ptr<Sink> sink;
+  };
+  struct Shelf {  // one system bucket
+    Shelf(BucketStore* store, RecordJanitor::Kind of)
+        : kind(std::move(of)), lines(store, kind.bucket) {}
+    const RecordJanitor::Kind kind;
+    DefinitionCache lines;
+    std::atomic<bool> is_stale = true;
+    DefinitionCache::Lines applied;
+    bool has_janitor = false;
+    std::map<std::string, Running> running;  // by the names of their definitions
+  };
+
+  Status Refresh();
+  Definitions Parse(const std::vector<StoredLine>& lines, const std::string& type) const;
+  std::optional<Definition> ParseOne(const StoredLine& line) const;
+  void Apply(Shelf* shelf);
+  void AddJanitor(Shelf* shelf);
+  void PassRequests(const Shelf& shelf);
+
+  const Parts parts_;
+  FollowerSet set_;
+  Shelf views_;
+  Shelf hooks_;
+  Shelf groups_;
+};
+
+}  // namespace carillon

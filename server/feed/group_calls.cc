@@ -1,0 +1,199 @@
+// How a GroupSink answers its members.
+#include <algorithm>
+#include <utility>
+
+#include "server/feed/group_sink.h"
+
+namespace carillon {
+namespace {
+
+constexpr auto kLongestWait = std::chrono::seconds(10);
+constexpr std::size_t kMaxBatchesAtOnce = 100;  // of one answer
+constexpr std::size_t kMaxTrouble = 300;        // bytes of what a member says is wrong
+
+}  // namespace
+
+void GroupSink::Take(GroupCall call) {
+  const std::lock_guard lock(mutex_);
+  calls_.push_back(std::move(call));
+}
+
+void GroupSink::Unload(const Status& why) {
+  windows_.clear();
+  knows_open_windows_ = false;
+  ranges_done_.clear();
+  // After a failed write this node is likely to go on, and its members with it.
+  const bool may_go_on = why.code() == StatusCode::kAborted;
+  if (!may_go_on) leases_ = {};
+  const Status answer = may_go_on ? Unavailable("group {}: {}", group_.name, Message(why)) : why;
+  std::unique_lock lock(mutex_);
+  const std::vector<GroupCall> calls = std::exchange(calls_, {});
+  lock.unlock();
+  for (const Waiting& one : std::exchange(waiting_, {})) one.call.done(answer);
+  for (const GroupCall& call : calls) call.done(answer);
+}
+
+// Returns when the next call that waits is over.
+StatusOr<Duration> GroupSink::Serve() {
+  std::unique_lock lock(mutex_);
+  std::vector<GroupCall> calls = std::exchange(calls_, {});
+  lock.unlock();
+  for (GroupCall& call : calls) {
+    const auto wait =
+        std::min<Duration>(std::chrono::milliseconds(call.request.wait_ms()), kLongestWait);
+    waiting_.push_back(
+        {.call = std::move(call), .lost = {}, .until = store_->clock().Now() + wait});
+  }
+  for (std::size_t i = waiting_.size() - calls.size(); i < waiting_.size(); ++i) {
+    const Status status = ApplyRequest(&waiting_[i]);
+    if (!status.ok()) return Aborted("{}", Message(status));
+  }
+  RETURN_IF_ERROR(Save());
+  const Instant now = store_->clock().Now();
+  std::erase_if(waiting_, [&](const Waiting& one) { return Answer(one, now >= one.until); });
+  // Leases end meanwhile.
+  constexpr Duration kLookEvery = std::chrono::seconds(1);
+  Duration next = waiting_.empty() || OpenBatches() == 0 ? kNoTurn : kLookEvery;
+  for (const Waiting& one : waiting_) next = std::min(next, one.until - now);
+  return next;
+}
+
+// Null: the id is of no batch of this group.
+StatusOr<GroupSink::Held*> GroupSink::WindowOfBatch(const StatusOr<BatchId>& id) {
+  if (!id.ok() || id->generation != group_.generation || id->window > kMaxEpoch) return nullptr;
+  ASSIGN_OR_RETURN(Held* const held, WindowAt(id->window));
+  if (!held->window.batches().empty()) return held;
+  windows_.erase(id->window);
+  return nullptr;
+}
+
+Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBatch& done,
+                         std::vector<std::string>* lost) {
+  const StatusOr<BatchId> id = ParseBatchId(done.id());
+  ASSIGN_OR_RETURN(Held* const held, WindowOfBatch(id));
+  // Whoever has it now does it again: what is done twice is told once.
+  if (held == nullptr || leases_.IsOthers(*id, request.member(), store_->clock().Now())) {
+    lost->push_back(done.id());
+    return OkStatus();
+  }
+  // The member may have skipped chunks that were replaced since it was given them.
+  const bool may_have_skipped = request.reading() == v1::READING_UNSPECIFIED && !group_.files &&
+                                held->window.IsOpen(group_, *id);
+  if (const auto range = may_have_skipped ? held->window.SecondsOf(*id) : std::nullopt) {
+    RETURN_IF_ERROR(feed_->Poll());
+    RETURN_IF_ERROR(Compare(*range).status());
+    held->window.RepeatRemainders(*id);
+  }
+  if (held->window.Finish(*id, done.result())) {
+    held->is_changed = true;
+  } else {
+    lost->push_back(done.id());
+  }
+  leases_.GiveBack(*id, request.member());
+  return OkStatus();
+}
+
+Status GroupSink::ApplyRequest(Waiting* waiting) {
+  const v1::TakeBatchesRequest& request = waiting->call.request;
+  for (const v1::DoneBatch& one : request.done()) {
+    RETURN_IF_ERROR(Finish(request, one, &waiting->lost));
+  }
+  const Instant now = store_->clock().Now();
+  for (const std::string& text : request.held()) {
+    const StatusOr<BatchId> id = ParseBatchId(text);
+    ASSIGN_OR_RETURN(const Held* const held, WindowOfBatch(id));
+    const bool is_held = held != nullptr && held->window.IsOpen(group_, *id) &&
+                         leases_.Renew(*id, request.member(), now);
+    if (!is_held) waiting->lost.push_back(text);
+  }
+  for (const std::string& text : request.returned()) {
+    const StatusOr<BatchId> id = ParseBatchId(text);
+    if (id.ok() && id->generation == group_.generation) leases_.GiveBack(*id, request.member());
+  }
+  if (!request.member().empty()) {
+    leases_.Hear(
+        request.member(), now,
+        {.text = request.trouble().substr(0, kMaxTrouble), .since = request.trouble_since()});
+  }
+  if (request.leaves()) leases_.Leave(request.member());
+  return OkStatus();
+}
+
+// False: it waits on.
+bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
+  const v1::TakeBatchesRequest& request = waiting.call.request;
+  v1::TakeBatchesResponse response;
+  const bool wants = !request.member().empty() && !request.leaves() && request.max_batches() > 0;
+  if (wants) HandOut(request, &response);
+  if (wants && response.batches().empty() && waiting.lost.empty() && !is_over) return false;
+  for (const std::string& id : waiting.lost) response.add_lost(id);
+  response.set_lease_ms(static_cast<std::uint32_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(BatchLeases::kLease).count()));
+  FillStatus(response.mutable_status());
+  waiting.call.done(std::move(response));
+  return true;
+}
+
+void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response) {
+  const Instant now = store_->clock().Now();
+  const std::size_t most = std::min<std::size_t>(request.max_batches(), kMaxBatchesAtOnce);
+  const bool wants_remainders =
+      request.reading() == v1::READING_EVENTS && !mutations_.skips_remainders;
+  const auto is_full = [&] { return static_cast<std::size_t>(response->batches_size()) >= most; };
+  for (const auto& [start, held] : windows_) {
+    const GroupWindow& window = held.window;
+    const auto add = [&, first = start](const BatchId& id) -> v1::Batch* {
+      if (is_full() || !leases_.Take(id, request.member(), now)) return nullptr;
+      v1::Batch* const batch = response->add_batches();
+      batch->set_id(ToString(id));
+      batch->set_first_epoch(first);
+      batch->set_limit_epoch(first + group_.window);
+      return batch;
+    };
+    for (const GroupBatch& one : window.batches()) {
+      if (is_full()) return;
+      v1::Batch* const batch = window.IsReady(one) ? add(window.IdOf(group_, one)) : nullptr;
+      if (batch == nullptr) continue;
+      for (const std::string& key : wants_remainders ? window.RemainingChunks(one) : one.chunks) {
+        batch->add_chunks(key);
+      }
+      for (const std::string& key : one.removed) batch->add_removed(key);
+      batch->set_late(one.late);
+      batch->set_bytes(one.bytes);
+    }
+    if (!window.IsReportDue(group_)) continue;
+    v1::Batch* const report = add({.generation = group_.generation, .window = start});
+    if (report == nullptr) continue;
+    report->set_digest(window.ResultsDigest());
+    for (const GroupBatch& one : window.batches()) {
+      v1::DoneBatch* const result = report->add_results();
+      result->set_id(ToString(window.IdOf(group_, one)));
+      result->set_result(one.result);
+    }
+  }
+}
+
+void GroupSink::FillStatus(v1::GroupStatus* status) const {
+  status->set_bucket(group_.bucket);
+  status->set_position(end_ == Group::kNever ? 0 : end_);
+  status->set_trouble(trouble_);
+  std::uint64_t bytes = 0;
+  for (const auto& [start, held] : windows_) {
+    if (!held.window.HasOpen(group_)) continue;
+    if (status->oldest_open() == 0) status->set_oldest_open(start);
+    for (const GroupBatch& batch : held.window.batches()) {
+      if (!batch.done) bytes += batch.bytes;
+    }
+  }
+  status->set_open(static_cast<std::uint32_t>(OpenBatches()));
+  status->set_open_bytes(bytes);
+  for (const BatchLeases::MemberWork& one : leases_.Members(store_->clock().Now())) {
+    v1::GroupMember* const member = status->add_members();
+    member->set_name(one.member);
+    member->set_batches(static_cast<std::uint32_t>(one.batches));
+    member->set_trouble(one.trouble.text);
+    member->set_trouble_since(one.trouble.since);
+  }
+}
+
+}  // namespace carillon

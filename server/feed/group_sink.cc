@@ -1,0 +1,296 @@
+#include "server/feed/group_sink.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/log.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::uint64_t kSealPatience = 600;  // seconds, for writers that do not seal
+constexpr std::size_t kMaxOpen = 64;          // batches; more are made when these are done
+constexpr auto kLookAtSealsEvery = std::chrono::seconds(1);
+constexpr auto kCompareAgainAfter = std::chrono::seconds(1);  // a failure
+
+}  // namespace
+
+GroupSink::GroupSink(BucketStore* store, SharedFeed* feed, Group group,
+                     const FeedMutations& mutations)
+    : store_(store),
+      feed_(feed),
+      group_(std::move(group)),
+      mutations_(mutations),
+      versions_(store, kGroupsBucket) {}
+
+ChunkKey GroupSink::OwnerKeyOf(const std::string& group) {
+  return {Epoch(0), "1", "group", kGroupWindowType, group, 0};
+}
+
+FollowerSpec GroupSink::SpecOf(const Group& group) {
+  return {.name = "group " + group.name,
+          .bucket = group.since == Group::kNever ? "" : group.bucket,
+          .since = group.since,
+          .system_bucket = kGroupsBucket,
+          .owner_key = OwnerKeyOf(group.name),
+          .checkpoint_key = {Epoch(0), "1", group.RecordCell(), kCheckpointType, group.name, 0}};
+}
+
+ChunkKey GroupSink::RecordKey(std::uint64_t start) const {
+  return {Epoch(start), "1", group_.RecordCell(), kGroupWindowType, group_.name, 0};
+}
+
+void GroupSink::SetRanges(std::map<ChunkKey, EpochRange> ranges) {
+  const std::lock_guard lock(mutex_);
+  ranges_ = std::move(ranges);
+}
+
+StatusOr<std::uint64_t> GroupSink::Load(const Checkpoint& checkpoint) {
+  end_ = std::max(group_.since, checkpoint.end());
+  if (group_.since == Group::kNever) return 0;
+  const std::uint64_t now = store_->NowSeconds();
+  const EpochRange rest = EpochsFrom(group_.WindowOf(end_), now + kHourSeconds);
+  ASSIGN_OR_RETURN(const auto newest, FindNewest(store_, kGroupsBucket, RecordKey(0), rest));
+  if (!newest) return 0;
+  ASSIGN_OR_RETURN(const Held* const held, WindowAt(*newest));
+  end_ = std::max(end_, held->window.end());
+  if (checkpoint.floor || group_.files) return 0;
+  RETURN_IF_ERROR(ReadOpenWindows(rest));
+  const std::uint64_t kept = std::min(*newest, now - std::min(now, kOldLookBack));
+  return std::min(kept - std::min(kept, kHourSeconds), windows_.begin()->first);
+}
+
+StatusOr<GroupSink::Held*> GroupSink::WindowAt(std::uint64_t start) {
+  if (const auto found = windows_.find(start); found != windows_.end()) return &found->second;
+  ASSIGN_OR_RETURN(const VersionsBySecond records,
+                   ListVersions(store_, kGroupsBucket, RecordKey(0), EpochsFrom(start, start + 1)));
+  return ReadWindow(start, records);
+}
+
+// `records`: as listed of the window's second, if the window is not in memory.
+StatusOr<GroupSink::Held*> GroupSink::ReadWindow(std::uint64_t start,
+                                                 const VersionsBySecond& records) {
+  if (const auto found = windows_.find(start); found != windows_.end()) return &found->second;
+  Held held{.window = GroupWindow(start), .stored = {}};
+  if (const auto versions = records.find(start); versions != records.end()) {
+    ASSIGN_OR_RETURN(StoredDocument record, ReadDocument(store_, kGroupsBucket, versions->second));
+    ASSIGN_OR_RETURN(held.window, GroupWindow::Decode(record.lines));
+    held.stored = std::move(record.versions);
+  }
+  return &windows_.emplace(start, std::move(held)).first->second;
+}
+
+// A record has a line for each open batch.
+Status GroupSink::ReadOpenWindows(const EpochRange& range) {
+  ASSIGN_OR_RETURN(
+      const VersionsBySecond records,
+      ListVersions(store_, kGroupsBucket, RecordKey(0),
+                   {.first = Epoch(group_.WindowOf(range.first.value())), .limit = range.limit}));
+  for (const auto& [start, versions] : records) {
+    if (versions.back().events > 1) RETURN_IF_ERROR(ReadWindow(start, records).status());
+  }
+  return OkStatus();
+}
+
+// ABORTED: it is not known what is stored.
+Status GroupSink::Save() {
+  for (auto& [start, held] : windows_) {
+    if (!held.is_changed) continue;
+    const StatusOr<ChunkKey> stored =
+        versions_.Store(RecordKey(start), held.window.Encode(), held.stored);
+    if (!stored.ok()) return Aborted("cannot store its progress: {}", Message(stored.status()));
+    held.stored = {*stored};
+    held.is_changed = false;
+  }
+  return OkStatus();
+}
+
+// What is done and old is read again when it is needed.
+void GroupSink::Evict() {
+  std::erase_if(windows_, [this](const auto& one) {
+    const bool is_old = one.first + 2 * group_.window < end_;
+    return is_old && !one.second.is_changed && !one.second.window.HasOpen(group_);
+  });
+}
+
+std::size_t GroupSink::OpenBatches() const {
+  std::size_t open = 0;
+  for (const auto& [start, held] : windows_) {
+    open += static_cast<std::size_t>(std::ranges::count_if(
+        held.window.batches(), [](const GroupBatch& batch) { return !batch.done; }));
+    open += held.window.IsReportDue(group_) ? 1 : 0;
+  }
+  return open;
+}
+
+bool GroupSink::HasOpenIn(const EpochRange& range) const {
+  return std::any_of(windows_.lower_bound(group_.WindowOf(range.first.value())),
+                     windows_.lower_bound(std::max(range.first, range.limit).value()),
+                     [this](const auto& one) { return one.second.window.HasOpen(group_); });
+}
+
+std::optional<std::uint64_t> GroupSink::NoteIfDone(std::uint64_t hour) const {
+  if (!knows_open_windows_ || HasOpenIn(EpochsOfHour(hour))) return std::nullopt;
+  return 0;
+}
+
+// Members are served also while no batches can be made.
+StatusOr<Duration> GroupSink::Follow(const Turn& turn) {
+  const StatusOr<Duration> more = turn.trouble.ok() ? MakeBatches(turn) : turn.trouble;
+  if (more.status().code() == StatusCode::kAborted) return more;
+  if (!more.ok() && turn.trouble.ok() && trouble_.empty()) {
+    LogWarning("group {}: {}", group_.name, ToString(more.status()));
+  }
+  trouble_ = more.ok() ? "" : Message(more.status());
+  const std::size_t open = OpenBatches();
+  ASSIGN_OR_RETURN(const Duration answer_after, Serve());
+  Evict();
+  if (more.ok() && OpenBatches() < open) return Duration(0);  // there is room, or a range is done
+  return std::min(more.value_or(kCompareAgainAfter), answer_after);
+}
+
+StatusOr<Duration> GroupSink::MakeBatches(const Turn& turn) {
+  if (!knows_open_windows_) {
+    for (const EpochRange& range : turn.pending->ranges()) RETURN_IF_ERROR(ReadOpenWindows(range));
+    knows_open_windows_ = true;
+  }
+  const std::uint64_t limit = turn.known_until - std::min(turn.known_until, kDeliveryDelay);
+  const Instant until = store_->clock().Now() + kTimeSlice;
+  while (true) {
+    ASSIGN_OR_RETURN(const Duration of_changes, group_.files
+                                                    ? CompareNextWindows(turn.pending, limit)
+                                                    : CompareNextSeconds(turn.pending, limit));
+    ASSIGN_OR_RETURN(const Duration of_ranges, CompareNextRange());
+    Evict();
+    const Duration next = std::min(of_changes, of_ranges);
+    if (next > Duration(0) || store_->clock().Now() >= until) return next;
+  }
+}
+
+// New seconds first, in their order.
+StatusOr<Duration> GroupSink::CompareNextSeconds(EpochSet* pending, std::uint64_t limit) {
+  std::optional<EpochRange> next = pending->FirstIn(EpochsFrom(end_, limit));
+  end_ = std::max(end_, next ? next->first.value() : limit);
+  if (!next) next = pending->FirstIn(EpochsFrom(0, std::min(end_, limit)));
+  if (OpenBatches() >= kMaxOpen) return kNoTurn;
+  if (!next) return UntilDue(*pending, store_->clock());
+  ASSIGN_OR_RETURN(const Epoch reached, Compare(*next));
+  pending->Erase({.first = next->first, .limit = reached});
+  end_ = std::max(end_, reached.value());
+  return Duration(0);
+}
+
+// Of files: whole windows, when their writers are done with them.
+StatusOr<Duration> GroupSink::CompareNextWindows(EpochSet* pending, std::uint64_t limit) {
+  const std::uint64_t over = group_.WindowOf(limit);
+  const std::optional<EpochRange> ahead = pending->FirstIn(EpochsFrom(end_, over));
+  end_ = std::max(end_, ahead ? group_.WindowOf(ahead->first.value()) : over);
+  const std::optional<EpochRange> next = pending->FirstIn(kEveryEpoch);
+  if (!next || OpenBatches() >= kMaxOpen) return kNoTurn;
+  const std::uint64_t start = group_.WindowOf(next->first.value());
+  if (start >= over) return UntilSecond(start + group_.window + kDeliveryDelay, store_->clock());
+  const std::uint64_t ttl =
+      store_->FindBucket(group_.bucket).value_or(BucketProperties()).ttl_seconds;
+  const std::uint64_t patience = ttl == 0 ? kSealPatience : std::min(kSealPatience, ttl / 2);
+  const std::uint64_t old = group_.WindowOf(limit - std::min(limit, patience));
+  EpochRange range = EpochsFrom(std::max(start, group_.since), start + group_.window);
+  if (start < old) {
+    range.limit = Epoch(std::min(old, group_.WindowOf(next->limit.value() + group_.window - 1)));
+  } else {
+    ASSIGN_OR_RETURN(const Held* const held, WindowAt(start));
+    if (held->window.batches().empty()) {
+      ASSIGN_OR_RETURN(const bool is_complete, IsComplete(range));
+      if (!is_complete) return kLookAtSealsEvery;
+    }
+  }
+  ASSIGN_OR_RETURN(const Epoch reached, Compare(range));
+  pending->Erase({.first = Epoch(start), .limit = reached});
+  return Duration(0);
+}
+
+// Every live writer has said that it is done with `range`.
+StatusOr<bool> GroupSink::IsComplete(const EpochRange& range) {
+  bool is_complete = true;
+  RETURN_IF_ERROR(ForEachPage(store_, group_.bucket, range, {}, [&](const SecondsAnswer& page) {
+    const auto is_idle = [&](const std::string& dc) {
+      return !page.partial && std::ranges::find(page.idle_dcs, dc) != page.idle_dcs.end();
+    };
+    for (const auto& [dc, sealed] : page.watermarks) {
+      if (sealed.value() + 1 < range.limit.value() && !is_idle(dc)) is_complete = false;
+    }
+    for (const Second& second : page.seconds) {
+      if (!second.complete && !is_idle(second.dc)) is_complete = false;
+    }
+    return OkStatus();
+  }));
+  return is_complete;
+}
+
+// A range's definition is removed when all its batches are done.
+StatusOr<Duration> GroupSink::CompareNextRange() {
+  std::unique_lock lock(mutex_);
+  const std::map<ChunkKey, EpochRange> ranges = ranges_;
+  lock.unlock();
+  std::erase_if(ranges_done_, [&](const auto& one) { return !ranges.contains(one.first); });
+  for (const auto& [key, range] : ranges) {
+    Epoch& done = ranges_done_.try_emplace(key, range.first).first->second;
+    if (done < range.limit && OpenBatches() < kMaxOpen) {
+      if (done == range.first) RETURN_IF_ERROR(feed_->Poll());  // no list from before the request
+      ASSIGN_OR_RETURN(done, Compare({.first = done, .limit = range.limit}));
+      return Duration(0);
+    }
+    if (done < range.limit || HasOpenIn(range)) continue;
+    RETURN_IF_ERROR(RemoveChunks(store_, kGroupsBucket, {key}));
+    lock.lock();
+    ranges_.erase(key);
+    lock.unlock();
+  }
+  return kNoTurn;
+}
+
+StatusOr<Epoch> GroupSink::Compare(const EpochRange& range) {
+  std::map<std::uint64_t, Listed> windows;
+  Epoch end = range.first;  // whole windows are listed up to here
+  for (Epoch from = range.first; end == range.first;) {
+    ASSIGN_OR_RETURN(const Feed::Page page,
+                     feed_->List(group_.bucket, {.first = from, .limit = range.limit}));
+    for (const Second& second : page->seconds) {
+      for (const ChunkInfo& chunk : second.chunks) {
+        if (!group_.types.empty() && !IsInNameList(chunk.key.type, group_.types)) continue;
+        windows[group_.WindowOf(second.epoch.value())].chunks.push_back(chunk);
+      }
+    }
+    for (const ChunkKey& key : page->removed) {
+      windows[group_.WindowOf(key.epoch.value())].removed.push_back(key);
+    }
+    from = std::min(page->next_from.value_or(range.limit), range.limit);
+    end = from == range.limit ? from : std::max(range.first, Epoch(group_.WindowOf(from.value())));
+  }
+  windows.erase(windows.lower_bound(end.value()), windows.end());
+  VersionsBySecond records;
+  if (std::ranges::any_of(windows,
+                          [this](const auto& one) { return !windows_.contains(one.first); })) {
+    const EpochRange starts = EpochsFrom(windows.begin()->first, windows.rbegin()->first + 1);
+    ASSIGN_OR_RETURN(records, ListVersions(store_, kGroupsBucket, RecordKey(0), starts));
+  }
+  for (const auto& [start, listed] : windows) {
+    const Epoch limit = std::min(range.limit, Epoch(start + group_.window));
+    ASSIGN_OR_RETURN(Held* const held, ReadWindow(start, records));
+    RETURN_IF_ERROR(CompareWindow(held, limit, listed));
+    if (OpenBatches() >= kMaxOpen) return limit;
+  }
+  return end;
+}
+
+Status GroupSink::CompareWindow(Held* held, Epoch limit, const Listed& listed) {
+  // What comes to a window of files later is late, whoever asks for it.
+  const std::uint64_t of_files = held->window.batches().empty() ? 0 : Group::kNever;
+  const Epoch on_time(group_.files ? of_files : std::max(end_, held->window.end()));
+  if (held->window.Compare(group_, limit, listed.chunks, listed.removed, on_time)) {
+    held->is_changed = true;
+  }
+  return Save();
+}
+
+}  // namespace carillon

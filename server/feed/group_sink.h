@@ -1,0 +1,111 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "carillon/v1/groups.pb.h"
+#include "feed/follower.h"
+#include "feed/groups/group.h"
+#include "feed/groups/leases.h"
+#include "feed/groups/window.h"
+
+namespace carillon {
+
+// A member's call, and whom to tell its answer.
+struct GroupCall {
+  v1::TakeBatchesRequest request;
+  std::function<void(StatusOr<v1::TakeBatchesResponse>)> done;  // once, from any thread
+};
+
+// Makes batches of one group's chunks, and shares them among its members. A batch is stored in
+// kGroupsBucket before a member has it, and that it is done before the member is told so.
+//
+// Memory: the windows with open batches, and the newest ones. Design: docs/design/0019.
+class GroupSink final : public Sink {
+ public:
+  // `store` and `feed` outlive it.
+  GroupSink(BucketStore* store, SharedFeed* feed, Group group, const FeedMutations& mutations);
+
+  static FollowerSpec SpecOf(const Group& group);
+  // Names the node that runs a group.
+  static ChunkKey OwnerKeyOf(const std::string& group);
+
+  // These two may be called from any thread. They take effect in the next turn.
+  void Take(GroupCall call);
+  // Ranges that the group is to have, by the keys of their definitions.
+  void SetRanges(std::map<ChunkKey, EpochRange> ranges);
+
+  StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
+  StatusOr<Duration> Follow(const Turn& turn) override;
+  std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  void Unload(const Status& why) override;
+
+ private:
+  struct Held {
+    GroupWindow window;
+    std::vector<ChunkKey> stored;  // its record; usually one
+    bool is_changed = false;
+  };
+  struct Listed {  // of a window
+    std::vector<ChunkInfo> chunks;
+    std::vector<ChunkKey> removed;
+  };
+  struct Waiting {
+    GroupCall call;
+    std::vector<std::string> lost;
+    Instant until;
+  };
+
+  // group_sink.cc: from changes to batches.
+  ChunkKey RecordKey(std::uint64_t start) const;
+  StatusOr<Held*> WindowAt(std::uint64_t start);
+  StatusOr<Held*> ReadWindow(std::uint64_t start, const VersionsBySecond& records);
+  Status ReadOpenWindows(const EpochRange& range);
+  Status Save();
+  void Evict();
+  std::size_t OpenBatches() const;
+  bool HasOpenIn(const EpochRange& range) const;
+  // These return when they have more to do.
+  StatusOr<Duration> MakeBatches(const Turn& turn);
+  StatusOr<Duration> CompareNextSeconds(EpochSet* pending, std::uint64_t limit);
+  StatusOr<Duration> CompareNextWindows(EpochSet* pending, std::uint64_t limit);
+  StatusOr<Duration> CompareNextRange();
+  StatusOr<bool> IsComplete(const EpochRange& range);
+  // Makes batches of what is new in the first windows of `range`. Returns how far it came.
+  StatusOr<Epoch> Compare(const EpochRange& range);
+  Status CompareWindow(Held* held, Epoch limit, const Listed& listed);
+
+  // group_calls.cc: from batches to members.
+  StatusOr<Duration> Serve();
+  StatusOr<Held*> WindowOfBatch(const StatusOr<BatchId>& id);
+  Status Finish(const v1::TakeBatchesRequest& request, const v1::DoneBatch& done,
+                std::vector<std::string>* lost);
+  Status ApplyRequest(Waiting* waiting);
+  bool Answer(const Waiting& waiting, bool is_over);
+  void HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response);
+  void FillStatus(v1::GroupStatus* status) const;
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  const Group group_;
+  const FeedMutations mutations_;
+  VersionedDocument versions_;
+
+  std::map<std::uint64_t, Held> windows_;  // by their first second
+  bool knows_open_windows_ = false;
+  std::map<ChunkKey, Epoch> ranges_done_;  // how far they were compared
+  std::uint64_t end_ = 0;                  // what is added before it is late
+  BatchLeases leases_;
+  std::vector<Waiting> waiting_;
+  std::string trouble_;
+
+  std::mutex mutex_;  // guards what follows
+  std::vector<GroupCall> calls_;
+  std::map<ChunkKey, EpochRange> ranges_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <cstdint>
+
+#include "feed/bucket_store.h"
+#include "feed/hooks/hook.h"
+
+// What a hook's program has answered for a second, as a chunk of the bucket that the hook names.
+namespace carillon {
+
+// Stores the answer to one revision of a second in the place of earlier ones. A repeat stores
+// nothing twice, and does not bring back an answer that somebody has deleted.
+Status StoreHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,
+                       std::uint64_t revision, ByteSpan lines);
+// OK also if the hook stores nothing, or the second is too old for the bucket.
+Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch);
+
+// Of a write: it is too large, too old for its bucket, or the bucket is gone.
+bool IsPermanentRefusal(const Status& status);
+
+}  // namespace carillon

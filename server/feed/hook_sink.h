@@ -1,0 +1,102 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/follower.h"
+#include "feed/hooks/backoff.h"
+#include "feed/hooks/delivered.h"
+#include "feed/hooks/hook.h"
+#include "server/feed/hook_post.h"
+
+namespace carillon {
+
+// Delivers one hook's seconds: the new ones in their order, and others again when they change. What
+// was delivered is written to kHooksBucket every few seconds, so that another node goes on from
+// there: each second is delivered at least once. Design: docs/design/0018-hooks.md.
+class HookSink final : public Sink {
+ public:
+  // As PostToHook.
+  using Post = std::function<HookAnswer(const Hook&, std::string_view query, ByteSpan body)>;
+
+  // `store` and `feed` outlive it.
+  HookSink(BucketStore* store, SharedFeed* feed, Hook hook, Post post);
+
+  static FollowerSpec SpecOf(const Hook& hook);
+
+  // By the keys of their definitions. From any thread; it takes effect in the next turn.
+  void SetReplays(std::map<ChunkKey, EpochRange> replays);
+
+  StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
+  StatusOr<Duration> Follow(const Turn& turn) override;
+  Status Flush() override;
+  std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  void Unload(const Status& why) override;
+
+ private:
+  struct Hour {
+    Delivered delivered;
+    std::vector<ChunkKey> stored;  // usually one
+    bool is_changed = false;
+    std::uint64_t retry_at = 0;                      // of its postponed seconds
+    std::map<std::uint64_t, std::uint64_t> refused;  // the revisions in which they were postponed
+  };
+  enum class Reason : std::uint8_t { kChange, kPostponed, kReplay };
+  struct Work {
+    EpochRange range;
+    Reason reason = Reason::kChange;
+  };
+  struct Listed {  // what the hook wants of one second, of all dcs
+    std::vector<ChunkInfo> chunks;
+    std::vector<ChunkInfo> removals;
+  };
+  // Everything that a node forgets when it is not the owner.
+  struct State {
+    std::map<std::uint64_t, Hour> hours;  // by their first second
+    std::uint64_t end = 0;                // all before it is delivered or postponed
+    std::uint64_t noted_end = 0;          // as the records have it, or will
+    std::uint64_t saved_at = 0;
+    bool is_first_owner = false;  // else the program may have had more than the records say
+    HookBackoff backoff;
+    Instant paused_until{};
+    std::optional<Work> failed;  // the second that comes next, whatever else there is
+    EpochSet retries;            // postponed seconds that are due
+    std::optional<ChunkKey> replay;
+    EpochSet replay_left;
+    std::set<ChunkKey> replayed;  // definitions that are removed, and still among replays_
+  };
+
+  ChunkKey RecordKey(std::uint64_t hour) const;
+  StatusOr<Hour*> HourOf(std::uint64_t epoch);
+  Status NoteEnd(const std::optional<std::string>& trouble);
+  StatusOr<Duration> SaveIfDue();
+  std::uint64_t QueueRetries();
+  Status ChangeReplay();
+  StatusOr<std::optional<Work>> NextWork(const EpochSet& pending, std::uint64_t limit);
+  StatusOr<Duration> DeliverSome(const Turn& turn);
+  // Delivers the first seconds of `work`. Returns how far it came.
+  StatusOr<Epoch> Deliver(const Work& work, Instant until);
+  // False: it is to be tried again.
+  StatusOr<bool> DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason);
+  StatusOr<HookAnswer> PostSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
+                                  Reason reason);
+  StatusOr<Bytes> BodyOf(const std::vector<ChunkInfo>& chunks);
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  const Hook hook_;
+  const Post post_;
+  ChunkOpener opener_;
+  VersionedDocument versions_;
+  State state_;
+
+  std::mutex mutex_;  // guards what follows
+  std::map<ChunkKey, EpochRange> replays_;
+};
+
+}  // namespace carillon

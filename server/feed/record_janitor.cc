@@ -1,0 +1,98 @@
+#include "server/feed/record_janitor.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace carillon {
+namespace {
+
+// A follower may write once more after it was removed.
+constexpr auto kFirstSweepAfter = std::chrono::seconds(5);
+constexpr auto kSweepEvery = std::chrono::hours(24);
+
+// A record is needed as long as there can be events of it, or it would be delivered again. And for
+// some days more: the ttl may be raised, and an export would then write a late event over the file
+// of those that have expired.
+std::uint64_t OldestNeeded(const std::optional<BucketProperties>& bucket, std::uint64_t now) {
+  if (!bucket || bucket->ttl_seconds == 0) return 0;
+  return now - std::min(now, std::max(bucket->ttl_seconds, kOldLookBack) + 2 * kHourSeconds);
+}
+
+}  // namespace
+
+RecordJanitor::RecordJanitor(BucketStore* store, Kind kind, Specs specs)
+    : store_(store), kind_(std::move(kind)), specs_(std::move(specs)) {}
+
+FollowerSpec RecordJanitor::SpecOf(const Kind& kind) {
+  return {.name = "cleanup of bucket " + kind.bucket,
+          .bucket = {},
+          .since = 0,
+          .system_bucket = kind.bucket,
+          .owner_key = {Epoch(0), "1", "janitor", kCheckpointType, "", 0},
+          .checkpoint_key = {}};
+}
+
+StatusOr<std::uint64_t> RecordJanitor::Load(const Checkpoint& /*checkpoint*/) {
+  due_at_ = store_->clock().Now() + kFirstSweepAfter;
+  from_ = Epoch(0);
+  return 0;
+}
+
+StatusOr<Duration> RecordJanitor::Follow(const Turn& /*turn*/) {
+  const Instant now = store_->clock().Now();
+  if (now < due_at_) return due_at_ - now;
+  std::string types = kCheckpointType;
+  for (const std::string& type : {kind_.record_type, kind_.request_type}) {
+    if (!type.empty()) types += "," + type;
+  }
+  ASSIGN_OR_RETURN(const SecondsAnswer page,
+                   store_->ListSeconds(kind_.bucket, {.first = from_, .limit = kEveryEpoch.limit},
+                                       {.dc = "1", .type = types}));
+  RETURN_IF_ERROR(Sweep(page));
+  from_ = page.next_from.value_or(Epoch(0));
+  if (!page.next_from) due_at_ = now + kSweepEvery;
+  return page.next_from ? Duration(0) : kSweepEvery;
+}
+
+// The definitions are read after the list, so they have the follower of each record that is new.
+Status RecordJanitor::Sweep(const SecondsAnswer& page) {
+  if (std::ranges::all_of(page.seconds, [](const Second& one) { return one.chunks.empty(); })) {
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const SecondsAnswer defined,
+                   store_->ListSeconds(kind_.bucket, kDefinitionsSecond,
+                                       {.dc = "1", .type = kind_.definition_type}));
+  if (defined.partial) return Unavailable("too few nodes answer to list all definitions");
+  if (defined.seconds.empty()) return OkStatus();  // a user's own bucket of this name
+  ASSIGN_OR_RETURN(const auto specs, specs_());
+  std::set<std::string> names;
+  std::set<std::string> unknown;  // of a later version, or replaced since the list
+  for (const ChunkInfo& chunk : defined.seconds.front().chunks) {
+    names.insert(chunk.key.subtype);
+    if (!specs.contains(chunk.key)) unknown.insert(chunk.key.subtype);
+  }
+  std::map<std::pair<std::string, std::string>, std::uint64_t> oldest;  // by name and cell
+  for (const auto& [key, spec] : specs) {
+    oldest[{spec.checkpoint_key.subtype, spec.checkpoint_key.cell}] =
+        OldestNeeded(store_->FindBucket(spec.bucket), store_->NowSeconds());
+  }
+  const auto is_needed = [&](const ChunkKey& key) {
+    if (key.type == kind_.request_type) return names.contains(key.subtype);
+    const auto found = oldest.find({key.subtype, key.cell});
+    if (found == oldest.end()) return unknown.contains(key.subtype);
+    if (key.type != kCheckpointType) return key.epoch.value() >= found->second;
+    const std::uint64_t day = Checkpoint::DayOf(key);
+    return day == 0 || (day + 1) * kDaySeconds > found->second;
+  };
+  std::vector<ChunkKey> left_over;
+  for (const Second& second : page.seconds) {
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (!is_needed(chunk.key)) left_over.push_back(chunk.key);
+    }
+  }
+  return RemoveChunks(store_, kind_.bucket, left_over);
+}
+
+}  // namespace carillon

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "feed/follower.h"
+
+namespace carillon {
+
+// Removes from a system bucket the records and checkpoints that nobody needs: those of followers
+// that were removed or replaced, and those of seconds whose events have expired. It works a few
+// seconds after it is loaded, and then daily. Cost: one list of the system bucket.
+class RecordJanitor final : public Sink {
+ public:
+  // The follower of each definition that this version can read, by the definition's key.
+  using Specs = std::function<StatusOr<std::map<ChunkKey, FollowerSpec>>()>;
+  struct Kind {
+    std::string bucket;
+    std::string definition_type;
+    std::string record_type;   // empty: there are only checkpoints
+    std::string request_type;  // of ranges and replays in second 0; empty: none
+  };
+
+  // `store` outlives it.
+  RecordJanitor(BucketStore* store, Kind kind, Specs specs);
+
+  static FollowerSpec SpecOf(const Kind& kind);
+
+  StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
+  StatusOr<Duration> Follow(const Turn& turn) override;
+  std::optional<std::uint64_t> NoteIfDone(std::uint64_t /*hour*/) const override { return {}; }
+  void Unload(const Status& /*why*/) override {}
+
+ private:
+  Status Sweep(const SecondsAnswer& page);
+
+  BucketStore* const store_;
+  const Kind kind_;
+  const Specs specs_;
+  Instant due_at_{};
+  Epoch from_;  // where the sweep under way goes on
+};
+
+}  // namespace carillon

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/follower.h"
+#include "server/query/view_pieces.h"
+
+namespace carillon {
+
+// Computes the groups of a view's SELECT. Both return a sql::Partial's encoding, and may take long.
+// Threads: any, at once.
+class ViewComputer {
+ public:
+  struct Part {
+    Bytes partial;
+    ListedSeconds listed;  // what it was made from
+  };
+  virtual ~ViewComputer() = default;
+  // Of the events of a range.
+  virtual StatusOr<Part> Make(const MaintainedView& view, const EpochRange& range) = 0;
+  // Of stored pieces together.
+  virtual StatusOr<Bytes> Merge(const MaintainedView& view,
+                                const std::vector<ChunkInfo>& pieces) = 0;
+};
+
+// Stores the groups of one view: each hour that is over and has events, the newest first, and each
+// day of such hours. What is stored is a function of the lists, so a node may stop anywhere.
+//
+// A piece that is outdated and cannot be replaced is removed. An hour of which events have expired
+// stays as it is. The note of an hour in the checkpoint is the digest in its piece's key.
+// Design: docs/design/0017-views.md.
+class ViewSink final : public Sink {
+ public:
+  // `store` and `computer` outlive it.
+  ViewSink(BucketStore* store, ViewComputer* computer, MaintainedView view);
+
+  // `cell`: differs from that of every earlier view of this name.
+  static FollowerSpec SpecOf(const MaintainedView& view, const std::string& cell);
+
+  StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
+  StatusOr<Duration> Follow(const Turn& turn) override;
+  std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  void Unload(const Status& why) override;
+
+ private:
+  struct State {
+    std::map<std::uint64_t, std::uint64_t> notes;  // of the hours whose pieces are right
+    // Pieces that are to be looked at whether anything changes or not, and from which second on.
+    std::map<ViewPiece, std::uint64_t> due;
+    std::map<ViewPiece, std::uint64_t> rests_until;  // those that took long
+    std::uint64_t audit_at = 0;
+    std::uint64_t warmed = 0;  // WarmUp has asked for the seconds before it
+    bool last_was_empty = false;
+    bool has_warned = false;
+  };
+
+  // The first second of the first hour that can be made, and of the first piece that can be stored.
+  std::uint64_t FirstHour() const;
+  std::uint64_t FirstStored() const;
+  Status Audit();
+  void WarmUp(const EpochSet& pending, std::uint64_t now);
+  StatusOr<std::optional<ViewPiece>> NextPiece(EpochSet* pending, std::uint64_t now);
+  void Refresh(const ViewPiece& piece);
+  Status RefreshHour(const ViewPiece& hour);
+  Status RefreshDay(const ViewPiece& day);
+  Status Replace(const StoredPieces& stored, const ViewPiece& piece, const std::string& cell,
+                 std::uint64_t digest, const StatusOr<Bytes>& partial);
+
+  BucketStore* const store_;
+  ViewComputer* const computer_;
+  const MaintainedView view_;
+  const std::uint64_t of_sql_;
+  State state_;
+};
+
+}  // namespace carillon

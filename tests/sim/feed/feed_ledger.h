@@ -1,0 +1,83 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/jobs/deletion.h"
+#include "tests/sim/feed/sim_store.h"
+
+namespace carillon {
+
+// The ids of events, as often as they are there.
+using EventIds = std::multiset<std::uint64_t>;
+EventIds IdsOfLines(ByteSpan lines);
+// Empty if they are equal; else the first id that differs.
+std::string DifferenceOf(const EventIds& found, const EventIds& wanted);
+
+// Writers and deleters of the bucket kSimBucketOfFeed, and the ledger of what they were told.
+//
+// Writers send chunks of now and of up to 500 days ago, and repeat some after they were
+// acknowledged, as a collector does after a crash. Two deleters work on the same hours: some
+// visitor's events, or all of a few seconds.
+class FeedLedger {
+ public:
+  FeedLedger(ClusterShared* shared, Fibers* fibers, SimStore* client)
+      : shared_(shared), fibers_(fibers), client_(client) {}
+
+  void Start();
+  // What is under way ends by itself.
+  void Stop() { is_stopped_ = true; }
+  bool is_idle() const { return working_ == 0; }
+
+  // The hours that late events go to.
+  static std::vector<std::uint64_t> OldHours();
+  // Changes with every write or deletion in the hour; odd while one is under way.
+  std::uint64_t StampOf(std::uint64_t hour) const;
+
+  // I25: a deleted event never returns. I26: every other one is there exactly once. Empty if so.
+  std::string Check(const EventIds& stored) const;
+
+  std::uint64_t events() const { return events_.size(); }
+  std::uint64_t deleted() const;
+
+ private:
+  struct Event {
+    Epoch epoch;
+    std::uint64_t visitor = 0;
+    bool is_acknowledged = false;
+    bool may_be_deleted = false;
+    bool is_deleted = false;
+  };
+  struct Activity {
+    std::uint64_t under_way = 0;
+    std::uint64_t ended = 0;
+  };
+  struct Doomed {  // what a deletion under way names
+    EpochRange range;
+    std::optional<std::uint64_t> visitor;
+    bool Names(const Event& event) const;
+  };
+
+  void Run(const std::function<void()>& work);
+  void InHour(Epoch epoch, const std::function<void()>& work);
+  Epoch OldEpoch();
+  void Write();
+  void Deliver(ChunkInfo chunk, const Bytes& value);
+  void Delete(std::uint64_t seed);
+  void SealSeconds();
+
+  ClusterShared* const shared_;
+  Fibers* const fibers_;
+  SimStore* const client_;
+  std::vector<Event> events_;  // by id
+  std::map<std::uint64_t, Activity> hours_;
+  std::map<std::uint64_t, Doomed> deleting_;
+  std::uint64_t last_number_ = 0;
+  std::size_t working_ = 0;
+  bool is_stopped_ = false;
+};
+
+}  // namespace carillon

@@ -1,0 +1,284 @@
+#include "tests/sim/feed/feed_world.h"
+
+#include <charconv>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "base/hash.h"
+#include "query/compute.h"
+#include "query/sql.h"
+#include "server/feed/followers.h"
+#include "server/query/view_checker.h"
+#include "tests/sim/cluster/cluster_history.h"
+#include "tests/sim/cluster/retries.h"
+
+namespace carillon {
+namespace {
+
+MaintainedView SimView() {
+  return {.name = kSimBucketOfView,
+          .sql =
+              "SELECT date_bin('1 h', time) AS t, visitor, count(*) AS n, sum(id) AS ids FROM shop "
+              "GROUP BY t, visitor",
+          .bucket = kSimBucketOfFeed};
+}
+
+StatusOr<std::set<std::string>> RowsOfParts(const std::vector<Bytes>& parts) {
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(SimView().sql, {}));
+  sql::Partial all(query.get());
+  for (const Bytes& part : parts) RETURN_IF_ERROR(all.Merge(ByteSpan(part)));
+  ASSIGN_OR_RETURN(const sql::Result result, sql::Finish(*query, all));
+  std::set<std::string> rows;
+  for (const std::vector<sql::Value>& row : result.rows) {
+    rows.insert(fmt::format("{} {} {} {}", row[0].integer / 1'000'000, row[1].integer,
+                            row[2].integer, row[3].integer));
+  }
+  return rows;
+}
+
+}  // namespace
+
+struct FeedWorld::Life {
+  Life(FeedWorld* world, ClusterNode* of)
+      : node(of),
+        store(world->shared_, &world->fibers_, of),
+        checker(&store, &feed, world->shared_->mutations.feed),
+        followers({.store = &store,
+                   .feed = &feed,
+                   .computer = &computer,
+                   .post = [world, this](const Hook&, std::string_view query,
+                                         ByteSpan body) { return world->Post(*this, query, body); },
+                   .executor = std::bind_front(&Fibers::Spawn, &world->fibers_),
+                   .mutations = world->shared_->mutations.feed}) {}
+
+  ClusterNode* const node;
+  SimStore store;
+  SharedFeed feed{&store};
+  SimViewComputer computer{&store};
+  ViewChecker checker;
+  Followers followers;
+  std::vector<GroupCall> calls;
+  std::function<void(bool)> wake;
+};
+
+FeedWorld::FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes)
+    : shared_(shared),
+      nodes_(nodes),
+      fibers_(&shared->events),
+      client_(shared, &fibers_, nodes),
+      ledger_(shared, &fibers_, &client_) {
+  using Kind = FeedMembers::Kind;
+  for (const Kind kind : {Kind::kEvents, Kind::kChunks, Kind::kSkipping, Kind::kFiles}) {
+    groups_.push_back(std::make_unique<FeedMembers>(
+        shared, &fibers_, &client_, std::bind_front(&FeedWorld::TakeBatches, this), kind));
+  }
+}
+
+FeedWorld::~FeedWorld() {
+  End();
+}
+
+void FeedWorld::AddBuckets(ClusterState* state) {
+  for (const char* name :
+       {kSimBucketOfFeed, kSimBucketOfView, kViewsBucket, kHooksBucket, kGroupsBucket}) {
+    state->buckets[name] = {.ttl_seconds = 0};
+  }
+  state->level = kLevel3;
+}
+
+void FeedWorld::Define(const std::string& bucket, const std::string& type, const std::string& name,
+                       const std::string& line) {
+  fibers_.Spawn([=, this] {
+    const ChunkKey key{Epoch(0), "1", bucket, type, name, std::uint64_t{5} << 32};
+    while (!StoreLine(&client_, bucket, key, line).ok() && fibers_.Sleep(kRetryPause)) {
+    }
+  });
+}
+
+void FeedWorld::Start() {
+  const MaintainedView view = SimView();
+  Define(kViewsBucket, kViewType, view.name, sql::EncodeView(view.name, {.sql = view.sql}));
+  const Hook hook{
+      .name = "alarms", .url = "http://127.0.0.1:1/", .bucket = view.bucket, .events = true};
+  Define(kHooksBucket, kHookType, hook.name, EncodeHook(hook));
+  for (const auto& members : groups_) {
+    Define(kGroupsBucket, kGroupType, members->group().name, EncodeGroup(members->group()));
+    members->Start();
+  }
+  ledger_.Start();
+  fibers_.Spawn([this] { WatchNodes(); });
+  fibers_.Spawn([this] { WatchView(); });
+  fibers_.Spawn([this] { CheckInTheEnd(); });
+}
+
+void FeedWorld::WatchNodes() {
+  do {
+    for (const auto& node : *nodes_) {
+      Life*& life = newest_lives_[node->number()];
+      if (!node->is_serving() || (life != nullptr && life->store.is_alive())) continue;
+      life = lives_.emplace_back(std::make_unique<Life>(this, node.get())).get();
+      fibers_.Spawn([this, its = life] { RunLife(its); });
+    }
+  } while (fibers_.Sleep(100 * kMillisecond));
+}
+
+// As FollowerService::Loop.
+void FeedWorld::RunLife(Life* life) {
+  const auto tick_every = static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::microseconds>(Followers::kTickEvery).count());
+  for (std::uint64_t tick_at = 0; life->store.is_alive();) {
+    if (!life->calls.empty()) life->followers.Take(std::exchange(life->calls, {}));
+    if (shared_->events.now() >= tick_at) {
+      life->followers.Tick();
+      tick_at = shared_->events.now() + tick_every;
+    }
+    if (!life->calls.empty()) continue;
+    fibers_.Await<bool>([&](const auto& wake) {
+      life->wake = wake;
+      shared_->events.After(tick_at - shared_->events.now(), [wake] { wake(true); });
+    });
+  }
+  life->followers.Close();
+}
+
+// Null: the one that was chosen does not run.
+FeedWorld::Life* FeedWorld::AnyLife() {
+  Life* const life = newest_lives_[shared_->random.Below(nodes_->size())];
+  return life != nullptr && life->store.is_alive() && life->node->is_serving() ? life : nullptr;
+}
+
+// At the node that takes itself for the group's owner. Of several, at any.
+StatusOr<v1::TakeBatchesResponse> FeedWorld::TakeBatches(const v1::TakeBatchesRequest& request) {
+  using Response = StatusOr<v1::TakeBatchesResponse>;
+  constexpr std::uint64_t kTimeout = 8 * kSecond;
+  std::vector<Life*> owners;
+  for (const auto& [number, life] : newest_lives_) {
+    if (life == nullptr || !life->store.is_alive() || !life->node->is_serving()) continue;
+    if (life->store.Ownership()(kGroupsBucket, GroupSink::OwnerKeyOf(request.group()))) {
+      owners.push_back(life);
+    }
+  }
+  if (owners.empty()) return Unavailable("nobody owns the group");
+  Life* const life = owners[shared_->random.Below(owners.size())];
+  const auto response = fibers_.Await<Response>([&](const auto& done) {
+    life->calls.push_back({request, [life, done](const Response& answer) {
+                             done(life->store.is_alive() ? answer : Unavailable("it has crashed"));
+                           }});
+    if (life->wake) life->wake(true);
+    shared_->events.After(kTimeout, [done] { done(Unavailable("no answer")); });
+  });
+  return response.value_or(Unavailable("the world ends"));
+}
+
+HookAnswer FeedWorld::Post(const Life& life, std::string_view query, ByteSpan body) {
+  const bool fails = shared_->storm && !shared_->settings.nobody_away && shared_->random.OneIn(10);
+  if (!life.store.is_alive() || fails) {
+    return {.kind = HookAnswer::Kind::kFailed, .trouble = "not now", .body = {}};
+  }
+  std::uint64_t epoch = 0;
+  std::from_chars(query.data() + query.find('=') + 1, query.data() + query.size(), epoch);
+  posted_[epoch].insert(IdsOfLines(body));
+  fibers_.Sleep(shared_->random.Below(20 * kMillisecond));
+  return {};
+}
+
+// As QueryRun::ReadView. UNAVAILABLE also if the answer would be partial.
+StatusOr<FeedWorld::Rows> FeedWorld::AskView(Life* life, const EpochRange& range) {
+  ASSIGN_OR_RETURN(const ViewChecker::Cover cover,
+                   life->checker.CoverOf(SimView(), range, false, false));
+  bool partial = cover.partial;
+  std::vector<Bytes> parts(1);
+  ASSIGN_OR_RETURN(parts[0], life->computer.Merge(SimView(), cover.kept));
+  for (const EpochRange& missing : cover.missing) {
+    ASSIGN_OR_RETURN(ViewComputer::Part part, life->computer.Make(SimView(), missing));
+    partial = partial || part.listed.partial;
+    parts.push_back(std::move(part.partial));
+  }
+  return partial ? Unavailable("partial") : RowsOfParts(parts);
+}
+
+StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const EpochRange& range) {
+  ASSIGN_OR_RETURN(const ViewComputer::Part part, SimViewComputer(&client_).Make(SimView(), range));
+  return part.listed.partial ? Unavailable("partial") : RowsOfParts({part.partial});
+}
+
+// An hour in which nobody writes or deletes while both are asked.
+void FeedWorld::WatchView() {
+  const std::vector<std::uint64_t> hours = FeedLedger::OldHours();
+  while (fibers_.Sleep(300 * kMillisecond) && !ledger_.is_idle()) {
+    const std::uint64_t hour = hours[shared_->random.Below(hours.size())];
+    const std::uint64_t stamp = ledger_.StampOf(hour);
+    Life* const life = AnyLife();
+    if (life == nullptr || stamp % 2 == 1) continue;
+    const StatusOr<Rows> of_view = AskView(life, EpochsOfHour(hour));
+    const StatusOr<Rows> of_events = AskEvents(EpochsOfHour(hour));
+    if (!of_view.ok() || !of_events.ok() || ledger_.StampOf(hour) != stamp) continue;
+    if (*of_view == *of_events) continue;
+    shared_->Complain(fmt::format("I29: the view says {}; the events say {}",
+                                  fmt::join(*of_view, ", "), fmt::join(*of_events, ", ")));
+  }
+}
+
+// Each old hour with events, and each day of them that is over, is stored once, and rightly.
+StatusOr<std::string> FeedWorld::CheckStoredView() {
+  const MaintainedView view = SimView();
+  ASSIGN_OR_RETURN(const StoredPieces stored, ListPieces(&client_, view, kEveryEpoch, false));
+  for (const std::uint64_t hour : FeedLedger::OldHours()) {
+    const ViewPiece piece{.start = hour * kHourSeconds};
+    ASSIGN_OR_RETURN(const ListedSeconds listed, ListEventSeconds(&client_, view, piece, false));
+    if (listed.count == 0) continue;
+    const ViewPiece day{.start = piece.start / kDaySeconds * kDaySeconds, .seconds = kDaySeconds};
+    if (!stored.IsRight(piece, Hash64(view.sql) ^ listed.digest) ||
+        (day.end() < client_.NowSeconds() && !stored.IsRight(day, *stored.DigestOfHours(day)))) {
+      return fmt::format("I27: the view has not stored hour {} or its day as they are", hour);
+    }
+  }
+  const EpochRange all =
+      EpochsFrom(FeedLedger::OldHours().back() / 24 * kDaySeconds, client_.NowSeconds() + 1);
+  Life* life = nullptr;
+  while (life == nullptr && fibers_.Sleep(kMillisecond)) life = AnyLife();
+  if (life == nullptr) return Unavailable("the world ends");
+  ASSIGN_OR_RETURN(const Rows of_view, AskView(life, all));
+  ASSIGN_OR_RETURN(const Rows of_events, AskEvents(all));
+  return std::string(of_view == of_events ? "" : "I29: the view of all days is wrong");
+}
+
+// What is wrong; empty: nothing.
+StatusOr<std::string> FeedWorld::CheckFollowers() {
+  ASSIGN_OR_RETURN(const std::vector<ChunkInfo> chunks,
+                   ListChunks(&client_, kSimBucketOfFeed, kEveryEpoch, {}));
+  EventIds stored;
+  std::map<std::uint64_t, EventIds> seconds;
+  for (const auto& [epoch, bodies] : posted_) seconds[epoch];
+  for (const ChunkInfo& chunk : chunks) {
+    ASSIGN_OR_RETURN(const Bytes lines, ReadSimChunk(&client_, kSimBucketOfFeed, chunk));
+    stored.merge(IdsOfLines(lines));
+    seconds[chunk.key.epoch.value()].merge(IdsOfLines(lines));
+  }
+  if (std::string wrong = ledger_.Check(stored); !wrong.empty()) return wrong;
+  for (const auto& [epoch, events] : seconds) {
+    if (!posted_[epoch].contains(events))
+      return fmt::format("I27: the hook lacks second {}", epoch);
+  }
+  for (const auto& members : groups_) {
+    if (std::string wrong = members->Check(stored); !wrong.empty()) return wrong;
+  }
+  return CheckStoredView();
+}
+
+// With faults, leases must end and nodes must find each other again.
+void FeedWorld::CheckInTheEnd() {
+  while (fibers_.Sleep(100 * kMillisecond) && !ledger_.is_idle()) {
+  }
+  const std::uint64_t until =
+      shared_->events.now() + (shared_->settings.nobody_away ? 10 : 150) * kSecond;
+  StatusOr<std::string> wrong = Unavailable("not checked");
+  while (wrong.value_or("?") != "" && shared_->events.now() < until && fibers_.Sleep(2 * kSecond)) {
+    wrong = CheckFollowers();
+  }
+  if (wrong.value_or("?") != "") shared_->Complain(wrong.ok() ? *wrong : ToString(wrong.status()));
+  is_checked_ = true;
+}
+
+}  // namespace carillon

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/feed/hook_post.h"
+#include "tests/sim/feed/feed_members.h"
+
+namespace carillon {
+
+// Everything above the core at once: the writers and deleters of a FeedLedger, and a view, a hook,
+// three consumer groups, and an export that follow them. Each node runs the Followers that ship.
+//   I25 a deleted event never returns.
+//   I26 every other acknowledged event is stored exactly once.
+//   I27 in the end every follower has what is stored: within 10 s while nobody is away.
+//   I28 no event comes to a consumer in two batches.
+//   I29 at any time a query on the view says what the events say, or is partial.
+class FeedWorld {
+ public:
+  FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes);
+  ~FeedWorld();
+  FeedWorld(const FeedWorld&) = delete;
+  FeedWorld& operator=(const FeedWorld&) = delete;
+
+  static void AddBuckets(ClusterState* state);
+
+  void Start();
+  // Writers and deleters end their work. Then the world waits for the followers, and complains if
+  // they do not get there.
+  void Stop() { ledger_.Stop(); }
+  bool is_checked() const { return is_checked_; }
+  // Followers and members end.
+  void End() { fibers_.End(); }
+
+  const FeedLedger& ledger() const { return ledger_; }
+
+ private:
+  struct Life;  // of a node
+  using Rows = std::set<std::string>;
+
+  void Define(const std::string& bucket, const std::string& type, const std::string& name,
+              const std::string& line);
+  void WatchNodes();
+  void RunLife(Life* life);
+  Life* AnyLife();
+  StatusOr<v1::TakeBatchesResponse> TakeBatches(const v1::TakeBatchesRequest& request);
+  HookAnswer Post(const Life& life, std::string_view query, ByteSpan body);
+
+  StatusOr<Rows> AskView(Life* life, const EpochRange& range);
+  StatusOr<Rows> AskEvents(const EpochRange& range);
+  void WatchView();
+  StatusOr<std::string> CheckStoredView();
+  StatusOr<std::string> CheckFollowers();
+  void CheckInTheEnd();
+
+  ClusterShared* const shared_;
+  const SimStore::Nodes* const nodes_;
+  Fibers fibers_;
+  SimStore client_;
+  FeedLedger ledger_;
+  std::vector<std::unique_ptr<FeedMembers>> groups_;
+  std::vector<std::unique_ptr<Life>> lives_;
+  std::map<std::size_t, Life*> newest_lives_;           // by the node's number
+  std::map<std::uint64_t, std::set<EventIds>> posted_;  // what the hook has had of each second
+  bool is_checked_ = false;
+};
+
+}  // namespace carillon

@@ -1,0 +1,151 @@
+#include "tests/sim/feed/sim_store.h"
+
+#include <deque>
+#include <utility>
+
+#include "base/chunk/chunk_codec.h"
+#include "query/compute.h"
+#include "query/sql.h"
+#include "server/local/local_inputs.h"
+
+namespace carillon {
+namespace {
+
+// All values have come when it is made.
+struct SimValues final : ValueStream {
+  StatusOr<SharedBytes> Next() override {
+    if (values.empty()) return end;
+    StatusOr<SharedBytes> value = std::move(values.front());
+    values.pop_front();
+    return value;
+  }
+  std::deque<StatusOr<SharedBytes>> values;
+  Status end = Unavailable("no node answers");
+};
+
+}  // namespace
+
+ClusterNode* SimStore::NodeToAsk() {
+  if (node_ != nullptr && is_alive()) return node_;
+  for (int tries = 0; nodes_ != nullptr && tries < 20; ++tries) {
+    ClusterNode* const node = (*nodes_)[shared_->random.Below(nodes_->size())].get();
+    if (node->is_serving() && !shared_->network.IsCutOff(node->number()) &&
+        shared_->ring.newest()->FindMember(node->id()) != nullptr) {
+      return node;
+    }
+  }
+  fibers_->Sleep(kMillisecond);
+  return nullptr;
+}
+
+template <typename Value, typename Request>
+StatusOr<Value> SimStore::Ask(Request input) {
+  ClusterNode* const node = NodeToAsk();
+  if (node == nullptr) return Unavailable("no node answers");
+  const RequestId request = input.request = node->NewRequest();
+  const auto value = fibers_->Await<StatusOr<Value>>([&](const auto& done) {
+    node->Ask(request, std::move(input), [done](const Answer& answer) {
+      done(answer.status.ok() ? StatusOr<Value>(std::get<Value>(answer.value)) : answer.status);
+    });
+  });
+  return value.value_or(Unavailable("the world ends"));
+}
+
+std::optional<BucketProperties> SimStore::FindBucket(const std::string& name) const {
+  const BucketProperties* const bucket = shared_->ring.newest()->FindBucket(name);
+  return bucket == nullptr ? std::nullopt : std::optional(*bucket);
+}
+
+BucketStore::IsOwner SimStore::Ownership() const {
+  if (!is_alive()) return [](const std::string&, const ChunkKey&) { return false; };
+  return std::bind_front(&ChunkOwners::IsOurs, OwnersSeenBy(node_->node(), clock_.Now()));
+}
+
+StatusOr<SecondsAnswer> SimStore::ListSeconds(const std::string& bucket, const EpochRange& range,
+                                              const ListFilter& filter) {
+  constexpr std::uint32_t kSmallPage = 20;  // so that there are many
+  ListSecondsInput input = ListInputOf(bucket, range, filter);
+  input.max_chunks = kSmallPage;
+  return Ask<SecondsAnswer>(std::move(input));
+}
+
+StatusOr<HoursAnswer> SimStore::ListHours(const std::string& bucket, const EpochRange& range) {
+  return Ask<HoursAnswer>(ListHoursInput{.request = {}, .bucket = bucket, .range = range});
+}
+
+StatusOr<ChangesAnswer> SimStore::ListChanges(const ChangeCursor& cursor) {
+  return Ask<ChangesAnswer>(ListChangesInput{.request = {}, .bucket = {}, .cursor = cursor});
+}
+
+std::unique_ptr<ValueStream> SimStore::GetChunks(const std::string& bucket,
+                                                 const std::vector<ChunkInfo>& chunks) {
+  auto stream = std::make_unique<SimValues>();
+  ClusterNode* const node = chunks.empty() ? nullptr : NodeToAsk();
+  if (node == nullptr) return stream;
+  GetChunksInput input = GetInputOf(bucket, chunks);
+  const RequestId request = input.request = node->NewRequest();
+  const auto values = std::make_shared<std::deque<StatusOr<SharedBytes>>>();
+  const auto end = fibers_->Await<Status>([&](const auto& done) {
+    const auto keep = [values](const StreamItem& item) {
+      values->push_back(item.status.ok() ? StatusOr<SharedBytes>(item.value) : item.status);
+    };
+    node->Open(request, std::move(input), {.on_item = keep, .on_end = done});
+  });
+  stream->values = *values;
+  if (end && !end->ok()) stream->end = *end;
+  return stream;
+}
+
+Status SimStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) {
+  return Ask<WriteAnswer>(PutInputOf(bucket, key, std::move(value))).status();
+}
+
+Status SimStore::CommitSecond(Commit commit) {
+  Status status =
+      Ask<WriteAnswer>(CommitInput{.request = {}, .route = {}, .commit = commit}).status();
+  for (const ChunkInfo& line : commit.chunks) {
+    shared_->Tell("{} {} {}: {}", commit.bucket, IsRemoval(line.key) ? "removes" : "adds",
+                  ToString(RemovedBy(line.key)), ToString(status));
+  }
+  return status;
+}
+
+StatusOr<Bytes> ReadSimChunk(BucketStore* store, const std::string& bucket,
+                             const ChunkInfo& chunk) {
+  ASSIGN_OR_RETURN(const SharedBytes value, store->GetChunks(bucket, {chunk})->Next());
+  return DecodeChunkValue(value.view());
+}
+
+StatusOr<ViewComputer::Part> SimViewComputer::Make(const MaintainedView& view,
+                                                   const EpochRange& range) {
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(view.sql, {}));
+  sql::Partial partial(query.get());
+  sql::Scan scan(query.get(), &partial);
+  Part part;
+  RETURN_IF_ERROR(ForEachPage(store_, view.bucket, range, {}, [&](const SecondsAnswer& page) {
+    part.listed.partial = part.listed.partial || page.partial;
+    for (const Second& second : page.seconds) {
+      part.listed.Add(second);
+      for (const ChunkInfo& chunk : second.chunks) {
+        ASSIGN_OR_RETURN(const Bytes events, ReadSimChunk(store_, view.bucket, chunk));
+        RETURN_IF_ERROR(scan.Add(chunk.key, events));
+      }
+    }
+    return OkStatus();
+  }));
+  part.partial = partial.Encode();
+  return part;
+}
+
+StatusOr<Bytes> SimViewComputer::Merge(const MaintainedView& view,
+                                       const std::vector<ChunkInfo>& pieces) {
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(view.sql, {}));
+  sql::Partial partial(query.get());
+  for (const ChunkInfo& piece : pieces) {
+    ASSIGN_OR_RETURN(const Bytes groups, ReadSimChunk(store_, view.name, piece));
+    RETURN_IF_ERROR(partial.Merge(ByteSpan(groups)));
+  }
+  return partial.Encode();
+}
+
+}  // namespace carillon
