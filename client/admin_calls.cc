@@ -14,8 +14,8 @@ ClientOptions OnceOnly(ClientOptions options) {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<AdminCalls>> AdminCalls::Open(ClientOptions options) {
-  options.ring_aware = false;
+StatusOr<std::unique_ptr<AdminCalls>> AdminCalls::Open(ClientOptions options, bool any_member) {
+  options.ring_aware = options.ring_aware && any_member;
   ASSIGN_OR_RETURN(options.endpoints,
                    ParseEndpoints(fmt::format("{}", fmt::join(options.endpoints, ","))));
   ASSIGN_OR_RETURN(const ClientSecurity security, ClientSecurity::Open(options.login));

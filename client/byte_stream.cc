@@ -33,13 +33,17 @@ class ByteStream::Reactor : public grpc::ClientBidiReactor<grpc::ByteBuffer, grp
     StartCall();
   }
 
-  StatusOr<std::optional<Rope>> Next(Duration patience) {
+  bool WaitFor(Duration time) {
     std::unique_lock lock(mutex_);
-    const auto something = [this] { return !ready_.empty() || done_; };
-    if (!changed_.wait_for(lock, patience, something)) {
+    return changed_.wait_for(lock, time, [this] { return !ready_.empty() || done_; });
+  }
+
+  StatusOr<std::optional<Rope>> Next(Duration patience) {
+    if (!WaitFor(patience)) {
       return DeadlineExceeded("nothing came for {} s",
                               std::chrono::duration_cast<std::chrono::seconds>(patience).count());
     }
+    std::unique_lock lock(mutex_);
     if (ready_.empty()) {
       if (!status_.ok()) return status_;
       return std::nullopt;
@@ -108,6 +112,10 @@ ByteStream::ByteStream(const std::shared_ptr<grpc::Channel>& channel, const char
 
 ByteStream::~ByteStream() {
   reactor_->CancelAndWait();
+}
+
+bool ByteStream::WaitFor(Duration time) {
+  return reactor_->WaitFor(time);
 }
 
 StatusOr<std::optional<Rope>> ByteStream::Next(Duration patience) {

@@ -47,7 +47,7 @@ StatusOr<Message> ReadStoredDefinition(const ClientOptions& options, const std::
 }  // namespace
 
 StatusOr<std::unique_ptr<Catalog>> Catalog::Connect(ClientOptions options) {
-  ASSIGN_OR_RETURN(auto calls, AdminCalls::Open(options));
+  ASSIGN_OR_RETURN(auto calls, AdminCalls::Open(options, /*any_member=*/true));
   return std::unique_ptr<Catalog>(new Catalog(std::move(options), std::move(calls)));
 }
 

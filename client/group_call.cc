@@ -67,9 +67,12 @@ StatusOr<BatchAnswer> CallTakeBatches(UnaryCalls* calls, const BatchOrder& order
   request.set_reading(static_cast<v1::Reading>(order.reading));
   request.set_trouble(order.trouble.text);
   request.set_trouble_since(order.trouble.since.value());
-  ASSIGN_OR_RETURN(
-      const auto response,
-      Invoke<v1::TakeBatchesResponse>(calls, "/carillon.v1.GroupService/TakeBatches", request));
+  // The node that is asked may be well, and wait for a frozen owner of the group.
+  constexpr Duration kOwnerPatience = std::chrono::seconds(3);
+  const Aim aim{.patience = order.wait + kOwnerPatience};
+  ASSIGN_OR_RETURN(const auto response,
+                   Invoke<v1::TakeBatchesResponse>(calls, "/carillon.v1.GroupService/TakeBatches",
+                                                   request, aim));
   BatchAnswer answer;
   for (const v1::Batch& message : response.batches()) {
     ASSIGN_OR_RETURN(TakenBatch batch, FromMessage(message));

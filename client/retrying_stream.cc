@@ -19,7 +19,7 @@ StatusOr<std::optional<Rope>> RetryingStream::Next() {
       stream_ = std::make_unique<ByteStream>(view_->ChannelTo(endpoint_), method_, request_());
       answered_ = false;
     }
-    auto next = stream_->Next(patience_);
+    auto next = Await();
     if (next.ok()) {
       retry_.NoteProgress();
       if (!std::exchange(answered_, true)) view_->HandleEnd(endpoint_, OkStatus(), std::nullopt);
@@ -29,6 +29,17 @@ StatusOr<std::optional<Rope>> RetryingStream::Next() {
     failure_ = HandleBreak(next.status());
   }
   return failure_;
+}
+
+StatusOr<std::optional<Rope>> RetryingStream::Await() {
+  const Instant deadline = SystemClock().Now() + patience_;
+  while (SystemClock().Now() + RingView::kProbeAfter < deadline) {
+    if (stream_->WaitFor(RingView::kProbeAfter)) break;
+    if (view_->IsFrozen(endpoint_)) return DeadlineExceeded("the node does not answer");
+  }
+  if (stream_->WaitFor(deadline - SystemClock().Now())) return stream_->Next(patience_);
+  return DeadlineExceeded("nothing came for {} s",
+                          std::chrono::duration_cast<std::chrono::seconds>(patience_).count());
 }
 
 Status RetryingStream::HandleBreak(const Status& status) {

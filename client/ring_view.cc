@@ -27,6 +27,7 @@ struct RingView::Fetch {
 
 RingView::RingView(const ClientOptions& options, const ClientSecurity& security)
     : ring_aware_(options.ring_aware),
+      has_several_seeds_(options.endpoints.size() > 1),
       channels_(security),
       frames_(security.ForFrames()),
       router_(options.endpoints),
@@ -107,6 +108,10 @@ std::shared_ptr<grpc::Channel> RingView::ChannelTo(const std::string& endpoint) 
 
 Duration RingView::PatienceWith(const Target& target, const Aim& aim, int silences,
                                 Duration at_most) const {
+  constexpr int kImpatientAttempts = 3;
+  if (aim.patience > Duration() && silences < kImpatientAttempts && ring()) {
+    return std::min(aim.patience, at_most);
+  }
   if (target.is_last_resort || aim.kind == Aim::Kind::kAnyNode) return at_most;
   const std::lock_guard lock(mutex_);
   const auto patience = router_.health().Patience();
@@ -116,6 +121,27 @@ Duration RingView::PatienceWith(const Target& target, const Aim& aim, int silenc
   Duration result = *patience;
   for (int i = 0; i < silences && result < at_most; ++i) result *= 2;
   return std::min(result, at_most);
+}
+
+bool RingView::IsFrozen(const std::string& endpoint) {
+  v1::GetClusterStateRequest request;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!router_.ring() && !has_several_seeds_) return false;
+    request.set_known_version(router_.version().value());
+  }
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kProbeTimeout);
+  const grpc::ByteBuffer outgoing = ToByteBuffer(Serialize(request));
+  grpc::ByteBuffer incoming;
+  const auto is_silent = std::make_shared<std::promise<bool>>();
+  std::future<bool> result = is_silent->get_future();
+  grpc::GenericStub stub(channels_.To(endpoint));
+  stub.UnaryCall(&context, "/carillon.v1.ClusterService/GetClusterState", grpc::StubOptions(),
+                 &outgoing, &incoming, [is_silent](const grpc::Status& status) {
+                   is_silent->set_value(status.error_code() == grpc::DEADLINE_EXCEEDED);
+                 });
+  return result.get();
 }
 
 NodeFrames* RingView::FramesTo(const std::string& endpoint) {

@@ -1,7 +1,9 @@
 #include "client/unary_calls.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
+#include <future>
 #include <string>
 #include <utility>
 
@@ -63,19 +65,48 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
                 });
   }
 
+  // For the thread that waits for the call.
+  void AbandonIfFrozen() {
+    std::shared_ptr<GrpcAttempt> attempt;
+    {
+      const std::lock_guard lock(attempt_mutex_);
+      attempt = attempt_;
+    }
+    if (!attempt || !view()->IsFrozen(attempt->endpoint)) return;
+    attempt->is_abandoned = true;
+    attempt->context.TryCancel();  // nothing, if it has ended meanwhile
+  }
+
  private:
+  struct GrpcAttempt {
+    std::string endpoint;
+    grpc::ClientContext context;
+    std::atomic<bool> is_abandoned{false};
+  };
+
+  void SetAttempt(std::shared_ptr<GrpcAttempt> attempt) {
+    const std::lock_guard lock(attempt_mutex_);
+    attempt_.swap(attempt);
+  }
+
   RingView* view() { return owner_->view_; }
   Duration left() const { return deadline_ - SystemClock().Now(); }
 
   void AskByGrpc(Duration left) {
-    context_ = std::make_unique<grpc::ClientContext>();
-    context_->set_deadline(std::chrono::system_clock::now() + left);
+    auto owned = std::make_shared<GrpcAttempt>();
+    GrpcAttempt* const attempt = owned.get();
+    attempt->endpoint = target_.endpoint;
+    attempt->context.set_deadline(std::chrono::system_clock::now() + left);
+    SetAttempt(std::move(owned));
     channel_ = view()->ChannelTo(target_.endpoint);
     outgoing_ = ToByteBuffer(request_);
     incoming_.Clear();
     grpc::GenericStub stub(channel_);
-    stub.UnaryCall(context_.get(), method_, grpc::StubOptions(), &outgoing_, &incoming_,
-                   [self = shared_from_this()](const grpc::Status& status) {
+    stub.UnaryCall(&attempt->context, method_, grpc::StubOptions(), &outgoing_, &incoming_,
+                   [self = shared_from_this(), attempt](const grpc::Status& status) {
+                     if (!status.ok() && attempt->is_abandoned) {
+                       return self->HandleAnswer(DeadlineExceeded("the node does not answer"));
+                     }
                      if (!status.ok()) return self->HandleAnswer(ToStatus(status));
                      self->HandleAnswer(ToRope(self->incoming_));
                    });
@@ -177,7 +208,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     outgoing_.Clear();
     incoming_.Clear();
     make_request_ = nullptr;
-    context_.reset();
+    SetAttempt(nullptr);
     channel_.reset();
     owner_->Leave();
   }
@@ -201,7 +232,8 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   Target target_;
   Instant started_;
   std::shared_ptr<grpc::Channel> channel_;
-  std::unique_ptr<grpc::ClientContext> context_;  // of the current attempt
+  std::mutex attempt_mutex_;
+  std::shared_ptr<GrpcAttempt> attempt_;  // the last one
   std::unique_ptr<grpc::Alarm> alarm_;
 };
 
@@ -215,6 +247,21 @@ void UnaryCalls::Start(const char* method, Aim aim, MakeRequest request, Done do
   auto call = std::make_shared<Call>(this, method, std::move(aim), std::move(request),
                                      std::move(done), std::move(past));
   view_->WhenReady([call = std::move(call)] { call->Begin(); });
+}
+
+StatusOr<UnaryCalls::Answer> UnaryCalls::Ask(const char* method, Aim aim, MakeRequest request) {
+  std::promise<StatusOr<Answer>> promise;
+  std::future<StatusOr<Answer>> answer = promise.get_future();
+  Enter();
+  const auto call = std::make_shared<Call>(
+      this, method, std::move(aim), std::move(request),
+      [&promise](StatusOr<Answer> result) { promise.set_value(std::move(result)); }, Past());
+  view_->WhenReady([call] { call->Begin(); });
+  while (options_.retry.max_attempts > 1 &&
+         answer.wait_for(RingView::kProbeAfter) != std::future_status::ready) {
+    call->AbandonIfFrozen();
+  }
+  return answer.get();
 }
 
 void UnaryCalls::Enter() {
