@@ -91,6 +91,30 @@ class FrameCallsTest : public testing::Test {
   std::unique_ptr<Client> client_;
 };
 
+TEST_F(FrameCallsTest, AClientSeesWhatHasChanged) {
+  const ChunkKey key = Key(1);
+  const std::string cursor = client_->ListChanges("events", "").value().cursor;
+  ASSERT_TRUE(client_->PutChunk("events", key, SharedBytes("value")).ok());
+  Commit commit{.bucket = "events", .epoch = key.epoch, .dc = key.dc};
+  commit.chunks = {{.key = key, .events = 1, .value_bytes = 5, .value_crc = Crc32c("value")}};
+  ASSERT_TRUE(client_->CommitSecond(commit).ok());
+  const BucketChanges changes = client_->ListChanges("events", cursor).value();
+  EXPECT_EQ(changes.added, AddedChunks({{key.epoch, {ChunkKeyHash(key)}}}));
+  ASSERT_TRUE(client_->CommitSecond(commit).ok());
+  EXPECT_TRUE(client_->ListChanges("events", changes.cursor).value().added.empty()) << "a repeat";
+  EXPECT_EQ(client_->ListChanges("", "").status().code(), StatusCode::kInvalidArgument);
+
+  ListQuery query{.range = EpochsFrom(0, kMaxEpoch), .omit_chunks = true};
+  EXPECT_TRUE(client_->ListSeconds(query).value().seconds.at(0).chunks.empty());
+  const auto tokens = client_->ListHours("events", query.range).value().tokens;
+  EXPECT_EQ(tokens.size(), 1U);
+  commit.chunks = {RemovalLine(key)};
+  ASSERT_TRUE(client_->CommitSecond(commit).ok());
+  EXPECT_NE(client_->ListHours("events", query.range).value().tokens, tokens);
+  query.omit_chunks = false;
+  EXPECT_EQ(client_->ListSeconds(query).value().removed, std::vector{key});
+}
+
 TEST_F(FrameCallsTest, PutsCommitsAndGetsByFrames) {
   const ChunkKey key = Key(1);
   const Bytes value(100'000, 'v');

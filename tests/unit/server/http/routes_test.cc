@@ -54,7 +54,7 @@ TEST(SecondsRouteTest, WritesSumsAndKeysOfASecond) {
   EXPECT_EQ(SecondsJson(answer, true),
             R"({"seconds":[{"epoch":7,"dc":"1","chunks":2,"events":5,"value_bytes":24,)"
             R"("raw_bytes":35,"complete":true,"revision":"0000000000001f2e",)"
-            R"("keys":["7:1:c:T::chunk0","7:1:c:T::chunk1"]}],)"
+            R"("keys":["7:1:c:T::chunk0","7:1:c:T::chunk1"],"removed":[]}],)"
             R"("next_from":8,"watermarks":{"1":7,"2":6}})"
             "\n");
 }
