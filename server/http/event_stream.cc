@@ -10,6 +10,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/log.h"
+#include "base/removed_chunk.h"
 
 namespace carillon {
 
@@ -104,7 +105,8 @@ EventStream::EventStream(NodeLoop* node, Metrics* metrics, DictionaryCache* dict
       events_left_(wishes.max_events),
       limited_(wishes.max_events != 0),
       lines_(std::move(wishes.lines)),
-      passes_over_(wishes.passes_over_unreadable) {
+      passes_over_(wishes.passes_over_unreadable),
+      on_removed_(std::move(wishes.on_removed)) {
   node_->Open(request_, std::move(input), inbox_, std::move(wishes.trace));
   node_->AddCredit(request_, kWindowItems);
 }
@@ -171,6 +173,10 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
 }
 
 std::optional<BodyStream::Piece> EventStream::Look(StreamItem item) {
+  if (on_removed_ && SaysRemoved(item.status)) {
+    if (const auto key = ParseChunkKey(item.key); key.ok()) on_removed_(*key);
+    return std::nullopt;
+  }
   if (!item.status.ok()) return PassOver(item, item.status);
   const std::uint32_t id = DictionaryIdOf(item.value.view());
   if (id == 0) return Decode(item, nullptr);

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ class EventStream final : public BodyStream {
     EventLines lines = {};
     bool passes_over_unreadable = false;
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
+    // If set, it hears of each chunk that was deleted since it was listed, within Next.
+    std::function<void(const ChunkKey&)> on_removed = {};
   };
   // `input`, a ReadRangeInput or GetChunksInput, has the id `request`. `node` and `dictionaries`
   // outlive it.
@@ -79,6 +82,7 @@ class EventStream final : public BodyStream {
   bool limited_;
   const EventLines lines_;
   const bool passes_over_;  // what cannot be read
+  const std::function<void(const ChunkKey&)> on_removed_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;
   StreamItem waiting_;  // for fetch_, while there is one

@@ -36,11 +36,16 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   ASSIGN_OR_RETURN(
       const QueryString parameters,
       QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit",
-                                 "partial", "where", "with", "follow"}));
+                                 "partial", "where", "with", "follow", "notices"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   ASSIGN_OR_RETURN(order.lines, ParseLines(parameters));
   ASSIGN_OR_RETURN(order.follows, parameters.Flag("follow"));
+  ASSIGN_OR_RETURN(order.with_notices, parameters.Flag("notices"));
+  // Without the key around each event, a notice would look like one.
+  if (order.with_notices && !(order.follows && order.lines.with_key)) {
+    return InvalidArgument("notices=1 needs follow=1 and with=key");
+  }
   order.range.bucket = std::move(range.bucket);
   order.range.range = range.range;
   order.range.filter = std::move(range.filter);
@@ -73,8 +78,12 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
     response.headers.emplace_back("X-Accel-Buffering", "no");  // nginx would hold events back
     order->range.max_events = order->max_events;
     response.stream =
-        std::make_unique<FollowStream>(context, std::move(order->range), std::move(order->lines),
-                                       std::move(permit), request.visit.trace);
+        std::make_unique<FollowStream>(context,
+                                       FollowStream::Request{.range = std::move(order->range),
+                                                             .lines = std::move(order->lines),
+                                                             .with_notices = order->with_notices,
+                                                             .trace = request.visit.trace},
+                                       std::move(permit));
     return reply(std::move(response));
   }
   NodeLoop* node = context.core->node();

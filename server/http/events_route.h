@@ -5,8 +5,8 @@
 #include "query/event_lines.h"
 #include "server/http/router.h"
 
-// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow: the events of a range
-// as NDJSON, or, with follow=1, new ones until the client goes.
+// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices: the events of
+// a range as NDJSON, or, with follow=1, new ones until the client goes.
 namespace carillon {
 
 inline constexpr std::uint64_t kDefaultRangeSeconds = 300;
@@ -16,6 +16,7 @@ struct EventsOrder {
   std::uint64_t max_events = 0;
   EventLines lines = {};
   bool follows = false;  // without an end: from now on, unless told otherwise
+  bool with_notices = false;
 };
 // `to` is not in the range. INVALID_ARGUMENT names the parameter.
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds);

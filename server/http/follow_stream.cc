@@ -1,17 +1,16 @@
 #include "server/http/follow_stream.h"
 
-#include <algorithm>
 #include <mutex>
-#include <optional>
 #include <utility>
 
+#include "base/json_writer.h"
+#include "base/log.h"
+#include "feed/change_cursor.h"
 #include "net/http/loop_poster.h"
 
 namespace carillon {
 namespace {
 
-// How far ahead of this node's clock a writer's may be: the default of max_future_seconds.
-constexpr std::uint64_t kMaxFutureSeconds = 300;
 constexpr std::size_t kChunksAtOnce = 64;
 
 using Kind = BodyStream::Piece::Kind;
@@ -20,9 +19,13 @@ BodyStream::Piece Plain(Kind kind, Status status = OkStatus()) {
   return {.kind = kind, .bytes = {}, .status = std::move(status)};
 }
 
+BodyStream::Piece PieceOfText(Bytes text) {
+  return {.kind = Kind::kBytes, .bytes = SharedBytes(std::move(text)), .status = {}};
+}
+
 }  // namespace
 
-// What the stream waits for: the answer to a list, or the end of a pause. Outlives it.
+// What the stream waits for: an answer of the node, or the end of a pause. Outlives it.
 class FollowStream::Inbox {
  public:
   void Put(std::optional<Answer> answer) {
@@ -57,93 +60,124 @@ class FollowStream::Inbox {
   std::function<void()> wake_;
 };
 
-FollowStream::FollowStream(const RouteContext& context, ReadRangeInput range, EventLines lines,
-                           StreamPermits::Permit permit, NodeLoop::TraceRef trace)
+FollowStream::FollowStream(const RouteContext& context, Request request,
+                           StreamPermits::Permit permit)
     : context_(context),
-      range_(std::move(range)),
-      lines_(std::move(lines)),
+      request_(std::move(request)),
       permit_(std::move(permit)),
-      trace_(std::move(trace)),
       inbox_(std::make_shared<Inbox>()),
-      window_(range_.range.first, {.max_remembered = kMaxRemembered}),
-      events_left_(range_.max_events) {
-  Poll();
-}
+      tail_(request_.range.range.first, Epoch(WallSeconds(context.clock->WallNow())),
+            {.max_remembered = kMaxRemembered}),
+      events_left_(request_.range.max_events) {}
 
 FollowStream::~FollowStream() {
   inbox_->Close();
 }
 
-void FollowStream::Poll() {
-  polled_at_ = Epoch(WallSeconds(context_.clock->WallNow()));
-  List(window_.first());
-}
-
-void FollowStream::List(Epoch from) {
-  NodeLoop* const node = context_.core->node();
-  ListSecondsInput list{
-      .request = node->NewRequest(),
-      .bucket = range_.bucket,
-      .range = {.first = from, .limit = Epoch(polled_at_.value() + kMaxFutureSeconds)},
-      .filter = range_.filter};
-  list.range.limit = std::max(list.range.limit, list.range.first);
-  const RequestId request = list.request;
-  node->Ask(request, std::move(list), [inbox = inbox_](Answer answer) { inbox->Put(answer); });
-}
-
-void FollowStream::Take(const SecondsAnswer& answer) {
-  for (const Second& second : answer.seconds) {
-    const std::vector<ChunkInfo> fresh = window_.TakeNew(second);
-    chunks_.insert(chunks_.end(), fresh.begin(), fresh.end());
+void FollowStream::BeginStep() {
+  is_waiting_ = true;
+  const Instant now = context_.clock->Now();
+  const Tail::Step step = tail_.Next(now);
+  if (step == Tail::Step::kWait) {
+    context_.poster->PostAfter(tail_.poll_at() - now,
+                               [inbox = inbox_] { inbox->Put(std::nullopt); });
+    return;
   }
-  next_from_ = answer.next_from;
-  if (!next_from_) window_.Advance(polled_at_);
+  NodeLoop* const node = context_.core->node();
+  const RequestId id = node->NewRequest();
+  const std::string& bucket = request_.range.bucket;
+  const auto done = [inbox = inbox_](Answer answer) { inbox->Put(std::move(answer)); };
+  if (step == Tail::Step::kPoll) {
+    node->Ask(id, ListChangesInput{.request = id, .bucket = bucket, .cursor = cursor_}, done);
+    return;
+  }
+  node->Ask(id,
+            ListSecondsInput{.request = id,
+                             .bucket = bucket,
+                             .range = tail_.NextRange(),
+                             .filter = request_.range.filter},
+            done);
+}
+
+void FollowStream::Take(const Answer& answer) {
+  if (const auto* changes = std::get_if<ChangesAnswer>(&answer.value)) {
+    cursor_ = changes->cursor;
+    tail_.HandleChanges(ChangesOfBucket(*changes, request_.range.bucket), context_.clock->Now(),
+                        Epoch(WallSeconds(context_.clock->WallNow())));
+    return;
+  }
+  const auto& page = std::get<SecondsAnswer>(answer.value);
+  const std::vector<ChunkInfo> fresh = tail_.HandlePage(
+      {.seconds = page.seconds, .removed = page.removed, .next_from = page.next_from});
+  chunks_.insert(chunks_.end(), fresh.begin(), fresh.end());
 }
 
 void FollowStream::ReadChunks() {
   NodeLoop* const node = context_.core->node();
-  GetChunksInput input{.request = node->NewRequest(), .bucket = range_.bucket, .keys = {}};
+  GetChunksInput input{.request = node->NewRequest(), .bucket = request_.range.bucket, .keys = {}};
   while (!chunks_.empty() && input.keys.size() < kChunksAtOnce) {
     input.keys.push_back(ToString(chunks_.front().key));
     input.listed_crcs.push_back(chunks_.front().value_crc);
     chunks_.pop_front();
   }
   const RequestId request = input.request;
+  const auto on_removed = [this](const ChunkKey& key) { tail_.HandleRemoved(key); };
   events_ = std::make_unique<EventStream>(node, context_.core->metrics(), context_.dictionaries,
                                           request, std::move(input),
                                           EventStream::Wishes{.max_events = events_left_,
-                                                              .lines = lines_,
+                                                              .lines = request_.lines,
                                                               .passes_over_unreadable = true,
-                                                              .trace = trace_},
+                                                              .trace = request_.trace,
+                                                              .on_removed = on_removed},
                                           StreamPermits::Permit());
 }
 
+Bytes FollowStream::TakeNotices() {
+  Bytes lines;
+  for (const std::string& notice : tail_.TakeNotices()) {
+    if (request_.with_notices) {
+      lines += JsonWriter().BeginObject().Field("notice", notice).EndObject().Take() + "\n";
+    } else {
+      LogInfo("http: follow=1 of {}: {}", request_.range.bucket, notice);
+    }
+  }
+  return lines;
+}
+
 BodyStream::Piece FollowStream::Next(std::function<void()> wake) {
+  const bool is_silent = sent_at_ && context_.clock->Now() - *sent_at_ >= kMaxSilence;
+  Piece piece = is_silent ? PieceOfText(" ") : Advance(wake);
+  if (piece.kind == Kind::kBytes) sent_at_ = context_.clock->Now();
+  return piece;
+}
+
+BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
   while (true) {
     if (events_ != nullptr) {
       Piece piece = events_->Next(wake);
       if (piece.kind != Kind::kEnd) return piece;
       events_left_ = events_->events_left();
       events_.reset();
-      if (range_.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
+      if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
     }
     if (!chunks_.empty()) {
       ReadChunks();
       continue;
     }
-    if (next_from_) List(*std::exchange(next_from_, std::nullopt));
+    if (Bytes notices = sent_at_ ? TakeNotices() : Bytes(); !notices.empty()) {
+      return PieceOfText(std::move(notices));
+    }
+    if (!is_waiting_) BeginStep();
     std::optional<Answer> answer;
     if (!inbox_->Take(&answer, wake)) return Plain(Kind::kLater);
-    if (!answer) {
-      Poll();
-      continue;
-    }
+    is_waiting_ = false;
+    if (!answer) continue;
     if (!answer->status.ok()) return Plain(Kind::kFailed, answer->status);
-    Take(std::get<SecondsAnswer>(answer->value));
-    if (!next_from_) {
-      context_.poster->PostAfter(kPollInterval, [inbox = inbox_] { inbox->Put(std::nullopt); });
+    Take(*answer);
+    // Only a list checks the filter, and its error must come before the head.
+    if (!sent_at_ && std::holds_alternative<SecondsAnswer>(answer->value)) {
+      return Plain(Kind::kBytes);
     }
-    if (!std::exchange(has_begun_, true)) return Plain(Kind::kBytes);
   }
 }
 

@@ -56,7 +56,8 @@ LAYERS = {
 # Decisions only: they take time and chance as arguments.
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
-        "tools/postgres/rows/cells", "feed/tail_window", "server/node/",
+        "tools/postgres/rows/cells", "server/node/",
+        "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
         "server/query/column_upkeep",

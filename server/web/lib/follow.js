@@ -2,11 +2,11 @@
 // goes on: no event is lost, and none comes twice.
 
 import { reach } from './api.js';
-import { epochOf, lineOf, Progress, splitter } from './progress.js';
+import { epochOf, isNotice, lineOf, Progress, splitter } from './progress.js';
 import { passing, join, written } from './sql.js';
 import { now } from './time.js';
 
-/** The node looks so many seconds back for what was committed late. */
+/** The next answer begins so many seconds before the newest event, for what is committed meanwhile. */
 const lookBack = 10;
 /** A reader begins so far back. */
 const firstSeconds = 30;
@@ -18,10 +18,11 @@ const catchUpSeconds = 5;
 
 /**
  * @param {{bucket: string, where: import('./filter.js').Test[]}} of
- * @param {{take: (lines: import('./events.js').Line[]) => void, skip: (from: number, to: number) => void}} to `take` hears of no lines
- *   when an answer begins; `skip`: these seconds are left out
+ * @param {{take: (lines: import('./events.js').Line[]) => void, skip: (from: number, to: number) => void,
+ *   warn: (text: string) => void}} to `take` hears of no lines when an answer begins; `skip`: these seconds are left out;
+ *   `warn`: the node cannot know of some late events
  */
-export function follower({ bucket, where }, { take, skip }) {
+export function follower({ bucket, where }, { take, skip, warn }) {
   const progress = new Progress();
   /** Where the next answer begins. */
   let next = Math.floor(now()) - firstSeconds;
@@ -36,17 +37,22 @@ export function follower({ bucket, where }, { take, skip }) {
     const missed = Math.floor(began) - mostMissed;
     if (next < missed) skip(next, (next = missed));
     progress.begin();
-    const query = new URLSearchParams({ follow: '1', with: 'key', bucket, from: String(next) });
+    const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
     if (where.length) query.set('where', written(join(passing(where), ' AND ')));
     const answer = await reach(`v1/events?${query}`, { signal: end.signal }).catch((error) => {
       if (!end.signal.aborted) throw error;
     });
     if (!answer) return;
     take([]);
+    /** The newest second of this answer. An event of an earlier one is late, and does not show how far it has come. */
+    let reached = next;
     const split = splitter((lines) => {
-      const fresh = lines.filter((line) => line).map(lineOf);
+      for (const line of lines.filter(isNotice)) warn(JSON.parse(line).notice);
+      const fresh = lines.filter((line) => line && !isNotice(line)).map(lineOf);
       take(fresh.filter(({ key }) => progress.isNew(key)));
       const newest = Math.min(now(), epochOf(fresh.at(-1)?.key ?? '0'));
+      if (newest < reached) return;
+      reached = Math.floor(newest);
       if (newest - lookBack > next) progress.forget((next = Math.floor(newest) - lookBack));
       if (now() - began < catchUpSeconds || now() - newest < mostBehind) return;
       skip(newest + 1, (next = Math.floor(now()) - 1));

@@ -43,6 +43,9 @@ export function lineOf(line) {
   return { key: line.slice(start, end), text: line.slice(end + 10, -1) };
 }
 
+/** A line of the node's own, not an event. Spaces may stand before any line. @param {string} line */
+export const isNotice = (line) => /^ *\{"notice":/.test(line);
+
 /** Whole lines out of pieces that end anywhere. @param {(lines: string[]) => void} take */
 export function splitter(take) {
   /** @type {string[]} */

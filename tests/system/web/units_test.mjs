@@ -9,7 +9,7 @@ import { courseOf } from '../../../server/web/lib/change.js';
 import { having, tests } from '../../../server/web/lib/filter.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
-import { lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
+import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
 import { fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
 import { count } from '../../../server/web/lib/numbers.js';
@@ -65,6 +65,8 @@ test('lines come whole out of pieces that end anywhere', () => {
     key: '7:1:c:WEB::chunk0',
     text: event,
   });
+  assert.equal(lineOf(`  {"epoch":7,"key":"7:1:c:WEB::chunk0","event":${event}}`).text, event);
+  assert.deepEqual([' {"notice":"a gap"}', '{"epoch":7,"event":{"notice":1}}'].map(isNotice), [true, false]);
 });
 
 test('a reader of events that is cut off loses none and reads none twice', () => {

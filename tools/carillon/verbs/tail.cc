@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <memory>
 
 #include "base/moment.h"
+#include "base/removed_chunk.h"
 #include "client/chunk_decoder.h"
-#include "feed/tail_window.h"
+#include "feed/tail.h"
 #include "query/event_filter.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/with_second.h"
@@ -16,9 +18,9 @@
 namespace carillon {
 namespace {
 
-constexpr auto kPollInterval = std::chrono::milliseconds(250);
-// How far ahead of our clock a writer's may be: the nodes' own default.
-constexpr std::uint64_t kMaxFutureSeconds = 300;
+// A node that answers may be unable to read a chunk for a while. After so many attempts in a row,
+// such chunks are reported and skipped.
+constexpr std::uint64_t kMaxFailedReads = 40;
 // Values of one call: a few hundred MB at most, whatever the chunks' size.
 constexpr std::size_t kMaxKeysPerCall = 64;
 
@@ -35,37 +37,47 @@ const VerbText kTailText = {
     .group = kForDashboards,
     .description = "Print events as they are committed, until Ctrl-C",
     .examples =
-        "Begins now, or at --from. Chunks that are committed to a second more than --look-back\n"
-        "seconds after it are not seen: read the range again for those.\n\n"
+        "Prints the stored events from now, or from --from, and then each event that is added.\n"
+        "Late events of any age are printed too. No event is printed twice. While the nodes are\n"
+        "unreachable, the command waits for them.\n\n"
         "  carillon tail --type WEB\n"
         "  carillon tail --from -5m --for 60 | jq -c .type",
 };
 
-class Follower {
+// Does what a Tail says, through a client, and prints.
+class TailPrinter {
  public:
-  Follower(Session* session, Client* client, Filter filter, TailWindow window)
+  TailPrinter(Session* session, Client* client, Filter filter, Tail tail)
       : session_(session),
         client_(client),
         decoder_(client, session->options.bucket),
         filter_(std::move(filter)),
-        window_(std::move(window)) {}
+        tail_(std::move(tail)) {}
 
-  // Prints what is new since the last poll.
-  Status Poll(Epoch now) {
-    std::optional<Epoch> from = window_.first();
-    while (from.has_value()) {
-      const EpochRange range{*from, Epoch{now.value() + kMaxFutureSeconds}};
-      if (range.first >= range.limit) break;
-      ASSIGN_OR_RETURN(const SecondsPage page,
-                       client_->ListSeconds({session_->options.bucket, range, filter_, 0}));
-      for (const Second& second : page.seconds) RETURN_IF_ERROR(PrintNew(second));
-      if (page.next_from.has_value() && *page.next_from <= *from) {
-        return Internal("the node asks to go on at {}, where this page began", *from);
+  // Until `end` or a signal. Once a node has answered, it waits for unreachable nodes.
+  Status Run(Instant end) {
+    StopSignal stop;
+    bool has_begun = false;
+    Status last;
+    while (!stop.IsRaised()) {
+      const Instant now = SystemClock().Now();
+      const bool is_done = tail_.has_caught_up() && chunks_.empty();
+      if (now >= end && (is_done || !last.ok())) return last;
+      if (chunks_.empty() && tail_.Next(now) == Tail::Step::kWait) {
+        stop.WaitUntil(std::min(end, tail_.poll_at()));
+        continue;
       }
-      from = page.next_from;
+      const Status status = TakeStep(now);
+      RETURN_IF_ERROR(session_->out().Flush());
+      if (!status.ok() && (!has_begun || !IsRetryable(status))) return status;
+      if (!status.ok() && last.ok())
+        PrintError(session_->ExplainFailure(status) + "; trying again");
+      for (const std::string& notice : tail_.TakeNotices()) PrintError(notice);
+      if (!status.ok()) stop.WaitUntil(std::min(end, now + Tail::kPollInterval));
+      has_begun = true;
+      last = status;
     }
-    window_.Advance(now);
-    return session_->out().Flush();
+    return OkStatus();
   }
 
   void SetFilter(std::unique_ptr<EventFilter> events) { events_ = std::move(events); }
@@ -73,41 +85,69 @@ class Follower {
   std::uint64_t failures() const { return failures_; }
 
  private:
-  Status PrintNew(const Second& second) {
-    const std::vector<ChunkInfo> fresh = window_.TakeNew(second);
-    for (std::size_t at = 0; at < fresh.size(); at += kMaxKeysPerCall) {
-      const std::size_t end = std::min(fresh.size(), at + kMaxKeysPerCall);
-      std::vector<ChunkKey> keys;
-      for (std::size_t i = at; i < end; ++i) keys.push_back(fresh[i].key);
-      RETURN_IF_ERROR(PrintChunks(keys));
+  Status TakeStep(Instant now) {
+    if (!chunks_.empty()) return PrintChunks();
+    const std::string& bucket = session_->options.bucket;
+    if (tail_.Next(now) == Tail::Step::kPoll) {
+      StatusOr<BucketChanges> changes = client_->ListChanges(bucket, tail_.cursor());
+      if (!changes.ok() && changes.status().code() != StatusCode::kUnimplemented) {
+        return changes.status();
+      }
+      tail_.HandleChanges(changes.ok() ? std::optional(*std::move(changes)) : std::nullopt,
+                          SystemClock().Now(), Now());
+      return OkStatus();
+    }
+    const EpochRange range = tail_.NextRange();
+    ASSIGN_OR_RETURN(const SecondsPage page,
+                     client_->ListSeconds({.bucket = bucket, .range = range, .filter = filter_}));
+    if (page.next_from.has_value() && *page.next_from <= range.first) {
+      return Internal("the node asks to go on at {}, where this page began", range.first);
+    }
+    for (ChunkInfo& chunk : tail_.HandlePage(
+             {.seconds = page.seconds, .removed = page.removed, .next_from = page.next_from})) {
+      chunks_.push_back(std::move(chunk.key));
     }
     return OkStatus();
   }
 
-  Status PrintChunks(const std::vector<ChunkKey>& keys) {
-    Status written;
-    RETURN_IF_ERROR(client_->GetChunks(
-        session_->options.bucket, keys, [&](const ChunkKey& key, StatusOr<Bytes> value) {
-          if (value.ok()) value = decoder_.Decode(key, *value);
-          if (value.ok() && events_ != nullptr) value = events_->Choose(key, *value);
-          if (value.ok() && with_second_ != nullptr) value = with_second_->AddTo(key, *value);
-          if (!value.ok()) {
-            ++failures_;
-            PrintError(fmt::format("{}: {}", ToString(key), Explain(value.status())));
-          } else if (written.ok()) {
-            written = session_->out().Write(*value);
-          }
-        }));
-    return written;
+  // After an error, chunks_ begins with the first chunk that was not printed.
+  Status PrintChunks() {
+    const auto count = static_cast<std::ptrdiff_t>(std::min(chunks_.size(), kMaxKeysPerCall));
+    const std::vector<ChunkKey> keys(chunks_.begin(), chunks_.begin() + count);
+    Status printed;
+    RETURN_IF_ERROR(client_->GetChunks(session_->options.bucket, keys,
+                                       [&](const ChunkKey& key, StatusOr<Bytes> value) {
+                                         if (printed.ok()) printed = Print(key, std::move(value));
+                                         if (printed.ok()) chunks_.pop_front();
+                                       }));
+    return printed;
+  }
+
+  Status Print(const ChunkKey& key, StatusOr<Bytes> value) {
+    if (SaysRemoved(value.status())) {
+      tail_.HandleRemoved(key);
+      return OkStatus();
+    }
+    if (value.ok()) value = decoder_.Decode(key, *value);
+    if (IsRetryable(value.status()) && ++failed_reads_ < kMaxFailedReads) return value.status();
+    if (value.ok()) failed_reads_ = 0;
+    if (value.ok() && events_ != nullptr) value = events_->Choose(key, *value);
+    if (value.ok() && with_second_ != nullptr) value = with_second_->AddTo(key, *value);
+    if (value.ok()) return session_->out().Write(*value);
+    ++failures_;
+    PrintError(fmt::format("{}: {}", ToString(key), Explain(value.status())));
+    return OkStatus();
   }
 
   Session* const session_;
   Client* const client_;
   ChunkDecoder decoder_;
   const Filter filter_;
-  TailWindow window_;
+  Tail tail_;
+  std::deque<ChunkKey> chunks_;              // listed, and not yet printed
   std::unique_ptr<EventFilter> events_;      // nullptr: all
   std::unique_ptr<WithSecond> with_second_;  // nullptr: events stay as they are
+  std::uint64_t failed_reads_ = 0;           // in a row
   std::uint64_t failures_ = 0;
 };
 
@@ -125,23 +165,18 @@ Outcome RunTail(Session* session, const TailOptions& options) {
           std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  Follower follower(session, client, filter,
-                    TailWindow(from, {.look_back_seconds = options.look_back}));
-  if (options.with_second) follower.AddSecond();
+  TailPrinter printer(session, client, filter,
+                      Tail(from, now, {.look_back_seconds = options.look_back}));
+  if (options.with_second) printer.AddSecond();
   if (!options.where.empty()) {
     ASSIGN_OR_USAGE(auto where, EventFilter::Make(options.where, SystemClock().WallNow()));
-    follower.SetFilter(std::move(where));
+    printer.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
   const Epoch lately{std::min(from.value(), now.value() - std::min(now.value(), kHintSeconds))};
   TypeHint(filter.type).Give(client, session->options.bucket, {lately, Epoch{now.value() + 1}});
-  StopSignal stop;
-  while (true) {
-    RETURN_IF_ERROR(follower.Poll(Now()));
-    const Instant next = std::min(end, SystemClock().Now() + kPollInterval);
-    if (stop.WaitUntil(next) || SystemClock().Now() >= end) break;
-  }
-  return follower.failures() == 0 ? ExitCode::kDone : ExitCode::kPartial;
+  RETURN_IF_ERROR(printer.Run(end));
+  return printer.failures() == 0 ? ExitCode::kDone : ExitCode::kPartial;
 }
 
 }  // namespace
@@ -151,7 +186,8 @@ void AddTail(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kTailText);
   verb.Value("--from", &options->range.from, "first second (now)");
   AddFilter(&verb, &options->range);
-  verb.TimeSpan("--look-back", &options->look_back, "seconds to look for late chunks");
+  verb.TimeSpan("--look-back", &options->look_back,
+                "how far back to poll until the cluster's upgrade is finished");
   verb.Value("--for", &options->run_for, "end after so many seconds");
   verb.Value("--where", &options->where, kWhereHelp);
   verb.Flag("--with-second", &options->with_second, kWithSecondHelp);

@@ -1,7 +1,11 @@
 #include "server/http/follow_stream.h"
 
+#include <thread>
+
 #include <gmock/gmock.h>
 
+#include "net/http/loop_poster.h"
+#include "tests/sim/support/simulated_clock.h"
 #include "tests/unit/server/http/http_fixture.h"
 
 namespace carillon {
@@ -43,10 +47,36 @@ TEST_F(FollowTest, SendsOnlyWhatIsAskedForAndEndsAtTheLimit) {
   EXPECT_EQ(client.ReadChunk(), "") << "the last chunk";
 }
 
+TEST_F(FollowTest, SendsALateEventButNotTheOthersOfItsSecond) {
+  const std::uint64_t epoch = now() - 2 * kDaySeconds;
+  Store(epoch, 0, "{\"n\":1}\n");
+  RawClient client(port());
+  Begin(&client, "");
+  Store(epoch, 1, "{\"n\":2}\n");
+  EXPECT_EQ(client.ReadChunk(), "{\"n\":2}\n");
+}
+
+TEST_F(FollowTest, SendsASpaceWhenItHasBeenSilent) {
+  SimulatedClock clock(now());
+  LoopPoster poster;
+  const RouteContext context{.core = core_.get(), .clock = &clock, .poster = &poster};
+  FollowStream stream(context, {.range = {.bucket = "events", .range = EpochsFrom(now(), now())}},
+                      {});
+  using Kind = BodyStream::Piece::Kind;
+  while (stream.Next([] {}).kind == Kind::kLater) std::this_thread::yield();  // until the head
+  EXPECT_EQ(stream.Next([] {}).kind, Kind::kLater);
+  clock.Advance(
+      std::chrono::duration_cast<std::chrono::seconds>(FollowStream::kMaxSilence).count());
+  EXPECT_EQ(stream.Next([] {}).bytes.view(), " ");
+  EXPECT_EQ(stream.Next([] {}).kind, Kind::kLater);
+}
+
 TEST_F(FollowTest, SaysWhatIsWrongBeforeItBegins) {
   RawClient client(port());
   EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&bucket=none").status, 404);
   EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&where=ms+>").status, 400);
+  EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&cell=a/b").status, 400);
+  EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&notices=1").status, 400);
 }
 
 TEST_F(FollowTest, GivesItsPlaceBackWhenTheClientGoes) {

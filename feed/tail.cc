@@ -1,0 +1,193 @@
+#include "feed/tail.h"
+
+#include <algorithm>
+
+#include "base/event_origin.h"
+#include "base/event_time.h"
+
+namespace carillon {
+namespace {
+
+// One list costs about as much as this many seconds more in another.
+constexpr std::uint64_t kTailJoinSeconds = 10;
+
+EpochRange SecondsFrom(Epoch first) {
+  return {.first = first, .limit = Epoch(kMaxEpoch)};
+}
+
+EpochRange OnlySecond(Epoch epoch) {
+  return EpochsFrom(epoch.value(), epoch.value() + 1);
+}
+
+Epoch SecondsBefore(Epoch epoch, std::uint64_t seconds) {
+  return Epoch(epoch.value() - std::min(epoch.value(), seconds));
+}
+
+}  // namespace
+
+Tail::Tail(Epoch from, Epoch now, TailLimits limits)
+    : limits_(limits), floor_(from > now ? from : Epoch(0)), window_first_(from) {
+  pending_.Add(SecondsFrom(from));
+}
+
+// The first poll comes before the first list, so that no commit falls between them. Polls go on
+// during a long backlog: the nodes' logs are short.
+Tail::Step Tail::Next(Instant now) const {
+  if (!polled_at_) return Step::kPoll;
+  if (pending_.empty()) return now < poll_at_ ? Step::kWait : Step::kPoll;
+  const bool may_poll = has_listed_ && has_whole_log_ && named_count_ < limits_.max_remembered;
+  return may_poll && now >= poll_at_ ? Step::kPoll : Step::kList;
+}
+
+EpochRange Tail::NextRange() const {
+  EpochRange range = pending_.FirstIn(kEveryEpoch).value_or(EpochRange());
+  while (const auto next = pending_.FirstIn({.first = range.limit, .limit = kEveryEpoch.limit})) {
+    if (next->first.value() > range.limit.value() + kTailJoinSeconds) break;
+    range.limit = next->limit;
+  }
+  return range;
+}
+
+void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant now, Epoch second) {
+  const Epoch last = polled_at_.value_or(second);
+  if (polled_at_ && pending_.empty()) {
+    ShrinkWindow(SecondsBefore(last, std::max(kWindowSeconds, limits_.look_back_seconds)));
+    // All were listed: the names that are left are of other types, or of commits that failed.
+    if (named_count_ + unread_.size() > limits_.max_remembered / 2) {
+      named_.clear();
+      named_count_ = 0;
+      unread_.clear();
+    }
+  }
+  pending_.Add(std::exchange(again_, {}));
+  if (changes) AddChanges(*changes);
+  const bool had_whole_log = std::exchange(has_whole_log_, changes && !changes->is_local);
+  if (!has_whole_log_ || !had_whole_log) {
+    pending_.Add(
+        SecondsFrom(std::max(window_first_, SecondsBefore(last, limits_.look_back_seconds))));
+    if (!std::exchange(told_of_old_nodes_, true)) {
+      notices_.push_back(
+          fmt::format("events that are more than {} s late may be missing until the cluster's "
+                      "upgrade is finished",
+                      limits_.look_back_seconds));
+    }
+  } else if (changes && changes->has_gap && polled_at_) {
+    pending_.Add(SecondsFrom(window_first_));
+    notices_.push_back(fmt::format(
+        "the change log has a gap, because a node has restarted or this reader fell behind: late "
+        "events for the time before {} may be missing",
+        TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
+  }
+  polled_at_ = second;
+  poll_at_ = now + kPollInterval;
+  has_listed_ = false;
+}
+
+void Tail::AddChanges(const BucketChanges& changes) {
+  cursor_ = changes.cursor;
+  for (const auto& [epoch, hashes] : changes.added) {
+    for (const std::uint64_t hash : hashes) {
+      if (epoch >= floor_ && !IsSeen(hash) && named_[epoch].insert(hash).second) ++named_count_;
+    }
+  }
+  for (const EpochRange& range : changes.changed.ranges()) {
+    if (range.limit > window_first_) {
+      pending_.Add({.first = std::max(range.first, window_first_), .limit = range.limit});
+    }
+    // A repair of an older second has nothing new.
+    for (auto named = named_.lower_bound(range.first);
+         named != named_.end() && named->first < range.limit; ++named) {
+      pending_.Add(OnlySecond(named->first));
+    }
+  }
+}
+
+std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
+  EpochRange listed = NextRange();
+  listed.limit = std::min(listed.limit, page.next_from.value_or(listed.limit));
+  pending_.Erase(listed);
+  has_listed_ = true;
+  has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch);
+  std::vector<ChunkInfo> fresh;
+  for (const Second& second : page.seconds) {
+    const auto removed = std::ranges::equal_range(page.removed, second.epoch, {}, &ChunkKey::epoch);
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (IsNew(chunk.key, {removed.begin(), removed.end()})) fresh.push_back(chunk);
+    }
+  }
+  // Within the window the lists decide, so its names need not wait.
+  for (auto named = named_.lower_bound(std::max(listed.first, window_first_));
+       named != named_.end() && named->first < listed.limit; named = named_.erase(named)) {
+    named_count_ -= named->second.size();
+  }
+  while (window_.size() > limits_.max_remembered / 2 && window_seconds_.size() > 1 &&
+         window_seconds_.begin()->first < listed.limit) {
+    ShrinkWindow(Epoch(window_seconds_.begin()->first.value() + 1));
+  }
+  return fresh;
+}
+
+// The remainder of a chunk is new only if the chunk itself was new, and was never printed.
+bool Tail::IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed) {
+  const std::uint64_t hash = ChunkKeyHash(chunk);
+  if (IsSeen(hash)) return false;
+  const ChunkKey* original = &chunk;
+  bool was_printed = false;
+  bool was_unread = unread_.erase(hash) > 0;
+  for (const ChunkKey& key : removed) {
+    if (!IsRemainderOf(chunk, key)) continue;
+    was_printed = was_printed || IsSeen(ChunkKeyHash(key));
+    was_unread = unread_.erase(ChunkKeyHash(key)) > 0 || was_unread;
+    if (original == &chunk || IsRemainderOf(*original, key)) original = &key;
+  }
+  const bool is_named = TakeName(*original);
+  TakeName(chunk);
+  const bool is_wanted = is_named || was_unread || chunk.epoch >= window_first_;
+  if (is_wanted || was_printed) Remember(chunk.epoch, hash);
+  return is_wanted && !was_printed;
+}
+
+bool Tail::TakeName(const ChunkKey& chunk) {
+  const auto named = named_.find(chunk.epoch);
+  if (named == named_.end() || named->second.erase(ChunkKeyHash(chunk)) == 0) return false;
+  --named_count_;
+  if (named->second.empty()) named_.erase(named);
+  return true;
+}
+
+void Tail::HandleRemoved(const ChunkKey& chunk) {
+  const std::uint64_t hash = ChunkKeyHash(chunk);
+  window_.erase(hash);
+  outside_.erase(hash);
+  earlier_outside_.erase(hash);
+  unread_.insert(hash);
+  again_.Add(OnlySecond(chunk.epoch));
+}
+
+bool Tail::IsSeen(std::uint64_t hash) const {
+  return window_.contains(hash) || outside_.contains(hash) || earlier_outside_.contains(hash);
+}
+
+void Tail::Remember(Epoch epoch, std::uint64_t hash) {
+  if (epoch < window_first_) return RememberOutside(hash);
+  window_.insert(hash);
+  window_seconds_[epoch].push_back(hash);
+}
+
+void Tail::RememberOutside(std::uint64_t hash) {
+  if (outside_.size() > limits_.max_remembered / 4) earlier_outside_ = std::exchange(outside_, {});
+  outside_.insert(hash);
+}
+
+// A slow replica may name a chunk after its second has left the window.
+void Tail::ShrinkWindow(Epoch first) {
+  window_first_ = std::max(window_first_, first);
+  while (!window_seconds_.empty() && window_seconds_.begin()->first < window_first_) {
+    for (const std::uint64_t hash : window_seconds_.begin()->second) {
+      if (window_.erase(hash) > 0) RememberOutside(hash);
+    }
+    window_seconds_.erase(window_seconds_.begin());
+  }
+}
+
+}  // namespace carillon

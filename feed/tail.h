@@ -1,0 +1,108 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "base/bucket_changes.h"
+#include "base/chunk_info.h"
+#include "base/clock.h"
+#include "base/epoch_set.h"
+
+namespace carillon {
+
+struct TailLimits {
+  // Without a change log of the whole cluster, so many seconds are listed at each poll.
+  std::uint64_t look_back_seconds = 10;
+  std::size_t max_remembered = 1'000'000;  // chunks; about 100 bytes each
+};
+
+// Decides what a tail lists, and which of the listed chunks it prints: those that are stored from
+// a first second on, and then each chunk that a writer adds, of any age. No event is printed twice.
+//
+// The tail remembers every chunk of a *window* of recent seconds, so any other chunk there is new.
+// In an older second a chunk is new only if the change log names it. After a gap in the log the
+// tail lists the window again, and gives a notice about the older seconds.
+//
+// The caller does what Next says, and reads the chunks of a page before it calls Next again. After
+// an error it just calls Next again. Pure. One caller at a time.
+class Tail {
+ public:
+  static constexpr Duration kPollInterval = std::chrono::milliseconds(250);
+  static constexpr std::uint64_t kWindowSeconds = 600;
+
+  // If `from` is after `now`, nothing before `from` is printed.
+  Tail(Epoch from, Epoch now, TailLimits limits);
+
+  enum class Step : std::uint8_t {
+    kPoll,  // call ListChanges with cursor(), then HandleChanges
+    kList,  // call ListSeconds with NextRange(), then HandlePage
+    kWait,  // until poll_at()
+  };
+  Step Next(Instant now) const;
+  const std::string& cursor() const { return cursor_; }
+  Instant poll_at() const { return poll_at_; }
+  // Requires: Next said kList.
+  EpochRange NextRange() const;
+
+  // nullopt: the node has no change log (UNIMPLEMENTED).
+  void HandleChanges(const std::optional<BucketChanges>& changes, Instant now, Epoch second);
+
+  struct Page {
+    std::span<const Second> seconds;
+    std::span<const ChunkKey> removed;
+    std::optional<Epoch> next_from;
+  };
+  // The first page of NextRange(). Returns the chunks to print, by time.
+  std::vector<ChunkInfo> HandlePage(const Page& page);
+  // A chunk of HandlePage was removed before it could be read. Its remainder will be new.
+  void HandleRemoved(const ChunkKey& chunk);
+
+  // Everything that was stored at the start has been listed.
+  bool has_caught_up() const { return has_caught_up_; }
+  // What the user must know about events that may be missing; one line each.
+  std::vector<std::string> TakeNotices() { return std::exchange(notices_, {}); }
+
+ private:
+  using Hashes = std::unordered_set<std::uint64_t>;  // ChunkKeyHash
+
+  void AddChanges(const BucketChanges& changes);
+  bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
+  bool TakeName(const ChunkKey& chunk);
+  bool IsSeen(std::uint64_t hash) const;
+  void Remember(Epoch epoch, std::uint64_t hash);
+  void RememberOutside(std::uint64_t hash);
+  void ShrinkWindow(Epoch first);
+
+  const TailLimits limits_;
+  const Epoch floor_;  // nothing before it is wanted
+  std::string cursor_;
+  Instant poll_at_;
+  std::optional<Epoch> polled_at_;  // nullopt: never
+  bool has_listed_ = false;         // since the last poll
+  bool has_caught_up_ = false;
+  bool has_whole_log_ = true;  // at the last poll
+  bool told_of_old_nodes_ = false;
+  EpochSet pending_;  // to be listed
+  EpochSet again_;    // to be listed after the next poll
+
+  Epoch window_first_;
+  std::map<Epoch, std::vector<std::uint64_t>> window_seconds_;
+  Hashes window_;
+  // Seen chunks of seconds before the window, in two generations.
+  Hashes outside_;
+  Hashes earlier_outside_;
+  AddedChunks named_;  // by the log, and not listed yet
+  std::size_t named_count_ = 0;
+  Hashes unread_;  // of HandleRemoved
+  std::vector<std::string> notices_;
+};
+
+}  // namespace carillon

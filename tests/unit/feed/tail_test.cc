@@ -1,0 +1,238 @@
+#include "feed/tail.h"
+
+#include <algorithm>
+#include <set>
+
+#include <gmock/gmock.h>
+
+#include "base/event_origin.h"
+#include "base/random.h"
+#include "feed/change_cursor.h"
+
+namespace carillon {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+// A bucket with a change log, and a caller of the Tail.
+class TailTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kStart = 1'700'000'000;
+  static constexpr std::uint64_t kLongAgo = kStart - 400 * kDaySeconds;
+
+  void Begin(std::uint64_t from = kStart, TailLimits limits = {}) {
+    tail_.emplace(Epoch(from), Epoch(second_), limits);
+    log_ = {.has_gap = true};
+    Run();
+  }
+
+  ChunkKey Add(std::uint64_t epoch, std::uint64_t place) {
+    const ChunkKey key{Epoch(epoch), "1", "cell0", "WEB", "", place << 31};
+    stored_.insert(key);
+    Name(key);
+    return key;
+  }
+  void Name(const ChunkKey& key) {
+    log_.changed.Add(EpochsFrom(key.epoch.value(), key.epoch.value() + 1));
+    log_.added[key.epoch].insert(ChunkKeyHash(key));
+  }
+  // Deletes some events of the chunk. Returns its remainder.
+  ChunkKey Thin(ChunkKey key) {
+    stored_.erase(key);
+    removed_.insert(key);
+    key.number = NextChunkNumber(key.number);
+    stored_.insert(key);
+    Name(key);
+    return key;
+  }
+
+  // Lets `seconds` pass, and does all that the tail says. Returns the chunks that it prints.
+  std::vector<ChunkKey> Run(std::uint64_t seconds = 1) {
+    second_ += seconds;
+    now_ += std::chrono::seconds(seconds);
+    listed_.clear();
+    printed_.clear();
+    for (Tail::Step step{}; (step = tail_->Next(now_)) != Tail::Step::kWait;) {
+      if (step == Tail::Step::kList) {
+        List(tail_->NextRange());
+      } else {
+        const BucketChanges changes = std::exchange(log_, {});
+        tail_->HandleChanges(has_log_ ? std::optional(changes) : std::nullopt, now_,
+                             Epoch(second_));
+      }
+    }
+    return printed_;
+  }
+
+  // A page has two seconds.
+  void List(const EpochRange& range) {
+    listed_.push_back(range);
+    std::vector<Second> seconds;
+    std::optional<Epoch> next_from;
+    for (auto at = stored_.lower_bound({.epoch = range.first});
+         at != stored_.end() && at->epoch < range.limit && !next_from; ++at) {
+      const bool is_new = seconds.empty() || seconds.back().epoch != at->epoch;
+      if (is_new && seconds.size() == 2) {
+        next_from = at->epoch;
+        continue;
+      }
+      if (is_new) seconds.push_back({.epoch = at->epoch, .dc = "1", .chunks = {}});
+      seconds.back().chunks.push_back({.key = *at});
+    }
+    const std::vector<ChunkKey> removed(removed_.begin(), removed_.end());
+    for (const ChunkInfo& chunk : tail_->HandlePage({seconds, removed, next_from})) {
+      printed_.push_back(chunk.key);
+    }
+  }
+
+  std::optional<Tail> tail_;
+  std::uint64_t second_ = kStart;
+  Instant now_;
+  bool has_log_ = true;
+  BucketChanges log_;
+  std::set<ChunkKey> stored_;
+  std::set<ChunkKey> removed_;
+  std::vector<EpochRange> listed_;
+  std::vector<ChunkKey> printed_;
+};
+
+TEST_F(TailTest, PrintsWhatIsStoredFromItsFirstSecondOn) {
+  Add(kStart - 61, 1);
+  std::vector<ChunkKey> wanted;
+  for (const std::uint64_t back : {60, 50, 40, 30, 0}) wanted.push_back(Add(kStart - back, 1));
+  Begin(kStart - 60);
+  EXPECT_EQ(printed_, wanted);
+  EXPECT_TRUE(tail_->has_caught_up());
+  EXPECT_THAT(tail_->TakeNotices(), IsEmpty());
+}
+
+TEST_F(TailTest, ListsOnlyTheSecondsThatHaveChanged) {
+  Begin();
+  Run();
+  EXPECT_THAT(listed_, IsEmpty());
+  const ChunkKey key = Add(kStart + 1, 1);
+  EXPECT_THAT(Run(), ElementsAre(key));
+  ASSERT_EQ(listed_.size(), 1U);
+  EXPECT_EQ(listed_[0].first, key.epoch);
+  EXPECT_EQ(listed_[0].limit, Epoch(kStart + 2));
+}
+
+TEST_F(TailTest, PrintsALateChunkButNotTheOthersOfItsSecond) {
+  Add(kLongAgo, 1);
+  Begin();
+  const ChunkKey late = Add(kLongAgo, 2);
+  EXPECT_THAT(Run(), ElementsAre(late));
+  Name(late);  // by a slow replica
+  EXPECT_THAT(Run(3600), IsEmpty());
+}
+
+TEST_F(TailTest, PrintsNothingForARepair) {
+  Add(kLongAgo, 1);
+  Begin();
+  log_.changed.Add(EpochsFrom(kLongAgo, kLongAgo + 1));
+  EXPECT_THAT(Run(), IsEmpty());
+  EXPECT_THAT(listed_, IsEmpty());
+}
+
+TEST_F(TailTest, PrintsAChunkThatWasNamedBeforeListsHadIt) {
+  Begin();
+  const ChunkKey late = Add(kLongAgo, 1);
+  stored_.clear();
+  EXPECT_THAT(Run(), IsEmpty());
+  stored_.insert(late);
+  log_.changed.Add(EpochsFrom(kLongAgo, kLongAgo + 1));
+  EXPECT_THAT(Run(), ElementsAre(late));
+}
+
+TEST_F(TailTest, DoesNotPrintTheRemainderOfAnOldOrPrintedChunk) {
+  ChunkKey old = Add(kLongAgo, 1);
+  Begin();
+  ChunkKey late = Add(kLongAgo, 2);
+  ChunkKey recent = Add(kStart, 3);
+  EXPECT_THAT(Run(), ElementsAre(late, recent));
+  for (int deletion = 0; deletion < 3; ++deletion) {
+    for (ChunkKey* key : {&old, &late, &recent}) *key = Thin(*key);
+    EXPECT_THAT(Run(Tail::kWindowSeconds), IsEmpty());
+  }
+}
+
+TEST_F(TailTest, PrintsTheRemainderOfAChunkThatItNeverSaw) {
+  Begin();
+  const ChunkKey late = Thin(Thin(Add(kLongAgo, 2)));
+  const ChunkKey recent = Thin(Add(kStart, 3));
+  EXPECT_THAT(Run(), ElementsAre(late, recent));
+}
+
+TEST_F(TailTest, PrintsTheRemainderOfAChunkThatItCouldNotRead) {
+  Begin();
+  for (const std::uint64_t epoch : {kLongAgo, kStart}) {
+    const ChunkKey key = Add(epoch, 2);
+    EXPECT_THAT(Run(), ElementsAre(key));
+    const ChunkKey remainder = Thin(key);
+    tail_->HandleRemoved(key);
+    EXPECT_THAT(Run(), ElementsAre(remainder));
+  }
+}
+
+TEST_F(TailTest, AfterAGapListsItsWindowAndSaysWhatItCannotKnow) {
+  Begin();
+  Add(kStart, 1);
+  Run();
+  const ChunkKey missed = Add(kStart + 5, 2);
+  Add(kLongAgo, 3);
+  log_ = {.has_gap = true};
+  EXPECT_THAT(Run(10 * Tail::kWindowSeconds), ElementsAre(missed));
+  EXPECT_THAT(tail_->TakeNotices(), ElementsAre(HasSubstr("before 2023-11-14T22:13:20")));
+}
+
+TEST_F(TailTest, ListsTheRecentSecondsOfNodesWithoutALog) {
+  has_log_ = false;
+  Begin();
+  Run(60);
+  Add(second_ - 11, 1);
+  const ChunkKey key = Add(second_ - 10, 2);
+  EXPECT_THAT(Run(), ElementsAre(key));
+  EXPECT_THAT(Run(), IsEmpty());
+  EXPECT_THAT(tail_->TakeNotices(), ElementsAre(HasSubstr("more than 10 s late")));
+}
+
+TEST_F(TailTest, PrintsNothingBeforeAFirstSecondInTheFuture) {
+  Begin(kStart + 100);
+  Add(kStart + 99, 1);
+  const ChunkKey key = Add(kStart + 100, 2);
+  EXPECT_THAT(Run(), ElementsAre(key));
+}
+
+TEST_F(TailTest, PrintsEachChunkOnceWithLittleMemory) {
+  Random random(7);
+  std::vector<ChunkKey> live;
+  for (std::uint64_t place = 1; place <= 20; ++place) live.push_back(Add(kStart - place, place));
+  Begin(kStart, {.max_remembered = 40});
+  for (std::uint64_t place = 100; place < 2000; place += 4) {
+    std::set<ChunkKey> wanted;
+    ChunkKey& victim = live[random.Below(live.size())];
+    victim = Thin(victim);
+    for (std::uint64_t i = 0; i < 4; ++i) {
+      live.push_back(Add(second_ - random.Below(i == 0 ? 1000 : 3), place + i));
+      wanted.insert(live.back());
+    }
+    ASSERT_THAT(Run(), testing::ElementsAreArray(wanted)) << place;
+  }
+}
+
+TEST(ChangeCursorTest, ReadsOnlyWhatItWrote) {
+  const ChangeCursor cursor = {{NodeId(RandomUuid()), {.boot = ~std::uint64_t{0}, .sequence = 7}},
+                               {NodeId(RandomUuid()), {.boot = 1, .sequence = 0}}};
+  const std::string text = EncodeChangeCursor(cursor);
+  EXPECT_EQ(ParseChangeCursor(text).value(), cursor);
+  EXPECT_THAT(ParseChangeCursor("").value(), IsEmpty());
+  for (const std::string& bad :
+       {text.substr(0, text.size() - 4), text + "AAAA", std::string("?")}) {
+    EXPECT_EQ(ParseChangeCursor(bad).status().code(), StatusCode::kInvalidArgument) << bad;
+  }
+}
+
+}  // namespace
+}  // namespace carillon
