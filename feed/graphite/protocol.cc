@@ -1,4 +1,4 @@
-#include "tools/carillon/output/graphite.h"
+#include "feed/graphite/protocol.h"
 
 #include <algorithm>
 #include <array>
