@@ -1,7 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,6 +38,11 @@ class Destination {
 
   // The same text for the same place, however it was written.
   virtual const std::string& place() const = 0;
+  // Whether another place() is known to be this destination, such as a directory through a link.
+  virtual bool IsAlso(const std::string& other) const { return other == place(); }
+
+  // Whether it is known to hold no file at all.
+  virtual bool IsEmpty() const { return false; }
 
   // Readers see the whole file or none; one that is there is replaced. OK: it is kept.
   // UNAVAILABLE: try again later. Other errors: it will not be better later.
@@ -44,6 +51,16 @@ class Destination {
   using IsWanted = std::function<bool()>;
   virtual Status Put(const std::string& name, const FileContent& content,
                      const IsWanted& is_wanted) = 0;
+  // The same, but ALREADY_EXISTS if a file is there. Some S3 servers replace it all the same.
+  virtual Status Create(const std::string& name, const FileContent& content,
+                        const IsWanted& is_wanted) = 0;
+
+  // At most the first `max_bytes` of a file, and its size. nullopt: there is none.
+  // PERMISSION_DENIED: reading is not allowed; S3 may also say so of a file that is not there.
+  // Other errors as Put.
+  virtual StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) = 0;
+  virtual StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) = 0;
+
   // OK as well if there is none.
   virtual Status Remove(const std::string& name) = 0;
   // Gives up what is under way, and all that comes: ABORTED.

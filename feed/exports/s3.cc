@@ -72,42 +72,95 @@ class S3 final : public Destination {
 
   const std::string& place() const override { return place_; }
 
-  // Asks for a file that is not there: a wrong key or bucket has another answer.
+  // Asks for a file that is not there: a wrong key or bucket has another answer. Who may write need
+  // not be allowed to read.
   Status Check() override {
-    return Ask(
-        "GET", ".carillon", FileContent(""), [] { return true; }, "");
+    const Status status = SizeOf(".carillon").status();
+    return status.code() == StatusCode::kPermissionDenied ? OkStatus() : status;
   }
 
   Status Put(const std::string& name, const FileContent& content,
              const IsWanted& is_wanted) override {
-    return Ask("PUT", name, content, is_wanted,
-               name.ends_with(".json") ? "application/json" : "application/octet-stream");
+    return Ask({.method = "PUT", .name = name}, content, is_wanted).status();
   }
+  Status Create(const std::string& name, const FileContent& content,
+                const IsWanted& is_wanted) override {
+    if (!lacks_conditions_) {
+      Status status =
+          Ask({.method = "PUT", .name = name, .header = kIfAbsent}, content, is_wanted).status();
+      if (status.code() != StatusCode::kUnimplemented) return status;
+      lacks_conditions_ = true;
+    }
+    return Put(name, content, is_wanted);
+  }
+
+  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
+    ASSIGN_OR_RETURN(std::optional<Object> object,
+                     Ask({.method = "GET", .name = name, .max_bytes = max_bytes}));
+    if (!object) return std::nullopt;
+    object->body.resize(std::min(object->body.size(), max_bytes));
+    return std::move(object->body);
+  }
+  // Not by HEAD, whose errors have no body that says which they are.
+  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
+    ASSIGN_OR_RETURN(const std::optional<Object> object,
+                     Ask({.method = "GET", .name = name, .header = "Range: bytes=0-0"}));
+    if (!object) return std::nullopt;
+    return object->size;
+  }
+
   Status Remove(const std::string& name) override {
-    return Ask(
-        "DELETE", name, FileContent(""), [] { return true; }, "");
+    return Ask({.method = "DELETE", .name = name}).status();
   }
 
   void Stop() override { is_stopping_ = true; }
 
  private:
-  Status Ask(const std::string& method, const std::string& name, const FileContent& content,
-             const IsWanted& is_wanted, const char* type) {
+  static constexpr std::string_view kIfAbsent = "If-None-Match: *";
+
+  struct Request {
+    std::string method;
+    std::string name;
+    std::string_view header = {};  // one more
+    std::size_t max_bytes = 0;     // of the answer's body that are needed
+  };
+  struct Object {
+    Bytes body;
+    std::uint64_t size = 0;
+  };
+
+  // A request without a body costs little, and its failure would make the caller build a file
+  // again.
+  StatusOr<std::optional<Object>> Ask(const Request& request) {
+    constexpr int kAttempts = 3;
+    for (int attempt = 1;; ++attempt) {
+      auto object = Ask(request, FileContent(""), [] { return true; });
+      if (object.status().code() != StatusCode::kUnavailable || attempt == kAttempts) return object;
+    }
+  }
+
+  // nullopt: there is no such object.
+  StatusOr<std::optional<Object>> Ask(const Request& request, const FileContent& content,
+                                      const IsWanted& is_wanted) {
+    const std::string& method = request.method;
+    const std::string& name = request.name;
     RETURN_IF_ERROR(WaitForTurn());
     const AwsSettings settings = Settings();
     std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(), &curl_easy_cleanup);
     CHECK(easy != nullptr);
     std::vector<std::string> lines = {"x-amz-content-sha256: " + HexOf(content.sha256())};
     if (method == "PUT") {
-      lines.push_back(fmt::format("Content-Type: {}", type));
+      lines.emplace_back(name.ends_with(".json") ? "Content-Type: application/json"
+                                                 : "Content-Type: application/octet-stream");
       // Buckets that lock their objects want a checksum of their own.
       lines.push_back("x-amz-checksum-sha256: " + Base64Of(content.sha256()));
     }
+    if (!request.header.empty()) lines.emplace_back(request.header);
     if (!settings.token.empty()) lines.push_back("x-amz-security-token: " + settings.token);
     curl_slist* list = nullptr;  // no "Expect:" of ours: curl would sign it
     for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
     const CurlHeaders headers(list, &curl_slist_free_all);
-    CurlAnswer answer{.body = {}, .limit = kMaxAnswer};
+    CurlAnswer answer{.body = {}, .limit = request.max_bytes + kMaxAnswer};
     const std::string key = prefix_ + name;
     SetCurlRequest(easy.get(), {.url = S3Url(settings, bucket_, key),
                                 .method = method,
@@ -133,13 +186,28 @@ class S3 final : public Destination {
     const std::string what = fmt::format("s3://{}/{}", bucket_, key);
     const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
-    if (code / 100 == 2) return OkStatus();
+    if (code / 100 == 2) return Object{.body = std::move(answer.body), .size = SizeIn(easy.get())};
+    if (code == 416) return Object();  // an empty object has no first byte
     const std::string reason = S3ErrorText(answer.body);
     const bool is_gone = method != "PUT" && code == 404;  // Amazon says 204 to DELETE, others 404
-    if (is_gone && reason.find("NoSuchBucket") == std::string::npos) return OkStatus();
-    // Who may write need not be allowed to read.
-    if (method == "GET" && reason.find("AccessDenied") != std::string::npos) return OkStatus();
+    if (is_gone && reason.find("NoSuchBucket") == std::string::npos) return std::nullopt;
+    const bool is_denied = reason.find("AccessDenied") != std::string::npos;
+    if (method == "GET" && (is_denied || code == 405 || code == 501)) {
+      return MakeStatus(StatusCode::kPermissionDenied, fmt::format("{}: {}", what, reason));
+    }
+    if (request.header == kIfAbsent) {
+      if (code == 412) return AlreadyExists("{} exists", what);
+      if (code == 501 || reason.starts_with("NotImplemented")) return Unimplemented("{}", reason);
+    }
     return Judge(what, code, answer.body, easy.get(), settings);
+  }
+
+  // Of the whole object, whether the server has sent the range or all of it.
+  static std::uint64_t SizeIn(CURL* easy) {
+    const std::string range = HeaderOf(easy, "Content-Range");  // "bytes 0-0/1234"
+    const std::string size =
+        range.empty() ? HeaderOf(easy, "Content-Length") : range.substr(range.rfind('/') + 1);
+    return ParseDecimal("size", size, kMaxChunkNumber).value_or(0);
   }
 
   // Called by curl at least once a second; 1 ends the request.
@@ -159,9 +227,14 @@ class S3 final : public Destination {
 
   Status Judge(const std::string& what, long code, const std::string& body, CURL* easy,
                const AwsSettings& used) {
-    static const std::set<std::string> kPassing = {
-        "RequestTimeout", "OperationAborted", "TemporaryRedirect",        "IncompleteBody",
-        "BadDigest",      "InternalError",    "XAmzContentSHA256Mismatch"};
+    static const std::set<std::string> kPassing = {"RequestTimeout",
+                                                   "OperationAborted",
+                                                   "TemporaryRedirect",
+                                                   "IncompleteBody",
+                                                   "BadDigest",
+                                                   "InternalError",
+                                                   "XAmzContentSHA256Mismatch",
+                                                   "ConditionalRequestConflict"};
     static const std::set<std::string> kOldCredentials = {
         "ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "TokenRefreshRequired"};
     const std::string reason = TextOf(body, "Code");
@@ -217,6 +290,7 @@ class S3 final : public Destination {
   const std::string prefix_;  // empty, or with a '/' at its end
   const std::string place_;
   std::atomic<bool> is_stopping_{false};
+  std::atomic<bool> lacks_conditions_{false};  // the server refuses kIfAbsent
   std::mutex mutex_;
   AwsSettings settings_;
   Instant rest_until_{};

@@ -1,24 +1,32 @@
 #include "feed/exports/store_events.h"
 
+#include <utility>
+
 namespace carillon {
+
+FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint64_t damaged,
+                          bool late) {
+  FinishedFile finished{.file = {.name = path.substr(path.rfind('/') + 1),
+                                 .events = events->events(),
+                                 .raw_bytes = events->raw_bytes(),
+                                 .damaged = damaged,
+                                 .late = late},
+                        .content = nullptr};
+  if (finished.file.events == 0) return finished;
+  finished.content = std::make_unique<FileContent>(events->Take());
+  finished.file.bytes = finished.content->bytes().size();
+  finished.file.sha256 = HexOf(finished.content->sha256());
+  return finished;
+}
 
 StatusOr<ExportedFile> StoreEvents(EventFile* events, const std::string& path,
                                    std::uint64_t damaged, bool late, Destination* destination,
                                    const Destination::IsWanted& is_wanted) {
-  ExportedFile file{.name = path.substr(path.rfind('/') + 1),
-                    .events = events->events(),
-                    .raw_bytes = events->raw_bytes(),
-                    .damaged = damaged,
-                    .late = late};
-  if (file.events == 0) {
-    RETURN_IF_ERROR(destination->Remove(path));
-    return file;
-  }
-  const FileContent content(events->Take());
-  file.bytes = content.bytes().size();
-  file.sha256 = HexOf(content.sha256());
-  RETURN_IF_ERROR(destination->Put(path, content, is_wanted));
-  return file;
+  FinishedFile finished = FinishEvents(events, path, damaged, late);
+  RETURN_IF_ERROR(finished.content == nullptr
+                      ? destination->Remove(path)
+                      : destination->Put(path, *finished.content, is_wanted));
+  return std::move(finished.file);
 }
 
 }  // namespace carillon

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "feed/exports/destination.h"
@@ -8,6 +9,14 @@
 #include "feed/exports/window_files.h"
 
 namespace carillon {
+
+struct FinishedFile {
+  ExportedFile file;
+  std::unique_ptr<FileContent> content;  // null: it has no events
+};
+// Ends `events`, which are to be stored as `path`. `damaged`: chunks that they lack.
+FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint64_t damaged,
+                          bool late);
 
 // Ends `events`, stores them as `path`, and says what is there. A file without events is removed:
 // all of its events were deleted. `damaged`: chunks that it lacks. Errors: as Destination::Put.

@@ -17,13 +17,20 @@ struct WindowFiles {
   EpochRange window;   // by its length too files are told apart
   std::string ending;  // "zst"
   std::string source;  // whose events they are, if not the ring's: "web1.1f2e3d4c" of a collector
+  bool with_key = false;  // the lines have the form of EventLines::with_key
 
   // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst"; with types "events~WEB~API-...", with
   // a source "...-10m-web1.1f2e3d4c-3.ndjson.zst".
   std::string FileName(std::uint32_t number) const;
   std::string ManifestName() const;
+  // Of a file that the manifest lists.
+  std::string PathOf(const std::string& name) const;
+  // "_events.manifest", the same for all windows: it names their owner (ExportOwner). Hadoop and
+  // its like skip names with '_', and scripts that skip manifests skip this one too.
+  std::string OwnerName() const;
 
  private:
+  std::string Subject() const;
   std::string Stem() const;
 };
 
@@ -35,13 +42,17 @@ struct ExportedFile {
   std::uint64_t raw_bytes = 0;  // of the events
   std::uint64_t damaged = 0;    // chunks that could not be read, and are left out
   std::string sha256;
-  bool late = false;  // what came after the other files were made
+  bool late = false;        // what came after the other files were made
+  bool is_missing = false;  // it was not in the destination when the manifest was written
 };
 std::string EncodeExportedFile(const ExportedFile& file);
 // DATA_LOSS: not what EncodeExportedFile wrote.
 StatusOr<ExportedFile> DecodeExportedFile(std::string_view text);
 
-// One line of JSON: the window, its sums, and its files, but for those without events.
+// One line of JSON: the window, its sums, and its files, but for those without events. Missing
+// files stand in a list of their own, and do not count.
 std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files);
+// The files of a manifest, the missing ones last. DATA_LOSS: no manifest.
+StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text);
 
 }  // namespace carillon

@@ -112,8 +112,9 @@ Status CheckOnlyExport(const Definitions& all, const Group& ours) {
     const bool is_same = group.purpose == ours.purpose && group.bucket == ours.bucket;
     if (!is_same || name == ours.name || !ShareTypes(ours.types, group.types)) continue;
     return FailedPrecondition(
-        "{} already has files of these events, written with a different --every, --type, or "
-        "--packing: use the same settings or another destination, or remove the files and run "
+        "{} already has files of these events, written with a different --every, --type, "
+        "--packing, or --with-key: use the same settings or another destination, or remove the "
+        "files and run "
         "carillon group remove {}",
         ours.purpose, name);
   }

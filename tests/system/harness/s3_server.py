@@ -39,6 +39,7 @@ class S3Server:
         self.requests = 0
         self.refused = 0
         self.faults = faults
+        self.may_read = True
         server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -46,10 +47,33 @@ class S3Server:
 
             def do_PUT(self):  # noqa: N802 (named by http.server)
                 body = self.rfile.read(int(self.headers["Content-Length"]))
-                self.answer(body, lambda: server.objects.__setitem__(self.path, body))
+                self.answer(body, lambda: self.store(body))
+
+            def do_GET(self):  # noqa: N802
+                self.answer(b"", self.fetch)
 
             def do_DELETE(self):  # noqa: N802
-                self.answer(b"", lambda: server.objects.pop(self.path, None))
+                self.answer(b"", self.remove)
+
+            def store(self, body):
+                if self.headers["If-None-Match"] == "*" and self.path in server.objects:
+                    return 412, "PreconditionFailed"
+                server.objects[self.path] = body
+                return (200,)
+
+            def fetch(self):
+                if not server.may_read:
+                    return 403, "AccessDenied"
+                body = server.objects.get(self.path)
+                if body is None:
+                    return 404, "NoSuchKey"
+                if self.headers["Range"] == "bytes=0-0":
+                    return 206, "", "", body[:1], {"Content-Range": f"bytes 0-0/{len(body)}"}
+                return 200, "", "", body
+
+            def remove(self):
+                server.objects.pop(self.path, None)
+                return (200,)
 
             def answer(self, body, do):
                 server.requests += 1
@@ -64,10 +88,10 @@ class S3Server:
                     server.refused += 1
                     return self.say(403, "SignatureDoesNotMatch",
                                     "The request signature we calculated does not match.")
-                do()
+                response = do()
                 if fault == "breaks after success":
                     return self.break_off()
-                return self.say(200)
+                return self.say(*response)
 
             def is_signed(self, body):
                 headers = {name.lower(): value for name, value in self.headers.items()}
@@ -87,10 +111,12 @@ class S3Server:
                 self.close_connection = True
                 self.connection.close()
 
-            def say(self, status, code="", message=""):
-                body = f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
-                body = body if code else b""
+            def say(self, status, code="", message="", body=b"", headers=None):
+                error = f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
+                body = error if code else body
                 self.send_response(status)
+                for name, value in (headers or {}).items():
+                    self.send_header(name, value)
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)

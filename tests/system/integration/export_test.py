@@ -3,6 +3,8 @@
 import glob
 import json
 import os
+import re
+import shutil
 import subprocess
 import time
 import unittest
@@ -130,6 +132,81 @@ class ExportTest(support.NodeTest):
                 self.export(folder, *other), 1).stderr)
         self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
 
+    def test_a_directory_with_two_names_has_one_export(self):
+        folder, link = os.path.join(self.root, "files"), os.path.join(self.root, "link")
+        wanted = self.load(30)
+        self.assert_done(self.export(folder))
+        os.symlink(folder, link)
+        wanted |= self.load(3)
+        self.assertIn(b"3 events in", self.assert_done(self.export(link)).stdout)
+        self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+        copy = shutil.copytree(folder, os.path.join(self.root, "copy"))
+        self.assertIn(folder.encode(), self.assert_done(self.export(copy), 1).stderr)
+
+    def test_the_files_of_another_cluster_stay(self):
+        folder = os.path.join(self.root, "files")
+        server = s3_server.S3Server()
+        self.addCleanup(server.stop)
+        wanted = self.load(5)
+        for destination in (folder, "s3://logs/web"):
+            self.assert_done(self.export(destination, environment=server.environment))
+        objects = dict(server.objects)
+        self.node = self.start(os.path.join(self.root, "other"))
+        self.load(5)
+        self.assertIn(b"another cluster", self.assert_done(self.export(folder), 1).stderr)
+        os.remove(os.path.join(folder, "_events.manifest"))  # as 0.2.0 leaves it
+        self.assertIn(b"another cluster", self.assert_done(self.export(folder), 1).stderr)
+        self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+        for server.may_read in (True, False):
+            self.assert_done(self.export("s3://logs/web", environment=server.environment), 1)
+            self.assertEqual(server.objects, objects)
+
+    def test_missing_files_are_named_and_the_advice_restores_them(self):
+        folder = os.path.join(self.root, "files")
+        wanted = self.load(1500)
+        self.assert_done(self.export(folder))
+        os.remove(os.path.join(folder, "_events.manifest"))  # as 0.2.0 leaves it
+        wanted |= self.load(5)
+        self.assert_done(self.export(folder))
+        lost = sorted(glob.glob(folder + "/**/*.zst", recursive=True))[-1]
+        os.remove(lost)
+        said = self.assert_done(self.export(folder), 1).stderr.decode()
+        self.assertIn(os.path.basename(lost), said)
+        self.assertIn(b"incomplete", self.assert_done(
+            self.node.cli("load", folder, "--bucket", self.new_bucket()), 3).stderr)
+        self.node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
+        self.assert_done(self.export(folder, "--overwrite"))
+        self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+        shutil.rmtree(folder)
+        wanted |= self.load(5)
+        self.assert_done(self.export(folder))
+        self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
+
+    def new_bucket(self):
+        self.node.output("bucket", "create", "copy")
+        return "copy"
+
+    def test_load_restores_what_only_the_keys_have(self):
+        def places(bucket):
+            with self.node.client() as client:
+                body = client.get("/v1/events", bucket=bucket, **{"from": 0, "with": "key"}).body
+            return sorted((line["key"].rsplit(":", 1)[0], json.dumps(line["event"]))
+                          for line in map(json.loads, body.splitlines()))
+
+        folder, bucket = os.path.join(self.root, "files"), self.new_bucket()
+        self.load(20)
+        for dc, cell in (("2", "cellA"), ("2", "cellB")):
+            self.node.output("load", "-", "--time", self.first + 77, "--type", "WEB", "--subtype",
+                             "app", "--dc", dc, "--cell", cell, stdin=b'{"user":7}\n{"user":8}\n')
+        said = self.assert_done(self.export(folder)).stderr
+        self.assertIn(b"second, dc, cell, type, subtype", said)
+        shutil.rmtree(folder)
+        self.assertNotIn(b"warning", self.assert_done(self.export(folder, "--with-key")).stderr)
+        for _ in range(2):
+            self.node.output("load", folder, "--bucket", bucket)
+            self.assertEqual(places(bucket), places("events"))
+        self.assertEqual(len(places(bucket)), 24)
+
     def test_a_place_that_takes_nothing_ends_it(self):
         self.load(10)
         path = os.path.join(self.root, "file")
@@ -179,7 +256,9 @@ class ExportTest(support.NodeTest):
         files = weed.files()
         numbers = [event["n"] for name, data in files.items() if name.endswith(".zst")
                    for event in peers.events_of(data, name)]
-        self.assertTrue(all(name.startswith("a b/dt=1/20") for name in files), files.keys())
+        self.assertEqual([name for name in files if not name.startswith("a b/dt=1/20")],
+                         ["a b/dt=1/_events.manifest"])
+        self.assert_done(self.export("s3://logs/a b/dt=1", environment=weed.environment))
         self.assertEqual(sorted(numbers), sorted(wanted))
 
     @unittest.skipUnless(peers.DUCKDB, "no duckdb: tests/system/install_peers")

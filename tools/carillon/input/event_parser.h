@@ -43,6 +43,9 @@ struct EventPlace {
   std::string_view type;        // fit for a key
   std::string_view subtype;     // likewise; empty when the event has none
   bool has_local_time = false;  // its time names no zone
+  // Only of an event that came with its key; else empty.
+  std::string_view dc = {};
+  std::string_view cell = {};
 };
 
 // Threads: one caller at a time. Cost: a whole validating parse, about 1 GB/s; no allocation once

@@ -183,8 +183,14 @@ StatusOr<std::unique_ptr<InputReader>> InputReader::Open(std::unique_ptr<ByteSou
   } else {
     records = ReadLines(std::move(buffer), line_end);
   }
-  return std::unique_ptr<InputReader>(
+  std::unique_ptr<InputReader> reader(
       new InputReader(std::move(records), format, ResolveRules(choices, format)));
+  const bool has_choices = choices.time || choices.time_pointer || choices.type ||
+                           choices.type_pointer || choices.subtype || choices.subtype_pointer;
+  if (format == InputFormat::kNdjson && !has_choices) {  // this parser only checks the JSON
+    reader->keyed_parser_.emplace(FieldRules{.time = Epoch(), .type = "any", .subtype = ""});
+  }
+  return reader;
 }
 
 InputReader::InputReader(std::unique_ptr<RecordReader> records, InputFormat format,
@@ -208,7 +214,7 @@ InputEvent InputReader::Understand(const Record& record) {
     json_.reserve(json_.size() + kTextPadding);
     event.text = json_;
   }
-  if (!event.problem.ok()) return event;
+  if (!event.problem.ok() || (keyed_parser_ && ReadKeyedLine(&event))) return event;
   StatusOr<EventPlace> place = parser_.Parse(event.text);
   if (place.ok()) {
     event.place = *place;
@@ -216,6 +222,41 @@ InputEvent InputReader::Understand(const Record& record) {
     event.problem = std::move(place).status();
   }
   return event;
+}
+
+// Exactly what EventLines writes: {"epoch":N,"key":"N:...","event":...}. False: another line.
+bool InputReader::ReadKeyedLine(InputEvent* event) {
+  constexpr std::string_view kEpoch = R"({"epoch":)";
+  constexpr std::string_view kKey = R"(,"key":")";
+  constexpr std::string_view kEvent = R"(","event":)";
+  std::string_view rest = event->text;
+  if (!rest.starts_with(kEpoch) || !rest.ends_with('}')) return false;
+  rest.remove_prefix(kEpoch.size());
+  const std::string_view epoch = rest.substr(0, rest.find(','));
+  rest.remove_prefix(epoch.size());
+  if (!rest.starts_with(kKey)) return false;
+  rest.remove_prefix(kKey.size());
+  const std::string_view key = rest.substr(0, rest.find('"'));
+  rest.remove_prefix(key.size());
+  if (!rest.starts_with(kEvent) || key.substr(0, key.find(':')) != epoch) return false;
+  if (key != key_text_ || key.empty()) {
+    StatusOr<ChunkKey> parsed = ParseChunkKey(key);
+    if (!parsed.ok()) return false;
+    key_ = *std::move(parsed);
+    key_text_ = key;
+  }
+  const std::string_view inner = rest.substr(kEvent.size(), rest.size() - kEvent.size() - 1);
+  const Status problem = keyed_parser_->Parse(inner).status();
+  // With more fields behind its "event", the line is an event of its own.
+  if (!problem.ok() && parser_.Parse(event->text).ok()) return false;
+  event->problem = problem;
+  event->text = inner;
+  event->place = {.epoch = key_.epoch,
+                  .type = key_.type,
+                  .subtype = key_.subtype,
+                  .dc = key_.dc,
+                  .cell = key_.cell};
+  return true;
 }
 
 Status InputReader::ReadAccessLogLine(const Record& record) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/chunk_key.h"
 #include "base/status.h"
 #include "tools/carillon/input/event_parser.h"
 #include "tools/carillon/input/record_reader.h"
@@ -51,6 +52,10 @@ struct InputEvent {
 };
 
 // The events of one input, one after the other. Memory: a few times the largest event.
+//
+// A line of `export --with-key` gives its inner event, in the place that the key names, unless the
+// user has said where to find the time, the type, or the subtype.
+//
 // Threads: one caller at a time.
 class InputReader {
  public:
@@ -69,12 +74,16 @@ class InputReader {
  private:
   InputReader(std::unique_ptr<RecordReader> records, InputFormat format, FieldRules rules);
   InputEvent Understand(const Record& record);
+  bool ReadKeyedLine(InputEvent* event);
   Status ReadAccessLogLine(const Record& record);
   Status ReadLogLine(const Record& record);
 
   const std::unique_ptr<RecordReader> records_;
   const InputFormat format_;
   EventParser parser_;
+  std::optional<EventParser> keyed_parser_;  // nullopt: lines with keys are events like others
+  ChunkKey key_;                             // of the last such line
+  std::string key_text_;
   std::uint64_t records_read_ = 0;
   std::string json_;  // of a line of a log
   std::string time_;  // that the last line with one begins with

@@ -1,19 +1,19 @@
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <memory>
-#include <mutex>
+#include <optional>
 #include <set>
-#include <thread>
 
 #include <fmt/ranges.h>
 
-#include "base/backoff.h"
 #include "base/hash.h"
 #include "base/moment.h"
 #include "base/units.h"
 #include "client/catalog.h"
+#include "feed/exports/export_service.h"
 #include "feed/groups/group_message.h"
-#include "tools/carillon/exporter.h"
+#include "tools/carillon/export_member.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
@@ -35,6 +35,9 @@ const VerbText kExportText = {
         "Files are compressed NDJSON, named by their time, with a manifest for each window.\n"
         "Late events go into separate files. Export a range again to add late events and to\n"
         "remove deleted events; nothing else changes.\n\n"
+        "An export does not overwrite the files of another cluster, and reports when its own\n"
+        "files are missing. With --with-key, carillon load DEST restores each event with its\n"
+        "second, dc, cell, type, and subtype.\n\n"
         "S3 settings come from ~/.aws or the environment, as with Amazon's tools:\n"
         "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.\n\n"
         "  carillon export /data/events --from yesterday --to today\n"
@@ -49,6 +52,8 @@ struct ExportOptions {
   std::string every;
   std::string packing = "zstd";
   std::uint64_t parallel = 2;
+  bool with_key = false;
+  bool overwrite = false;
 };
 
 struct Plan {
@@ -94,8 +99,8 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
   if (options.packing == "gzip") plan.packing = EventFile::Compression::kGzip;
   // In order, and each once: the same types are the same export.
   const std::string types = fmt::format("{}", fmt::join(NamesIn(options.types), ","));
-  const std::string all =
-      fmt::format("{} {} {} {} {}", place, session.options.bucket, types, window, options.packing);
+  const std::string all = fmt::format("{} {} {} {} {}{}", place, session.options.bucket, types,
+                                      window, options.packing, options.with_key ? " key" : "");
   plan.group = {.name = fmt::format("export-{:016x}", Hash64(all)),
                 .bucket = session.options.bucket,
                 .types = types,
@@ -106,151 +111,144 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
                 .files = true,
                 .purpose = place};
   RETURN_IF_ERROR(Validate(plan.group));
+  if (options.overwrite) {  // a part of a window must not replace all of it
+    plan.range.first = Epoch(plan.group.WindowOf(first.value()));
+    plan.range.limit =
+        std::min(now, Epoch(plan.group.WindowOf(limit.value() + plan.group.window - 1)));
+    if (!plan.once) plan.group.since = plan.range.first.value();
+  }
   return plan;
 }
 
-// Threads that make files until all is done, or somebody stops them.
-class ExportRun {
- public:
-  ExportRun(Session* session, Client* client, const Plan& plan, Destination* destination)
-      : session_(session),
-        plan_(plan),
-        destination_(destination),
-        member_(client, plan.group.name, MemberName()),
-        exporter_(client, plan.group, plan.packing, destination, &member_, &counts_) {}
+// The exports of a bucket. None, if the node cannot list them.
+std::vector<v1::Group> ExportsOf(Catalog* catalog, const std::string& bucket) {
+  std::vector<v1::Group> groups = catalog->ListGroups().value_or(std::vector<v1::Group>());
+  std::erase_if(groups,
+                [&](const v1::Group& one) { return !one.files() || one.bucket() != bucket; });
+  return groups;
+}
 
-  Status Run(Catalog* catalog, std::uint64_t parallel) {
-    StopSignal stop;
-    std::vector<std::thread> threads;
-    for (std::uint64_t i = 0; i < parallel; ++i) threads.emplace_back([this] { Work(); });
-    while (!ending_ && !stop.WaitUntil(SystemClock().Now() + std::chrono::seconds(1))) {
-      if (IsTerminal(2)) Draw();
-      if (!plan_.once) continue;
-      // The ring takes the range out when all its files are there.
-      const StatusOr<v1::Group> group = catalog->FindGroup(plan_.group.name);
-      if (group.status().code() == StatusCode::kNotFound) {
-        Fail(Aborted("group {} was removed during the export", plan_.group.name));
-      } else if (!group.ok() || !group->ranges().empty()) {
-        continue;
-      }
-      break;
-    }
-    is_stopped_ = stop.IsRaised();
-    ending_ = true;
-    if (is_stopped_) destination_->Stop();
-    for (std::thread& thread : threads) thread.join();
-    if (IsTerminal(2)) std::fputs("\r\033[K", stderr);
-    const std::lock_guard lock(mutex_);
-    if (is_cut_off())
-      PrintError("stopped before all events were written; run the same command to continue");
-    return failure_;
+// A directory keeps the name under which it was first exported to: its group is named after that.
+std::string KnownNameOf(Catalog* catalog, const Destination& destination, const Group& ours) {
+  if (catalog->FindGroup(ours.name).status().code() != StatusCode::kNotFound) return ours.purpose;
+  for (const v1::Group& group : ExportsOf(catalog, ours.bucket)) {
+    if (destination.IsAlso(group.purpose())) return group.purpose();
   }
+  return ours.purpose;
+}
 
-  std::string Summary() const {
-    return fmt::format("wrote {} in {}, {}{}\n", Counted(counts_.events, "event"),
-                       Counted(counts_.files, "file"), FormatBytes(counts_.bytes),
-                       counts_.damaged == 0 ? ""
-                                            : fmt::format("; skipped {} as damaged",
-                                                          Counted(counts_.damaged, "chunk")));
-  }
-  // Some of the range is not there.
-  bool is_partial() const { return counts_.damaged > 0 || is_cut_off(); }
-  bool has_written() const { return counts_.files > 0; }
-
- private:
-  bool is_cut_off() const { return is_stopped_ && plan_.once && failure_.ok(); }
-
-  void Fail(const Status& status) {
-    const std::lock_guard lock(mutex_);
-    failure_ = status;
-    ending_ = true;
-  }
-
-  void Work() {
-    constexpr auto kFirst = std::chrono::milliseconds(250);
-    constexpr auto kLongest = std::chrono::seconds(30);
-    std::uint64_t failures = 0;  // in a row
-    while (!ending_) {
-      const StatusOr<bool> made = exporter_.ExportOne();
-      if (made.ok()) {
-        failures = 0;
-        if (*made) member_.SetTrouble("");
-        continue;
-      }
-      Tell(made.status());
-      const Instant until = SystemClock().Now() + BackoffAfter(++failures, kFirst, kLongest);
-      while (!ending_ && SystemClock().Now() < until) std::this_thread::sleep_for(kFirst);
-    }
-  }
-
-  // What will not be better ends it, unless it is a service that has worked.
-  void Tell(const Status& status) {
-    const std::lock_guard lock(mutex_);
-    const bool is_passing = status.code() == StatusCode::kUnavailable ||
-                            status.code() == StatusCode::kDeadlineExceeded ||
-                            status.code() == StatusCode::kAborted ||
-                            status.code() == StatusCode::kResourceExhausted;
-    if (ending_) return;
-    if (!is_passing && (plan_.once || counts_.files == 0)) {
-      failure_ = status;
-      ending_ = true;
-      return;
-    }
-    const std::string trouble = session_->ExplainFailure(status);
-    member_.SetTrouble(trouble);
-    if (trouble != told_) PrintError(trouble + "; trying again");
-    told_ = trouble;
-  }
-
-  void Draw() const {
-    std::fprintf(stderr, "\r\033[K%s in %s, %s", Counted(counts_.events, "event").c_str(),
-                 Counted(counts_.files, "file").c_str(), FormatBytes(counts_.bytes).c_str());
-    std::fflush(stderr);
-  }
-
-  Session* const session_;
-  const Plan plan_;
-  Destination* const destination_;
-  ExportCounts counts_;
-  GroupMember member_;
-  Exporter exporter_;
-  std::atomic<bool> ending_{false};
-  bool is_stopped_ = false;
-  std::mutex mutex_;
-  Status failure_;
-  std::string told_;
+struct ExportResult {
+  Status status;
+  std::string summary;
+  bool is_partial = false;  // some of the range is not there
+  bool has_written = false;
 };
+
+ExportResult Export(Session* session, const ExportSettings& settings,
+                    ExportService::Options options, ExportSource* source,
+                    Destination* destination) {
+  const bool draws = IsTerminal(2);
+  const auto erase = [draws] {
+    if (draws) std::fputs("\r\033[K", stderr);
+  };
+  StopSignal stop;
+  std::function<std::string()> describe;
+  options.warn = [&](const std::string& text) {
+    erase();
+    PrintError(text);
+  };
+  options.explain = [session](const Status& status) { return session->ExplainFailure(status); };
+  options.wait_until = [&](Instant time) {
+    if (draws) std::fprintf(stderr, "\r\033[K%s", describe().c_str());
+    return stop.WaitUntil(time);
+  };
+  ExportService service(settings, std::move(options), source, destination);
+  const ExportCounts& counts = service.counts();
+  describe = [&counts] {
+    return fmt::format("{} in {}, {}", Counted(counts.events, "event"),
+                       Counted(counts.files, "file"), FormatBytes(counts.bytes));
+  };
+  ExportResult result{.status = service.Run()};
+  erase();
+  if (result.status.ok() && service.is_cut_off()) {
+    PrintError("stopped before all events were written; run the same command to continue");
+  }
+  result.summary = "wrote " + describe();
+  if (counts.damaged > 0) {
+    result.summary += fmt::format("; skipped {} as damaged", Counted(counts.damaged, "chunk"));
+  }
+  result.is_partial = counts.damaged > 0 || service.is_cut_off();
+  result.has_written = counts.files > 0;
+  return result;
+}
+
+// Removes the exports of ranges that write `bucket` to `place`, unless they are running. Requires:
+// the destination was found empty, so they remember only files that are gone. False: there is none.
+bool ForgetRangeExports(Catalog* catalog, const std::string& bucket, const std::string& place) {
+  bool has_removed = false;
+  for (const v1::Group& group : ExportsOf(catalog, bucket)) {
+    const bool is_idle = group.since() == Group::kNever && group.status().members().empty();
+    if (group.purpose() != place || !is_idle || !catalog->RemoveGroup(group.name()).ok()) continue;
+    PrintError(
+        fmt::format("the files in {} are gone; removed their group {}", place, group.name()));
+    has_removed = true;
+  }
+  return has_removed;
+}
+
+StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& options,
+                                     const std::string& place, Destination* destination) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const Plan plan, MakeExportPlan(*session, options, place));
+  ASSIGN_OR_RETURN(const Uuid cluster, client->GetClusterId());
+  v1::Group wanted;
+  WriteGroupMessage(plan.group, &wanted);
+  StatusOr<v1::OpenExportResponse> opened = catalog->OpenExport(wanted, std::nullopt);
+  if (opened.status().code() == StatusCode::kFailedPrecondition && destination->IsEmpty() &&
+      ForgetRangeExports(catalog, plan.group.bucket, place)) {
+    opened = catalog->OpenExport(wanted, std::nullopt);
+  }
+  RETURN_IF_ERROR(opened.status());
+  if (opened->created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
+  const ExportSettings settings{.group = GroupOfMessage(opened->group()),
+                                .cluster = ToString(cluster),
+                                .packing = plan.packing,
+                                .with_key = options.with_key,
+                                .is_new = opened->created(),
+                                .overwrite = options.overwrite};
+  auto member = std::make_unique<ExportMember>(client, catalog, settings.group);
+  const ExportResult result = Export(
+      session, settings,
+      {.range = plan.once ? std::optional(plan.range) : std::nullopt, .threads = options.parallel},
+      member.get(), destination);
+  member.reset();
+  if (!result.status.ok() && settings.is_new && !result.has_written) {
+    (void)catalog->RemoveGroup(plan.group.name);  // best effort: a mistake leaves nothing behind
+  }
+  return result;
+}
 
 Outcome RunExport(Session* session, const ExportOptions& options) {
   ASSIGN_OR_USAGE(const auto destination, Destination::Open(options.destination));
   ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place()));
   session->BePatient();
-  ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  v1::Group wanted;
-  WriteGroupMessage(plan.group, &wanted);
-  ASSIGN_OR_RETURN(
-      const v1::OpenExportResponse opened,
-      catalog->OpenExport(wanted, plan.once ? std::optional(plan.range) : std::nullopt));
-  if (opened.created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
-  constexpr std::uint64_t kMaxParallel = 64;
-  std::string summary;
-  bool is_partial = false;
-  bool has_written = false;
-  Status status;
-  {
-    ExportRun run(session, client, plan, destination.get());
-    status = run.Run(catalog, std::clamp<std::uint64_t>(options.parallel, 1, kMaxParallel));
-    summary = run.Summary();
-    is_partial = run.is_partial();
-    has_written = run.has_written();
+  const std::string place = KnownNameOf(catalog, *destination, plan.group);
+  const bool was_empty = destination->IsEmpty();
+  ASSIGN_OR_RETURN(ExportResult result, OpenAndExport(session, options, place, destination.get()));
+  if (result.status.code() == StatusCode::kDataLoss && was_empty &&
+      ForgetRangeExports(catalog, plan.group.bucket, place)) {
+    ExportOptions again = options;
+    // What the first run has written, such as late events, is written again with the rest.
+    again.overwrite = result.has_written;
+    ASSIGN_OR_RETURN(result, OpenAndExport(session, again, place, destination.get()));
   }
-  if (!status.ok() && opened.created() && !has_written) {  // a mistake leaves nothing behind
-    (void)catalog->RemoveGroup(plan.group.name);           // best effort
+  if (result.status.ok() || result.has_written) {
+    RETURN_IF_ERROR(session->out().Write(result.summary + "\n"));
   }
-  RETURN_IF_ERROR(status);
-  RETURN_IF_ERROR(session->out().Write(summary));
-  return is_partial ? ExitCode::kPartial : ExitCode::kDone;
+  RETURN_IF_ERROR(result.status);
+  return result.is_partial ? ExitCode::kPartial : ExitCode::kDone;
 }
 
 }  // namespace
@@ -267,6 +265,9 @@ void AddExport(CommandParser* parser, Session* session) {
   verb.Value("--type", &options->types, "only these types: web,api");
   verb.Choice("--packing", &options->packing, {"zstd", "gzip"}, "how files are compressed (zstd)");
   verb.Value("--parallel", &options->parallel, "number of files to write in parallel (2)");
+  verb.Flag("--with-key", &options->with_key, "add the second and the chunk's key to each event");
+  verb.Flag("--overwrite", &options->overwrite,
+            "replace files that this export has not written, in whole windows");
   verb.OnRun([=] { return RunExport(session, *options); });
 }
 

@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
+#include <map>
 #include <memory>
 #include <set>
 #include <thread>
@@ -9,12 +11,14 @@
 #include "base/units.h"
 #include "client/rewrite_store.h"
 #include "client/second_writer.h"
+#include "feed/exports/export_directory.h"
 #include "ring/bucket_change.h"
 #include "tools/carillon/input/loader.h"
 #include "tools/carillon/input/reject_file.h"
 #include "tools/carillon/input/stored_before.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/cell_writers.h"
 #include "tools/carillon/verbs/load_input.h"
 #include "tools/carillon/verbs/load_options.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -47,6 +51,8 @@ const VerbText kLoadText = {
         "to the\n"
         "line before. A row of a table becomes an object with the names of its columns.\n"
         "Inputs may be packed with gzip, zstd, bzip2, xz, lz4, tar, and zip.\n"
+        "A directory stands for the files that carillon export wrote to it. Events that were\n"
+        "exported with --with-key get their second, dc, cell, type, and subtype back.\n"
         "--shift-to now reads the inputs twice (standard input is spooled to a temporary file); "
         "it\n"
         "moves the seconds that events are filed under, not the times inside them.\n"
@@ -89,21 +95,23 @@ class LoadRun {
     ASSIGN_OR_RETURN(client_, session_->client());
     bucket_ = bucket.name;
     SetRules(bucket.properties);
-    for (const std::string& file : options_.files) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> files, ListFiles());
+    for (const std::string& file : files) {
       ASSIGN_OR_RETURN(LoadInput input, LoadInput::Prepare(file, options_.shifts()));
       total_bytes_ += input.size_bytes();
       inputs_.push_back(std::move(input));
     }
     stop_.emplace();
     if (options_.shifts()) RETURN_IF_ERROR(FindShift());
-    writer_ = SecondWriter::Create(client_, WriterOptions(bucket));
+    writer_ = std::make_unique<CellWriters>(client_, WriterOptions(bucket));
     const Status loaded = LoadAll();
     const Status finished = writer_->Finish();  // also after an error: what was taken is kept
     EraseProgress();
     PrintSummary(loaded.ok() ? finished : loaded);
     RETURN_IF_ERROR(finished);
     RETURN_IF_ERROR(loaded);
-    return counts_.bad + counts_.expired == 0 ? ExitCode::kDone : ExitCode::kPartial;
+    return counts_.bad + counts_.expired == 0 && !lacks_files_ ? ExitCode::kDone
+                                                               : ExitCode::kPartial;
   }
 
  private:
@@ -114,6 +122,30 @@ class LoadRun {
     PrintError(fmt::format("{}; waiting for it as long as --timeout says ({} s)",
                            Message(bucket.status()), session_->options.timeout));
     return session_->FindBucket();
+  }
+
+  // A directory stands for the files that were exported to it.
+  StatusOr<std::vector<std::string>> ListFiles() {
+    std::vector<std::string> files;
+    for (const std::string& path : options_.files) {
+      std::error_code ignored;  // the attempt to read it reports the error
+      if (path == "-" || !std::filesystem::is_directory(path, ignored)) {
+        files.push_back(path);
+        continue;
+      }
+      ASSIGN_OR_RETURN(const ExportDirectory found, ReadExportDirectory(path));
+      if (found.files.empty()) {
+        PrintError(fmt::format("{} has no exported files (*.ndjson.zst, *.ndjson.gz)", path));
+        files.push_back(path);  // and fails like any input that cannot be read
+      }
+      files.insert(files.end(), found.files.begin(), found.files.end());
+      if (found.missing.empty()) continue;
+      lacks_files_ = true;
+      PrintError(
+          fmt::format("the export in {} is incomplete: {} missing or damaged, the first is {}",
+                      path, Counted(found.missing.size(), "file"), found.missing.front()));
+    }
+    return files;
   }
 
   // Before each read of an input, and while one waits.
@@ -142,8 +174,6 @@ class LoadRun {
   SecondWriterOptions WriterOptions(const NamedBucket& bucket) const {
     SecondWriterOptions writer;
     writer.bucket = bucket.name;
-    writer.dc = options_.dc;
-    writer.cell = options_.cell;
     writer.max_chunk_bytes = bucket.properties.max_chunk_bytes;
     writer.dictionaries = options_.dictionaries == "on";
     return writer;
@@ -200,34 +230,48 @@ class LoadRun {
           options_.reject.empty() ? DefaultRejectPath(input.path()) : options_.reject;
       rejects_ = std::make_unique<RejectFile>(path, !reject_paths_.insert(path).second);
     }
-    StoredBefore before(
-        source, [this](EpochRange range) { return List(range); },
-        [this](const EventPlace& place, std::uint64_t number, ByteSpan lines) {
-          return Restore(place, number, lines);
-        },
-        [this](const EventOrigin& origin, const EventPlace& place, std::string_view text) {
-          return writer_->AddFrom(origin, place.epoch, place.type, place.subtype, text);
-        });
+    befores_.clear();
     const LoadSinks sinks{
-        [&](const InputEvent& event) {
-          const EventPlace& place = event.place;
-          return writer_status_ =
-                     source == 0 ? writer_->Add(place.epoch, place.type, place.subtype, event.text)
-                                 : before.Add(event.record, place, event.text);
-        },
+        [&](const InputEvent& event) { return writer_status_ = Add(source, event); },
         [&](const InputEvent& event, const Status& why) { return Reject(input, event, why); },
         [&](const LoadCounts& counts, std::uint64_t position) { Draw(counts, position); }};
     counts_.line = 0;
     Status loaded = Load(reader.get(), rules_, sinks, &counts_);
-    if (writer_status_.ok()) writer_status_ = before.Flush();
+    for (auto& [cell, before] : befores_) {
+      if (writer_status_.ok()) writer_status_ = before.Flush();
+      stored_before_ += before.events();
+    }
     if (loaded.ok()) loaded = writer_status_;
-    stored_before_ += before.events();
     if (rejects_->count() > 0 && rejects_->path() != reject_path_) {
       reject_path_ = rejects_->path();
       ++reject_files_;
     }
     if (options_.reject.empty() && !rejects_->Close().ok()) rejects_lost_ = true;
     return loaded;
+  }
+
+  Status Add(std::uint64_t source, const InputEvent& event) {
+    const EventPlace& place = event.place;
+    cell_.first = place.dc.empty() ? std::string_view(options_.dc) : place.dc;
+    cell_.second = place.cell.empty() ? std::string_view(options_.cell) : place.cell;
+    if (source != 0) return BeforeOf(source, cell_).Add(event.record, place, event.text);
+    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell_));
+    return writer->Add(place.epoch, place.type, place.subtype, event.text);
+  }
+
+  StoredBefore& BeforeOf(std::uint64_t source, const DcAndCell& cell) {
+    if (const auto found = befores_.find(cell); found != befores_.end()) return found->second;
+    const auto list = [this, cell](EpochRange range) { return List(cell, range); };
+    const auto restore = [this, cell](const EventPlace& place, std::uint64_t number,
+                                      ByteSpan lines) {
+      return Restore(cell, place, number, lines);
+    };
+    const auto add = [this, cell](const EventOrigin& origin, const EventPlace& place,
+                                  std::string_view text) -> Status {
+      ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell));
+      return writer->AddFrom(origin, place.epoch, place.type, place.subtype, text);
+    };
+    return befores_.try_emplace(cell, source, list, restore, add).first->second;
   }
 
   // 0: what is read of it cannot be recognized.
@@ -260,9 +304,9 @@ class LoadRun {
     return OkStatus();
   }
 
-  StatusOr<SecondsPage> List(EpochRange range) {
+  StatusOr<SecondsPage> List(const DcAndCell& cell, EpochRange range) {
     const ListQuery query{
-        .bucket = bucket_, .range = range, .filter = {.dc = options_.dc, .cell = options_.cell}};
+        .bucket = bucket_, .range = range, .filter = {.dc = cell.first, .cell = cell.second}};
     StatusOr<SecondsPage> page = client_->ListSeconds(query);
     if (page.ok()) return page;
     return Annotate(page.status(),
@@ -270,13 +314,11 @@ class LoadRun {
                     "stored without looking)");
   }
 
-  Status Restore(const EventPlace& place, std::uint64_t number, ByteSpan lines) {
-    const ChunkKey key{place.epoch,
-                       options_.dc,
-                       options_.cell,
-                       std::string(place.type),
-                       std::string(place.subtype),
-                       number};
+  Status Restore(const DcAndCell& cell, const EventPlace& place, std::uint64_t number,
+                 ByteSpan lines) {
+    const ChunkKey key{
+        place.epoch, cell.first, cell.second, std::string(place.type), std::string(place.subtype),
+        number};
     ClientRewriteStore store(client_, bucket_);
     return RestoreChunk(&store, key, lines, rules_.max_chunk_bytes).status();
   }
@@ -360,8 +402,11 @@ class LoadRun {
   std::optional<StopSignal> stop_;  // while inputs are read
   Client* client_ = nullptr;
   std::string bucket_;
-  std::unique_ptr<SecondWriter> writer_;
-  std::set<std::uint64_t> sources_;  // that were begun
+  std::unique_ptr<CellWriters> writer_;
+  DcAndCell cell_;                             // of the last event
+  std::map<DcAndCell, StoredBefore> befores_;  // of the current input
+  bool lacks_files_ = false;                   // of an exported directory
+  std::set<std::uint64_t> sources_;            // that were begun
   std::vector<LoadInput*> locked_;
   std::uint64_t stored_before_ = 0;
   Status writer_status_;

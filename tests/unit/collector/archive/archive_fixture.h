@@ -37,6 +37,18 @@ class MemoryDestination final : public Destination {
     if (!fails || puts % 2 == 0) files[name] = Bytes(content.bytes());
     return fails ? Unavailable("slow down") : OkStatus();
   }
+  Status Create(const std::string& name, const FileContent& content,
+                const IsWanted& is_wanted) override {
+    return files.contains(name) ? AlreadyExists("{}", name) : Put(name, content, is_wanted);
+  }
+  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
+    if (!files.contains(name)) return std::nullopt;
+    return files[name].substr(0, max_bytes);
+  }
+  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
+    if (!files.contains(name)) return std::nullopt;
+    return files[name].size();
+  }
   Status Remove(const std::string& name) override {
     files.erase(name);
     return OkStatus();

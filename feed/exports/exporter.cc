@@ -1,0 +1,164 @@
+#include "feed/exports/exporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "base/epoch_set.h"
+#include "feed/exports/key_fields.h"
+#include "feed/exports/store_events.h"
+#include "feed/groups/window.h"
+#include "query/event_lines.h"
+
+namespace carillon {
+namespace {
+
+// A service whose files are taken away all the time must not grow.
+constexpr std::size_t kMaxMissingPaths = 100'000;
+
+}  // namespace
+
+Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* destination,
+                   Warn warn)
+    : settings_(std::move(settings)),
+      source_(source),
+      warn_(std::move(warn)),
+      files_(destination,
+             {.owner = {.cluster = settings_.cluster,
+                        .group = settings_.group.name,
+                        .destination = settings_.group.purpose},
+              .owner_file = NamesOf(0).OwnerName(),
+              .is_new = settings_.is_new,
+              .overwrite = settings_.overwrite,
+              .has_group = [source](const std::string& name) { return source->HasGroup(name); },
+              .warn = warn_}) {}
+
+StatusOr<bool> Exporter::ExportOne() {
+  ASSIGN_OR_RETURN(const std::optional<ExportBatch> batch, source_->Next());
+  if (!batch) return false;
+  StatusOr<std::string> result = batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch);
+  if (!result.ok()) {
+    // What the destination has by now may be the other member's work.
+    const bool is_lost = source_->IsLost(*batch);
+    source_->GiveBack(*batch);
+    return is_lost ? Aborted("batch {} belongs to another member", batch->id) : result.status();
+  }
+  const Status finished = source_->Finish(*batch, *std::move(result));
+  // It has changed meanwhile, or somebody else has it, and makes the same.
+  if (finished.code() == StatusCode::kAborted) return true;
+  RETURN_IF_ERROR(finished);
+  return true;
+}
+
+WindowFiles Exporter::NamesOf(std::uint64_t window) const {
+  return {.bucket = settings_.group.bucket,
+          .types = settings_.group.types,
+          .window = EpochsFrom(window, window + settings_.group.window),
+          .ending = std::string(EndingOf(settings_.packing)),
+          .source = {},
+          .with_key = settings_.with_key};
+}
+
+void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
+  if (settings_.with_key || told_of_keys_) return;
+  const std::vector<std::string> lost = PartsOnlyInKey(key, events);
+  if (lost.empty() || told_of_keys_.exchange(true)) return;
+  warn_(
+      fmt::format("warning: events of {} have no field for their {}, so the files lose that. To "
+                  "keep it, export with --with-key to another destination",
+                  ToString(key), fmt::join(lost, ", ")));
+}
+
+StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
+  ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
+  std::uint64_t damaged = 0;
+  const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
+  const EventLines form{.with_key = settings_.with_key};
+  RETURN_IF_ERROR(source_->Read(
+      batch,
+      [&](const ChunkKey& key, Bytes lines) -> Status {
+        CheckKeyParts(key, lines);
+        ASSIGN_OR_RETURN(lines, form.Of(ToString(key), std::move(lines)));
+        if (!lines.empty() && lines.back() != '\n') lines += '\n';
+        events->Add(lines);
+        return OkStatus();
+      },
+      &damaged));
+  const auto is_wanted = [&] { return !source_->IsLost(batch); };
+  if (!is_wanted()) return Aborted("batch {} belongs to another member", batch.id);
+  const WindowFiles names = NamesOf(batch.window.first.value());
+  const FinishedFile finished =
+      FinishEvents(events.get(), names.FileName(id.number), damaged, batch.late);
+  RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
+                                 finished.content.get(), is_wanted));
+  const ExportedFile& file = finished.file;
+  counts_.files += file.events > 0 ? 1 : 0;
+  counts_.events += file.events;
+  counts_.bytes += file.bytes;
+  counts_.damaged += file.damaged;
+  return EncodeExportedFile(file);
+}
+
+StatusOr<std::string> Exporter::MakeManifest(const ExportBatch& batch) {
+  std::vector<ExportedFile> files;
+  for (const std::string& result : batch.results) {
+    ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));
+    files.push_back(std::move(file));
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> missing,
+                   files_.PutManifest(NamesOf(batch.window.first.value()), std::move(files),
+                                      [&] { return !source_->IsLost(batch); }));
+  NoteMissing(missing);
+  return batch.digest;
+}
+
+StatusOr<std::set<std::uint64_t>> Exporter::WindowsOf(const EpochRange& range) {
+  std::set<std::uint64_t> windows;
+  RETURN_IF_ERROR(source_->ForEachEpoch(
+      range, [&](Epoch epoch) { windows.insert(settings_.group.WindowOf(epoch.value())); }));
+  return windows;
+}
+
+Status Exporter::CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range) {
+  for (; !windows->empty(); windows->erase(windows->begin())) {
+    const WindowFiles names = NamesOf(*windows->begin());
+    ASSIGN_OR_RETURN(const std::vector<std::string> missing, files_.FindMissing(names));
+    if (missing.empty()) continue;
+    // The events may have been deleted, or have expired, before the group came to them.
+    ASSIGN_OR_RETURN(const std::set<std::uint64_t> still,
+                     WindowsOf({.first = std::max(range.first, names.window.first),
+                                .limit = std::min(range.limit, names.window.limit)}));
+    if (!still.empty()) NoteMissing(missing);
+  }
+  return OkStatus();
+}
+
+Status Exporter::CheckLastWindow() {
+  ASSIGN_OR_RETURN(const Epoch until, source_->WrittenUntil());
+  const Group& group = settings_.group;
+  std::uint64_t limit = group.WindowOf(until.value());
+  // Each step goes twice as far back, so a quiet bucket costs few lists and a busy one a short one.
+  for (std::uint64_t back = group.window; limit > group.since; back *= 2) {
+    const EpochRange range = EpochsFrom(limit - std::min(back, limit - group.since), limit);
+    ASSIGN_OR_RETURN(const std::set<std::uint64_t> windows, WindowsOf(range));
+    if (!windows.empty()) {
+      std::set<std::uint64_t> last = {*windows.rbegin()};
+      return CheckWindows(&last, range);
+    }
+    limit = range.first.value();
+  }
+  return OkStatus();
+}
+
+void Exporter::NoteMissing(const std::vector<std::string>& paths) {
+  const std::lock_guard lock(mutex_);
+  if (missing_.size() < kMaxMissingPaths) missing_.insert(paths.begin(), paths.end());
+}
+
+std::string Exporter::MissingFiles() const {
+  const std::lock_guard lock(mutex_);
+  return missing_.empty() ? "" : files_.ExplainMissing(missing_);
+}
+
+}  // namespace carillon

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/exports/destination.h"
+#include "feed/exports/event_file.h"
+#include "feed/exports/export_files.h"
+#include "feed/exports/export_source.h"
+#include "feed/groups/group.h"
+
+namespace carillon {
+
+struct ExportSettings {
+  Group group;
+  std::string cluster;  // its id
+  EventFile::Compression packing = EventFile::Compression::kZstd;
+  bool with_key = false;   // as EventLines
+  bool is_new = false;     // as ExportFiles::Options
+  bool overwrite = false;  // likewise
+};
+
+// What was done so far.
+struct ExportCounts {
+  std::atomic<std::uint64_t> files{0};
+  std::atomic<std::uint64_t> events{0};
+  std::atomic<std::uint64_t> bytes{0};
+  std::atomic<std::uint64_t> damaged{0};  // chunks that are left out
+};
+
+// Makes files of the batches of a group (Group::files), and compares the destination with what the
+// group has written. A batch is one file, whoever makes it and however often.
+//
+// UNAVAILABLE: try again. FAILED_PRECONDITION: the destination refuses, or ExportFiles does.
+// Threads: any, at once.
+class Exporter {
+ public:
+  using Warn = std::function<void(const std::string&)>;
+  // `source` and `destination` outlive it. `warn` prints a line for the user.
+  Exporter(ExportSettings settings, ExportSource* source, Destination* destination, Warn warn);
+
+  // As ExportFiles::CheckOwner.
+  Status CheckOwner() { return files_.CheckOwner().status(); }
+  // Waits a moment for a batch, and makes its file. False: there was none.
+  StatusOr<bool> ExportOne();
+
+  // The first seconds of the windows of `range` that have events now.
+  StatusOr<std::set<std::uint64_t>> WindowsOf(const EpochRange& range);
+  // Looks for the files of `windows`, which WindowsOf(range) returned before they were exported.
+  // Takes out each window that it has checked.
+  Status CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range);
+  // Looks for the files of the last window that a service has written.
+  Status CheckLastWindow();
+
+  const ExportCounts& counts() const { return counts_; }
+  // Which of the export's files were found missing, and what to do; empty: none.
+  std::string MissingFiles() const;
+
+ private:
+  WindowFiles NamesOf(std::uint64_t window) const;
+  StatusOr<std::string> MakeFile(const ExportBatch& batch);
+  StatusOr<std::string> MakeManifest(const ExportBatch& batch);
+  void CheckKeyParts(const ChunkKey& key, ByteSpan events);
+  void NoteMissing(const std::vector<std::string>& paths);
+
+  const ExportSettings settings_;
+  ExportSource* const source_;
+  const Warn warn_;
+  ExportFiles files_;
+  ExportCounts counts_;
+  std::atomic<bool> told_of_keys_{false};
+  mutable std::mutex mutex_;
+  std::set<std::string> missing_;
+};
+
+}  // namespace carillon

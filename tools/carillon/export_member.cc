@@ -1,0 +1,97 @@
+#include "tools/carillon/export_member.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/catalog.h"
+#include "feed/groups/group_message.h"
+#include "tools/carillon/second_list.h"
+#include "tools/carillon/session.h"
+
+namespace carillon {
+
+ExportMember::ExportMember(Client* client, Catalog* catalog, Group group)
+    : client_(client),
+      catalog_(catalog),
+      group_(std::move(group)),
+      member_(client, group_.name, MemberName()),
+      reader_(client, group_.bucket) {}
+
+StatusOr<std::optional<ExportBatch>> ExportMember::Next() {
+  ASSIGN_OR_RETURN(std::optional<TakenBatch> taken, member_.Next(std::chrono::milliseconds(500)));
+  if (!taken) return std::nullopt;
+  ExportBatch batch{
+      .id = taken->id, .window = taken->window, .late = taken->late, .digest = taken->digest};
+  for (const auto& done : taken->results) batch.results.push_back(done.second);
+  const std::lock_guard lock(mutex_);
+  taken_[batch.id] = *std::move(taken);
+  return batch;
+}
+
+Status ExportMember::Read(const ExportBatch& batch,
+                          const std::function<Status(const ChunkKey&, Bytes)>& each,
+                          std::uint64_t* damaged) {
+  std::unique_lock lock(mutex_);
+  const auto found = taken_.find(batch.id);
+  // After its lease ran out, another thread may have taken and finished the same batch.
+  if (found == taken_.end()) return Aborted("batch {} belongs to another member", batch.id);
+  const TakenBatch taken = found->second;
+  lock.unlock();
+  return reader_.Read(taken, each, damaged);
+}
+
+bool ExportMember::IsLost(const ExportBatch& batch) const {
+  return member_.IsLost({.id = batch.id});
+}
+
+TakenBatch ExportMember::Release(const ExportBatch& batch) {
+  const std::lock_guard lock(mutex_);
+  auto found = taken_.extract(batch.id);
+  return found.empty() ? TakenBatch{.id = batch.id} : std::move(found.mapped());
+}
+
+Status ExportMember::Finish(const ExportBatch& batch, std::string result) {
+  return member_.Finish(Release(batch), std::move(result));
+}
+
+void ExportMember::GiveBack(const ExportBatch& batch) {
+  member_.GiveBack(Release(batch));
+}
+
+Status ExportMember::RequestRange(const EpochRange& range) {
+  v1::Group message;
+  WriteGroupMessage(group_, &message);
+  return catalog_->OpenExport(message, range).status();
+}
+
+// The cluster takes a range out when all its files are there.
+StatusOr<bool> ExportMember::AreRangesDone() {
+  ASSIGN_OR_RETURN(const v1::Group group, catalog_->FindGroup(group_.name));
+  return group.ranges().empty();
+}
+
+StatusOr<Epoch> ExportMember::WrittenUntil() {
+  ASSIGN_OR_RETURN(const BatchAnswer answer, client_->TakeBatches({.group = group_.name}));
+  const GroupStatus& status = answer.status;
+  return status.oldest_open == Epoch(0) ? status.position
+                                        : std::min(status.position, status.oldest_open);
+}
+
+StatusOr<bool> ExportMember::HasGroup(const std::string& name) {
+  const Status found = catalog_->FindGroup(name).status();
+  if (found.code() == StatusCode::kNotFound) return false;
+  RETURN_IF_ERROR(found);
+  return true;
+}
+
+Status ExportMember::ForEachEpoch(const EpochRange& range,
+                                  const std::function<void(Epoch)>& visit) {
+  return ForEachSecond(client_,
+                       {.bucket = group_.bucket, .range = range, .filter = {.type = group_.types}},
+                       [&](const Second& second) {
+                         if (!second.chunks.empty()) visit(second.epoch);
+                         return OkStatus();
+                       });
+}
+
+}  // namespace carillon
