@@ -1,5 +1,6 @@
 #include "server/catalog/views.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/system_buckets.h"
@@ -99,6 +100,24 @@ Status CountViewRows(BucketStore* store, const std::string& view, v1::ViewRows* 
   });
 }
 
+// A definition can outlive its bucket, and somebody else may then create a bucket with that name.
+// The admin of the view's source must not remove that bucket.
+Status CheckMayRemoveRows(const CatalogCall& call, const std::string& view) {
+  if (call.May(Right::kAdmin, view) || !call.store()->FindBucket(view)) return OkStatus();
+  return ForEachPage(call.store(), view, kEveryEpoch, {}, [&](const SecondsAnswer& page) {
+    const auto is_row = [](const ChunkInfo& chunk) {
+      return chunk.key.cell.starts_with("view") &&
+             (chunk.key.type == kHourType || chunk.key.type == kDayType);
+    };
+    for (const Second& second : page.seconds) {
+      if (std::ranges::all_of(second.chunks, is_row)) continue;
+      return Annotate(call.require(Right::kAdmin, view),
+                      fmt::format("bucket {} holds events besides the view's rows", view));
+    }
+    return OkStatus();
+  });
+}
+
 }  // namespace
 
 const DefinitionKind kViewKind = {.type = kViewType,
@@ -172,6 +191,7 @@ Status GetView(const CatalogCall& call, const v1::GetViewRequest& request,
 Status RemoveView(const CatalogCall& call, const v1::RemoveViewRequest& request,
                   v1::RemoveViewResponse* /*response*/) {
   return RemoveDefinition(call, kViewKind, request.name(), [&] {
+    RETURN_IF_ERROR(CheckMayRemoveRows(call, request.name()));
     RETURN_IF_ERROR(CheckBucketUnused(call.store(), call.host->state()->tenants, request.name(),
                                       ViewRemoval::kYes));
     const Status removed = call.host->RemoveBucket(request.name());

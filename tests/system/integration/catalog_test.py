@@ -124,18 +124,16 @@ class CatalogTest(support.NodeTest):
 class ClusterCatalogTest(support.NodeTest):
     def test_of_creations_through_all_nodes_at_once_one_succeeds(self):
         nodes = self.start_ring(3)
+        group, view = {"bucket": "events"}, {"sql": VIEW.replace("shop", "events")}
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
-            for path, body in (("groups/a", {"bucket": "events"}), ("groups/b", {"bucket": "events"}),
-                               ("views/c", {"sql": VIEW.replace("shop", "events")})):
+            for path, body in (("groups/a", group), ("groups/b", group), ("views/c", view)):
                 asked = [pool.submit(ask, nodes[i % 3], "PUT", f"/v1/{path}", {**body, "since": i})
                          for i in range(6)]
                 answers = [one.result() for one in asked]
                 self.assertEqual(sorted(one.status for one in answers), [201] + [409] * 5, answers)
                 created = next(one.json() for one in answers if one.status == 201)
-                stored = self.wait_until(
-                    lambda: ask(nodes[0], "GET", f"/v1/{path}").json().get("name"), "it is known")
-                self.assertEqual(ask(nodes[0], "GET", f"/v1/{path}").json()["since"],
-                                 created["since"], stored)
+                stored = ask(nodes[0], "GET", f"/v1/{path}").json()
+                self.assertEqual(stored["since"], created["since"])
         with nodes[0].client() as client:
             self.assertEqual(len(client.seconds("groups", 0, 1)[0, "1"]), 2)
 

@@ -332,6 +332,19 @@ TEST_F(CatalogTest, RightsFollowFromTheBucket) {
   EXPECT_THAT(Listed(), IsEmpty());
 }
 
+TEST_F(CatalogTest, RemovingAViewRemovesNobodyElsesEvents) {
+  LogInWith(Right::kAdmin, "shop");
+  for (const char* name : {"pages", "taken"}) {
+    ASSERT_THAT(AddView(name), IsOk());
+    Store(name, {Epoch(3600), "1", "view-0-1", std::string(kHourType), "", 1}, "rows");
+  }
+  Store("taken", {Epoch(kNow), "1", "cell", "WEB", "", 1}, "{}\n");
+  EXPECT_THAT(Named(RemoveView, "pages").status(), IsOk());
+  EXPECT_THAT(Named(RemoveView, "taken").status(), Fails(kDenied, "needs taken"));
+  LogInWith(Right::kAdmin, "taken");
+  EXPECT_THAT(Named(RemoveView, "taken").status(), IsOk());
+}
+
 TEST_F(CatalogTest, RightsOnTheSystemBucketsCountToo) {
   LogInWith(Right::kAdmin, "hooks");
   EXPECT_THAT(AddHook("alarm"), IsOk());
