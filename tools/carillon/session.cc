@@ -188,17 +188,6 @@ StatusOr<NamedBucket> Session::FindBucket(const std::string& name) {
   return NotFound("no bucket '{0}' that you may use (make it: carillon bucket create {0})", name);
 }
 
-Status Session::CheckUpgraded(std::string_view what) {
-  ASSIGN_OR_RETURN(ClusterAdmin* const ring, admin());
-  const StatusOr<ClusterView> view = ring->View();
-  // Where there are users the upgrade is finished; not all of them may look at the ring.
-  if (view.status().code() == StatusCode::kPermissionDenied) return OkStatus();
-  RETURN_IF_ERROR(view.status());
-  if ((*view).state->level >= kLevel2) return OkStatus();
-  return FailedPrecondition(
-      "{} before the ring's upgrade is finished: carillon ring upgrade --finish", what);
-}
-
 void PrintError(std::string_view message) {
   std::string line = "carillon: ";
   for (const char c : message) {

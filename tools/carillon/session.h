@@ -62,8 +62,6 @@ class Session {
   // The bucket of --bucket. NOT_FOUND: there is none.
   StatusOr<NamedBucket> FindBucket();
   StatusOr<NamedBucket> FindBucket(const std::string& name);
-  // FAILED_PRECONDITION: the ring's upgrade is not finished, and so `what`.
-  Status CheckUpgraded(std::string_view what);
 
  private:
   bool AreOwn(const std::string& endpoints) const;

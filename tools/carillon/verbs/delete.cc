@@ -183,7 +183,6 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   const auto checked = jobs->StartDeletion(MessageOfDeletion(request, /*dry_run=*/true));
   const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
-  if (is_older) RETURN_IF_ERROR(session->CheckUpgraded("cannot delete events"));
   if (!is_older && !checked.ok()) return OutcomeOfRequest(checked.status());
   const std::string range_text = fmt::format("from {} to {}", FormatTime(request.range.first),
                                              FormatTime(request.range.limit));
