@@ -13,6 +13,9 @@ namespace carillon {
 inline constexpr char kHooksBucket[] = "hooks";
 inline constexpr char kGroupsBucket[] = "groups";
 inline constexpr char kJobsBucket[] = "jobs";
+// Users of 0.2.0 could have a bucket `jobs` without a ttl, and write to it without being its admin.
+// This unusual max_chunk_bytes tells the system's bucket from theirs.
+inline constexpr std::uint32_t kJobsMaxChunkBytes = 1'048'573;
 // "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
 inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
 
@@ -36,6 +39,7 @@ inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
 
 // Whether an existing bucket is the system's, as far as its properties show.
 inline bool IsSystemBucket(std::string_view name, const BucketProperties& properties) {
+  if (name == kJobsBucket && properties.max_chunk_bytes != kJobsMaxChunkBytes) return false;
   return IsSystemTtl(name, properties.ttl_seconds);
 }
 

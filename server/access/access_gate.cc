@@ -84,7 +84,7 @@ bool NamesBucket(Need need) {
          need == Need::kAdmin || need == Need::kNewBucket;
 }
 
-// A bucket with a ttl cannot hold definitions, whatever its name.
+// Nodes act on nothing in a user's bucket, whatever its name.
 bool WritesOwnBucket(const ClusterState& state, Need need, const std::string& bucket) {
   if (need != Need::kWrite || !HasDefinitions(bucket)) return false;
   const BucketProperties* const properties = state.FindBucket(bucket);

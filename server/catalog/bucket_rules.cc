@@ -66,6 +66,10 @@ std::string DamageOf(const std::string& bucket, BucketProperties after,
   if (change.ttl_seconds && !IsSystemTtl(bucket, *change.ttl_seconds)) return "change its ttl";
   // A claim that is refused or lost costs a duplicate at most, so admins may tune these buckets.
   if (bucket.starts_with(kClaimsBucketPrefix)) return "";
+  if (bucket == kJobsBucket &&
+      change.max_chunk_bytes.value_or(kJobsMaxChunkBytes) != kJobsMaxChunkBytes) {
+    return "change the size of its chunks";
+  }
   if (change.max_chunk_bytes && *change.max_chunk_bytes < BucketProperties().max_chunk_bytes) {
     return "make its chunks smaller";
   }

@@ -57,7 +57,9 @@ void JobRunner::RunAll(std::size_t count, const std::function<void(std::size_t)>
 StatusOr<bool> JobRunner::PrepareBucket() {
   if (!store()->IsUpgraded()) return false;
   if (!store()->FindBucket(kJobsBucket)) {
-    (void)host_->CreateBucket(kJobsBucket, {.ttl_seconds = 0});  // the checks below decide
+    // The checks below decide.
+    (void)host_->CreateBucket(kJobsBucket,
+                              {.ttl_seconds = 0, .max_chunk_bytes = kJobsMaxChunkBytes});
   }
   ASSIGN_OR_RETURN(const bool is_marked, HasJobsBucket(store()));
   if (is_marked) return true;

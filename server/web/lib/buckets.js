@@ -3,14 +3,17 @@
 import { call } from './api.js';
 import { name as quoted, question, sql } from './sql.js';
 
-const defining = new Set(['views', 'hooks', 'groups', 'jobs']);
+const defining = new Set(['views', 'hooks', 'groups']);
 
 /**
  * Dictionaries to unpack events with, ids that were seen, and definitions. With a ttl, a bucket named `groups` is a user's.
- * @param {{name: string, ttl: string}} bucket
+ * @param {{name: string, ttl: string, max_chunk_bytes: number}} bucket
  */
-export const ofStore = ({ name, ttl }) =>
-  name === 'dictionaries' || /^claims-\d+s$/.test(name) || (defining.has(name) && ttl === 'forever');
+export const ofStore = ({ name, ttl, max_chunk_bytes }) =>
+  name === 'dictionaries' ||
+  /^claims-\d+s$/.test(name) ||
+  (defining.has(name) && ttl === 'forever') ||
+  (name === 'jobs' && max_chunk_bytes === 1048573);
 
 /**
  * All buckets, and the SELECT of the views that the user may see.

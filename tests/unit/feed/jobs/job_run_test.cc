@@ -12,7 +12,7 @@ namespace {
 class JobRunTest : public testing::Test, protected JobHost {
  protected:
   JobRunTest() {
-    store_.buckets[kJobsBucket] = {.ttl_seconds = 0};
+    store_.buckets[kJobsBucket] = {.ttl_seconds = 0, .max_chunk_bytes = kJobsMaxChunkBytes};
     EXPECT_TRUE(MarkJobsBucket(&store_).ok());
     for (std::uint64_t second = 100; second < 106; ++second) Write(second);
   }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "base/retry_hint.h"
+#include "base/system_buckets.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
@@ -45,6 +46,19 @@ TEST_F(AccessGateTest, TellsNobodyWhetherThereIsSuchAUser) {
   EXPECT_EQ(wrong.code(), StatusCode::kUnauthenticated);
   EXPECT_EQ(wrong, unknown);
   EXPECT_EQ(wrong, token);
+}
+
+TEST_F(AccessGateTest, AWriterWritesAUsersBucketWithAReservedName) {
+  state_->users.users["bob"].grants = {{kEveryBucket, RightsOf(Right::kWrite)}};
+  const Caller bob{.kind = Caller::Kind::kCertificate, .name = "bob"};
+  const auto may_write = [&](const std::string& bucket, const BucketProperties& properties) {
+    state_->buckets[bucket] = properties;
+    return gate_.Check(bob, "PutChunk", bucket).ok();
+  };
+  EXPECT_TRUE(may_write("groups", {}));
+  EXPECT_FALSE(may_write("groups", {.ttl_seconds = 0}));
+  EXPECT_TRUE(may_write("jobs", {.ttl_seconds = 0}));
+  EXPECT_FALSE(may_write("jobs", {.ttl_seconds = 0, .max_chunk_bytes = kJobsMaxChunkBytes}));
 }
 
 TEST_F(AccessGateTest, SlowsDownGuessesAndNobodyElse) {

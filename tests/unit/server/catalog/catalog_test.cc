@@ -153,10 +153,14 @@ TEST_F(CatalogTest, KeepsTheBucketsOfTenants) {
 }
 
 TEST_F(CatalogTest, ProtectsSystemBuckets) {
+  EXPECT_THAT(host_.CreateBucket("jobs", {.ttl_seconds = 0}),
+              Fails(StatusCode::kInvalidArgument, "reserved"));
   for (const char* name : {"views", "hooks", "groups", "jobs", "dictionaries", "claims-60s"}) {
     EXPECT_THAT(host_.CreateBucket(name, {}), Fails(StatusCode::kInvalidArgument, "reserved"));
     const bool has_claims = name == std::string("claims-60s");
-    ASSERT_THAT(host_.CreateBucket(name, {.ttl_seconds = has_claims ? 60 : 0}), IsOk());
+    ASSERT_THAT(host_.CreateBucket(name, {.ttl_seconds = has_claims ? 60 : 0,
+                                          .max_chunk_bytes = kJobsMaxChunkBytes}),
+                IsOk());
     EXPECT_THAT(Unused(name), Fails(kRefused, "system bucket"));
     EXPECT_THAT(CheckBucketChange(&host_, name, {.ttl_seconds = 30}), Fails(kRefused, "ttl"));
     EXPECT_THAT(CheckBucketChange(&host_, name, {.n_val = 5}), IsOk());
