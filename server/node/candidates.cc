@@ -37,6 +37,11 @@ std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
   return order;
 }
 
+std::vector<MemberIndex> ReadHomesOf(const PartitionHomes& partition, std::uint32_t n_val) {
+  WriteSets sets = WriteSetsOf(partition, n_val);
+  return std::move(partition.phase == Phase::kReadNew ? sets.next : sets.homes);
+}
+
 bool MayHoldForOthers(const Scene& scene, MemberIndex index) {
   const Member& member = scene.state->members[index];
   if (member.role == MemberRole::kJoining) return false;

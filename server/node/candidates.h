@@ -24,6 +24,9 @@ std::vector<MemberIndex> HomesToAsk(const Scene& scene, PartitionId partition,
 std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
                                       const std::string& bucket);
 
+// The first `n_val` homes of the list that serves reads in the partition's phase.
+std::vector<MemberIndex> ReadHomesOf(const PartitionHomes& partition, std::uint32_t n_val);
+
 // Whether a member may stand in for homes that are away. One that is being removed and is dead has
 // been given up by an admin.
 bool MayHoldForOthers(const Scene& scene, MemberIndex index);

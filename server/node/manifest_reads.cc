@@ -50,7 +50,7 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
     partitions_.push_back(
         {.candidates = HomesToAsk(scene, PartitionId(static_cast<std::uint16_t>(p)), bucket),
          .quorums = ReadQuorumsOf(homes, rules),
-         .homes = WriteSetsOf(homes, rules.MostHomes()).members});
+         .homes = ReadHomesOf(homes, rules.MostHomes())});
   }
   for (std::size_t m = 0; m < scene.state->members.size(); ++m) {
     const auto index = static_cast<MemberIndex>(m);
@@ -59,8 +59,8 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   }
   CountUntold();
   Asks asks = TakeAsks(scene);
-  AddStandIns(scene, &asks);
   if (!scene.mutations.reads_by_new_rule) AddFormer(scene, rules, &asks);
+  AddStandIns(scene, &asks);
   if (former_until_) out->WakeAt(*former_until_);
   Send(std::move(asks), out);
   AskMore(out);

@@ -62,7 +62,7 @@ class ManifestReads {
   struct OfPartition {
     std::vector<MemberIndex> candidates;  // homes that are not asked yet, best first
     std::vector<Quorum> quorums;          // homes that serve reads
-    std::vector<MemberIndex> homes;       // all that writes go to: nobody else stands in for others
+    std::vector<MemberIndex> homes;       // of all quorums: anybody else may have stood in for them
     std::vector<MemberIndex> waiting;     // requests under way
     std::vector<MemberIndex> answered;    // with all that they ever acknowledged
     std::vector<MemberIndex> former;      // homes before READNEW that are asked beside them

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "server/node/candidates.h"
+
 namespace carillon {
 namespace {
 
@@ -60,17 +62,17 @@ std::optional<PartitionId> ForeignLineOf(const Scene& scene, const ReplicaWrite&
   return Has(sets.members, scene.self) ? std::nullopt : std::optional(partition);
 }
 
-// Partitions of which this node is a home, and none by the rule of `bucket`: it takes lines as a
-// fallback, and keeps them.
+// Partitions of which this node is a home, and serves no reads of `bucket`: by the bucket's rule, or
+// while they move. It may have taken lines as a fallback, and keeps them.
 std::vector<PartitionId> LentOf(const Scene& scene, const std::string& bucket) {
   std::vector<PartitionId> lent;
   if (scene.state->FindBucket(bucket) == nullptr) return lent;
   const std::uint32_t most = scene.RulesOf(bucket).MostHomes();
   for (std::size_t p = 0; p < scene.state->placement.size(); ++p) {
     const PartitionHomes& homes = scene.state->placement[p];
-    if (homes.homes.size() <= most && homes.next.size() <= most) continue;
+    if (homes.homes.size() <= most && homes.phase == Phase::kStable) continue;
     const bool is_home = Has(WriteSetsOf(homes, kMaxReplicas).members, scene.self);
-    if (is_home && !Has(WriteSetsOf(homes, most).members, scene.self)) {
+    if (is_home && !Has(ReadHomesOf(homes, most), scene.self)) {
       lent.emplace_back(static_cast<std::uint16_t>(p));
     }
   }
