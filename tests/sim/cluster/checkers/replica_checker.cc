@@ -22,6 +22,20 @@ std::vector<HourDigest> DigestsOf(const ClusterNode& node, std::size_t partition
   return *std::move(digests);
 }
 
+// An entry that only one of them has.
+std::string FirstDifference(const ClusterNode& one, const ClusterNode& other, std::size_t partition) {
+  std::map<std::string, int> entries;
+  for (const ClusterNode* node : {&one, &other}) {
+    for (const SyncEntry& entry : node->machine().AllOf(IdOf(partition))) {
+      const char* const kind = entry.kind == SyncEntry::Kind::kChunk ? "chunk" : "line";
+      ++entries[fmt::format("{} {} {} with crc {:08x}", entry.bucket, kind, ToString(entry.info.key),
+                            entry.info.value_crc)];
+    }
+  }
+  const auto only = std::ranges::find_if(entries, [](const auto& entry) { return entry.second == 1; });
+  return only == entries.end() ? "in their digests" : only->first;
+}
+
 }  // namespace
 
 const ClusterNode* ReplicaChecker::NodeOf(std::uint16_t member) const {
@@ -61,8 +75,9 @@ std::string ReplicaChecker::Unrest(std::size_t partition) const {
   const ClusterNode* first = NodeOf(homes.front());
   for (const std::uint16_t home : homes) {
     if (DigestsOf(*NodeOf(home), partition) != DigestsOf(*first, partition)) {
-      return fmt::format("nodes {} and {} hold different things of partition {}", first->number(),
-                         NodeOf(home)->number(), partition);
+      return fmt::format("nodes {} and {} hold different things of partition {}: {}",
+                         first->number(), NodeOf(home)->number(), partition,
+                         FirstDifference(*first, *NodeOf(home), partition));
     }
   }
   return "";
