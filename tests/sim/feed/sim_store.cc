@@ -66,7 +66,14 @@ StatusOr<SecondsAnswer> SimStore::ListSeconds(const std::string& bucket, const E
   constexpr std::uint32_t kSmallPage = 20;  // so that there are many
   ListSecondsInput input = ListInputOf(bucket, range, filter);
   input.max_chunks = kSmallPage;
-  return Ask<SecondsAnswer>(std::move(input));
+  StatusOr<SecondsAnswer> page = Ask<SecondsAnswer>(std::move(input));
+  if (!page.ok() || node_ != nullptr || !shared_->verbose) return page;
+  for (const Second& second : page->seconds) {
+    for (const ChunkInfo& chunk : second.chunks) {
+      shared_->Tell("{} lists {}{}", bucket, ToString(chunk.key), page->partial ? ", partly" : "");
+    }
+  }
+  return page;
 }
 
 StatusOr<HoursAnswer> SimStore::ListHours(const std::string& bucket, const EpochRange& range) {
@@ -97,7 +104,10 @@ std::unique_ptr<ValueStream> SimStore::GetChunks(const std::string& bucket,
 }
 
 Status SimStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) {
-  return Ask<WriteAnswer>(PutInputOf(bucket, key, std::move(value))).status();
+  const PutChunkInput input = PutInputOf(bucket, key, std::move(value));
+  Status status = Ask<WriteAnswer>(input).status();
+  shared_->Tell("{} puts {} as {:08x}: {}", bucket, input.key, input.value_crc, ToString(status));
+  return status;
 }
 
 Status SimStore::CommitSecond(Commit commit) {
