@@ -79,7 +79,10 @@ void CommitCoordinator::Start(Outbox* out) {
   stats_ = StatRounds();
   std::vector<ChunkInfo> added = AddedBy(commit);
   if (added.empty()) return Write(out);
-  stats_.Start(commit.bucket, std::move(added), StatRounds::Scope::kHomes, out);
+  // The successor of a chunk has one key, which every deletion of the chunk puts.
+  const auto scope = added.size() < commit.chunks.size() ? StatRounds::Scope::kContestedHomes
+                                                         : StatRounds::Scope::kHomes;
+  stats_.Start(commit.bucket, std::move(added), scope, out);
 }
 
 void CommitCoordinator::BeginAgain(Outbox* out) {

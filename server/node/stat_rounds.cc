@@ -31,7 +31,7 @@ StatRounds::OfPartition StatRounds::PartitionOf(PartitionId partition, Scope sco
     of.votes.push_back({.homes = bits_of(quorum.homes), .wanted = static_cast<int>(quorum.wanted)});
     of.voters |= of.votes.back().homes;
   }
-  of.homes = scope == Scope::kHomes ? of.voters : bits_of(holders);
+  of.homes = scope == Scope::kHolders ? bits_of(holders) : of.voters;
   for (std::size_t i = 0; i < of.candidates.size(); ++i) {
     const auto bit = static_cast<Members>(1u << i);
     if (scene.IsUp(of.candidates[i])) of.up |= bit;
@@ -57,7 +57,7 @@ void StatRounds::Start(const std::string& bucket, std::vector<ChunkInfo> chunks,
     const OfPartition& of = it->second;
     tallies_[i].partition = &of;
     tallies_[i].asked = tallies_[i].waiting = of.first;
-    tallies_[i].unclaimed = infos_[i].key.number >> 32 == 0;
+    tallies_[i].unclaimed = scope == Scope::kContestedHomes || infos_[i].key.number >> 32 == 0;
     for (std::size_t member = 0; member < of.candidates.size(); ++member) {
       const auto bit = static_cast<Members>(1u << member);
       if ((of.first & bit) == 0) continue;

@@ -37,8 +37,9 @@ class StatRounds {
   StatRounds& operator=(StatRounds&&) = default;
 
   enum class Scope : std::uint8_t {
-    kHomes,    // of the bucket: its first n_val
-    kHolders,  // all homes of the partition: the others have copies, too
+    kHomes,           // of the bucket: its first n_val
+    kContestedHomes,  // the same, and several writers may put each key, whatever its number
+    kHolders,         // all homes of the partition: the others have copies, too
   };
   // Call once, first; again to begin anew. A bucket's properties are those of `out`'s scene.
   void Start(const std::string& bucket, std::vector<ChunkInfo> chunks, Scope scope, Outbox* out);
