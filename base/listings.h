@@ -29,6 +29,9 @@ struct SecondsAnswer {
   std::vector<ChunkKey> removed = {};
   // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
   std::vector<std::string> idle_dcs = {};
+  // Removals that some of the replicas that were asked do not have, by time. Their commit may not
+  // be acknowledged, and the next list may show the chunk again.
+  std::vector<ChunkKey> unconfirmed = {};
 };
 
 // SecondsAnswer::removed has the order of the seconds, so this finds the keys of each in one pass.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/contains.h"
+#include "base/event_origin.h"
 #include "query/event_filter.h"
 
 namespace carillon {
@@ -22,9 +24,34 @@ void AppendPieces(Second second, std::deque<Second>* pieces) {
   }
 }
 
-// Events that a list misses would stay.
-Status CheckWhole(const SecondsAnswer& page) {
-  return page.partial ? Unavailable("too few nodes answer to list all events") : OkStatus();
+// A deletion relies on its lists: events that one misses would stay, and so would those of a chunk
+// whose removal is lost. A removal that has reached too few replicas is therefore committed again,
+// with the chunk's successor.
+Status MakeReliable(BucketStore* store, const std::string& bucket, const SecondsAnswer& page) {
+  if (page.partial) return Unavailable("too few nodes answer to list all events");
+  std::vector<Commit> commits;
+  for (const ChunkKey& key : page.unconfirmed) {
+    if (commits.empty() || commits.back().epoch != key.epoch || commits.back().dc != key.dc ||
+        commits.back().chunks.size() >= ChunkRewrite::kMaxChunks) {
+      commits.push_back({.bucket = bucket, .epoch = key.epoch, .dc = key.dc});
+    }
+    std::vector<ChunkInfo>& lines = commits.back().chunks;
+    lines.push_back(RemovalLine(key));
+    for (const Second& second :
+         std::ranges::equal_range(page.seconds, key.epoch, {}, &Second::epoch)) {
+      for (const ChunkInfo& chunk : second.chunks) {
+        if (IsRemainderOf(chunk.key, key) && !Contains(lines, chunk)) lines.push_back(chunk);
+      }
+    }
+  }
+  for (Commit& commit : commits) {
+    const Status status = store->CommitSecond(std::move(commit));
+    if (status.code() == StatusCode::kFailedPrecondition) {  // a rival was faster: list again
+      return Unavailable("{}", Message(status));
+    }
+    RETURN_IF_ERROR(status);
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -42,7 +69,7 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
                                       {.dc = filter.dc.value_or(""),
                                        .type = filter.type.value_or(""),
                                        .subtype = filter.subtype}));
-  RETURN_IF_ERROR(CheckWhole(page));
+  RETURN_IF_ERROR(MakeReliable(store, request.bucket, page));
   for (Second& second : page.seconds) {
     std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
       return filter.cell && chunk.key.cell != *filter.cell;
@@ -57,7 +84,7 @@ StatusOr<Second> BucketRewriteStore::List(Epoch epoch, const std::string& dc) {
   ASSIGN_OR_RETURN(
       SecondsAnswer page,
       store_->ListSeconds(bucket_, EpochsFrom(epoch.value(), epoch.value() + 1), {.dc = dc}));
-  RETURN_IF_ERROR(CheckWhole(page));
+  RETURN_IF_ERROR(MakeReliable(store_, bucket_, page));
   if (page.seconds.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
   return std::move(page.seconds.front());
 }

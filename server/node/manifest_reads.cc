@@ -1,7 +1,9 @@
 #include "server/node/manifest_reads.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
+#include <utility>
 
 namespace carillon {
 namespace {
@@ -21,12 +23,24 @@ std::size_t HomesAmong(const std::vector<MemberIndex>& members, const Quorum& qu
                     [&](MemberIndex member) { return Has(quorum.homes, member); }));
 }
 
-// Sorts by key. Of several lines with one key the first stays.
-void KeepEachOnce(std::vector<ChunkInfo>* chunks) {
+// Sorts by key. Of several lines with one key the first stays. Appends the chunks whose removal is
+// there fewer than `confirmations` times to `unconfirmed`.
+void KeepEachOnce(std::vector<ChunkInfo>* chunks, std::size_t confirmations,
+                  std::vector<ChunkKey>* unconfirmed) {
   const auto is_before = [](const ChunkInfo& a, const ChunkInfo& b) { return a.key < b.key; };
   const auto is_same = [](const ChunkInfo& a, const ChunkInfo& b) { return a.key == b.key; };
   if (!std::is_sorted(chunks->begin(), chunks->end(), is_before)) {
     std::stable_sort(chunks->begin(), chunks->end(), is_before);
+  }
+  for (auto line = chunks->begin(); line != chunks->end();) {
+    if (!IsRemoval(line->key)) {
+      ++line;
+      continue;
+    }
+    const auto next =
+        std::find_if_not(line, chunks->end(), std::bind_front(is_same, std::cref(*line)));
+    if (std::cmp_less(next - line, confirmations)) unconfirmed->push_back(RemovedBy(line->key));
+    line = next;
   }
   chunks->erase(std::unique(chunks->begin(), chunks->end(), is_same), chunks->end());
 }
@@ -57,6 +71,8 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
     const bool may_hold = !scene.mutations.hints_not_asked && MayHoldForOthers(scene, index);
     members_.push_back({.may_hold = may_hold, .doubtful = !scene.IsUp(index)});
   }
+  const Quorum& quorum = partitions_.front().quorums.back();
+  confirmations_ = std::min<std::size_t>(quorum.wanted, quorum.homes.size() - quorum.wanted + 1);
   CountUntold();
   Asks asks = TakeAsks(scene);
   if (!scene.mutations.reads_by_new_rule) AddFormer(scene, rules, &asks);
@@ -360,7 +376,7 @@ std::vector<Second> ManifestReads::TakeSeconds() {
       next_from_ = key.first;
       break;
     }
-    KeepEachOnce(&chunks);
+    KeepEachOnce(&chunks, confirmations_, &unconfirmed_);
     taken += chunks.size();
     Second second{.epoch = key.first, .dc = key.second, .chunks = std::move(chunks)};
     second.revision = RevisionOf(second.chunks);

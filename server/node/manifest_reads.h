@@ -54,6 +54,8 @@ class ManifestReads {
   StateVersion version() const { return version_; }
   // By epoch, then dc, then cell, type, subtype, number; no more seconds than max_chunks need.
   std::vector<Second> TakeSeconds();
+  // As of SecondsAnswer. After TakeSeconds.
+  const std::vector<ChunkKey>& unconfirmed() const { return unconfirmed_; }
   // Where the next page begins; nullopt: there is none. After TakeSeconds.
   std::optional<Epoch> next_from() const { return next_from_; }
   const std::vector<HeardSealLine>& seals() const { return seals_; }
@@ -113,6 +115,8 @@ class ManifestReads {
   bool asks_dead_ = false;                             // the others are not enough
   std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some
   std::optional<Epoch> next_from_;
+  std::size_t confirmations_ = 1;  // so many answers have a line that every home has
+  std::vector<ChunkKey> unconfirmed_;
   std::vector<HeardSealLine> seals_;
   std::optional<Instant> look_at_;       // for those that are late, or dead
   std::optional<Instant> former_until_;  // until when former homes are waited for

@@ -35,6 +35,7 @@ class PageReads {
   StateVersion version() const { return reads_.version(); }
   bool partial() const { return partial_; }
   Status StatusUnlessPartial(bool allowed) const { return reads_.StatusUnlessPartial(allowed); }
+  const std::vector<ChunkKey>& unconfirmed() const { return reads_.unconfirmed(); }
   std::vector<Second> TakeSeconds() { return std::move(seconds_); }
   std::optional<Epoch> next_from() const { return next_from_; }
   // By dc: all seconds up to there are complete, also those that are not of the page.

@@ -86,6 +86,8 @@ void ListCoordinator::Conclude(Outbox* out) {
   if (!status.ok()) return Fail(std::move(status), out);
   std::vector<Second> seconds = page_.TakeSeconds();
   std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds);
+  std::vector<ChunkKey> unconfirmed = page_.unconfirmed();
+  std::erase_if(unconfirmed, [&](const ChunkKey& key) { return !input_.filter.Matches(key); });
   std::vector<std::string> idle_dcs;
   for (const auto& [dc, mark] : page_.marks()) {
     if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
@@ -96,7 +98,8 @@ void ListCoordinator::Conclude(Outbox* out) {
                                 .watermarks = {page_.marks().begin(), page_.marks().end()},
                                 .partial = page_.partial(),
                                 .removed = std::move(removed),
-                                .idle_dcs = std::move(idle_dcs)});
+                                .idle_dcs = std::move(idle_dcs),
+                                .unconfirmed = std::move(unconfirmed)});
   done_ = true;
 }
 
