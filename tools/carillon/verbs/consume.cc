@@ -68,6 +68,8 @@ class Consumer {
     std::uint64_t failures = 0;  // in a row
     std::string told;
     while (!stop.IsRaised() && SystemClock().Now() < end) {
+      // A pause counts from here: an attempt that has waited long for a node needs none.
+      const Instant began = SystemClock().Now();
       const Status status = TakeOne();
       if (session_->out().closed()) return OkStatus();
       const bool is_final = status.code() == StatusCode::kNotFound ||
@@ -81,7 +83,7 @@ class Consumer {
       member_.SetTrouble(trouble);
       failures = status.ok() ? 0 : failures + 1;
       const Duration pause = BackoffAfter(failures, kFirstPause, kLongestPause);
-      if (!status.ok() && stop.WaitUntil(std::min(end, SystemClock().Now() + pause))) break;
+      if (!status.ok() && stop.WaitUntil(std::min(end, began + pause))) break;
     }
     return last_;
   }
