@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "base/utf8.h"
+
 namespace carillon {
 
 void AppendJsonEscaped(std::string* out, std::string_view text) {
@@ -37,6 +39,20 @@ void AppendJsonEscaped(std::string* out, std::string_view text) {
     }
   }
   out->append(text.substr(plain));
+}
+
+void AppendJsonString(std::string_view text, std::string* out) {
+  unsigned char bits = 0;  // without an early exit, so that the loop is vectorized
+  for (const char c : text) bits |= static_cast<unsigned char>(c);
+  out->push_back('"');
+  bits < 0x80 ? AppendJsonEscaped(out, text) : AppendJsonEscaped(out, RepairUtf8(text));
+  out->push_back('"');
+}
+
+std::string JsonString(std::string_view text) {
+  std::string out;
+  AppendJsonString(text, &out);
+  return out;
 }
 
 void JsonWriter::Separate() {
@@ -79,9 +95,7 @@ JsonWriter& JsonWriter::Key(std::string_view key) {
 
 JsonWriter& JsonWriter::Text(std::string_view value) {
   Separate();
-  text_.push_back('"');
-  AppendJsonEscaped(&text_, value);
-  text_.push_back('"');
+  AppendJsonString(value, &text_);
   return *this;
 }
 

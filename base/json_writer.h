@@ -6,8 +6,13 @@
 
 namespace carillon {
 
-// Appends `text` as the inside of a JSON string. Bytes that are not UTF-8 stay as they are: the
-// caller knows whether they may be there.
+// Appends `text` as a JSON string, quotes included. Each byte that is not UTF-8 becomes U+FFFD, so
+// the result is always valid JSON.
+void AppendJsonString(std::string_view text, std::string* out);
+std::string JsonString(std::string_view text);
+
+// Appends `text` as the inside of a JSON string, and repairs nothing: for input that is parsed
+// afterwards, and refused if it is not UTF-8.
 void AppendJsonEscaped(std::string* out, std::string_view text);
 
 // Writes one JSON value on one line; commas come by themselves. Pure. Requires: keys only in

@@ -22,9 +22,7 @@ StatusOr<Bytes> EventLines::Of(std::string_view key, Bytes events) const {
     if (is_object) {
       lines += event;
     } else {
-      lines += '"';
-      AppendJsonEscaped(&lines, event);
-      lines += '"';
+      AppendJsonString(event, &lines);
     }
     lines += "}\n";
     return true;

@@ -2,31 +2,12 @@
 
 #include <charconv>
 
+#include "base/utf8.h"
+
 namespace carillon::sql {
 namespace {
 
 constexpr std::uint32_t kReplacement = 0xfffd;
-
-void AppendCodePoint(std::uint32_t code, std::string* out) {
-  const auto tail = [&](int shift) {
-    out->push_back(static_cast<char>(0x80 | (code >> shift & 0x3f)));
-  };
-  if (code < 0x80) {
-    out->push_back(static_cast<char>(code));
-  } else if (code < 0x800) {
-    out->push_back(static_cast<char>(0xc0 | code >> 6));
-    tail(0);
-  } else if (code < 0x10000) {
-    out->push_back(static_cast<char>(0xe0 | code >> 12));
-    tail(6);
-    tail(0);
-  } else {
-    out->push_back(static_cast<char>(0xf0 | code >> 18));
-    tail(12);
-    tail(6);
-    tail(0);
-  }
-}
 
 // The four digits of "\uXXXX", which `text` begins with; false: it does not.
 bool TakeUnit(std::string_view* text, std::uint32_t* unit) {
@@ -56,7 +37,7 @@ void AppendUnescaped(std::string_view inside, std::string* out) {
       } else if (unit >= 0xd800 && unit < 0xe000) {
         unit = kReplacement;  // half of a pair
       }
-      AppendCodePoint(unit, out);
+      AppendUtf8(unit, out);
       continue;
     }
     constexpr std::string_view kNames = "nrtbf";

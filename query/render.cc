@@ -40,11 +40,7 @@ std::string RowsJson(const Result& result) {
 
 std::string RowsNdjson(const Result& result) {
   std::vector<std::string> names;
-  for (const std::string& name : result.names) {
-    std::string& escaped = names.emplace_back("\"");
-    AppendJsonEscaped(&escaped, name);
-    escaped += "\":";
-  }
+  for (const std::string& name : result.names) names.push_back(JsonString(name) + ":");
   std::string out;
   for (const std::vector<Value>& row : result.rows) {
     for (std::size_t i = 0; i < row.size(); ++i) {

@@ -9,6 +9,7 @@
 
 #include "base/event_time.h"
 #include "base/json_writer.h"
+#include "base/utf8.h"
 
 namespace carillon::sql {
 namespace {
@@ -117,22 +118,6 @@ void AppendInterval(const Value& value, std::string* out) {
   while (out->back() == '0') out->pop_back();
 }
 
-// The length of the valid UTF-8 sequence that `text` begins with; 0: it begins with none.
-std::size_t SequenceAt(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  const unsigned first = byte(0);
-  if (first < 0x80) return 1;
-  const std::size_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || text.size() < size) return 0;
-  for (std::size_t i = 1; i < size; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-  }
-  const unsigned second = byte(1);
-  const bool misses_range = (first == 0xe0 && second < 0xa0) || (first == 0xed && second > 0x9f) ||
-                            (first == 0xf0 && second < 0x90) || (first == 0xf4 && second > 0x8f);
-  return misses_range ? 0 : size;
-}
-
 // "12.75" and its like: up to 15 digits, whose quotient by a power of ten is the nearest double.
 std::optional<Value> ShortNumberOf(std::string_view digits) {
   constexpr double kPowers[] = {1e0, 1e1, 1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
@@ -159,13 +144,7 @@ std::optional<Value> ShortNumberOf(std::string_view digits) {
 }  // namespace
 
 std::string WholeText(std::string_view text) {
-  std::string whole;
-  while (!text.empty()) {
-    const std::size_t size = SequenceAt(text);
-    whole += size == 0 ? std::string_view("\xef\xbf\xbd") : text.substr(0, size);
-    text.remove_prefix(std::max<std::size_t>(size, 1));
-  }
-  return whole;
+  return RepairUtf8(text);
 }
 
 Value Value::Double(double number, std::string_view digits) {
@@ -258,9 +237,7 @@ void AppendJson(const Value& value, std::string* out) {
   if (value.is_null()) {
     *out += "null";
   } else if (value.kind == Kind::kText) {
-    out->push_back('"');
-    AppendJsonEscaped(out, WholeText(value.text));
-    out->push_back('"');
+    AppendJsonString(value.text, out);
   } else if (value.kind == Kind::kTime || value.kind == Kind::kInterval) {
     out->push_back('"');
     AppendText(value, out);

@@ -66,7 +66,7 @@ class AmplitudeDialect final : public Dialect {
       return JsonAnswer(
           bad_key ? 400 : http,
           fmt::format(R"({{"code":{},"error":{}}})", bad_key ? 400 : http,
-                      JsonText(bad_key ? "Invalid API key: nobody has it" : Message(status))));
+                      JsonString(bad_key ? "Invalid API key: nobody has it" : Message(status))));
     }
     const std::size_t taken =
         outcome.events == nullptr ? 0 : outcome.events->size() - outcome.events->rejected();

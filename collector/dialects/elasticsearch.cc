@@ -122,7 +122,7 @@ std::string_view ActionsOf(const EdgeRequest& request, std::string* made) {
   const auto document = DocumentOf(request);
   if (!document) return request.body;
   *made = fmt::format("{{\"{}\":{{\"_index\":{},\"_id\":{}}}}}\n", BulkActionName(document->action),
-                      JsonText(document->index), JsonText(document->id));
+                      JsonString(document->index), JsonString(document->id));
   for (const char c : request.body) made->push_back(c == '\n' || c == '\r' ? ' ' : c);
   return *made;
 }
@@ -146,12 +146,13 @@ EdgeAnswer WithProduct(EdgeAnswer answer) {
 EdgeAnswer ElasticError(const Status& status) {
   const int http = HttpStatusOf(status.code());
   return JsonAnswer(http, fmt::format(R"({{"error":{{"type":"{}","reason":{}}},"status":{}}})",
-                                      ErrorType(http), JsonText(Message(status)), http));
+                                      ErrorType(http), JsonString(Message(status)), http));
 }
 
 void AppendItem(const BulkReader& action, const EventRejection* rejection, std::string* body) {
   fmt::format_to(std::back_inserter(*body), R"({{"{}":{{"_index":{},"_id":{},)",
-                 BulkActionName(action.action()), JsonText(action.index()), JsonText(action.id()));
+                 BulkActionName(action.action()), JsonString(action.index()),
+                 JsonString(action.id()));
   if (rejection == nullptr) {
     body->append(R"("_version":1,"result":"created","status":201}})");
     return;
@@ -159,7 +160,7 @@ void AppendItem(const BulkReader& action, const EventRejection* rejection, std::
   const int status = HttpStatusOf(rejection->code);
   fmt::format_to(
       std::back_inserter(*body), R"("status":{},"error":{{"type":"{}","reason":{}}}}}}})", status,
-      status == 400 ? "mapper_parsing_exception" : ErrorType(status), JsonText(rejection->text));
+      status == 400 ? "mapper_parsing_exception" : ErrorType(status), JsonString(rejection->text));
 }
 
 // A whole body that may come again later, as a server under load says it: all of its items failed.
@@ -261,11 +262,11 @@ class ElasticsearchDialect : public Dialect {
   static EdgeAnswer AnswerOne(const OneDocument& document, const Status& status) {
     if (!status.ok()) return ElasticError(status);
     const std::string type =
-        document.type.empty() ? "" : fmt::format(R"("_type":{},)", JsonText(document.type));
+        document.type.empty() ? "" : fmt::format(R"("_type":{},)", JsonString(document.type));
     return JsonAnswer(201,
                       fmt::format(R"({{"_index":{},{}"_id":{},"_version":1,"result":"created",)"
                                   R"("_shards":{{"total":1,"successful":1,"failed":0}}}})",
-                                  JsonText(document.index), type, JsonText(document.id)));
+                                  JsonString(document.index), type, JsonString(document.id)));
   }
 
   static Status Add(const BulkReader& action, JsonDocument* document, EventWriter* writer) {

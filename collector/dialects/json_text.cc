@@ -4,32 +4,9 @@
 #include <cmath>
 
 #include <fmt/format.h>
-#include <simdjson.h>
-
-#include "base/json_writer.h"
 
 namespace carillon {
 namespace {
-
-constexpr std::string_view kReplacement = "\xef\xbf\xbd";
-
-// How many bytes of one character stand at the start of `text`; 0: none that is valid.
-std::size_t CharacterSize(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text[0]);
-  const std::size_t size = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  if (size > text.size() || !simdjson::validate_utf8(text.data(), size)) return 0;
-  return size;
-}
-
-std::string Repaired(std::string_view text) {
-  std::string out;
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t size = CharacterSize(text.substr(at));
-    out.append(size == 0 ? kReplacement : text.substr(at, size));
-    at += size == 0 ? 1 : size;
-  }
-  return out;
-}
 
 // The surrogate that three bytes at the start of `text` write; 0: they write none.
 std::uint32_t SurrogateAt(std::string_view text) {
@@ -49,7 +26,7 @@ std::size_t AppendUnicodeEscape(std::string_view text, std::string* out) {
   const bool pair = unit < 0xdc00 && text.substr(6, 2) == "\\u" && text.size() >= 12;
   const std::uint32_t low = pair ? HexOf(text.substr(8, 4)) : 0;
   if (low < 0xdc00 || low > 0xdfff) {
-    out->append(kReplacement);
+    out->append(kReplacementCharacter);
     return 6;
   }
   AppendUtf8(0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00), out);
@@ -86,41 +63,6 @@ void AppendShortest(Number value, std::string* out) {
 
 }  // namespace
 
-void AppendUtf8(std::uint32_t point, std::string* out) {
-  const auto put = [out](std::uint32_t byte) { out->push_back(static_cast<char>(byte)); };
-  if (point < 0x80) {
-    put(point);
-  } else if (point < 0x800) {
-    put(0xc0 | point >> 6);
-    put(0x80 | (point & 0x3f));
-  } else if (point < 0x10000) {
-    put(0xe0 | point >> 12);
-    put(0x80 | (point >> 6 & 0x3f));
-    put(0x80 | (point & 0x3f));
-  } else {
-    put(0xf0 | point >> 18);
-    put(0x80 | (point >> 12 & 0x3f));
-    put(0x80 | (point >> 6 & 0x3f));
-    put(0x80 | (point & 0x3f));
-  }
-}
-
-void AppendJsonText(std::string_view text, std::string* out) {
-  if (!simdjson::validate_utf8(text.data(), text.size())) {
-    AppendJsonText(Repaired(text), out);
-    return;
-  }
-  out->push_back('"');
-  AppendJsonEscaped(out, text);
-  out->push_back('"');
-}
-
-std::string JsonText(std::string_view text) {
-  std::string out;
-  AppendJsonText(text, &out);
-  return out;
-}
-
 std::string JoinSurrogates(std::string text) {
   constexpr std::size_t kBytes = 3;
   std::size_t at = text.find('\xed');
@@ -136,7 +78,7 @@ std::string JoinSurrogates(std::string text) {
     at += kBytes;
     const std::uint32_t low = high < 0xdc00 ? SurrogateAt(all.substr(at)) : 0;
     if (low < 0xdc00) {
-      out.append(kReplacement);
+      out.append(kReplacementCharacter);
       continue;
     }
     at += kBytes;
@@ -193,7 +135,7 @@ JsonObjectWriter::JsonObjectWriter(std::string* out) : out_(out) {
 std::string* JsonObjectWriter::Begin(std::string_view name) {
   if (!empty_) out_->push_back(',');
   empty_ = false;
-  AppendJsonText(name, out_);
+  AppendJsonString(name, out_);
   out_->push_back(':');
   return out_;
 }
@@ -203,7 +145,7 @@ void JsonObjectWriter::Add(std::string_view name, std::string_view json) {
 }
 
 void JsonObjectWriter::AddText(std::string_view name, std::string_view text) {
-  AppendJsonText(text, Begin(name));
+  AppendJsonString(text, Begin(name));
 }
 
 void JsonObjectWriter::AddInteger(std::string_view name, std::int64_t value) {

@@ -5,22 +5,16 @@
 #include <string>
 #include <string_view>
 
+#include "base/json_writer.h"
+#include "base/utf8.h"
 #include "collector/dialects/json_document.h"
 
 // Pieces of JSON, written.
 namespace carillon {
 
-// Appends `text` as a JSON string, quotes included. A byte that is no UTF-8 becomes U+FFFD: the
-// result is always valid JSON.
-void AppendJsonText(std::string_view text, std::string* out);
-std::string JsonText(std::string_view text);
-
 // Appends what stands between the quotes of a valid JSON string, unescaped. A lone surrogate
 // becomes U+FFFD.
 void AppendUnescaped(std::string_view inside, std::string* out);
-
-// Appends one character. Requires: at most 0x10ffff, and no surrogate.
-void AppendUtf8(std::uint32_t point, std::string* out);
 
 // UTF-8 of a text whose characters beyond U+FFFF are two surrogates of three bytes each (CESU-8),
 // as libraries of browsers write them before base64. Half of a pair becomes U+FFFD.

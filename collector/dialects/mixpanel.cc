@@ -127,7 +127,7 @@ class MixpanelDialect final : public Dialect {
       const int http = HttpStatusWithout429(status.code());
       if (IsJsonImport(request) || verbose) {
         return JsonAnswer(http, fmt::format(R"({{"code":{},"status":0,"error":{}}})", http,
-                                            JsonText(Message(status))));
+                                            JsonString(Message(status))));
       }
       return TextAnswer(http, "0");
     }

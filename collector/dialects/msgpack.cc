@@ -55,7 +55,7 @@ void AppendExtension(const MsgpackItem& item, std::string* out) {
   if (time && time->nanoseconds < 1'000'000'000) {
     fmt::format_to(std::back_inserter(*out), "{}.{:09}", time->seconds, time->nanoseconds);
   } else {
-    AppendJsonText(EncodeBase64(item.bytes), out);
+    AppendJsonString(EncodeBase64(item.bytes), out);
   }
 }
 
@@ -85,10 +85,10 @@ void AppendScalar(const MsgpackItem& item, std::string* out) {
       AppendJsonNumber(item.real, out);
       break;
     case MsgpackType::kText:
-      AppendJsonText(item.bytes, out);
+      AppendJsonString(item.bytes, out);
       break;
     case MsgpackType::kBinary:
-      AppendJsonText(EncodeBase64(item.bytes), out);
+      AppendJsonString(EncodeBase64(item.bytes), out);
       break;
     case MsgpackType::kExtension:
       AppendExtension(item, out);
@@ -270,7 +270,7 @@ Status MsgpackReader::AppendName(std::string* out) {
   const auto item = Next();
   if (!item) return Malformed();
   if (item->type == MsgpackType::kText) {
-    AppendJsonText(item->bytes, out);
+    AppendJsonString(item->bytes, out);
     return OkStatus();
   }
   if (item->type == MsgpackType::kArray || item->type == MsgpackType::kMap) {
@@ -281,7 +281,7 @@ Status MsgpackReader::AppendName(std::string* out) {
   if (name.starts_with('"')) {
     out->append(name);
   } else {
-    AppendJsonText(name, out);
+    AppendJsonString(name, out);
   }
   return OkStatus();
 }

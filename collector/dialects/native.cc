@@ -122,7 +122,7 @@ std::string CountsJson(const SentEvents& events) {
     const EventRejection* rejection = events.rejection(i);
     if (rejection == nullptr) continue;
     fmt::format_to(std::back_inserter(body), R"({}{{"index":{},"error":)", told > 0 ? "," : "", i);
-    AppendJsonText(rejection->text, &body);
+    AppendJsonString(rejection->text, &body);
     body += '}';
     if (++told == kMaxNativeErrors) break;
   }
@@ -172,7 +172,7 @@ class Native final : public Dialect {
       return JsonAnswer(HttpStatusOf(OverallStatus(outcome).code()), CountsJson(*outcome.events));
     }
     std::string body = R"({"accepted":0,"error":)";
-    AppendJsonText(Message(outcome.status), &body);
+    AppendJsonString(Message(outcome.status), &body);
     return JsonAnswer(HttpStatusOf(outcome.status.code()), body + "}\n");
   }
 };

@@ -41,7 +41,7 @@ EdgeAnswer Success(const EdgeRequest& request, const EdgeOutcome& outcome) {
   if (rejected == 0) return JsonAnswer(200, "{}");
   return JsonAnswer(
       200, fmt::format(R"({{"partialSuccess":{{"rejectedLogRecords":"{}","errorMessage":{}}}}})",
-                       rejected, JsonText(why)));
+                       rejected, JsonString(why)));
 }
 
 // google.rpc.Status{code=1, message=2}.
@@ -50,7 +50,7 @@ EdgeAnswer Failure(const EdgeRequest& request, const Status& status) {
   const auto code = static_cast<std::uint64_t>(status.code());
   if (!IsProtobuf(request)) {
     return JsonAnswer(
-        http, fmt::format(R"({{"code":{},"message":{}}})", code, JsonText(Message(status))));
+        http, fmt::format(R"({{"code":{},"message":{}}})", code, JsonString(Message(status))));
   }
   EdgeAnswer answer{.status = http, .content_type = kProtobufType};
   PutField(1, code, &answer.body);

@@ -19,7 +19,7 @@ std::size_t AppendArray(const otlp::ArrayValue& array, std::size_t level, std::s
 std::size_t AppendAny(const otlp::AnyValue& any, std::size_t level, std::string* out) {
   switch (any.value_case()) {
     case otlp::AnyValue::kStringValue:
-      AppendJsonText(any.string_value(), out);
+      AppendJsonString(any.string_value(), out);
       return 0;
     case otlp::AnyValue::kBoolValue:
       out->append(any.bool_value() ? "true" : "false");
@@ -35,7 +35,7 @@ std::size_t AppendAny(const otlp::AnyValue& any, std::size_t level, std::string*
     case otlp::AnyValue::kKvlistValue:
       return AppendPairs(any.kvlist_value().values(), level, out);
     case otlp::AnyValue::kBytesValue:
-      AppendJsonText(EncodeBase64(any.bytes_value()), out);
+      AppendJsonString(EncodeBase64(any.bytes_value()), out);
       return 0;
     case otlp::AnyValue::VALUE_NOT_SET:
       out->append("null");

@@ -223,7 +223,7 @@ class PostHogConfigDialect final : public Dialect {
       return JsonAnswer(200, R"({"flags":[],"group_type_mapping":{},"cohorts":{}})");
     }
     const std::string key = KeyOf(request);
-    const std::string config = fmt::format(R"({{"token":{},{}}})", JsonText(key), kNothingOn);
+    const std::string config = fmt::format(R"({{"token":{},{}}})", JsonString(key), kNothingOn);
     if (request.path.ends_with("/config")) return JsonAnswer(200, config);
     // A text of JSON is one of JavaScript; '<' could not end a script here, but in a copy of it.
     if (key.find('<') != std::string::npos) return EmptyAnswer(404);
@@ -232,7 +232,7 @@ class PostHogConfigDialect final : public Dialect {
             .body = fmt::format("(function(){{var c=window._POSTHOG_REMOTE_CONFIG="
                                 "window._POSTHOG_REMOTE_CONFIG||{{}};"
                                 "c[{}]={{config:{},siteApps:[]}}}})();",
-                                JsonText(key), config)};
+                                JsonString(key), config)};
   }
 
  private:

@@ -197,7 +197,7 @@ class SentryDialect final : public Dialect {
     const Status status = OverallStatus(outcome);
     if (!status.ok()) {
       const int http = HttpStatusOf(status.code());
-      return JsonAnswer(http, fmt::format(R"({{"detail":{}}})", JsonText(Message(status))));
+      return JsonAnswer(http, fmt::format(R"({{"detail":{}}})", JsonString(Message(status))));
     }
     std::string_view rest = request.body;
     JsonDocument header;

@@ -100,7 +100,7 @@ class TreasureDataMobileDialect final : public Dialect {
     const bool forget = rejection->code == StatusCode::kInvalidArgument;
     fmt::format_to(
         std::back_inserter(*out), R"({{"success":false,"error":{{"name":"{}","description":{}}}}})",
-        forget ? "InvalidPropertyValueError" : "TryAgainError", JsonText(rejection->text));
+        forget ? "InvalidPropertyValueError" : "TryAgainError", JsonString(rejection->text));
   }
 };
 

@@ -37,7 +37,7 @@ std::string Receipts(const SentEvents& events) {
     }
     fmt::format_to(std::back_inserter(body),
                    R"({{"success":false,"error":{{"name":"{}","description":{}}}}})",
-                   ErrorName(rejection->code), JsonText(rejection->text));
+                   ErrorName(rejection->code), JsonString(rejection->text));
   }
   body.append("]}");
   return body;

@@ -61,7 +61,7 @@ EdgeAnswer PreflightAnswer(std::string_view requested_headers, std::string_view 
 
 EdgeAnswer ProblemAnswer(int status, std::string_view text) {
   EdgeAnswer answer{.status = status, .content_type = "application/json", .body = "{\"error\":"};
-  AppendJsonText(text, &answer.body);
+  AppendJsonString(text, &answer.body);
   answer.body += "}\n";
   return answer;
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/utf8.h"
+
 namespace carillon {
 namespace {
 
@@ -17,22 +19,6 @@ std::uint32_t UnitAt(std::string_view text, std::size_t at, TextEncoding encodin
   const auto one = static_cast<unsigned char>(text[at]);
   const auto other = static_cast<unsigned char>(text[at + 1]);
   return encoding == TextEncoding::kUtf16Little ? one | other << 8 : one << 8 | other;
-}
-
-void AppendUtf8(std::uint32_t code, std::string* out) {
-  const auto append = [out](std::uint32_t byte) { out->push_back(static_cast<char>(byte)); };
-  if (code < 0x80) return append(code);
-  if (code < 0x800) {
-    append(0xc0 | code >> 6);
-  } else if (code < 0x10000) {
-    append(0xe0 | code >> 12);
-    append(0x80 | (code >> 6 & 0x3f));
-  } else {
-    append(0xf0 | code >> 18);
-    append(0x80 | (code >> 12 & 0x3f));
-    append(0x80 | (code >> 6 & 0x3f));
-  }
-  append(0x80 | (code & 0x3f));
 }
 
 // As CutLines, of units of two bytes.

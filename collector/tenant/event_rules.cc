@@ -84,7 +84,7 @@ void AppendMember(std::string_view name, std::string_view value, std::string* js
   const std::size_t close = json->rfind('}');
   const bool empty = (*json)[json->find_last_not_of(" \t", close - 1)] == '{';
   std::string member = empty ? "" : ",";
-  AppendJsonText(name, &member);
+  AppendJsonString(name, &member);
   member += ':';
   member += value;
   json->insert(close, member);
@@ -138,7 +138,7 @@ class Changer {
                 .piece = SpanOf(member.value.raw(), event_->json)};
       if (rule.action == EventRule::Action::kRename) {
         edit.piece = edit.name;
-        edit.by = JsonText(rule.text);
+        edit.by = JsonString(rule.text);
       } else if (rule.action == EventRule::Action::kRedact) {
         edit.by = kRedacted;
       } else if (rule.action == EventRule::Action::kHash) {

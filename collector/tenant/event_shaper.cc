@@ -112,11 +112,11 @@ void EventShaper::AppendJson(const Tenant& tenant, const RequestOrigin& origin,
   }
   if (!has_type) {
     name("type");
-    AppendJsonText(TextOfName(event_.type), &text_);
+    AppendJsonString(TextOfName(event_.type), &text_);
   }
   if (!has_subtype) {
     name("subtype");
-    AppendJsonText(TextOfName(event_.subtype), &text_);
+    AppendJsonString(TextOfName(event_.subtype), &text_);
   }
   if (tenant.enrich.received) {
     name(kReceivedField);
@@ -124,11 +124,11 @@ void EventShaper::AppendJson(const Tenant& tenant, const RequestOrigin& origin,
   }
   if (tenant.enrich.address && !origin.address.empty()) {
     name(kAddressField);
-    AppendJsonText(origin.address, &text_);
+    AppendJsonString(origin.address, &text_);
   }
   if (tenant.enrich.user_agent && !origin.user_agent.empty()) {
     name(kUserAgentField);
-    AppendJsonText(origin.user_agent.substr(0, kMaxUserAgentBytes), &text_);
+    AppendJsonString(origin.user_agent.substr(0, kMaxUserAgentBytes), &text_);
   }
   if (const std::string_view text = UserAgentOf(tenant, origin); !text.empty()) {
     name(kParsedUserAgentField);

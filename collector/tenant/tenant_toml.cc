@@ -113,7 +113,7 @@ StatusOr<std::int64_t> SecondsOf(const toml::node& node) {
 
 // A TOML value as JSON.
 StatusOr<std::string> JsonOf(const toml::node& node) {
-  if (const auto text = node.value_exact<std::string>()) return JsonText(*text);
+  if (const auto text = node.value_exact<std::string>()) return JsonString(*text);
   if (const auto flag = node.value_exact<bool>()) return std::string(*flag ? "true" : "false");
   if (const auto whole = node.value_exact<std::int64_t>()) return fmt::format("{}", *whole);
   if (const auto number = node.value_exact<double>(); number && std::isfinite(*number)) {

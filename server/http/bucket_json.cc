@@ -3,8 +3,8 @@
 #include <limits>
 
 #include "base/byte_size.h"
+#include "base/json_writer.h"
 #include "server/http/json_reader.h"
-#include "server/http/json_text.h"
 
 namespace carillon {
 namespace {

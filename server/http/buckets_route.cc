@@ -2,11 +2,11 @@
 
 #include <fmt/ranges.h>
 
+#include "base/json_writer.h"
 #include "ring/bucket_change.h"
 #include "server/catalog/bucket_checks.h"
 #include "server/catalog/views.h"
 #include "server/http/bucket_json.h"
-#include "server/http/json_text.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 

@@ -1,6 +1,6 @@
 #include "server/http/cluster_route.h"
 
-#include "server/http/json_text.h"
+#include "base/json_writer.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 #include "server/node/node_view.h"

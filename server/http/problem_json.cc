@@ -3,10 +3,10 @@
 #include <chrono>
 
 #include "base/check.h"
+#include "base/json_writer.h"
 #include "base/retry_hint.h"
 #include "net/http/http_exchange.h"
 #include "server/http/http_status.h"
-#include "server/http/json_text.h"
 
 namespace carillon {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/json_writer.h"
 #include "query/render.h"
 #include "server/http/http_status.h"
 #include "server/http/json_reader.h"
-#include "server/http/json_text.h"
 #include "server/http/problem_json.h"
 
 namespace carillon {

@@ -3,8 +3,8 @@
 #include <limits>
 #include <span>
 
+#include "base/json_writer.h"
 #include "server/http/commit_json.h"
-#include "server/http/json_text.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/write_answer.h"

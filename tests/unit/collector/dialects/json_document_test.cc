@@ -190,7 +190,7 @@ RC_GTEST_PROP(JsonDocumentProperty, AgreesWithSimdjson, ()) {
 
 RC_GTEST_PROP(JsonTextProperty, ComesBackWhateverItWas, (const std::vector<char>& bytes)) {
   const std::string text(bytes.begin(), bytes.end());
-  const std::string json = JsonText(text);
+  const std::string json = JsonString(text);
   simdjson::dom::parser parser;
   std::string_view back;
   RC_ASSERT(parser.parse(json).get_string().get(back) == simdjson::SUCCESS);
@@ -201,8 +201,8 @@ RC_GTEST_PROP(JsonTextProperty, ComesBackWhateverItWas, (const std::vector<char>
 }
 
 TEST(JsonTextTest, ReplacesWhatIsNotUtf8ByteByByte) {
-  EXPECT_EQ(JsonText("a\xff\xc3\xa9\xc3"), "\"a\xef\xbf\xbd\xc3\xa9\xef\xbf\xbd\"");
-  EXPECT_EQ(JsonText(std::string_view("\0\x7f\n", 3)), R"("\u0000\u007f\n")");
+  EXPECT_EQ(JsonString("a\xff\xc3\xa9\xc3"), "\"a\xef\xbf\xbd\xc3\xa9\xef\xbf\xbd\"");
+  EXPECT_EQ(JsonString(std::string_view("\0\x7f\n", 3)), R"("\u0000\u007f\n")");
 }
 
 }  // namespace

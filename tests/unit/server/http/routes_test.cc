@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
+#include "base/json_writer.h"
 #include "base/retry_hint.h"
 #include "server/http/bucket_json.h"
 #include "server/http/chunks_route.h"
@@ -9,7 +10,6 @@
 #include "server/http/event_stream.h"
 #include "server/http/events_route.h"
 #include "server/http/http_status.h"
-#include "server/http/json_text.h"
 #include "server/http/problem_json.h"
 #include "server/http/seconds_route.h"
 
@@ -212,7 +212,7 @@ TEST(ProblemJsonTest, SaysTheNodesOwnHintInWholeSecondsRoundedUp) {
 
 TEST(JsonTextTest, StaysJsonWhateverTheBytes) {
   EXPECT_EQ(JsonString("gr\xc3\xbc\xc3\x9f"), "\"gr\xc3\xbc\xc3\x9f\"");
-  EXPECT_EQ(JsonString("\xff\x01\\"), R"("?\u0001\\")");
+  EXPECT_EQ(JsonString("\xff\x01\\"), "\"\xef\xbf\xbd\\u0001\\\\\"");
 }
 
 TEST(HttpStatusTest, TellsRetryFromNever) {

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+// UTF-8. Pure.
+namespace carillon {
+
+// U+FFFD, which stands for what is not a character.
+inline constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
+
+// Appends one character. Requires: at most 0x10ffff, and no surrogate.
+void AppendUtf8(std::uint32_t code, std::string* out);
+
+// `text` with U+FFFD for each byte that is not part of a valid character.
+std::string RepairUtf8(std::string_view text);
+
+}  // namespace carillon
