@@ -1,5 +1,5 @@
 # base: the leaf. Status, ids, bytes, coding, checksums, clock, random, check, log, and the
 # names every layer shares (bucket, chunk key, chunk info). Includes nothing of ours.
-carillon_library(absl::status absl::statusor absl::synchronization fmt::fmt spdlog::spdlog
-  PkgConfig::xxhash PkgConfig::isal Threads::Threads)
+carillon_library(absl::status absl::statusor absl::strings absl::synchronization fmt::fmt
+  spdlog::spdlog PkgConfig::xxhash PkgConfig::isal Threads::Threads)
 add_subdirectory(chunk)

@@ -4,6 +4,7 @@
 
 #include <simdjson.h>
 
+#include "base/base64.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/form.h"
@@ -107,7 +108,7 @@ Status AddData(const EdgeRequest& request, JsonObjectWriter* out, const EventWri
   } else if (simdjson::validate_utf8(request.body.data(), request.body.size())) {
     out->AddText("data", request.body);
   } else {
-    out->AddText("data_base64", EncodeBase64(request.body));
+    out->AddText("data_base64", ToBase64(request.body));
   }
   return OkStatus();
 }

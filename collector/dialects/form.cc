@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include <sodium.h>
-
+#include "base/base64.h"
 #include "base/check.h"
 #include "collector/dialects/json_text.h"
 
@@ -65,28 +64,15 @@ StatusOr<std::string> DecodeBase64(std::string_view field, std::string_view text
       plain.push_back(c);
     }
   }
-  std::string out(plain.size() / 4 * 3 + 3, '\0');
-  std::size_t size = 0;
-  if (sodium_base642bin(reinterpret_cast<unsigned char*>(out.data()), out.size(), plain.data(),
-                        plain.size(), nullptr, &size, nullptr,
-                        sodium_base64_VARIANT_ORIGINAL_NO_PADDING) != 0) {
-    return InvalidArgument("{} is no base64", field);
-  }
-  out.resize(size);
-  return out;
+  plain.append((4 - plain.size() % 4) % 4, '=');
+  std::optional<std::string> bytes = FromBase64(plain);
+  if (!bytes) return InvalidArgument("{} is no base64", field);
+  return *std::move(bytes);
 }
 
 StatusOr<std::string> DecodeBase64Text(std::string_view field, std::string_view text) {
   ASSIGN_OR_RETURN(std::string decoded, DecodeBase64(field, text));
   return JoinSurrogates(std::move(decoded));
-}
-
-std::string EncodeBase64(std::string_view bytes) {
-  std::string out(sodium_base64_encoded_len(bytes.size(), sodium_base64_VARIANT_ORIGINAL), '\0');
-  sodium_bin2base64(out.data(), out.size(), reinterpret_cast<const unsigned char*>(bytes.data()),
-                    bytes.size(), sodium_base64_VARIANT_ORIGINAL);
-  out.pop_back();  // its '\0'
-  return out;
 }
 
 }  // namespace carillon

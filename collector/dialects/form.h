@@ -40,7 +40,5 @@ class FormReader {
 StatusOr<std::string> DecodeBase64(std::string_view field, std::string_view text);
 // The same for a text that a library of browsers has written: see JoinSurrogates.
 StatusOr<std::string> DecodeBase64Text(std::string_view field, std::string_view text);
-// Standard, with '='.
-std::string EncodeBase64(std::string_view bytes);
 
 }  // namespace carillon

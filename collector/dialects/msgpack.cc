@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
@@ -55,7 +56,7 @@ void AppendExtension(const MsgpackItem& item, std::string* out) {
   if (time && time->nanoseconds < 1'000'000'000) {
     fmt::format_to(std::back_inserter(*out), "{}.{:09}", time->seconds, time->nanoseconds);
   } else {
-    AppendJsonString(EncodeBase64(item.bytes), out);
+    AppendJsonString(ToBase64(item.bytes), out);
   }
 }
 
@@ -88,7 +89,7 @@ void AppendScalar(const MsgpackItem& item, std::string* out) {
       AppendJsonString(item.bytes, out);
       break;
     case MsgpackType::kBinary:
-      AppendJsonString(EncodeBase64(item.bytes), out);
+      AppendJsonString(ToBase64(item.bytes), out);
       break;
     case MsgpackType::kExtension:
       AppendExtension(item, out);

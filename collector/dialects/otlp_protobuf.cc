@@ -2,6 +2,7 @@
 
 #include <otlp_logs.pb.h>
 
+#include "base/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/otlp_event.h"
 #include "collector/dialects/time_values.h"
@@ -35,7 +36,7 @@ std::size_t AppendAny(const otlp::AnyValue& any, std::size_t level, std::string*
     case otlp::AnyValue::kKvlistValue:
       return AppendPairs(any.kvlist_value().values(), level, out);
     case otlp::AnyValue::kBytesValue:
-      AppendJsonString(EncodeBase64(any.bytes_value()), out);
+      AppendJsonString(ToBase64(any.bytes_value()), out);
       return 0;
     case otlp::AnyValue::VALUE_NOT_SET:
       out->append("null");

@@ -2,18 +2,14 @@
 
 #include <sodium.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 
 namespace carillon {
 
 std::string WriteKeyText(std::string_view random) {
   CHECK(random.size() == kWriteKeyBytes);
-  constexpr int kVariant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
-  std::string text(sodium_base64_encoded_len(kWriteKeyBytes, kVariant), '\0');
-  sodium_bin2base64(text.data(), text.size(), reinterpret_cast<const unsigned char*>(random.data()),
-                    random.size(), kVariant);
-  text.pop_back();  // its terminating zero
-  return "wk_" + text;
+  return "wk_" + ToUrlBase64(random);
 }
 
 KeyHash HashOf(std::string_view key) {

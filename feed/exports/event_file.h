@@ -41,6 +41,5 @@ std::string_view EndingOf(EventFile::Compression packing);
 // 32 bytes, and two ways to write them.
 std::string Sha256(ByteSpan bytes);
 std::string HexOf(std::string_view bytes);
-std::string Base64Of(std::string_view bytes);
 
 }  // namespace carillon

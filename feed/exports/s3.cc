@@ -9,6 +9,7 @@
 
 #include <curl/curl.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "base/chunk_key.h"
 #include "base/clock.h"
@@ -153,7 +154,7 @@ class S3 final : public Destination {
       lines.emplace_back(name.ends_with(".json") ? "Content-Type: application/json"
                                                  : "Content-Type: application/octet-stream");
       // Buckets that lock their objects want a checksum of their own.
-      lines.push_back("x-amz-checksum-sha256: " + Base64Of(content.sha256()));
+      lines.push_back("x-amz-checksum-sha256: " + ToBase64(content.sha256()));
     }
     if (!request.header.empty()) lines.emplace_back(request.header);
     if (!settings.token.empty()) lines.push_back("x-amz-security-token: " + settings.token);

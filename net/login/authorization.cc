@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "net/login/base64.h"
+#include "base/base64.h"
 
 namespace carillon {
 namespace {

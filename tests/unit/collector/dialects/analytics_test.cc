@@ -1,4 +1,5 @@
 // PostHog, Snowplow, Mixpanel, Amplitude.
+#include "base/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
 #include "tests/unit/collector/dialects/msgpack_samples.h"
@@ -32,7 +33,7 @@ TEST_F(PostHogTest, TakesABatch) {
 TEST_F(PostHogTest, TakesABrowsersEventsHoweverTheyArePacked) {
   const std::string body = R"([{"event":"a","uuid":"u","properties":{"token":"phc_k","x":1}}])";
   const std::string want = R"({"event":"a","uuid":"u","properties":{"x":1}})";
-  const std::string base64 = EncodeBase64(body);
+  const std::string base64 = ToBase64(body);
   for (const std::string& packed : {body, samples::Gzip(body), "data=" + base64}) {
     ASSERT_TRUE(
         Send(TestRequest("POST /e/?compression=x&_=1", {{"Content-Type", "text/plain"}}, packed))
@@ -98,7 +99,7 @@ TEST_F(SnowplowTest, TakesAGet) {
 }
 
 TEST_F(MixpanelTest, TakesAGet) {
-  const std::string data = EncodeBase64(
+  const std::string data = ToBase64(
       R"({"event":"buy","properties":{"token":"t1","time":1700000000,"$insert_id":"i1"}})");
   const TestRequest request("GET /track?ip=0&verbose=0&data=" + data);
   ASSERT_TRUE(Send(request).ok());
@@ -133,7 +134,7 @@ TEST_F(MixpanelTest, TakesAnImport) {
 
 TEST_F(MixpanelTest, AnswersWhatItDoesNotTake) {
   const TestRequest profile("POST /engage?verbose=0", {},
-                            "data=" + EncodeBase64(R"({"$token":"t","$set":{}})"));
+                            "data=" + ToBase64(R"({"$token":"t","$set":{}})"));
   ASSERT_TRUE(Send(profile).ok());
   EXPECT_EQ(key_, "t");
   EXPECT_TRUE(events_.empty());
@@ -191,12 +192,12 @@ TEST_F(AmplitudeTest, SharesItsBatchPathWithPostHogsPhones) {
 }
 
 // posthog-js 1.455 without compression, as its page is left: text/plain, and nothing around it.
-TEST_F(PostHogTest, TakesBareBase64OfAPageThatIsLeft) {
+TEST_F(PostHogTest, TakesBareToBase64APageThatIsLeft) {
   const std::string event =
       "[{\"event\":\"$pageleave\",\"uuid\":\"u\",\"properties\":{\"token\":\"phc_k\",\"t\":"
       "\"\xed\xa0\xbd\xed\xb8\x80\"}}]";
   ASSERT_TRUE(Send(TestRequest("POST /e/?compression=base64&beacon=1",
-                               {{"Content-Type", "text/plain"}}, EncodeBase64(event)))
+                               {{"Content-Type", "text/plain"}}, ToBase64(event)))
                   .ok());
   EXPECT_EQ(key_, "phc_k");
   EXPECT_EQ(Json(0),
@@ -273,7 +274,7 @@ TEST_F(MixpanelTest, TakesAnEmojiOfABrowser) {
   const std::string events = "[{\"event\":\"\xed\xa0\xbd\xed\xb8\x80\",\"properties\":{}}]";
   ASSERT_TRUE(Send(TestRequest("POST /track/?verbose=1&ip=1",
                                {{"Content-Type", "application/x-www-form-urlencoded"}},
-                               "data=" + EncodeBase64(events)))
+                               "data=" + ToBase64(events)))
                   .ok());
   EXPECT_EQ(Json(0), "{\"event\":\"\xf0\x9f\x98\x80\",\"properties\":{}}");
 }

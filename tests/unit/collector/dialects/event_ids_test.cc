@@ -1,5 +1,6 @@
 // What an id is unique for, protocol by protocol: what is sent again has the same, and no other
 // event has it.
+#include "base/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
 
@@ -90,7 +91,7 @@ TEST_F(EventIdsTest, OfSentryIsUniqueInItsProject) {
 TEST_F(EventIdsTest, OfSegmentIsUniqueForItsSource) {
   const std::string event = R"({"type":"track","messageId":"m1"})";
   const auto of = [&](const std::string& key) {
-    return IdOf("POST /v1/track", event, {{"Authorization", "Basic " + EncodeBase64(key + ":")}});
+    return IdOf("POST /v1/track", event, {{"Authorization", "Basic " + ToBase64(key + ":")}});
   };
   EXPECT_EQ(of("web"), of("web"));
   EXPECT_NE(of("web"), of("server"));

@@ -1,4 +1,5 @@
 #include "collector/dialects/forward_session.h"
+#include "base/base64.h"
 
 #include <gtest/gtest.h>
 
@@ -234,7 +235,7 @@ TEST_F(FluentBitTest, AHashIsRecognizedAsBase64AndARandomNameIsTaken) {
   for (std::size_t i = 0; i < digits.size(); i += 2) {
     hash.push_back(static_cast<char>(std::stoi(digits.substr(i, 2), nullptr, 16)));
   }
-  const std::string name = EncodeBase64(hash);
+  const std::string name = ToBase64(hash);
   EXPECT_NE(Connect("192.0.2.1").SendAs(name, line_), Connect("192.0.2.2").SendAs(name, line_));
   EXPECT_EQ(Connect("192.0.2.1").SendAs(kChunk, line_), kChunk + ":0");
   EXPECT_EQ(Connect("192.0.2.2").SendAs(kChunk, line_), kChunk + ":0");

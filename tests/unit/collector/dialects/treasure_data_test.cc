@@ -1,4 +1,5 @@
 #include "collector/dialects/treasure_data.h"
+#include "base/base64.h"
 
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
@@ -93,7 +94,7 @@ TEST_F(TreasureDataTest, V2TakesAnEmojiOfABrowser) {
   // td-js-sdk 2.5.3 writes it as two surrogates of three bytes each.
   const std::string data = "{\"td_title\":\"a\xed\xa0\xbd\xed\xb8\x80\"}";
   ASSERT_TRUE(
-      Send(TestRequest("GET /js/v3/event/web_db/views?api_key=k&data=" + EncodeBase64(data))).ok());
+      Send(TestRequest("GET /js/v3/event/web_db/views?api_key=k&data=" + ToBase64(data))).ok());
   EXPECT_EQ(Json(0), "{\"td_title\":\"a\xf0\x9f\x98\x80\"}");
 }
 

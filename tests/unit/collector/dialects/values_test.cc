@@ -1,6 +1,7 @@
 // Times, forms, base64.
 #include <gtest/gtest.h>
 
+#include "base/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/json_text.h"
 #include "collector/dialects/time_values.h"
@@ -72,8 +73,8 @@ TEST(Base64Test, TakesBothAlphabets) {
   EXPECT_EQ(*DecodeBase64("x", ""), "");
   EXPECT_EQ(Message(DecodeBase64("data", "a*b").status()), "data is no base64");
   EXPECT_FALSE(DecodeBase64("x", "a").ok());
-  EXPECT_EQ(EncodeBase64("hello"), "aGVsbG8=");
-  EXPECT_EQ(EncodeBase64(""), "");
+  EXPECT_EQ(ToBase64("hello"), "aGVsbG8=");
+  EXPECT_EQ(ToBase64(""), "");
 }
 
 TEST(JsonTextTest, JoinsSurrogatesOfThreeBytesEach) {

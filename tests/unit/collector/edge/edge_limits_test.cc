@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <zlib.h>
 
+#include "base/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/edge/edge_fixture.h"
 
@@ -63,7 +64,7 @@ TEST_F(EdgeLimitsTest, RefusesAHeaderThatIsTooLarge) {
 TEST_F(EdgeLimitsTest, TakesAnEventInTheTargetOfAGet) {
   const std::string event =
       R"({"event":"a","properties":{"text":")" + std::string(30'000, 'x') + R"("}})";
-  EXPECT_EQ(StatusOf("GET /track?data=" + EncodeBase64(event) +
+  EXPECT_EQ(StatusOf("GET /track?data=" + ToBase64(event) +
                      " HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"),
             200);
   EXPECT_EQ(intake_.events().size(), 1u);

@@ -1,8 +1,8 @@
 #include "net/login/authorization.h"
+#include "base/base64.h"
 
 #include <gtest/gtest.h>
 
-#include "net/login/base64.h"
 #include "net/login/token.h"
 
 namespace carillon {

@@ -1,8 +1,7 @@
 #include "net/login/password.h"
+#include "base/base64.h"
 
 #include <gtest/gtest.h>
-
-#include "net/login/base64.h"
 
 namespace carillon {
 namespace {
