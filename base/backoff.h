@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/status.h"
 
 namespace carillon {
 
@@ -13,6 +14,12 @@ inline Duration BackoffAfter(std::uint64_t failures, Duration first, Duration lo
   constexpr std::uint64_t kMostDoublings = 20;
   if (failures == 0) return Duration(0);
   return std::min(first * (1 << std::min(failures - 1, kMostDoublings)), longest);
+}
+
+// Whether a call got no answer: the peer is down or slow, and another one may answer.
+inline bool IsAway(const Status& status) {
+  return status.code() == StatusCode::kUnavailable ||
+         status.code() == StatusCode::kDeadlineExceeded;
 }
 
 }  // namespace carillon

@@ -8,6 +8,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/backoff.h"
 #include "base/checksum.h"
 #include "base/process_tuning.h"
 #include "client/chunk_feed.h"

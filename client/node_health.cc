@@ -2,15 +2,16 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
+
 namespace carillon {
 namespace {
 
 constexpr std::int64_t kSmoothing = 8;
 
 Duration PauseAfter(int failures) {
-  Duration pause = NodeHealth::kFirstPause;
-  for (int i = 1; i < failures && pause < NodeHealth::kMaxPause; ++i) pause *= 2;
-  return std::min(pause, NodeHealth::kMaxPause);
+  return BackoffAfter(static_cast<std::uint64_t>(std::max(failures, 1)), NodeHealth::kFirstPause,
+                      NodeHealth::kMaxPause);
 }
 
 }  // namespace

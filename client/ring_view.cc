@@ -6,16 +6,12 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 
+#include "base/backoff.h"
 #include "client/conversion.h"
 #include "client/messages.h"
 #include "proto/byte_buffer.h"
 
 namespace carillon {
-
-bool IsAway(const Status& status) {
-  return status.code() == StatusCode::kUnavailable ||
-         status.code() == StatusCode::kDeadlineExceeded;
-}
 
 struct RingView::Fetch {
   std::string endpoint;

@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/backoff.h"
 #include "client/ring_view.h"
 
 namespace carillon {

@@ -11,6 +11,7 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 
+#include "base/backoff.h"
 #include "client/node_frames.h"
 #include "proto/byte_buffer.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 namespace carillon {
@@ -10,11 +11,6 @@ namespace {
 
 // When it was alone it is in step again with so little behind.
 constexpr Duration kNearlyInStep = std::chrono::milliseconds(500);
-
-bool IsAway(const Status& status) {
-  return status.code() == StatusCode::kUnavailable ||
-         status.code() == StatusCode::kDeadlineExceeded;
-}
 
 // It is there and will not have the copy: it is full, say. Not: it knows no such session.
 bool IsRefusal(const Status& status) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 namespace carillon {
@@ -11,10 +12,6 @@ namespace {
 bool IsFinal(StatusCode code) {
   return code == StatusCode::kInvalidArgument || code == StatusCode::kUnimplemented ||
          code == StatusCode::kPermissionDenied || code == StatusCode::kUnauthenticated;
-}
-
-bool IsSilence(StatusCode code) {
-  return code == StatusCode::kUnavailable || code == StatusCode::kDeadlineExceeded;
 }
 
 }  // namespace
@@ -207,7 +204,7 @@ void ClaimStage::HandleCall(ClaimCallId id, const StatusOr<std::vector<ClaimVerd
 
 // From now on its deadline is that of all.
 void ClaimStage::HandleHeard(BundleId id, Bundle* bundle, const Status& status, Instant now) {
-  if (bundle->is_heard || IsSilence(status.code())) return;
+  if (bundle->is_heard || IsAway(status)) return;
   bundle->is_heard = true;
   due_.erase({bundle->due, id});
   bundle->due = std::max(now, bundle->ended + limits_.deadline);

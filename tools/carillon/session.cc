@@ -11,6 +11,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "client/catalog.h"
@@ -25,11 +26,6 @@ namespace {
 
 constexpr Duration kMemberTimeout = std::chrono::seconds(3);
 constexpr Duration kLookTimeout = std::chrono::seconds(1);
-
-bool IsUnanswered(const Status& status) {
-  return status.code() == StatusCode::kUnavailable ||
-         status.code() == StatusCode::kDeadlineExceeded;
-}
 
 }  // namespace
 
@@ -95,7 +91,7 @@ StatusOr<ClientOptions> Session::MakeAdminOptions() const {
   std::vector<std::string>& endpoints = client_options.endpoints;
   for (auto one = endpoints.begin(); endpoints.size() > 1 && one != endpoints.end(); ++one) {
     ASSIGN_OR_RETURN(const auto admin, AdminOf(*one));
-    if (IsUnanswered(admin->View().status())) continue;
+    if (IsAway(admin->View().status())) continue;
     std::rotate(endpoints.begin(), one, endpoints.end());
     break;
   }
@@ -159,7 +155,7 @@ std::string Session::ExplainFailure(const Status& status) const {
   const auto endpoints = ParseEndpoints(options.endpoint);
   const bool has_asked = client_ != nullptr || admin_ != nullptr || users_ != nullptr ||
                          catalog_ != nullptr || jobs_ != nullptr;
-  if (!IsUnanswered(status) || !has_asked || !endpoints.ok()) return Explain(status);
+  if (!IsAway(status) || !has_asked || !endpoints.ok()) return Explain(status);
   for (const std::string& endpoint : *endpoints) {
     if (!IsAnybodyAt(endpoint, kLookTimeout)) continue;
     if (options.certs.empty() && WantsTls(endpoint, kLookTimeout)) {
