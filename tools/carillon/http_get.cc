@@ -3,53 +3,37 @@
 #include <memory>
 #include <thread>
 
-#include <curl/curl.h>
-
+#include "net/http/curl_request.h"
 #include "net/tls/tls_door.h"
 
 namespace carillon {
 namespace {
 
-struct Body {
-  std::string text;
-  bool too_large = false;
-};
-
-std::size_t Append(const char* bytes, std::size_t /*size*/, std::size_t count, void* to) {
-  auto* body = static_cast<Body*>(to);
-  body->too_large = body->text.size() + count > kMaxGetBytes;
-  if (body->too_large) return 0;  // ends it
-  body->text.append(bytes, count);
-  return count;
-}
-
 using Curl = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
 
 // nullptr: libcurl cannot be used.
-Curl NewCurl(const std::string& url, Duration timeout) {
+Curl NewCurl(const std::string& url, Duration timeout, CurlAnswer* answer = nullptr) {
   Curl curl(curl_easy_init(), &curl_easy_cleanup);
-  if (curl == nullptr) return curl;
-  const auto timeout_ms =
-      static_cast<long>(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count());
-  curl_easy_setopt(curl.get(), CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl.get(), CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, timeout_ms);
-  curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
+  CurlRequest request;
+  request.url = url;
+  request.method = "GET";
+  request.answer = answer;
+  request.timeout = timeout;
+  if (curl != nullptr) SetCurlRequest(curl.get(), request);
   return curl;
 }
 
 }  // namespace
 
 StatusOr<std::string> HttpGet(const std::string& url, Duration timeout) {
-  const Curl curl = NewCurl(url, timeout);
+  CurlAnswer answer{.body = {}, .limit = kMaxGetBytes};
+  const Curl curl = NewCurl(url, timeout, &answer);
   if (curl == nullptr) return Unavailable("libcurl cannot be used");
-  Body body;
   std::string error(CURL_ERROR_SIZE, '\0');
   curl_easy_setopt(curl.get(), CURLOPT_ERRORBUFFER, error.data());
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEFUNCTION, &Append);
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEDATA, &body);
   const CURLcode code = curl_easy_perform(curl.get());
-  if (body.too_large) return ResourceExhausted("{}: more than {} bytes", url, kMaxGetBytes);
+  if (code == CURLE_WRITE_ERROR)
+    return ResourceExhausted("{}: more than {} bytes", url, kMaxGetBytes);
   if (code != CURLE_OK) {
     const std::string why(error.c_str());
     return Unavailable("{}: {}", url, why.empty() ? curl_easy_strerror(code) : why);
@@ -57,7 +41,7 @@ StatusOr<std::string> HttpGet(const std::string& url, Duration timeout) {
   long status = 0;
   curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
   if (status != 200) return Unavailable("{}: HTTP status {}", url, status);
-  return std::move(body.text);
+  return std::move(answer.body);
 }
 
 bool WantsTls(const std::string& address, Duration timeout) {
@@ -66,7 +50,6 @@ bool WantsTls(const std::string& address, Duration timeout) {
   const Curl curl = NewCurl("http://" + address, timeout);
   if (curl == nullptr) return false;
   curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);
-  curl_easy_setopt(curl.get(), CURLOPT_NOPROXY, "*");
   std::size_t bytes = 0;
   if (curl_easy_perform(curl.get()) != CURLE_OK ||
       curl_easy_send(curl.get(), kPreface.data(), kPreface.size(), &bytes) != CURLE_OK) {
@@ -92,7 +75,6 @@ bool IsAnybodyAt(const std::string& address, Duration timeout) {
   const Curl curl = NewCurl("http://" + address, timeout);
   if (curl == nullptr) return true;  // not known
   curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);
-  curl_easy_setopt(curl.get(), CURLOPT_NOPROXY, "*");
   return curl_easy_perform(curl.get()) == CURLE_OK;
 }
 
