@@ -63,7 +63,7 @@ StatusOr<std::unique_ptr<Archiver>> Archiver::Open(ArchiverOptions options,
   std::unique_ptr<Archiver> archiver(new Archiver(std::move(options)));
   archiver->destination_ = std::move(destination);
   RETURN_IF_ERROR(archiver->OpenFiles());
-  archiver->thread_ = std::thread([self = archiver.get()] { self->Loop(); });
+  archiver->thread_.Start([self = archiver.get()] { self->Loop(); });
   return archiver;
 }
 
@@ -97,13 +97,9 @@ Archiver::~Archiver() {
 }
 
 void Archiver::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-    wake_.notify_all();
-  }
+  thread_.mailbox()->Close();
   if (destination_ != nullptr) destination_->Stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 ArchiverStats Archiver::stats() const {
@@ -120,11 +116,8 @@ ArchiverStats Archiver::stats() const {
 }
 
 Status Archiver::Drain(Duration grace) {
-  std::unique_lock lock(mutex_);
-  draining_ = true;
-  wake_.notify_all();
-  const bool is_done = wake_.wait_for(lock, grace, [this] { return ended_; });
-  lock.unlock();
+  thread_.Post({});
+  const bool is_done = is_drained_.wait_for(grace) == std::future_status::ready;
   Stop();
   return is_done ? OkStatus() : DeadlineExceeded("some events are not archived yet");
 }
@@ -133,27 +126,22 @@ Status Archiver::Drain(Duration grace) {
 void Archiver::Loop() {
   std::uint64_t failures = 0;  // in a row, without a file in between
   std::uint64_t written = 0;   // the window that was written last
-  std::unique_lock lock(mutex_);
-  while (!stopping_ && !ended_) {
+  bool is_draining = false;
+  Duration pause{};
+  while (const auto requests = thread_.Wait(pause)) {
+    is_draining = is_draining || !requests->empty();
     const WallTime settled = options_.clock->WallNow() - options_.settle;
     const std::uint64_t window = WallSeconds(settled) / options_.window;
-    const bool is_draining = draining_;
     if (window != written || is_draining) {
-      lock.unlock();
       const std::uint64_t files = writer_->files();
       const bool is_done = Write(is_draining);
+      if (is_done && is_draining) return drained_.set_value();
       if (writer_->files() > files) failures = 0;
-      lock.lock();
       if (is_done) written = window;
       failures = is_done ? 0 : failures + 1;
-      ended_ = is_done && is_draining;
-      if (ended_) break;
     }
-    const Duration pause =
-        failures == 0 ? kLookEvery : BackoffAfter(failures, kFirstPause, kLongestPause);
-    wake_.wait_for(lock, pause, [&] { return stopping_ || draining_ != is_draining; });
+    pause = failures == 0 ? kLookEvery : BackoffAfter(failures, kFirstPause, kLongestPause);
   }
-  wake_.notify_all();
 }
 
 bool Archiver::Write(bool is_draining) {

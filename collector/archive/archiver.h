@@ -1,15 +1,15 @@
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "base/clock.h"
+#include "base/mailbox_thread.h"
 #include "base/status.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
@@ -78,11 +78,11 @@ class Archiver {
   mutable std::mutex mutex_;  // guards what follows
   std::uint64_t failures_ = 0;
   Status trouble_;
-  std::condition_variable wake_;
-  bool draining_ = false;
-  bool stopping_ = false;
-  bool ended_ = false;  // all is written after draining_
-  std::thread thread_;  // last: it uses all of the above
+
+  std::promise<void> drained_;
+  std::future<void> is_drained_ = drained_.get_future();
+  // A message asks it to drain. Last: it uses all of the above.
+  MailboxThread<> thread_;
 };
 
 }  // namespace carillon

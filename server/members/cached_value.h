@@ -1,15 +1,14 @@
 #pragma once
 
 #include <algorithm>
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/mailbox_thread.h"
 
 namespace carillon {
 
@@ -42,21 +41,20 @@ class CachedValue {
   const std::function<Value()> make_;
   const Duration keep_for_;
   std::mutex mutex_;
-  std::condition_variable wake_;
   Value value_;
   Instant fresh_until_;
   bool is_wanted_ = false;
   bool stopping_ = false;
   std::vector<Done> waiting_;
-  std::thread thread_;
+  MailboxThread<> thread_;
 };
 
 template <typename T>
 void CachedValue<T>::Refresh() {
   if (stopping_ || is_wanted_ || SystemClock().Now() < fresh_until_) return;
   is_wanted_ = true;
-  if (!thread_.joinable()) thread_ = std::thread([this] { Loop(); });
-  wake_.notify_one();
+  if (!thread_.is_running()) thread_.Start([this] { Loop(); });
+  thread_.Post({});
 }
 
 template <typename T>
@@ -83,15 +81,12 @@ void CachedValue<T>::Ask(Done done) {
 
 template <typename T>
 void CachedValue<T>::Loop() {
-  std::unique_lock lock(mutex_);
-  while (true) {
-    wake_.wait(lock, [this] { return stopping_ || is_wanted_; });
-    if (stopping_) return;
-    lock.unlock();
+  while (const auto wishes = thread_.Wait()) {
+    if (wishes->empty()) continue;
     const Instant began = SystemClock().Now();
     Value made = make_();
     const Instant now = SystemClock().Now();
-    lock.lock();
+    std::unique_lock lock(mutex_);
     if (made != nullptr) value_ = std::move(made);
     fresh_until_ = now + std::max(keep_for_, (now - began) * kRestsPerRun);
     is_wanted_ = false;
@@ -99,26 +94,19 @@ void CachedValue<T>::Loop() {
     const Value value = value_;
     lock.unlock();
     for (const auto& done : waiting) done(value);
-    lock.lock();
   }
 }
 
 template <typename T>
 void CachedValue<T>::Stop() {
-  std::thread thread;
-  std::vector<Done> waiting;
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-    thread.swap(thread_);
-    wake_.notify_all();
-  }
-  if (thread.joinable()) thread.join();
-  {
-    const std::lock_guard lock(mutex_);
-    waiting.swap(waiting_);
-    is_wanted_ = false;
-  }
+  std::unique_lock lock(mutex_);
+  if (std::exchange(stopping_, true)) return;
+  lock.unlock();
+  thread_.Stop();
+  lock.lock();
+  const auto waiting = std::exchange(waiting_, {});
+  is_wanted_ = false;
+  lock.unlock();
   for (const auto& done : waiting) done(nullptr);
 }
 

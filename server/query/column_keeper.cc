@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "feed/documents.h"
-#include "server/query/view_pieces.h"
 
 namespace carillon {
 namespace {
@@ -26,37 +25,25 @@ constexpr std::uint64_t kMaxLacking = 10;  // one part in so many of a file: mor
 
 ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
                            const Options& options)
-    : parts_(parts),
-      store_(store),
-      files_(files),
-      options_(options),
-      opener_(parts.store),
-      thread_([this] { Loop(); }) {}
+    : parts_(parts), store_(store), files_(files), options_(options), opener_(parts.store) {
+  thread_.Start([this] { Loop(); });
+}
 
 ColumnKeeper::~ColumnKeeper() {
   Stop();
 }
 
 void ColumnKeeper::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-    wake_.notify_all();
-  }
-  if (thread_.joinable()) thread_.join();
+  stopping_ = true;
+  thread_.Stop();
 }
 
 void ColumnKeeper::Loop() {
   // Of this thread alone, on Linux.
   (void)::setpriority(PRIO_PROCESS, 0, kColumnNice);
-  std::unique_lock lock(mutex_);
-  bool has_more = false;
-  while (!wake_.wait_for(lock, has_more ? Duration{} : kLookEvery,
-                         [this] { return stopping_.load(); })) {
-    lock.unlock();
+  for (bool has_more = false; thread_.Pause(has_more ? Duration{} : kLookEvery);) {
     ReadHours();
     has_more = knows_hours_ && KeepNext();
-    lock.lock();
   }
 }
 
@@ -129,20 +116,16 @@ bool ColumnKeeper::KeepNext() {
 
 Status ColumnKeeper::ForEachChunk(const HourName& hour,
                                   const std::function<Status(const ChunkInfo&)>& visit) {
-  const Epoch limit((hour.hour + 1) * ViewPiece::kHour);
-  std::optional<Epoch> from = Epoch(hour.hour * ViewPiece::kHour);
-  while (from) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page,
-                     parts_.store->ListSeconds(hour.bucket, {.first = *from, .limit = limit}, {}));
+  const EpochRange range = EpochsOfHour(hour.hour);
+  return ForEachPage(parts_.store, hour.bucket, range, {}, [&](SecondsAnswer& page) -> Status {
     for (const Second& second : page.seconds) {
       for (const ChunkInfo& chunk : second.chunks) {
         if (stopping_) return Cancelled("the node is shutting down");
         RETURN_IF_ERROR(visit(chunk));
       }
     }
-    from = page.next_from;
-  }
-  return OkStatus();
+    return OkStatus();
+  });
 }
 
 // After an error, and when a chunk was removed, the hour has no file.

@@ -1,10 +1,8 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <mutex>
-#include <thread>
 
+#include "base/mailbox_thread.h"
 #include "query/column_maker.h"
 #include "server/query/column_files.h"
 #include "server/query/column_upkeep.h"
@@ -59,10 +57,8 @@ class ColumnKeeper {
   // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
   std::atomic<bool> stopping_{false};
-  std::thread thread_;
+  MailboxThread<> thread_;
 };
 
 }  // namespace carillon
