@@ -283,7 +283,7 @@ class Collector {
     ASSIGN_OR_RETURN(ClientOptions ring, RingOptions(config_));
     ASSIGN_OR_RETURN(auto client, Client::Connect(std::move(ring)));
     ring_ = client.get();
-    if (config_.dictionaries) dictionaries_ = DictionariesIn(ring_);
+    if (config_.dictionaries) dictionaries_ = DictionariesIn(ring_, !config_.archive.empty());
     store_ = std::make_unique<RingStore>(std::move(client));
     return OkStatus();
   }

@@ -4,15 +4,13 @@
 #include <optional>
 #include <utility>
 
+#include "base/random.h"
+
 namespace carillon {
 
 DictionaryMaker::~DictionaryMaker() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  stopping_ = true;
+  thread_.Stop();
 }
 
 Status DictionaryMaker::failure() const {
@@ -28,32 +26,38 @@ std::shared_ptr<const Dictionary> DictionaryMaker::Choose(const ChunkKey& key, B
   if (one == nullptr) return nullptr;
   Place& place = one->second;
   place.used = now;
-  if (place.busy) {
-    if (place.trainer) place.trainer->Add(lines);
-    return place.adopted;
-  }
+  Collect(one, lines, now);
+  const Duration unchecked = place.adopted && store_.is_active ? now - place.confirmed : Duration{};
+  if (!place.busy && (WantsMaking(place) || unchecked >= kCheckEvery)) Enqueue(one);
+  return unchecked < kLease ? place.adopted : nullptr;
+}
+
+void DictionaryMaker::Collect(Places::value_type* one, ByteSpan lines, Instant now) {
+  Place& place = one->second;
   if (place.rest_bytes > 0) {
     place.rest_bytes -= std::min<std::uint64_t>(place.rest_bytes, lines.size());
-    return place.adopted;
+    return;
   }
   if (!place.trainer) {
+    if (place.busy) return;
     if (!place.adopted) {
-      if (!MakeRoom(now)) return nullptr;
+      if (!MakeRoom(now)) return;
       held_.push_back(one);
     }
     place.trainer = std::make_unique<DictionaryTrainer>();
   }
   place.trainer->Add(lines);
-  const bool look = !place.looked && place.trainer->seen_bytes() >= kLookBytes;
-  if (look || place.trainer->IsReady()) Enqueue(one);
-  return place.adopted;
+}
+
+bool DictionaryMaker::WantsMaking(const Place& place) const {
+  if (!place.trainer) return false;
+  return place.trainer->IsReady() || (!place.looked && place.trainer->seen_bytes() >= kLookBytes);
 }
 
 void DictionaryMaker::Enqueue(Places::value_type* one) {
   one->second.busy = true;
-  to_make_.push_back(one);
-  if (!thread_.joinable()) thread_ = std::thread([this] { Loop(); });
-  wake_.notify_one();
+  if (!std::exchange(is_started_, true)) thread_.Start([this] { Loop(); });
+  thread_.Post(&*one);
 }
 
 // Null: there are too many.
@@ -101,51 +105,70 @@ void DictionaryMaker::Adopt(Place* place, std::shared_ptr<const Dictionary> dict
 }
 
 void DictionaryMaker::Loop() {
-  std::unique_lock lock(mutex_);
-  while (true) {
-    wake_.wait(lock, [this] { return stopping_ || !to_make_.empty(); });
-    if (stopping_) return;
-    Places::value_type* const one = to_make_.front();
-    to_make_.pop_front();
-    Place& place = one->second;
-    // While it only looks, the place goes on collecting.
-    auto trainer = place.trainer->IsReady() ? std::move(place.trainer)
-                                            : std::make_unique<DictionaryTrainer>(*place.trainer);
-    const std::shared_ptr<const Dictionary> current = place.adopted;
-    lock.unlock();
-    const auto made = Make(one->first, *trainer, current);
-    lock.lock();
-    if (!Finish(&place, std::move(trainer), made)) {
-      Enqueue(one);
-      wake_.wait_for(lock, options_.pause, [this] { return stopping_.load(); });
-    } else if (place.trainer && place.trainer->IsReady()) {
-      Enqueue(one);
+  while (const auto places = thread_.Wait()) {
+    for (Places::value_type* const one : *places) {
+      if (stopping_) return;
+      Status status = Check(one);
+      if (status.ok()) status = Renew(one);
+      const bool is_final = status.ok() || status.code() == StatusCode::kAlreadyExists;
+      {
+        const std::lock_guard lock(mutex_);
+        if (!status.ok()) {
+          failures_.fetch_add(1, std::memory_order_relaxed);
+          failure_ = status;
+        }
+        if (is_final) Finish(one);
+        if (!is_final || WantsMaking(one->second)) Enqueue(one);
+      }
+      if (!is_final && !thread_.Pause(options_.pause)) return;
     }
   }
 }
 
-// False: to be done again.
-bool DictionaryMaker::Finish(Place* place, std::unique_ptr<DictionaryTrainer> trainer,
-                             const StatusOr<std::shared_ptr<const Dictionary>>& made) {
-  const bool taken = made.status().code() == StatusCode::kAlreadyExists;  // again it would be, too
-  if (!made.ok()) {
-    failures_.fetch_add(1, std::memory_order_relaxed);
-    failure_ = made.status();
-    if (!taken) {
-      if (!place->trainer) place->trainer = std::move(trainer);
-      return false;
-    }
-  } else {
-    Adopt(place, *made);
+void DictionaryMaker::Finish(Places::value_type* one) {
+  Place& place = one->second;
+  place.busy = false;
+  if (!place.trainer && !place.adopted) std::erase(held_, one);
+}
+
+// Drops the place's dictionary if it was retired.
+Status DictionaryMaker::Check(Places::value_type* one) {
+  Place& place = one->second;
+  if (!place.adopted || !store_.is_active) return OkStatus();  // only this thread changes it now
+  const Instant asked_at = options_.clock->Now();
+  ChunkKey key = one->first;
+  key.number = place.adopted->id();
+  ASSIGN_OR_RETURN(const bool is_active, store_.is_active(key));
+  const std::lock_guard lock(mutex_);
+  place.confirmed = asked_at;
+  if (is_active) return OkStatus();
+  Adopt(&place, nullptr);
+  place.trainer.reset();  // its samples may be of deleted events
+  place.rest_bytes = 0;
+  place.looked = false;
+  return OkStatus();
+}
+
+// Looks for a dictionary, or trains one, if that is due.
+Status DictionaryMaker::Renew(Places::value_type* one) {
+  Place& place = one->second;
+  std::unique_lock lock(mutex_);
+  if (!WantsMaking(place)) return OkStatus();
+  const DictionaryTrainer trainer = *place.trainer;  // the place goes on collecting
+  const std::shared_ptr<const Dictionary> current = place.adopted;
+  const Instant asked_at = options_.clock->Now();
+  lock.unlock();
+  const auto made = Make(one->first, trainer, current);
+  lock.lock();
+  if (!made.ok() && made.status().code() != StatusCode::kAlreadyExists) return made.status();
+  if (made.ok()) Adopt(&place, *made);
+  place.confirmed = asked_at;
+  place.looked = true;
+  if (trainer.IsReady()) {
+    place.trainer.reset();
+    place.rest_bytes = place.adopted ? kKeepBytes : kRestBytes;
   }
-  place->busy = false;
-  place->looked = true;
-  if (place->trainer) return true;  // it has only looked
-  place->rest_bytes = place->adopted ? kKeepBytes : kRestBytes;
-  if (!place->adopted) {
-    std::erase_if(held_, [place](const auto* one) { return &one->second == place; });
-  }
-  return true;
+  return made.status();
 }
 
 // Null: none is worth it.
@@ -159,7 +182,8 @@ StatusOr<std::shared_ptr<const Dictionary>> DictionaryMaker::Make(
   if (current) known.insert(known.begin(), current);
   std::shared_ptr<const Dictionary> best = trainer.BestOf(known);
   if (!trainer.IsReady() || stopping_) return best;
-  std::optional<Bytes> bytes = trainer.Train();
+  // The same samples must not get the id of a dictionary that was retired or removed.
+  std::optional<Bytes> bytes = trainer.Train(static_cast<std::uint32_t>(RandomSeed()));
   if (!bytes) return best;
   ASSIGN_OR_RETURN(const auto fresh, Dictionary::Load(*std::move(bytes)));
   if (stopping_ || (best && !trainer.IsWorthIt(*fresh, *best))) return best;

@@ -1,14 +1,11 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "base/bytes.h"
@@ -16,20 +13,23 @@
 #include "base/chunk/dictionary_trainer.h"
 #include "base/chunk_key.h"
 #include "base/clock.h"
+#include "base/mailbox_thread.h"
 #include "base/status.h"
 
 namespace carillon {
 
-// Where the dictionaries of all writers are. Both may block; called by one thread at a time.
+// Where the dictionaries of all writers are. Calls may block; one thread at a time makes them.
 struct DictionaryStore {
   using Dictionaries = std::vector<std::shared_ptr<const Dictionary>>;
-  // What any writer has stored for a place, if that is not too much. May be empty: nothing is
-  // looked for.
-  std::function<StatusOr<Dictionaries>(const ChunkKey& place)> find;
+  // The active dictionaries of a place that this writer may read, if they are not too many. May be
+  // empty: nothing is looked for.
+  std::function<StatusOr<Dictionaries>(const ChunkKey& place)> find = {};
   // Stores a dictionary's bytes as the chunk `key` of kDictionaryBucket. OK: readers will find it
-  // there, and so will `find`, unless the place has too many. ALREADY_EXISTS: the key is of another
-  // dictionary.
-  std::function<Status(const ChunkKey& key, const Bytes& bytes)> store;
+  // there, and so will `find`, unless the place has too many. ALREADY_EXISTS: the store will not
+  // take this dictionary, however often it is asked.
+  std::function<Status(const ChunkKey& key, const Bytes& bytes)> store = {};
+  // False: the dictionary `key` was retired or removed. May be empty: none ever is.
+  std::function<StatusOr<bool>(const ChunkKey& key)> is_active = {};
 };
 
 struct DictionaryMakerOptions {
@@ -52,6 +52,9 @@ struct DictionaryMakerOptions {
 // smallest, or none if no one is kMinGainPercent better than none. Only a new one must be as much
 // better than that. When the store fails, what was to be done is done once more after a pause.
 //
+// While a dictionary is in use, the store is asked every kCheckEvery whether it is still active. If
+// it is not, the place starts again. A dictionary is not offered after kLease without that answer.
+//
 // A place of which nothing was heard for kIdle makes way for another when there are max_held;
 // until then nothing is made of later ones.
 //
@@ -65,6 +68,8 @@ class DictionaryMaker {
   static constexpr std::uint64_t kKeepBytes = 8 * kRestBytes;
   static constexpr std::size_t kMaxPlaces = 4096;
   static constexpr Duration kIdle = std::chrono::minutes(10);
+  static constexpr Duration kCheckEvery = std::chrono::seconds(30);
+  static constexpr Duration kLease = std::chrono::hours(1);
 
   explicit DictionaryMaker(DictionaryStore store, DictionaryMakerOptions options = {})
       : store_(std::move(store)), options_(options) {}
@@ -88,20 +93,25 @@ class DictionaryMaker {
     std::shared_ptr<const Dictionary> adopted;
     std::uint64_t rest_bytes = 0;  // to pass by before collecting
     bool looked = false;           // for what others have stored
-    bool busy = false;             // to be looked for or trained: the thread has it, or will
+    bool busy = false;  // to be checked, looked for, or trained: the thread has it, or will
     Instant used{};
+    Instant confirmed{};  // when `adopted` was last known to be active
   };
   using Places = std::map<ChunkKey, Place>;
 
-  // With mutex_ held, all but Loop and Make.
+  // With mutex_ held.
   Places::value_type* FindPlace(const ChunkKey& key, Instant now);
   bool MakeRoom(Instant now);
   void ForgetIdle(Instant now);
+  void Collect(Places::value_type* one, ByteSpan lines, Instant now);
+  bool WantsMaking(const Place& place) const;
   void Enqueue(Places::value_type* one);
-  void Loop();
-  bool Finish(Place* place, std::unique_ptr<DictionaryTrainer> trainer,
-              const StatusOr<std::shared_ptr<const Dictionary>>& made);
+  void Finish(Places::value_type* one);
   void Adopt(Place* place, std::shared_ptr<const Dictionary> dictionary);
+  // On the thread. An error: to be done again.
+  void Loop();
+  Status Check(Places::value_type* one);
+  Status Renew(Places::value_type* one);
   StatusOr<std::shared_ptr<const Dictionary>> Make(
       const ChunkKey& key, const DictionaryTrainer& trainer,
       const std::shared_ptr<const Dictionary>& current) const;
@@ -111,14 +121,13 @@ class DictionaryMaker {
   std::atomic<std::uint64_t> adopted_{0};
   std::atomic<std::uint64_t> failures_{0};
   std::atomic<bool> stopping_{false};
-  mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable wake_;
+  mutable std::mutex mutex_;               // guards what follows
   Places places_;                          // one that is busy is not removed
   std::vector<Places::value_type*> held_;  // those with a trainer, a dictionary, or busy
-  std::deque<Places::value_type*> to_make_;
   Instant forgot_at_{};
   Status failure_;
-  std::thread thread_;
+  bool is_started_ = false;
+  MailboxThread<Places::value_type*> thread_;  // of busy places
 };
 
 }  // namespace carillon

@@ -5,10 +5,16 @@
 #include <zdict.h>
 
 #include "base/check.h"
+#include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/chunk/common_text.h"
 
 namespace carillon {
 namespace {
+
+constexpr std::size_t kTableBytes = 512;        // room for zstd's header and entropy tables
+constexpr std::size_t kMinContentBytes = 8;     // zstd wants so many
+constexpr std::uint32_t kFirstFreeId = 32'768;  // RFC 8878 reserves the lower ones
 
 // Encoded into `with` instead of `without`: `with` is 0 when there was nothing to encode.
 bool Gains(std::size_t without, std::size_t with) {
@@ -44,12 +50,24 @@ void DictionaryTrainer::Add(ByteSpan lines) {
   }
 }
 
-std::optional<Bytes> DictionaryTrainer::Train() const {
+std::optional<Bytes> DictionaryTrainer::Train(std::uint32_t salt) const {
   CHECK(IsReady());
+  std::vector<ByteSpan> lines;
+  ForEachEvent(samples_.lines, [&](std::string_view line) {
+    lines.emplace_back(line.data(), line.size() + 1);  // with its newline
+    return true;
+  });
+  const Bytes content = CommonText(lines, kMaxDictionaryBytes - kTableBytes);
+  if (content.size() < kMinContentBytes) return std::nullopt;
+  // Of the samples, zstd adds only statistics: how often each byte, length, and offset occurs.
+  const ZDICT_params_t parameters{
+      .compressionLevel = kChunkLevel,
+      .notificationLevel = 0,
+      .dictID = kFirstFreeId + (Crc32c(samples_.lines) ^ salt) % (INT32_MAX - kFirstFreeId)};
   Bytes trained(kMaxDictionaryBytes, '\0');
-  const std::size_t size =
-      ZDICT_trainFromBuffer(trained.data(), trained.size(), samples_.lines.data(),
-                            line_sizes_.data(), static_cast<unsigned>(line_sizes_.size()));
+  const std::size_t size = ZDICT_finalizeDictionary(
+      trained.data(), trained.size(), content.data(), content.size(), samples_.lines.data(),
+      line_sizes_.data(), static_cast<unsigned>(line_sizes_.size()), parameters);
   if (ZDICT_isError(size)) return std::nullopt;
   trained.resize(size);
   const auto dictionary = Dictionary::Load(trained);

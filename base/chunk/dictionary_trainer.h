@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -36,8 +37,9 @@ class DictionaryTrainer {
   bool IsReady() const { return seen_bytes() >= kSampleBytes; }
 
   // The dictionary's bytes, for Dictionary::Load; nullopt when none is worth it: too few lines, too
-  // little in common, or too little gained. Requires: IsReady(). Cost: 0.1 to 0.3 s of CPU.
-  std::optional<Bytes> Train() const;
+  // little in common, or too little gained. It contains only CommonText. `salt` changes the id.
+  // Requires: IsReady(). Cost: about 30 ms of CPU.
+  std::optional<Bytes> Train(std::uint32_t salt = 0) const;
 
   // Of `known`, none of which was made from these chunks: the one that makes all that was seen
   // smallest; null when none is worth it. Cost: about 1 us of CPU a chunk and dictionary.

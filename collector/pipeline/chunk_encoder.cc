@@ -64,10 +64,8 @@ void ChunkEncoder::LogFailures() {
   if (!dictionaries_) return;
   const std::uint64_t failures = dictionaries_->failures();
   if (std::exchange(logged_failures_, failures) == failures) return;
-  LogWarning(
-      "dictionaries: {}: compressing small chunks without a dictionary until the cluster is "
-      "reachable",
-      ToString(dictionaries_->failure()));
+  LogWarning("dictionaries: {}: small chunks may be compressed without a dictionary",
+             ToString(dictionaries_->failure()));
 }
 
 DictionaryStats ChunkEncoder::stats() const {

@@ -51,7 +51,8 @@ TEST_F(DictionaryStoreTest, ADictionaryIsStoredOnlyWhenOthersFindIt) {
   key.number = dictionary->id();
   // The chunk is taken, its commit is not.
   server_.FailNext({grpc::Status::OK, {grpc::StatusCode::RESOURCE_EXHAUSTED, "full"}});
-  EXPECT_EQ(store_.store(key, dictionary->bytes()).code(), StatusCode::kResourceExhausted);
+  EXPECT_EQ(StoreDictionary(client_.get(), key, dictionary->bytes()).code(),
+            StatusCode::kResourceExhausted);
   EXPECT_THAT(server_.values(), SizeIs(1));
   EXPECT_THAT(*store_.find(PlaceOf("WEB")), IsEmpty());
 }

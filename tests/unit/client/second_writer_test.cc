@@ -105,7 +105,7 @@ TEST_F(SecondWriterTest, PutsADictionaryBeforeTheChunksThatNeedIt) {
   // Until one is in use, and for some seconds more.
   for (std::uint64_t after = 0; after < 20; ++epoch) {
     after += writer_->stats().dictionaries;
-    for (int i = 0; i < 20; ++i) {
+    for (int i = 0; i < 5; ++i) {
       sent.push_back(
           fmt::format(R"({{"type":"WEB","hash":{},"page":"/index.html","agent":"Mozilla/5.0"}})",
                       (epoch * 20 + static_cast<std::uint64_t>(i)) * 2654435761u));

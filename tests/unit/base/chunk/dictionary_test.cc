@@ -1,6 +1,7 @@
 #include "base/chunk/dictionary.h"
 
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -136,6 +137,23 @@ TEST(DictionaryTest, RefusesWhatIsNone) {
 
 TEST(DictionaryTrainerTest, MakesTheSameOfTheSameChunks) {
   EXPECT_EQ(Filled("WEB").Train(), Filled("WEB").Train());
+}
+
+TEST(DictionaryTrainerTest, KeepsNoValueOfFewEventsOrOfOneBurst) {
+  DictionaryTrainer trainer;
+  Random random(5);
+  for (int i = 0; !trainer.IsReady(); ++i) {
+    const bool is_burst = i >= 100 && i < 300;
+    trainer.Add(fmt::format(R"({{"mail":"person{:04}@example.org","session":"{:016x}",)"
+                            R"("page":"/account/login","agent":"Mozilla/5.0 Gecko"}})"
+                            "\n",
+                            i % 200, is_burst ? 0xfeedfacefeedface : random.Next()));
+  }
+  const Bytes bytes = trainer.Train().value();
+  EXPECT_THAT(bytes, HasSubstr("/account/login"));
+  for (const char* rare : {"person", "example.org", "feedface"}) {
+    EXPECT_THAT(bytes, ::testing::Not(HasSubstr(rare)));
+  }
 }
 
 TEST(DictionaryTrainerTest, MakesNoneOfWhatHasNothingInCommon) {
@@ -383,6 +401,30 @@ class HandClock final : public Clock {
   WallTime WallNow() const override { return {}; }
   Instant now{std::chrono::hours(1)};
 };
+
+TEST(DictionaryMakerTest, ReplacesARetiredDictionary) {
+  std::atomic<std::uint64_t> retired = 0;
+  HandClock clock;
+  DictionaryMaker maker({.store = [](const ChunkKey&, const Bytes&) { return OkStatus(); },
+                         .is_active = [&](const ChunkKey& key) { return key.number != retired; }},
+                        {.clock = &clock});
+  retired = ChooseUntilMade(&maker, 100'000'000)->id();
+  clock.now += DictionaryMaker::kCheckEvery;
+  while (ChooseUntilMade(&maker, 100'000'000)->id() == retired) std::this_thread::yield();
+  EXPECT_EQ(maker.adopted(), 1u);
+  EXPECT_EQ(maker.failures(), 0u);
+}
+
+TEST(DictionaryMakerTest, OffersNoDictionaryThatItCouldNotCheckForLong) {
+  HandClock clock;
+  DictionaryMaker maker(
+      {.store = [](const ChunkKey&, const Bytes&) { return OkStatus(); },
+       .is_active = [](const ChunkKey&) -> StatusOr<bool> { return Unavailable("away"); }},
+      {.clock = &clock});
+  ASSERT_NE(ChooseUntilMade(&maker, 100'000'000), nullptr);
+  clock.now += DictionaryMaker::kLease;
+  EXPECT_EQ(ChooseUntilMade(&maker, 100), nullptr);
+}
 
 TEST(DictionaryMakerTest, GivesAPlaceOfWhichNothingIsHeardToAnother) {
   MemoryStore store;
