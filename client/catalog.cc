@@ -194,4 +194,22 @@ StatusOr<v1::OpenExportResponse> Catalog::OpenExport(const v1::Group& group,
   return stored;
 }
 
+StatusOr<v1::ListDictionariesResponse> Catalog::ListDictionaries(const std::string& bucket) {
+  v1::ListDictionariesRequest request;
+  request.set_bucket(bucket);
+  return Ask<v1::ListDictionariesResponse>("/carillon.v1.CatalogService/ListDictionaries", request);
+}
+
+StatusOr<v1::ReplaceDictionariesResponse> Catalog::ReplaceDictionaries(
+    const v1::ReplaceDictionariesRequest& request) {
+  return Ask<v1::ReplaceDictionariesResponse>("/carillon.v1.CatalogService/ReplaceDictionaries",
+                                              request);
+}
+
+StatusOr<v1::RemoveDictionariesResponse> Catalog::RemoveDictionaries(
+    const v1::RemoveDictionariesRequest& request) {
+  return Ask<v1::RemoveDictionariesResponse>("/carillon.v1.CatalogService/RemoveDictionaries",
+                                             request);
+}
+
 }  // namespace carillon

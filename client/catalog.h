@@ -56,6 +56,13 @@ class Catalog {
   StatusOr<v1::OpenExportResponse> OpenExport(const v1::Group& group,
                                               const std::optional<EpochRange>& range);
 
+  // `bucket`: empty for the dictionaries of all buckets.
+  StatusOr<v1::ListDictionariesResponse> ListDictionaries(const std::string& bucket);
+  StatusOr<v1::ReplaceDictionariesResponse> ReplaceDictionaries(
+      const v1::ReplaceDictionariesRequest& request);
+  StatusOr<v1::RemoveDictionariesResponse> RemoveDictionaries(
+      const v1::RemoveDictionariesRequest& request);
+
  private:
   Catalog(ClientOptions options, std::unique_ptr<AdminCalls> calls);
 

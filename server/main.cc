@@ -24,6 +24,7 @@
 #include "server/catalog/catalog_service.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
+#include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
 #include "server/peer/peer_server.h"
@@ -230,6 +231,15 @@ void WarnIfOpen(const ServerConfig& config, const ClusterState& state) {
   }
 }
 
+Status CheckStart(const ServerConfig& config, const std::string& address, ServerCore* core,
+                  ClusterNetwork* network) {
+  const SharedState state = core->node()->state();
+  RETURN_IF_ERROR(CheckRunsOnce(*state, core->self(), address, network));
+  SayIfAlone(*state, config, address);
+  WarnIfOpen(config, *state);
+  return OkStatus();
+}
+
 // For people, and for who started it: the addresses, and then "ready".
 void SayReady(const ServerConfig& config, ServerCore* core, const GrpcServer& grpc,
               const HttpServer* http) {
@@ -282,17 +292,13 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   core_options.metrics = metrics;
   core_options.address = config.advertise.empty() ? acceptor->address() : config.advertise;
   core_options.open_peers = [&network](const Uuid& cluster) { return network.Open(cluster); };
-  if (!config.join.empty()) {
-    core_options.join = [&](const Member& self) { return Join(config.join, self, signals, door); };
-  }
+  const auto join = [&](const Member& self) { return Join(config.join, self, signals, door); };
+  if (!config.join.empty()) core_options.join = join;
   // These outlive the node: it may hold a request of theirs to its end.
   std::unique_ptr<FrameCalls> calls;
   std::unique_ptr<PeerServer> peers;
   ASSIGN_OR_RETURN(const auto core, ServerCore::Open(core_options));
-  RETURN_IF_ERROR(
-      CheckRunsOnce(*core->node()->state(), core->self(), core_options.address, &network));
-  SayIfAlone(*core->node()->state(), config, core_options.address);
-  WarnIfOpen(config, *core->node()->state());
+  RETURN_IF_ERROR(CheckStart(config, core_options.address, core.get(), &network));
   network.Register(metrics.get());
   network.SetSink(core->node());
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
@@ -300,6 +306,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   Register(queries, metrics.get());
   FollowerService followers(queries.parts());
   GroupService groups(queries.parts(), &followers);
+  DictionaryKeeper dictionaries(core->node(), queries.parts().store);
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   ASSIGN_OR_RETURN(const auto http,
@@ -319,11 +326,13 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
     network.LearnAddresses(*core->node()->state());
     if (certificates != nullptr) ReadAgain(certificates.get());
     core->gate()->HearMajority(core->ReachesMajority());
+    dictionaries.Poll();
   };
   const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
   catalog.Stop();
   followers.Stop();
+  dictionaries.Stop();
   queries.Stop();
   members.Stop();
   if (http != nullptr) http->Stop();

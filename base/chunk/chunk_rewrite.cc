@@ -160,7 +160,8 @@ Status ChunkRewrite::Plan(Item* item, ByteSpan value) {
   ASSIGN_OR_RETURN(const Bytes wanted, rule_(key, lines));
   const std::uint64_t events = CountLines(lines);
   const std::uint64_t wanted_events = CountLines(wanted);
-  if (wanted_events == events && (wanted == lines || HasOnlyLinesOf(wanted, lines))) {
+  const bool may_stay = !drops_dictionaries_ || DictionaryIdOf(value) == 0;
+  if (may_stay && wanted_events == events && (wanted == lines || HasOnlyLinesOf(wanted, lines))) {
     results_.push_back(item->chunk);
     item->state = State::kDone;
     return OkStatus();

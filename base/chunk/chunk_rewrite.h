@@ -85,6 +85,8 @@ class ChunkRewrite {
   // Adds a listed chunk, and applies the rule to `value`. Without a value, Run reads it.
   // FAILED_PRECONDITION: the successor does not fit in a chunk. Other errors: of Decode and Rule.
   Status Add(const ChunkInfo& chunk, std::optional<ByteSpan> value = {});
+  // From now on, a chunk that needs a dictionary is replaced even if the rule changes nothing.
+  void DropDictionaries() { drops_dictionaries_ = true; }
   // Whether Run has nothing to do.
   bool empty() const { return items_.empty(); }
 
@@ -134,6 +136,7 @@ class ChunkRewrite {
   const Rule rule_;
   const std::size_t max_chunk_bytes_;
   const DeletionMutations mutations_;
+  bool drops_dictionaries_ = false;
   std::vector<Item> items_;
   Status refusal_;  // the last one that a rival caused
   DeletedCounts counts_;

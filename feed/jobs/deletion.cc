@@ -5,6 +5,7 @@
 
 #include "base/contains.h"
 #include "base/event_origin.h"
+#include "feed/dictionaries.h"
 #include "query/event_filter.h"
 
 namespace carillon {
@@ -59,6 +60,13 @@ Status MakeReliable(BucketStore* store, const std::string& bucket, const Seconds
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request) {
   return EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", request.where.value_or("true")),
                            request.now);
+}
+
+DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request) {
+  return {.bucket = request.bucket,
+          .dc = request.filter.dc.value_or(""),
+          .cell = request.filter.cell.value_or(""),
+          .type = request.filter.type.value_or("")};
 }
 
 StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,

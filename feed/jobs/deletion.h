@@ -12,6 +12,7 @@
 namespace carillon {
 
 class EventFilter;
+struct DictionaryFilter;
 
 // Which chunks a deletion looks at. An absent field means any.
 struct DeletionFilter {
@@ -32,6 +33,9 @@ struct DeletionRequest {
 
 // Chooses the events of a chunk that stay. INVALID_ARGUMENT: `where` is no condition.
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request);
+
+// The dictionaries that may contain values of the events that `request` deletes.
+DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request);
 
 // One page of the chunks that `request` looks at, from `from` on. Seconds without any are left out.
 StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/system_buckets.h"
+#include "feed/dictionaries.h"
 
 namespace carillon {
 namespace {
@@ -142,6 +143,10 @@ StatusOr<bool> JobRun::EndPass() {
     if (other.kind != Job::Kind::kDeleteEvents || other.is_finished()) continue;
     if (other.request.bucket == bucket) return Unavailable("waiting for job {}", other.name);
   }
+  if (store_->IsUpgraded()) {
+    RETURN_IF_ERROR(
+        RemoveUnusedDictionaries(store_, {.bucket = bucket}, AwaitedWriters::kConnected).status());
+  }
   const Status forgotten = host_->ForgetBucket(bucket);
   if (forgotten.ok()) return true;
   return Unavailable("{}", Message(forgotten));  // the next step sees whether the bucket is gone
@@ -156,7 +161,12 @@ StatusOr<bool> JobRun::Work() {
   const bool is_closed = IsClosedBucket(*store_, bucket);
   if (removes_bucket && !is_closed) return true;
   if (!removes_bucket && is_closed) return FailedPrecondition("bucket {} is being removed", bucket);
-  if (job_.position >= job_.request.range.limit) return removes_bucket ? EndPass() : true;
+  if (job_.position >= job_.request.range.limit) {
+    if (removes_bucket) return EndPass();
+    if (!store_->IsUpgraded()) return true;  // the preview has said that dictionaries stay
+    RETURN_IF_ERROR(RetireDictionaries(store_, DictionariesOfDeletion(job_.request)).status());
+    return true;
+  }
   if (slices_.empty()) RETURN_IF_ERROR(PlanSlices());
   RETURN_IF_ERROR(RunSlices());
   if (slices_.empty()) job_.position = page_end_;

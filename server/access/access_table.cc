@@ -128,6 +128,9 @@ constexpr AccessRule kCatalog[] = {
     {"StartBucketRemoval", Need::kAdmin, kAudited},
     {"ListJobs", Need::kLogin},
     {"GetJob", Need::kReadSome},
+    {"ListDictionaries", Need::kLogin},
+    {"ReplaceDictionaries", Need::kAdminSome, kAudited},
+    {"RemoveDictionaries", Need::kAdminSome, kAudited},
 
     {"start_deletion", Need::kAdmin, kAudited},
     {"start_bucket_removal", Need::kAdmin, kAudited},
@@ -147,6 +150,9 @@ constexpr AccessRule kCatalog[] = {
     {"put_group", Need::kAdminSome, kAudited},
     {"reset_group", Need::kAdminSome, kAudited},
     {"delete_group", Need::kAdminSome, kAudited},
+    {"dictionaries", Need::kLogin},
+    {"replace_dictionaries", Need::kAdminSome, kAudited},
+    {"remove_dictionaries", Need::kAdminSome, kAudited},
 };
 
 }  // namespace

@@ -52,12 +52,6 @@ Status CheckNewBucket(const User& user, const Caller& caller, const std::string&
   return Require(is_writers || user.May(Right::kAdmin, bucket), caller, "admin", bucket);
 }
 
-Status CheckDictionary(const User& user, const Caller& caller, Need need,
-                       const std::string& owner) {
-  if (need == Need::kWrite) return CheckWrite(user, caller, owner);
-  return Require(MayEither(user, owner), caller, "read", owner);
-}
-
 Status CheckUserNeed(const User& user, const Caller& caller, Need need, const std::string& object) {
   switch (need) {
     case Need::kNothing:
@@ -165,8 +159,10 @@ Status CheckNeed(const UserSection& section, const Openness& openness, const Cal
   const User* user = UserOf(section, caller, now);
   if (user == nullptr) return NotLoggedIn();
   if (object.starts_with(kDictionaryOf)) {
-    return CheckDictionary(*user, caller, need, object.substr(kDictionaryOf.size()));
+    return CheckUserNeed(*user, caller, need, object.substr(kDictionaryOf.size()));
   }
+  // The whole bucket has text from the events of all others.
+  if (object == kDictionaries && need == Need::kRead) need = Need::kReadAll;
   return CheckUserNeed(*user, caller, need, object);
 }
 

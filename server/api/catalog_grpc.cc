@@ -3,6 +3,7 @@
 #include "carillon/v1/catalog.grpc.pb.h"
 #include "carillon/v1/jobs.grpc.pb.h"
 #include "server/api/unary_call.h"
+#include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/jobs.h"
@@ -71,6 +72,9 @@ class CatalogGrpc final : public CatalogRpcs<v1::CatalogService> {
   CARILLON_CATALOG_RPC(ResetGroup)
   CARILLON_CATALOG_RPC(RemoveGroup)
   CARILLON_CATALOG_RPC(OpenExport)
+  CARILLON_CATALOG_RPC(ListDictionaries)
+  CARILLON_CATALOG_RPC(ReplaceDictionaries)
+  CARILLON_CATALOG_RPC(RemoveDictionaries)
 };
 
 class JobGrpc final : public CatalogRpcs<v1::JobService> {

@@ -1,5 +1,6 @@
 #include "server/api/events_service.h"
 
+#include "base/chunk/stored_dictionaries.h"
 #include "proto/byte_buffer.h"
 #include "proto/wire.h"
 #include "server/api/chunk_stream.h"
@@ -143,6 +144,11 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
   const UnaryCall call("ListSeconds", context, metrics_, gate_,
                        ObjectOfList(request->bucket(), request->filter().subtype()));
   if (call.is_refused()) return call.reactor();
+  const bool is_choice = IsDictionaryChoice(*request);
+  if (is_choice) {
+    const Status may = gate_->CheckAlso(call.visit(), Need::kRead, call.visit().object);
+    if (!may.ok()) return call.Finish(may);
+  }
   const RequestId id = node_->NewRequest();
   ListSecondsInput input{.request = id,
                          .bucket = request->bucket(),
@@ -152,8 +158,9 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
                          .allow_partial = request->allow_partial()};
   node_->Ask(
       id, std::move(input),
-      [call, request, response](const Answer& answer) {
-        if (const auto* seconds = std::get_if<SecondsAnswer>(&answer.value)) {
+      [call, request, response, is_choice](Answer answer) {
+        if (auto* seconds = std::get_if<SecondsAnswer>(&answer.value)) {
+          if (is_choice) LeaveOutRetired(&seconds->seconds);
           ToProto(*seconds, request->omit_chunks(), response);
           response->set_state_version(answer.version.value());
         }

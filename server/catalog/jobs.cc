@@ -7,6 +7,7 @@
 #include "base/chunk/dictionary.h"
 #include "base/event_name.h"
 #include "base/system_buckets.h"
+#include "feed/dictionaries.h"
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
 #include "ring/bucket_change.h"
@@ -108,6 +109,10 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(BucketStore* store,
                : " may have delivered the events: their receiver keeps its copies"));
     }
   }
+  ASSIGN_OR_RETURN(
+      std::string dictionaries,
+      DescribeKeptDictionaries(store, DictionariesOfDeletion(request), /*removes_bucket=*/false));
+  if (!dictionaries.empty()) warnings.push_back(std::move(dictionaries));
   return warnings;
 }
 
@@ -157,6 +162,10 @@ Status StartBucketRemoval(const CatalogCall& call, const v1::StartBucketRemovalR
   if (!call.store()->FindBucket(bucket)) return NotFound("no bucket '{}'", bucket);
   RETURN_IF_ERROR(CheckCanRemove(call, "remove a bucket"));
   RETURN_IF_ERROR(CheckBucketUnused(call.store(), call.host->state()->tenants, bucket));
+  ASSIGN_OR_RETURN(
+      const std::string dictionaries,
+      DescribeKeptDictionaries(call.store(), {.bucket = bucket}, /*removes_bucket=*/true));
+  if (!dictionaries.empty()) response->add_warnings(dictionaries);
   if (request.dry_run()) return OkStatus();
   ASSIGN_OR_RETURN(const Job job, SubmitRemoval(call.host, bucket));
   FillJob(job, response->mutable_job());

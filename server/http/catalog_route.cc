@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/catalog/catalog_service.h"
+#include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/jobs.h"
@@ -122,6 +123,11 @@ std::vector<HttpRoute> CatalogRoutes() {
                         HandleCatalog<StartBucketRemoval>, "/remove"),
       {"GET", "/v1/jobs", "jobs", 0, HandleCatalog<ListJobs>},
       RouteOfDefinition("GET", "/v1/jobs/", "job", HandleCatalog<GetJob>),
+      {"GET", "/v1/dictionaries", "dictionaries", 0, HandleCatalog<ListDictionaries>},
+      RouteOfDefinition("POST", "/v1/dictionaries/", "replace_dictionaries",
+                        HandleCatalog<ReplaceDictionaries>, "/replace"),
+      RouteOfDefinition("POST", "/v1/dictionaries/", "remove_dictionaries",
+                        HandleCatalog<RemoveDictionaries>, "/remove"),
   };
 }
 

@@ -73,6 +73,11 @@ void NodeLoop::HandleGossip(GossipMessage message, std::string address) {
 
 void NodeLoop::Ask(RequestId request, Input input, std::function<void(Answer)> done,
                    TraceRef trace) {
+  if (const auto* put = std::get_if<PutChunkInput>(&input); put != nullptr && check_put_) {
+    if (Status status = check_put_(*put); !status.ok()) {
+      return done({.request = request, .status = std::move(status), .value = {}, .version = {}});
+    }
+  }
   {
     const std::lock_guard lock(queue_mutex_);
     if (!stopping_) {

@@ -58,6 +58,12 @@ class NodeLoop final : public PeerSink {
   // one.
   void Start();
 
+  // A put for which `check` returns an error gets that error. `check` runs on any thread, and must
+  // not block. Requires: no request was made yet.
+  void SetPutCheck(std::function<Status(const PutChunkInput&)> check) {
+    check_put_ = std::move(check);
+  }
+
   // From other nodes.
   void HandlePeer(PeerSender sender, PeerMessage message,
                   std::function<void(PeerReply)> done) override;
@@ -151,6 +157,7 @@ class NodeLoop final : public PeerSink {
   const SaveRingState save_ring_;
   PeerTransport* const peers_;
   std::atomic<std::uint64_t> next_request_{1};
+  std::function<Status(const PutChunkInput&)> check_put_;
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;

@@ -1,5 +1,6 @@
 """Chunks with dictionaries come out as they went in, everywhere, before and after a restart."""
 
+import itertools
 import json
 import os
 import time
@@ -88,6 +89,118 @@ class DictionariesTest(support.NodeTest):
             partial = client.request("POST", "/v1/query", json.dumps({**question, "partial": True}))
             self.assertEqual(partial.status, 200, partial)
             self.assertEqual((partial.json()["rows"], partial.json()["partial"]), ([[1]], True))
+
+
+class RemovalTest(support.NodeTest):
+    """Every event has the same `owner`, so the dictionary has it. Each `user` is rare."""
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.first = int(time.time()) - 2 * SECONDS
+        self.span = ("--from", self.first, "--to", self.first + SECONDS)
+        self.sent = [line[:-1] + ', "owner": "ann@example.org"}'
+                     for line in events(self.first)[:1500]]
+        self.environment = {}
+        self.cli("bucket", "create", "shop")
+
+    def cli(self, *arguments, code=0, **options):
+        options.setdefault("environment", self.environment)
+        return self.assert_done(self.node.cli("--bucket", "shop", *arguments, **options), code)
+
+    def dictionary(self, *arguments, **options):
+        done = self.cli("--format", "json", "dictionary", *arguments, **options)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def load(self, **options):
+        """Returns the key and the value of a chunk that needs a dictionary. A load does not wait
+        for a dictionary, so more is loaded until there is such a chunk."""
+        def needy_chunk():
+            with self.node.client() as client:
+                for keys in reversed(client.seconds(bucket="shop").values()):
+                    value = client.get_chunk(keys[0], bucket="shop").body
+                    return (keys[0], value) if value[4] & 3 else None  # zstd's frame header
+            return None
+
+        self.cli("load", "-", stdin="\n".join(self.sent).encode(), **options)
+        while not (found := needy_chunk()):
+            start = self.first + len(self.sent) // 3
+            more = [json.dumps({**json.loads(line), "timestamp": start + n // 3})
+                    for n, line in enumerate(self.sent[:900])]
+            self.cli("load", "-", stdin="\n".join(more).encode(), **options)
+            self.sent += more
+        return found
+
+    def fetch(self, one, token=None):
+        headers = {"Authorization": f"Bearer {token}"} if token else {}
+        key = f"0:{one['dc']}:{one['cell']}:{one['type']}:{one['bucket']}:chunk{one['id']}"
+        with self.node.client() as client:
+            return client.request("GET", f"/v1/chunks/{key}", headers=headers,
+                                  bucket="dictionaries")
+
+    def read(self):
+        return sorted(self.cli("read", "--from", self.first).stdout.decode().splitlines())
+
+    def test_only_readers_of_its_bucket_get_a_dictionary(self):
+        self.load()
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("a long password 1\n")
+        self.cli("user", "create", "ann", "--password-file", password)
+        self.environment = {"CARILLON_USER": "ann", "CARILLON_PASSWORD_FILE": password}
+        tokens = {}
+        for name, *right in (("writer", "--write", "shop"), ("reader", "--read", "shop"),
+                             ("other", "--read", "events")):
+            self.cli("user", "create", name, *right, "--no-password")
+            tokens[name] = json.loads(
+                self.cli("--format", "json", "user", "token", name).stdout)["token"]
+        (one,) = self.dictionary("list")
+        self.assertEqual({name: self.fetch(one, token).status for name, token in tokens.items()},
+                         {"writer": 403, "reader": 200, "other": 403})
+        self.assertEqual(self.dictionary("list", environment={"CARILLON_TOKEN": tokens["other"]}),
+                         [])
+        writer = {"CARILLON_TOKEN": tokens["writer"]}
+        self.assertNotEqual(self.node.cli("--bucket", "shop", "dictionary", "replace",
+                                          environment=writer).returncode, 0)
+        more = events(self.first + 1500)[:1500]
+        self.cli("load", "-", stdin="\n".join(more).encode(), environment=writer)
+        self.assertEqual(self.read(), sorted(self.sent + more))
+
+    def test_a_deletion_retires_a_dictionary_and_recompression_frees_it(self):
+        key, value = self.load()
+        (one,) = self.dictionary("list")
+        user = json.loads(self.sent[3])["user"]
+        self.assertIn(b"ann@example.org", self.fetch(one).body)
+        self.assertNotIn(user.encode(), self.fetch(one).body)
+        deleted = self.cli("delete", *self.span, "--where", f"\"user\" = '{user}'", "--yes")
+        self.assertIn(b"dictionary", deleted.stdout + deleted.stderr)
+        self.sent = [line for line in self.sent if user not in line]
+        self.assertEqual([one["state"] for one in self.dictionary("list")], ["retired"])
+        self.assertEqual(self.dictionary("remove")[0]["kept_for"], "unsent chunks")
+        self.assertEqual(self.dictionary("remove", "--force")[0]["kept_for"], "stored chunks")
+        self.assertEqual(self.read(), sorted(self.sent))
+
+        (removed,) = self.dictionary("remove", "--force", "--recompress")
+        self.assertEqual(removed["state"], "removed")
+        self.assertEqual(self.fetch(one).status, 404)
+        self.stop(self.node)  # with its cache of dictionaries
+        self.node = self.start()
+        self.assertEqual(self.read(), sorted(self.sent))
+        with self.node.client() as client:
+            numbers = itertools.count()
+            self.wait_until(lambda: client.put_chunk(
+                f"{key.rpartition('chunk')[0]}chunk{next(numbers)}", value,
+                bucket="shop").status == 400, "the refusal of a chunk with a removed dictionary")
+
+    def test_a_bucket_takes_its_dictionaries_along_and_can_be_loaded_again(self):
+        self.load()
+        (one,) = self.dictionary("list")
+        self.cli("bucket", "remove", "shop", "--yes")
+        self.assertEqual(self.fetch(one).status, 404)
+        self.assertEqual(self.dictionary("list"), [])
+        self.cli("bucket", "create", "shop")
+        self.load()
+        self.assertEqual(self.read(), sorted(self.sent))
 
 
 if __name__ == "__main__":

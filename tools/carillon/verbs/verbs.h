@@ -32,6 +32,7 @@ namespace carillon {
   VERB(AddBucket)            \
   VERB(AddDelete)            \
   VERB(AddJob)               \
+  VERB(AddDictionary)        \
   VERB(AddUser)              \
   VERB(AddLogin)             \
   VERB(AddLogout)            \

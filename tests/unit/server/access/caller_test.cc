@@ -60,7 +60,9 @@ TEST_F(CallerTest, RightsCountForTheirBucket) {
 TEST_F(CallerTest, ADictionaryBelongsToTheBucketItIsFor) {
   const std::string dictionary = ObjectOf("dictionaries", "0:1:c:WEB:shop:chunk7");
   EXPECT_EQ(Ask(Of("reader"), Need::kRead, dictionary), kOk);
-  EXPECT_EQ(Ask(Of("writer"), Need::kRead, dictionary), kOk);  // to encode with it
+  EXPECT_EQ(Ask(Of("writer"), Need::kRead, dictionary), kNo);
+  EXPECT_EQ(Ask(Of("collector"), Need::kRead, dictionary), kNo);
+  EXPECT_EQ(Ask(Of("reader"), Need::kAdmin, dictionary), kNo);
   EXPECT_EQ(Ask(Of("reader"), Need::kWrite, dictionary), kNo);
   EXPECT_EQ(Ask(Of("writer"), Need::kWrite, dictionary), kOk);
   EXPECT_EQ(Ask(Of("reader"), Need::kRead, ObjectOf("dictionaries", "0:1:c:WEB:other:chunk7")),
@@ -70,6 +72,12 @@ TEST_F(CallerTest, ADictionaryBelongsToTheBucketItIsFor) {
   EXPECT_EQ(Ask(Of("reader"), Need::kReadOrWrite, ObjectOfList("dictionaries", "")), kNo);
   EXPECT_EQ(Ask(Of("reader"), Need::kReadOrWrite, ObjectOfList("dictionaries", "shop,other")), kNo);
   EXPECT_EQ(Ask(Of("reader"), Need::kRead, ObjectOf("dictionaries", "shop")), kNo);
+}
+
+TEST_F(CallerTest, ARightOnTheBucketOfDictionariesShowsNone) {
+  section_.users["reader"].grants["dictionaries"] = RightsOf(Right::kRead);
+  EXPECT_EQ(Ask(Of("reader"), Need::kRead, "dictionaries"), kNo);
+  EXPECT_EQ(Ask(Of("admin"), Need::kRead, "dictionaries"), kOk);
 }
 
 TEST_F(CallerTest, WritersMakeTheBucketsTheyNeedThemselves) {

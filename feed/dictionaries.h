@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "feed/bucket_store.h"
+
+// The life of a compression dictionary after a writer has stored it:
+//
+//   active --retired by a user or a deletion--> retired --no chunk or writer needs it--> removed
+//
+// Design: docs/design/0010-dictionaries.md. Errors are those of the BucketStore. Threads: any.
+namespace carillon {
+
+// A writer that was unreachable may still send chunks that need a retired dictionary. By default a
+// collector gives up a chunk after 7 days.
+inline constexpr std::uint64_t kSpoolGraceSeconds = std::uint64_t{8} * 86'400;
+// A writer that reaches the cluster has dropped a retired dictionary by then.
+inline constexpr std::uint64_t kWriterGraceSeconds = 300;
+
+// No larger value names a dictionary (docs/FORMATS.md).
+inline constexpr std::uint32_t kMaxValueWithDictionary = 4 * kMaxRawBytesWithDictionary;
+
+// An empty field means any.
+struct DictionaryFilter {
+  std::string bucket;  // of the events
+  std::string dc = {};
+  std::string cell = {};
+  std::string type = {};  // or several, separated by commas
+  std::optional<std::uint64_t> id = {};
+};
+
+struct DictionaryStatus {
+  enum class State : std::uint8_t { kActive, kRetired, kRemoved };
+
+  ChunkKey key;  // in kDictionaryBucket: the subtype is the bucket, and the number is the id
+  std::uint32_t bytes = 0;
+  State state = State::kActive;
+  std::uint64_t retired_at = 0;
+  // Of a retired one: about when it is removed. nullopt: its chunks never expire.
+  std::optional<std::uint64_t> removal_at = {};
+  std::string kept_for = {};  // why RemoveUnusedDictionaries has not removed it
+};
+std::string_view ToString(DictionaryStatus::State state);
+using DictionaryStatuses = std::vector<DictionaryStatus>;
+
+StatusOr<DictionaryStatuses> ListDictionaryStatuses(BucketStore* store,
+                                                    const DictionaryFilter& filter);
+
+// Writers stop using the dictionaries, and train new ones. Repeating the call changes nothing.
+// FAILED_PRECONDITION: there is a dictionary to retire, and the cluster's upgrade is not finished.
+StatusOr<DictionaryStatuses> RetireDictionaries(BucketStore* store, const DictionaryFilter& filter);
+
+// Whose unsent chunks a removal waits for.
+enum class AwaitedWriters : std::uint8_t {
+  kAll,        // kSpoolGraceSeconds
+  kConnected,  // kWriterGraceSeconds, and only if the dc has a live writer
+};
+// Retires the dictionaries, and removes those that nothing needs. DictionaryUpkeep removes the
+// others later. Cost: may read all small chunks of their types.
+StatusOr<DictionaryStatuses> RemoveUnusedDictionaries(BucketStore* store,
+                                                      const DictionaryFilter& filter,
+                                                      AwaitedWriters awaited);
+
+// What to tell a user who is about to delete events that match `filter`, or their whole bucket.
+// Empty: no dictionary is concerned, or none outlives the deletion.
+StatusOr<std::string> DescribeKeptDictionaries(BucketStore* store, const DictionaryFilter& filter,
+                                               bool removes_bucket);
+
+// A node's part: removes retired dictionaries when nothing needs them, and knows the removed ones.
+class DictionaryUpkeep {
+ public:
+  // `store` outlives the calls of Refresh and Sweep.
+  explicit DictionaryUpkeep(BucketStore* store) : store_(store) {}
+
+  // Learns which dictionaries were removed. Cost: one list.
+  Status Refresh();
+  // Treats the dictionaries that this node owns. One caller at a time. It returns soon
+  // after `is_stopping` has become true. Cost: one list; with a dictionary that has been retired
+  // for long, one chunk that still needs it is read, or else all small chunks of its type.
+  Status Sweep(const std::function<bool()>& is_stopping);
+
+  // INVALID_ARGUMENT: `value` needs a removed dictionary, so nobody could read it. Does not wait.
+  Status CheckPut(const std::string& bucket, std::string_view key, const Rope& value) const;
+
+ private:
+  BucketStore* const store_;
+  std::map<ChunkKey, ChunkInfo> needed_by_;  // by dictionary: the chunk that was found last
+  mutable std::mutex mutex_;                 // guards what follows
+  std::set<ChunkKey> removed_;
+  std::set<std::uint64_t> removed_ids_;
+};
+
+}  // namespace carillon
