@@ -123,10 +123,18 @@ StatusOr<RemovedSoFar> RemoveRange(Client* client, const ListQuery& query,
   ListQuery next = query;
   while (true) {
     ASSIGN_OR_RETURN(SecondsPage page, client->ListSeconds(next));
-    for (Second& second : page.seconds) {
-      if (second.chunks.empty()) continue;
-      RETURN_IF_ERROR(running.Start(
-          [&store, listed = std::move(second)] { return RemoveWholeChunks(&store, listed); }));
+    if (page.partial && !query.allow_partial) {
+      return Unavailable("too few nodes answer to list all events");
+    }
+    std::erase_if(page.seconds, [](const Second& second) { return second.chunks.empty(); });
+    const std::size_t run = page.seconds.size() / kSecondsAtOnce + 1;
+    for (auto first = page.seconds.begin(); first != page.seconds.end();) {
+      const auto limit =
+          first + std::min(static_cast<std::ptrdiff_t>(run), page.seconds.end() - first);
+      RETURN_IF_ERROR(running.Start([&store, seconds = std::vector(first, limit)] {
+        return RemoveWholeChunks(&store, seconds);
+      }));
+      first = limit;
     }
     RETURN_IF_ERROR(running.Wait(0));
     report(running.removed());

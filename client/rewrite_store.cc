@@ -1,17 +1,15 @@
 #include "client/rewrite_store.h"
 
 #include "base/checksum.h"
-#include "base/epoch_set.h"
 
 namespace carillon {
 
-StatusOr<Second> ClientRewriteStore::List(Epoch epoch, const std::string& dc) {
+StatusOr<std::vector<Second>> ClientRewriteStore::List(const EpochRange& range,
+                                                       const std::string& dc) {
   ASSIGN_OR_RETURN(SecondsPage page,
-                   client_->ListSeconds({.bucket = bucket_,
-                                         .range = EpochsFrom(epoch.value(), epoch.value() + 1),
-                                         .filter = {.dc = dc}}));
-  if (page.seconds.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
-  return std::move(page.seconds.front());
+                   client_->ListSeconds({.bucket = bucket_, .range = range, .filter = {.dc = dc}}));
+  if (page.partial) return Unavailable("too few nodes answer to list all events");
+  return std::move(page.seconds);
 }
 
 StatusOr<Bytes> ClientRewriteStore::Get(const ChunkInfo& chunk) {

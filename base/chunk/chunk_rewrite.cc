@@ -1,6 +1,7 @@
 #include "base/chunk/chunk_rewrite.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include <zstd.h>
@@ -51,9 +52,10 @@ std::vector<ChunkInfo> ListedSuccessors(const std::vector<ChunkInfo>& listed, Ch
 }
 
 StatusOr<Second> ListInOrder(RewriteStore* store, Epoch epoch, const std::string& dc) {
-  ASSIGN_OR_RETURN(Second second, store->List(epoch, dc));
-  std::ranges::sort(second.chunks, {}, &ChunkInfo::key);
-  return second;
+  ASSIGN_OR_RETURN(std::vector<Second> page, store->List({epoch, Epoch(epoch.value() + 1)}, dc));
+  if (page.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
+  std::ranges::sort(page.front().chunks, {}, &ChunkInfo::key);
+  return std::move(page.front());
 }
 
 // A successor is never split: a rival that found its first part could not know of the others.
@@ -88,6 +90,36 @@ Status CommitRemovals(RewriteStore* store, const std::vector<ChunkInfo>& lines) 
   return OkStatus();
 }
 
+// Of a second whose chunks and their successors' keys are removed, and which somebody else has
+// changed too. A rival may have committed under such a key, and a third may be about to commit
+// under the key after it. So the next key of each chain is removed, until the second's revision
+// changes by our lines alone.
+Status CloseChains(RewriteStore* store, const Second& second) {
+  // Writers of other chunks change the revision too, and may never stop.
+  constexpr int kMaxBlindRounds = 3;
+  std::vector<ChunkKey> ends;  // the last removed key of each chain
+  for (const ChunkInfo& chunk : second.chunks) ends.push_back(SuccessorKey(chunk.key));
+  std::optional<std::uint64_t> expected;
+  for (int round = 0, blind_rounds = 0; round < kMaxRewriteRounds; ++round) {
+    ASSIGN_OR_RETURN(const Second listed, ListInOrder(store, second.epoch, second.dc));
+    if (listed.revision == expected) return OkStatus();
+    std::vector<ChunkInfo> lines;
+    for (ChunkKey& end : ends) {
+      for (const ChunkInfo& successor : ListedSuccessors(listed.chunks, end)) {
+        end = successor.key;
+        lines.push_back(RemovalLine(end));
+      }
+      end = SuccessorKey(end);
+      lines.push_back(RemovalLine(end));
+    }
+    if (lines.size() == ends.size() && ++blind_rounds > kMaxBlindRounds) return OkStatus();
+    RETURN_IF_ERROR(CommitRemovals(store, lines));
+    expected = listed.revision + RevisionOf(lines);
+  }
+  return Aborted("the chunks of second {} are replaced faster than they can be removed",
+                 second.epoch);
+}
+
 }  // namespace
 
 DeletedCounts& DeletedCounts::operator+=(const DeletedCounts& other) {
@@ -98,45 +130,38 @@ DeletedCounts& DeletedCounts::operator+=(const DeletedCounts& other) {
   return *this;
 }
 
-// A rival may have committed under the key that is removed with a chunk, and a third may be about
-// to commit under the key after it. The second's revision tells: if it has changed by our lines
-// alone, nobody has. Otherwise the next key of each chain is removed too.
-StatusOr<DeletedCounts> RemoveWholeChunks(RewriteStore* store, const Second& second, bool is_closed,
-                                          DeletionMutations mutations) {
-  // Writers of other chunks change the revision too, and may never stop.
-  constexpr int kMaxBlindRounds = 3;
-  DeletedCounts counts{.seconds = second.chunks.empty() ? 0u : 1u, .chunks = second.chunks.size()};
+StatusOr<DeletedCounts> RemoveWholeChunks(RewriteStore* store, std::span<const Second> seconds,
+                                          bool is_closed, DeletionMutations mutations) {
   const bool closes_chains = !is_closed && !mutations.leaves_successors;
-  std::vector<ChunkInfo> lines;
-  std::vector<ChunkKey> ends;  // the last removed key of each chain
-  for (const ChunkInfo& chunk : second.chunks) {
-    counts.events += chunk.events;
-    counts.value_bytes += chunk.value_bytes;
-    lines.push_back(RemovalLine(chunk.key));
-    if (closes_chains) lines.push_back(RemovalLine(ends.emplace_back(SuccessorKey(chunk.key))));
-  }
-  std::uint64_t revision = second.revision;
-  for (int round = 0, blind_rounds = 0; round < kMaxRewriteRounds; ++round) {
-    RETURN_IF_ERROR(CommitRemovals(store, lines));
-    if (ends.empty()) return counts;
-    ASSIGN_OR_RETURN(const Second after, ListInOrder(store, second.epoch, second.dc));
-    if (after.revision == revision + RevisionOf(lines)) return counts;
-    revision = after.revision;
-    lines.clear();
-    bool found_any = false;
-    for (ChunkKey& end : ends) {
-      for (const ChunkInfo& successor : ListedSuccessors(after.chunks, end)) {
-        end = successor.key;
-        lines.push_back(RemovalLine(end));
-        found_any = true;
-      }
-      end = SuccessorKey(end);
-      lines.push_back(RemovalLine(end));
+  DeletedCounts counts;
+  std::vector<std::uint64_t> expected;  // revisions, if nobody else has changed the second
+  for (const Second& second : seconds) {
+    std::vector<ChunkInfo> lines;
+    for (const ChunkInfo& chunk : second.chunks) {
+      counts += {.chunks = 1, .events = chunk.events, .value_bytes = chunk.value_bytes};
+      lines.push_back(RemovalLine(chunk.key));
+      if (closes_chains) lines.push_back(RemovalLine(SuccessorKey(chunk.key)));
     }
-    if (!found_any && ++blind_rounds > kMaxBlindRounds) return counts;
+    counts.seconds += lines.empty() ? 0 : 1;
+    RETURN_IF_ERROR(CommitRemovals(store, lines));
+    expected.push_back(second.revision + RevisionOf(lines));
   }
-  return Aborted("the chunks of second {} are replaced faster than they can be removed",
-                 second.epoch);
+  // A list asks every node, so one serves many seconds.
+  std::map<std::pair<Epoch, std::string>, std::uint64_t> revisions;
+  for (std::size_t i = 0; i < seconds.size() && closes_chains; ++i) {
+    const Second& second = seconds[i];
+    if (revisions.empty() || revisions.rbegin()->first.first < second.epoch) {
+      ASSIGN_OR_RETURN(const std::vector<Second> page,
+                       store->List({second.epoch, Epoch(seconds.back().epoch.value() + 1)}, ""));
+      revisions.clear();
+      for (const Second& one : page) revisions[{one.epoch, one.dc}] = one.revision;
+    }
+    const auto found = revisions.find({second.epoch, second.dc});
+    if (found == revisions.end() || found->second != expected[i]) {
+      RETURN_IF_ERROR(CloseChains(store, second));
+    }
+  }
+  return counts;
 }
 
 ChunkRewrite::ChunkRewrite(RewriteStore* store, Rule rule, std::size_t max_chunk_bytes,

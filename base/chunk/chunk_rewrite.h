@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,8 +25,8 @@ namespace carillon {
 class RewriteStore {
  public:
   virtual ~RewriteStore() = default;
-  // All chunks of the second; none if there is no such second.
-  virtual StatusOr<Second> List(Epoch epoch, const std::string& dc) = 0;
+  // The first page of the range. An empty `dc` means any.
+  virtual StatusOr<std::vector<Second>> List(const EpochRange& range, const std::string& dc) = 0;
   // A chunk without a size may have any bytes.
   virtual StatusOr<Bytes> Get(const ChunkInfo& chunk) = 0;
   // The lines in a value.
@@ -56,11 +57,12 @@ struct DeletedCounts {
   friend bool operator==(const DeletedCounts&, const DeletedCounts&) = default;
 };
 
-// Removes the chunks of `second`, which are all or some of those listed, and their successors.
+// Removes the chunks of `seconds`, which are all or some of those listed, and their successors.
 // Writes nothing but removals, so a full disk takes it. After an error, call it again.
 // `is_closed`: the bucket takes no chunks, so there can be no successors.
-// Cost: one commit for each 250 chunks, and one list.
-StatusOr<DeletedCounts> RemoveWholeChunks(RewriteStore* store, const Second& second,
+// Requires: `seconds` are ordered by time. Cost: a commit for each second or 250 chunks, and a list
+// of their range.
+StatusOr<DeletedCounts> RemoveWholeChunks(RewriteStore* store, std::span<const Second> seconds,
                                           bool is_closed = false, DeletionMutations mutations = {});
 
 // Replaces chunks of one second by others with different lines.

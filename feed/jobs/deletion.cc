@@ -88,13 +88,11 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
   return page;
 }
 
-StatusOr<Second> BucketRewriteStore::List(Epoch epoch, const std::string& dc) {
-  ASSIGN_OR_RETURN(
-      SecondsAnswer page,
-      store_->ListSeconds(bucket_, EpochsFrom(epoch.value(), epoch.value() + 1), {.dc = dc}));
+StatusOr<std::vector<Second>> BucketRewriteStore::List(const EpochRange& range,
+                                                       const std::string& dc) {
+  ASSIGN_OR_RETURN(SecondsAnswer page, store_->ListSeconds(bucket_, range, {.dc = dc}));
   RETURN_IF_ERROR(MakeReliable(store_, bucket_, page));
-  if (page.seconds.empty()) return Second{.epoch = epoch, .dc = dc, .chunks = {}};
-  return std::move(page.seconds.front());
+  return std::move(page.seconds);
 }
 
 StatusOr<Bytes> BucketRewriteStore::Get(const ChunkInfo& chunk) {
@@ -157,10 +155,18 @@ Status Deletion::PlanRewrite(std::uint32_t max_chunk_bytes) {
   return OkStatus();
 }
 
-void Deletion::Count(Epoch epoch, DeletedCounts counts) {
-  if (counts.chunks == 0) return;
-  counts.seconds = std::exchange(counted_, epoch) == epoch ? 0 : 1;
+Status Deletion::RemovePieces(bool is_closed) {
+  constexpr std::size_t kMaxSeconds = 32;
+  std::vector<Second> seconds;
+  for (std::size_t chunks = 0; seconds.size() < std::min(pieces_.size(), kMaxSeconds) &&
+                               chunks < ChunkRewrite::kMaxChunks;) {
+    chunks += seconds.emplace_back(pieces_[seconds.size()]).chunks.size();
+  }
+  ASSIGN_OR_RETURN(const DeletedCounts counts,
+                   RemoveWholeChunks(&chunks_, seconds, is_closed, mutations_));
   counts_ += counts;
+  pieces_.erase(pieces_.begin(), pieces_.begin() + std::ssize(seconds));
+  return OkStatus();
 }
 
 Status Deletion::Advance() {
@@ -171,17 +177,14 @@ Status Deletion::Advance() {
     return FailedPrecondition("bucket {} is being removed", request_.bucket);
   }
   if (pieces_.empty()) return next_page_ ? ListPage() : OkStatus();
-  const Second& piece = pieces_.front();
-  if (request_.where) {
-    if (!rewrite_) RETURN_IF_ERROR(PlanRewrite(bucket->max_chunk_bytes));
-    RETURN_IF_ERROR(rewrite_->Run());
-    Count(piece.epoch, rewrite_->counts());
-    rewrite_.reset();
-  } else {
-    ASSIGN_OR_RETURN(const DeletedCounts counts,
-                     RemoveWholeChunks(&chunks_, piece, is_closed, mutations_));
-    Count(piece.epoch, counts);
-  }
+  if (!request_.where) return RemovePieces(is_closed);
+  if (!rewrite_) RETURN_IF_ERROR(PlanRewrite(bucket->max_chunk_bytes));
+  RETURN_IF_ERROR(rewrite_->Run());
+  DeletedCounts counts = rewrite_->counts();
+  const Epoch epoch = pieces_.front().epoch;
+  counts.seconds = counts.chunks > 0 && std::exchange(counted_, epoch) != epoch ? 1 : 0;
+  counts_ += counts;
+  rewrite_.reset();
   pieces_.pop_front();
   return OkStatus();
 }

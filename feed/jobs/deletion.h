@@ -48,7 +48,7 @@ class BucketRewriteStore final : public RewriteStore {
   BucketRewriteStore(BucketStore* store, std::string bucket)
       : store_(store), bucket_(std::move(bucket)), opener_(store) {}
 
-  StatusOr<Second> List(Epoch epoch, const std::string& dc) override;
+  StatusOr<std::vector<Second>> List(const EpochRange& range, const std::string& dc) override;
   StatusOr<Bytes> Get(const ChunkInfo& chunk) override;
   StatusOr<Bytes> Decode(const ChunkKey& key, ByteSpan value) override;
   Status Put(const ChunkKey& key, Bytes value) override;
@@ -73,7 +73,7 @@ class Deletion {
   Deletion(const Deletion&) = delete;
   Deletion& operator=(const Deletion&) = delete;
 
-  // Lists one page, or works on the chunks of one second. True: the deletion is complete.
+  // Lists one page, or works on some hundred chunks. True: the deletion is complete.
   // After any error, call it again: see IsFinalJobError.
   StatusOr<bool> Step();
 
@@ -82,8 +82,8 @@ class Deletion {
  private:
   Status ListPage();
   Status PlanRewrite(std::uint32_t max_chunk_bytes);
+  Status RemovePieces(bool is_closed);
   Status Advance();
-  void Count(Epoch epoch, DeletedCounts counts);
 
   BucketStore* const store_;
   const DeletionRequest request_;
