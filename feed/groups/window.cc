@@ -94,7 +94,12 @@ bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<Chu
   }
   Chunks fresh;
   for (const ChunkInfo& chunk : listed) {
-    if (!had.contains(ToString(chunk.key))) fresh.push_back(&chunk);
+    if (had.contains(ToString(chunk.key))) continue;
+    // While a deletion's commit is under way, one list may show the successor and the next the
+    // chunk.
+    ChunkKey successor = chunk.key;
+    successor.number = NextChunkNumber(successor.number);
+    if (!had.contains(ToString(successor))) fresh.push_back(&chunk);
   }
   std::vector<std::string> gone;
   for (const ChunkKey& key : removed) {

@@ -136,6 +136,12 @@ TEST(GroupWindowTest, ABatchFollowsItsChunksThroughDeletions) {
   EXPECT_TRUE(window.batches().back().removed.empty());
 }
 
+TEST(GroupWindowTest, AChunkIsNotNewToWhoHadItsSuccessor) {
+  GroupWindow window(kStart);
+  window.Compare(SomeGroup(), kLimit, {Chunk(5, NextChunkNumber(77))}, {Chunk(5, 77).key}, kOnTime);
+  EXPECT_FALSE(window.Compare(SomeGroup(), kLimit, {Chunk(5, 77)}, {}, kOnTime));
+}
+
 TEST(GroupWindowTest, WhatHasExpiredIsNotRemoved) {
   for (const Group& group : {SomeGroup(), SomeGroup(true)}) {
     GroupWindow window(kStart);
