@@ -62,8 +62,8 @@ std::optional<PartitionId> ForeignLineOf(const Scene& scene, const ReplicaWrite&
   return Has(sets.members, scene.self) ? std::nullopt : std::optional(partition);
 }
 
-// Partitions of which this node is a home, and serves no reads of `bucket`: by the bucket's rule, or
-// while they move. It may have taken lines as a fallback, and keeps them.
+// Partitions of which this node is a home, and serves no reads of `bucket`: by the bucket's rule,
+// or while they move. It may have taken lines as a fallback, and keeps them.
 std::vector<PartitionId> LentOf(const Scene& scene, const std::string& bucket) {
   std::vector<PartitionId> lent;
   if (scene.state->FindBucket(bucket) == nullptr) return lent;

@@ -23,16 +23,18 @@ std::vector<HourDigest> DigestsOf(const ClusterNode& node, std::size_t partition
 }
 
 // An entry that only one of them has.
-std::string FirstDifference(const ClusterNode& one, const ClusterNode& other, std::size_t partition) {
+std::string FirstDifference(const ClusterNode& one, const ClusterNode& other,
+                            std::size_t partition) {
   std::map<std::string, int> entries;
   for (const ClusterNode* node : {&one, &other}) {
     for (const SyncEntry& entry : node->machine().AllOf(IdOf(partition))) {
       const char* const kind = entry.kind == SyncEntry::Kind::kChunk ? "chunk" : "line";
-      ++entries[fmt::format("{} {} {} with crc {:08x}", entry.bucket, kind, ToString(entry.info.key),
-                            entry.info.value_crc)];
+      ++entries[fmt::format("{} {} {} with crc {:08x}", entry.bucket, kind,
+                            ToString(entry.info.key), entry.info.value_crc)];
     }
   }
-  const auto only = std::ranges::find_if(entries, [](const auto& entry) { return entry.second == 1; });
+  const auto only =
+      std::ranges::find_if(entries, [](const auto& entry) { return entry.second == 1; });
   return only == entries.end() ? "in their digests" : only->first;
 }
 
