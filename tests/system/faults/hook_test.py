@@ -35,8 +35,8 @@ class HookTest(cluster.ClusterTest):
 
     def test_every_second_comes_though_nodes_die(self):
         program = self.program()
+        wanted = self.load(200)  # these are not late
         self.create("all", program)
-        wanted = set()
         for victim in self.members:
             wanted |= self.load(200)
             victim.signal(signal.SIGKILL)
@@ -152,11 +152,11 @@ class HookTest(cluster.ClusterTest):
     def test_an_answer_that_has_no_events_is_a_trouble(self):
         chatty = self.program(answer=lambda epoch, events: (200, b"OK"))
         rude = self.program(answer=lambda epoch, events: (500, b"no\n\x1b\xff"))
+        self.load(10)
         self.create("stores", chatty, "--store", "events:SEEN")
         self.create("ignores", chatty)
         self.create("rude", rude)
         self.create("idle", chatty, "--type", "RARE")
-        self.load(10)
 
         def status(field):
             text = self.assert_done(self.members[0].cli("--format", "json", "hook", "status"))

@@ -71,6 +71,10 @@ class RemovalTest(cluster.ClusterTest):
         self.assertEqual(events, {"WEB": self.all - api, "API": api})
         for member in self.members:
             self.assert_done(member.cli("get", listed["WEB"][0]))
+        # The first job allocates a segment for the bucket of jobs.
+        self.assert_done(first.cli("load", "--time", "now", "-", stdin=b'{"type":"TINY"}'))
+        self.assert_done(first.cli("delete", "--from", "-1m", "--to", int(time.time()) + 1,
+                                   "--type", "TINY", "--yes"))
         allocated = {member.name: member.allocated_bytes() for member in self.members}
         stored = (self.all - api) * EVENT_BYTES // 2
 

@@ -53,6 +53,7 @@ class ViewTest(cluster.ClusterTest):
             f"SELECT * FROM ({VIEW}) AS plain {bounds}"), "the view says what events say")
 
     def test_a_node_that_was_paused_catches_up(self):
+        self.load(500)
         self.assert_done(self.members[0].cli("view", "create", "pages", VIEW))
         self.wait_until(lambda: self.kept_hours() >= 3, "hours that have ended are kept")
         self.load(500)
