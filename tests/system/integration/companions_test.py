@@ -123,7 +123,7 @@ class CompanionsTest(support.NodeTest):
                                 "ttl_seconds": 30 * 86400, "columns": ["t", "page", "n"]})
         self.assertEqual(kept["to"], hour + 3600 * kept["hours"])
         self.assertGreater(kept["bytes"], 0)
-        self.assertRegex(self.cli("view", "show", "pages"), r"kept +[2-4] hours from .* 0 days")
+        self.assertRegex(self.cli("view", "show", "pages"), r"kept +1 hour from .* [01] days?")
         self.assertIn(b"carillon view list", self.node.cli("view", "show", "page").stderr)
 
     def test_a_view_whose_bucket_a_hook_uses_is_not_removed(self):

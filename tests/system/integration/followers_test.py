@@ -68,7 +68,7 @@ class FollowersTest(support.NodeTest):
         for restarts, numbers in enumerate((range(10), range(10, 20))):
             self.load(old, numbers)
             self.assertEqual(self.count_in_view()[0], numbers.stop)
-            self.wait_until(lambda n=numbers.stop: self.count_in_view() == (n, True), "it is stored")
+            self.wait_until(lambda n=numbers.stop: self.count_in_view() == (n, True), "it is kept")
             self.wait_until(lambda n=numbers.stop: len(program.numbers()) == n, "the hook has them")
             self.assertEqual(self.numbers(), list(numbers))
             if not restarts:

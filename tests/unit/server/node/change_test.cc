@@ -7,6 +7,10 @@
 namespace carillon {
 namespace {
 
+CommitWrite WriteTo(std::uint64_t second) {
+  return {.commit = {.bucket = "events", .epoch = Epoch(second)}};
+}
+
 TEST(ChangeLogTest, HasAWriteFromItsBeginningUntilItWasReadAfterItsEnd) {
   constexpr std::uint64_t kLife = 9;
   ChangeLog log;
@@ -17,11 +21,11 @@ TEST(ChangeLogTest, HasAWriteFromItsBeginningUntilItWasReadAfterItsEnd) {
     position = reply.position;
     return reply.changed["events"].Overlaps(EpochsFrom(5, 6));
   };
-  log.Begin(OperationId(1), "events", Epoch(5));
+  log.Begin(OperationId(1), WriteTo(5));
   EXPECT_TRUE(has_it(""));
   EXPECT_FALSE(has_it("others"));
   EXPECT_TRUE(has_it("events"));
-  log.End(OperationId(1));
+  log.End({.operation = OperationId(1)});
   EXPECT_TRUE(has_it(""));
   EXPECT_FALSE(has_it(""));
 }
@@ -34,8 +38,8 @@ TEST(ChangeLogTest, ReportsAGapAfterARestartAndWhenItHasMovedOn) {
     if (write == ChangeLog::kMaxEntries + 1) {
       EXPECT_FALSE(log.Read({.since = start}, 9).has_gap);
     }
-    log.Begin(OperationId(write), "events", Epoch(write));
-    log.End(OperationId(write));
+    log.Begin(OperationId(write), WriteTo(write));
+    log.End({.operation = OperationId(write)});
   }
   EXPECT_TRUE(log.Read({.since = start}, 9).has_gap);
 }
