@@ -12,7 +12,7 @@
 namespace carillon {
 namespace {
 
-constexpr long kDaySeconds = 86'400;
+constexpr long kSecondsOfDay = 86'400;
 
 template <typename Writer>
 std::string Text(Writer write) {
@@ -32,8 +32,8 @@ TestCertificate::TestCertificate(const std::string& address) {
   CHECK(pair != nullptr && x509 != nullptr);
   ::X509_set_version(x509.get(), X509_VERSION_3);
   ::ASN1_INTEGER_set(::X509_get_serialNumber(x509.get()), 1);
-  ::X509_gmtime_adj(::X509_getm_notBefore(x509.get()), -kDaySeconds);
-  ::X509_gmtime_adj(::X509_getm_notAfter(x509.get()), kDaySeconds);
+  ::X509_gmtime_adj(::X509_getm_notBefore(x509.get()), -kSecondsOfDay);
+  ::X509_gmtime_adj(::X509_getm_notAfter(x509.get()), kSecondsOfDay);
   X509_NAME* name = ::X509_get_subject_name(x509.get());
   ::X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
                                reinterpret_cast<const unsigned char*>(address.c_str()), -1, -1, 0);
