@@ -2,6 +2,8 @@
 
 #include <simdjson.h>
 
+#include <algorithm>
+
 #include "base/json_writer.h"
 #include "base/loopback.h"
 
@@ -66,6 +68,9 @@ Status Validate(const Hook& hook) {
   if (hook.url.find('#') != std::string::npos) {
     return InvalidArgument("'{}' must not contain '#': the hook would not receive ?epoch=",
                            hook.url);
+  }
+  if (std::ranges::any_of(hook.url, [](unsigned char c) { return c <= ' ' || c == 0x7f; })) {
+    return InvalidArgument("a hook's URL must not contain spaces or control characters");
   }
   if (hook.store.empty()) return OkStatus();
   if (hook.StoreType().empty())

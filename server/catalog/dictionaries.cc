@@ -26,9 +26,9 @@ template <typename Request>
 StatusOr<DictionaryFilter> DictionariesToChange(const CatalogCall& call, const Request& request) {
   RETURN_IF_ERROR(CheckName("bucket", request.name()));
   RETURN_IF_ERROR(call.require(Right::kAdmin, request.name()));
-  if (!request.dc().empty()) RETURN_IF_ERROR(CheckName("dc", request.dc()));
-  if (!request.cell().empty()) RETURN_IF_ERROR(CheckName("cell", request.cell()));
-  if (!request.type().empty()) RETURN_IF_ERROR(CheckNameList("type", request.type()));
+  if (request.has_dc()) RETURN_IF_ERROR(CheckName("dc", request.dc()));
+  if (request.has_cell()) RETURN_IF_ERROR(CheckName("cell", request.cell()));
+  if (request.has_type()) RETURN_IF_ERROR(CheckNameList("type", request.type()));
   DictionaryFilter filter{
       .bucket = request.name(), .dc = request.dc(), .cell = request.cell(), .type = request.type()};
   if (request.id() != 0) filter.id = request.id();

@@ -67,6 +67,11 @@ class CatalogTest(support.NodeTest):
         self.http(404, "GET", "/v1/buckets/pages")
         self.cli("bucket", "remove", "shop", "--yes")
 
+    def test_text_that_cannot_be_meant_is_refused(self):
+        self.http(400, "PUT", "/v1/hooks/alarm", {"url": self.url + "a b", "bucket": "shop"})
+        for action in ("replace", "remove"):
+            self.http(400, "POST", f"/v1/dictionaries/shop/{action}", {"type": ""})
+
     def test_no_caller_removes_a_bucket_that_is_needed(self):
         self.cli("bucket", "create", "dictionaries", "--ttl", "forever")
         self.cli("bucket", "create", "orders")

@@ -22,9 +22,9 @@ const VerbText kDictionaryText = {
 };
 
 struct DictionaryOptions {
-  std::string dc;
-  std::string cell;
-  std::string type;
+  std::optional<std::string> dc;
+  std::optional<std::string> cell;
+  std::optional<std::string> type;
   std::optional<std::uint64_t> id;
   bool force = false;
   bool recompress = false;
@@ -35,9 +35,9 @@ StatusOr<Request> DictionaryRequestOf(const Session& session, const DictionaryOp
   if (options.id == 0) return InvalidArgument("--id 0: no dictionary has this id");
   Request request;
   request.set_name(session.options.bucket);
-  request.set_dc(options.dc);
-  request.set_cell(options.cell);
-  request.set_type(options.type);
+  if (options.dc) request.set_dc(*options.dc);
+  if (options.cell) request.set_cell(*options.cell);
+  if (options.type) request.set_type(*options.type);
   request.set_id(options.id.value_or(0));
   return request;
 }
