@@ -129,8 +129,8 @@ constexpr AccessRule kCatalog[] = {
     {"ListJobs", Need::kLogin},
     {"GetJob", Need::kReadSome},
     {"ListDictionaries", Need::kLogin},
-    {"ReplaceDictionaries", Need::kAdminSome, kAudited},
-    {"RemoveDictionaries", Need::kAdminSome, kAudited},
+    {"ReplaceDictionaries", Need::kAdmin, kAudited},
+    {"RemoveDictionaries", Need::kAdmin, kAudited},
 
     {"start_deletion", Need::kAdmin, kAudited},
     {"start_bucket_removal", Need::kAdmin, kAudited},
@@ -151,8 +151,8 @@ constexpr AccessRule kCatalog[] = {
     {"reset_group", Need::kAdminSome, kAudited},
     {"delete_group", Need::kAdminSome, kAudited},
     {"dictionaries", Need::kLogin},
-    {"replace_dictionaries", Need::kAdminSome, kAudited},
-    {"remove_dictionaries", Need::kAdminSome, kAudited},
+    {"replace_dictionaries", Need::kAdmin, kAudited},
+    {"remove_dictionaries", Need::kAdmin, kAudited},
 };
 
 }  // namespace

@@ -191,12 +191,16 @@ TEST(AccessTableTest, IsDocumented) {
 
 // What is asked names kBucket wherever a request names a bucket; other names are nobody's.
 void NameBucket(Message* message) {
+  const std::set<std::string> named_like_their_bucket = {
+      "RemoveBucketRequest", "StartDeletionRequest", "StartBucketRemovalRequest",
+      "ReplaceDictionariesRequest", "RemoveDictionariesRequest"};
   const auto* type = message->GetDescriptor();
   for (int i = 0; i < type->field_count(); ++i) {
     const FieldDescriptor* field = type->field(i);
     if (field->is_repeated()) continue;
-    const bool is_bucket = field->name() == "bucket" || type->name() == "Bucket" ||
-                           type->name() == "RemoveBucketRequest";
+    const bool is_bucket =
+        field->name() == "bucket" || type->name() == "Bucket" ||
+        (field->name() == "name" && named_like_their_bucket.contains(type->name()));
     if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE && field->name() != "seal") {
       NameBucket(message->GetReflection()->MutableMessage(message, field));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING && is_bucket) {
