@@ -62,12 +62,12 @@ void WriteMessage(const ProtoMessage& message, JsonWriter* json) {
 }
 
 StatusOr<std::uint64_t> ReadNumberMember(std::string_view name, simdjson::dom::element value,
-                                         Epoch now) {
+                                         Epoch now, Edge edge) {
   std::string_view text;
   if (value.get(text) == simdjson::SUCCESS) {
     if (name == "ttl") return ParseTtl(text);
     if (name == "since" || name == "from" || name == "to") {
-      ASSIGN_OR_RETURN(const Epoch second, ParseMoment(name, text, now));
+      ASSIGN_OR_RETURN(const Epoch second, ParseMoment(name, text, now, edge));
       return second.value();
     }
   }
@@ -102,7 +102,11 @@ Status ReadMessageJson(ByteSpan body, Epoch now, ProtoMessage* message) {
       ASSIGN_OR_RETURN(const bool flag, JsonFlag(name, value));
       values.SetBool(message, field, flag);
     } else if (field->cpp_type() == ProtoField::CPPTYPE_UINT64) {
-      ASSIGN_OR_RETURN(const std::uint64_t number, ReadNumberMember(name, value, now));
+      const bool ends_range =
+          name == "to" && message->GetDescriptor()->FindFieldByName("from") != nullptr;
+      ASSIGN_OR_RETURN(
+          const std::uint64_t number,
+          ReadNumberMember(name, value, now, ends_range ? Edge::kLimit : Edge::kFirst));
       values.SetUInt64(message, field, number);
     } else {
       return InvalidArgument("unknown member '{}'", name);
