@@ -155,7 +155,11 @@ Status ExportFiles::CreateFile(const std::string& path, const FileContent& conte
       status = OkStatus();
     } else if (options_.is_new && is_first) {
       status = Refusal(path);
-    } else {  // unreadable, and probably from an earlier attempt
+    } else {
+      options_.warn(
+          fmt::format("replacing {}, which cannot be read: it is probably from an "
+                      "earlier attempt of this export",
+                      path));
       status = destination_->Put(path, content, is_wanted);
     }
   }
@@ -190,15 +194,17 @@ Status ExportFiles::PutFile(const WindowFiles& window, Version version, const Fi
   return OkStatus();
 }
 
-// The paths of the files in the stored manifest whose names are not among `known`.
+// The paths of the files in the stored manifest whose names are not among `known`; the manifest's
+// own, if no export has written it.
 StatusOr<std::vector<std::string>> ExportFiles::UnknownFiles(const WindowFiles& window,
                                                              const std::set<std::string>& known) {
   std::vector<std::string> unknown;
   const StatusOr<std::optional<Bytes>> text = Read(window.ManifestName());
   if (IsUnreadable(text.status())) return unknown;
   RETURN_IF_ERROR(text.status());
-  const auto files = DecodeManifest(text->value_or(""));
-  if (!files.ok()) return unknown;
+  if (!text->has_value()) return unknown;
+  const auto files = DecodeManifest(**text);
+  if (!files.ok()) return std::vector{window.ManifestName()};
   for (const ExportedFile& file : *files) {
     if (known.contains(file.name)) continue;
     const std::string path = window.PathOf(file.name);
