@@ -316,6 +316,7 @@ class FullNodeTest(ReleaseTest):
         event = self.add_event(first)
         self.printed(*export)
         new = files_in(destination)
+        del new["_history.manifest"]  # the owner file
         (late_name,) = new.keys() - old.keys()
         late = subprocess.check_output(["zstd", "-dc"], input=new[late_name][0])
         self.assertEqual(json.loads(late), event)

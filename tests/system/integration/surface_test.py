@@ -105,7 +105,8 @@ def describe_type(scope, kind, fields):
 
 def describe_proto(folder, path):
     """A line for each method, field, and value of an enum."""
-    described = run("protoc", "-I", folder, "--descriptor_set_out=/dev/stdout", path)
+    described = run("protoc", "-I", folder, "-I", f"carillon/v1={folder}",
+                    "--descriptor_set_out=/dev/stdout", path)
     text = run("protoc", "--decode=google.protobuf.FileDescriptorSet",
                "google/protobuf/descriptor.proto", stdin=described).decode()
     file = every(parse_text(iter(text.splitlines())), "file")[0]

@@ -124,7 +124,7 @@ TEST(ForeignPartitionsLookTest, AScanSaysWhatItMayNotHaveBeenShown) {
   EXPECT_EQ(foreign.GapsAt(now + 2 * ForeignPartitions::kRemembered), ScanGaps());
 }
 
-TEST(ForeignPartitionsTest, ShowsWhatHasMovedAwayBeforeTheNextLook) {
+TEST(MovedPartitionsTest, ShowsWhatHasMovedAwayBeforeTheNextLook) {
   const Member self{.node = NodeId(Uuid{{1}}), .name = "a"};
   const ClusterState before = FirstState(Uuid{{9}}, self, 3);
   ClusterState now = before;
