@@ -77,6 +77,8 @@ StatusOr<GroupSink::Held*> GroupSink::ReadWindow(std::uint64_t start,
     ASSIGN_OR_RETURN(StoredDocument record, ReadDocument(store_, kGroupsBucket, versions->second));
     ASSIGN_OR_RETURN(held.window, GroupWindow::Decode(record.lines));
     held.stored = std::move(record.versions);
+    // Its writer may have died with the commit on one replica, where the next leader does not look.
+    held.is_changed = held.window.HasOpen(group_);
   }
   return &windows_.emplace(start, std::move(held)).first->second;
 }
