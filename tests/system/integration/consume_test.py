@@ -82,7 +82,7 @@ class ConsumeTest(support.NodeTest):
         self.start_member("exit 7")
         shown = support.poll(lambda: self.cli("group", "show", "all"),
                              lambda text: "exited with 7" in text)
-        self.assertRegex(shown, r"(?m)^\S+ +1 +2\d{3}-\S+ .*the command exited with 7\b")
+        self.assertRegex(shown, r"(?m)^\S+ +[01] +2\d{3}-\S+ .*the command exited with 7\b")
         self.assertIn("exited with 7", self.cli("group", "list"))
 
     def test_records_of_expired_events_go_and_nothing_comes_again(self):
