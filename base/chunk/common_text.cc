@@ -86,7 +86,7 @@ std::map<ByteSpan, std::size_t> CountPhrases(const std::vector<SampleWord>& word
   for (std::size_t at = 0; at < words.size(); at += std::max(1u, words[at].common_words)) {
     if (words[at].common_words == 0) continue;
     const ByteSpan last = words[at + words[at].common_words - 1].text;
-    const ByteSpan phrase(words[at].text.data(), last.data() + last.size());
+    const ByteSpan phrase(words[at].text.begin(), last.end());
     if (phrase.size() >= kMinPhraseBytes) ++uses[phrase];
   }
   return uses;

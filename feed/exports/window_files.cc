@@ -115,8 +115,8 @@ StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text) {
       if (is_missing) break;
       return DataLoss("malformed manifest");
     }
-    for (simdjson::dom::element entry : entries) {
-      std::optional<ExportedFile> file = ExportedFileOf(std::move(entry));
+    for (const simdjson::dom::element entry : entries) {
+      std::optional<ExportedFile> file = ExportedFileOf(simdjson::dom::element(entry));
       // A name is never a path: it may come from anybody who can write to the destination.
       if (!file || file->name.find('/') != std::string::npos) return DataLoss("malformed manifest");
       file->is_missing = is_missing;

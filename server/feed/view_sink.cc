@@ -200,9 +200,8 @@ Status ViewSink::RefreshHour(const ViewPiece& hour) {
     if (events.partial) return Unavailable("too few nodes answer to list all events");
     if (!has_outlived(events)) {
       note = of_sql_ ^ events.digest;
-      RETURN_IF_ERROR(
-          Replace(stored, hour, events.Cell(), note,
-                  made.ok() ? StatusOr<Bytes>(std::move(made->partial)) : made.status()));
+      RETURN_IF_ERROR(Replace(stored, hour, events.Cell(), note,
+                              made.ok() ? StatusOr<Bytes>(made->partial) : made.status()));
     }
   }
   state_.notes[hour.start / kHourSeconds] = note;

@@ -274,10 +274,12 @@ void FeedWorld::CheckInTheEnd() {
   const std::uint64_t until =
       shared_->events.now() + (shared_->settings.nobody_away ? 10 : 150) * kSecond;
   StatusOr<std::string> wrong = Unavailable("not checked");
-  while (wrong.value_or("?") != "" && shared_->events.now() < until && fibers_.Sleep(2 * kSecond)) {
+  while (!wrong.value_or("?").empty() && shared_->events.now() < until &&
+         fibers_.Sleep(2 * kSecond)) {
     wrong = CheckFollowers();
   }
-  if (wrong.value_or("?") != "") shared_->Complain(wrong.ok() ? *wrong : ToString(wrong.status()));
+  if (!wrong.value_or("?").empty())
+    shared_->Complain(wrong.ok() ? *wrong : ToString(wrong.status()));
   is_checked_ = true;
 }
 

@@ -14,7 +14,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 
 class ExportFilesTest : public testing::Test, public Destination {
- protected:
+ public:
   const std::string& place() const override { return place_; }
   Status Check() override { return OkStatus(); }
   Status Put(const std::string& name, const FileContent& content,
@@ -43,6 +43,7 @@ class ExportFilesTest : public testing::Test, public Destination {
     return OkStatus();
   }
 
+ protected:
   ExportFiles Open(const std::string& cluster, const std::string& group = "g",
                    bool overwrite = false) {
     return {this,

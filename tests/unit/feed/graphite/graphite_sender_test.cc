@@ -13,7 +13,7 @@ using testing::IsEmpty;
 
 // A view with bins of a minute, its cluster, and carbon.
 class GraphiteSenderTest : public testing::Test, public GraphiteSource, public Carbon {
- protected:
+ public:
   static constexpr std::uint64_t kNow = 1'700'002'800;  // a whole hour
   static constexpr std::uint64_t kOld = kNow - 30 * kDaySeconds;
 
@@ -51,6 +51,7 @@ class GraphiteSenderTest : public testing::Test, public GraphiteSource, public C
   }
   bool TakeBreak() override { return std::exchange(has_broken_, false); }
 
+ protected:
   // A commit to the second `epoch` leaves `count` events in its bin.
   void Set(std::uint64_t epoch, const std::string& page, double count) {
     const std::pair group(epoch / 60 * 60, page);
