@@ -19,7 +19,7 @@ struct FeedMutations {
   bool ignores_late = false;       // changes of hours that are over are dropped
   bool checkpoints_early = false;  // an hour is recorded although work is left in it
   bool trusts_views = false;       // a query uses stored hours without a check
-  bool skips_remainders = false;   // a group hands out a batch with its removed chunks
+  bool skips_remainders = false;   // a group forgets the rest of a chunk that a member skipped
   friend bool operator==(const FeedMutations&, const FeedMutations&) = default;
 };
 

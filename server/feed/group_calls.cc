@@ -82,7 +82,7 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
   if (const auto range = may_have_skipped ? held->window.SecondsOf(*id) : std::nullopt) {
     RETURN_IF_ERROR(feed_->Poll());
     RETURN_IF_ERROR(Compare(*range).status());
-    held->window.RepeatRemainders(*id);
+    if (!mutations_.skips_remainders) held->window.RepeatRemainders(*id);
   }
   if (held->window.Finish(*id, done.result())) {
     held->is_changed = true;
@@ -137,8 +137,7 @@ bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
 void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response) {
   const Instant now = store_->clock().Now();
   const std::size_t most = std::min<std::size_t>(request.max_batches(), kMaxBatchesAtOnce);
-  const bool wants_remainders =
-      request.reading() == v1::READING_EVENTS && !mutations_.skips_remainders;
+  const bool wants_remainders = request.reading() == v1::READING_EVENTS;
   const auto is_full = [&] { return static_cast<std::size_t>(response->batches_size()) >= most; };
   for (const auto& [start, held] : windows_) {
     const GroupWindow& window = held.window;
