@@ -118,6 +118,7 @@ class FollowersTest(support.NodeTest):
         self.assertEqual(self.count_in_view()[0], 205)
         self.wait_until(lambda: json.loads(self.cli("--format", "json", "view", "show", "visits"))
                         ["kept"]["hours"] == 0, "the outdated hour is removed")
+        self.assertEqual(self.count_in_view()[0], 205)
 
     def test_a_view_follows_a_deletion_on_a_full_disk(self):
         old = self.now // HOUR * HOUR - 3 * HOUR
@@ -142,9 +143,10 @@ class FollowersTest(support.NodeTest):
         self.load(self.now - 2 * HOUR, range(5))
         self.cli("group", "create", "g", "--from", 0)
         before = threads()
+        url = f"http://127.0.0.1:{support.free_port()}/"
         for number in range(20):
             self.cli("group", "create", f"g{number}")
-            self.cli("hook", "create", f"h{number}", "http://127.0.0.1:1/")
+            self.cli("hook", "create", f"h{number}", url)
         self.wait_until(lambda: threads() < before + 10, "the followers share their threads")
         self.wait_until(lambda: records() > 21, "there are checkpoints, and a window")
         for name in ("g", *(f"g{number}" for number in range(20))):
