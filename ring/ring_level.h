@@ -26,6 +26,7 @@ inline constexpr RingLevel kLevel2 = 2;
 
 // Version 0.3 switches on:
 // - ReplicaChanges and ReplicaHours between nodes, and the checkpoints of subscriptions
+// - stored jobs, and the marks of retired dictionaries
 inline constexpr RingLevel kLevel3 = 3;
 
 // What this program knows. It works in a ring of any level up to it.

@@ -19,7 +19,8 @@ namespace carillon {
 //   * other members that did not tell what they hold for others (foreign_partitions.h).
 // While all members are there, that is n - w + 1 homes of each partition, one request a node, and
 // one to each node that is none of them. For each other member that is away one more home is asked.
-// By each of two rules while the bucket's settles.
+// By each of two rules while the bucket's settles. A dead member that is being removed does not
+// count as missing: a line that it acknowledged may be left out until anti-entropy copies it.
 //
 // A node that fails or is late is replaced by the next home, and counts as missing unless it
 // answers in time. When too many are missing the page is partial. It is refused, unless the caller
