@@ -107,6 +107,8 @@ EventStream::EventStream(NodeLoop* node, Metrics* metrics, DictionaryCache* dict
       lines_(std::move(wishes.lines)),
       passes_over_(wishes.passes_over_unreadable),
       on_removed_(std::move(wishes.on_removed)) {
+  const auto* range = std::get_if<ReadRangeInput>(&input);
+  allows_partial_ = range != nullptr && range->allow_partial;
   node_->Open(request_, std::move(input), inbox_, std::move(wishes.trace));
   node_->AddCredit(request_, kWindowItems);
 }
@@ -164,7 +166,9 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
   const StatusCode code = status.code();
   const bool is_final = code == StatusCode::kDataLoss || code == StatusCode::kInvalidArgument ||
                         code == StatusCode::kNotFound;
-  if (!passes_over_ || !is_final) return FailedPiece(item, status);
+  const bool is_unreachable = allows_partial_ && (code == StatusCode::kUnavailable ||
+                                                  code == StatusCode::kDeadlineExceeded);
+  if (!passes_over_ || !(is_final || is_unreachable)) return FailedPiece(item, status);
   if (unreadable_++ == 0) {
     first_unreadable_ = item.key;
     LogWarning("http: a range is read without chunk {}: {}", item.key, Message(status));

@@ -81,7 +81,8 @@ class EventStream final : public BodyStream {
   std::uint64_t events_left_;
   bool limited_;
   const EventLines lines_;
-  const bool passes_over_;  // what cannot be read
+  const bool passes_over_;       // what cannot be read
+  bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
   const std::function<void(const ChunkKey&)> on_removed_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;
