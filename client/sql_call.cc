@@ -73,8 +73,12 @@ void TakeRows(v1::QueryResponse* response, SqlAnswer* answer) {
     for (v1::QueryValue& value : *row.mutable_values()) values.push_back(FromMessage(&value));
   }
   if (response->has_progress()) answer->read = FromMessage(response->progress());
-  answer->complete_to = Epoch(response->summary().complete_to());
-  answer->partial = response->summary().partial();
+  const v1::QuerySummary& summary = response->summary();
+  answer->complete_to = Epoch(summary.complete_to());
+  answer->partial = summary.partial();
+  answer->warnings.assign(summary.warnings().begin(), summary.warnings().end());
+  answer->estimated_columns.assign(summary.estimated_columns().begin(),
+                                   summary.estimated_columns().end());
 }
 
 }  // namespace

@@ -156,6 +156,10 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
     v1::QuerySummary* summary = message->mutable_summary();
     summary->set_complete_to(answer.complete_to ? answer.complete_to->value() : 0);
     summary->set_partial(answer.partial);
+    for (const std::string& warning : answer.warnings)
+      summary->add_warnings(sql::WholeText(warning));
+    for (const std::uint32_t column : answer.estimated_columns)
+      summary->add_estimated_columns(column);
   }
 
   // Requires: mutex_ is held, and nothing is being written.

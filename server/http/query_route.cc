@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <fmt/ranges.h>
+
 #include "base/json_writer.h"
 #include "query/render.h"
 #include "server/http/http_status.h"
@@ -32,20 +34,34 @@ StatusOr<sql::Value> ParameterOf(simdjson::dom::element value, std::deque<std::s
   return InvalidArgument("parameters must be numbers, strings, booleans, or null");
 }
 
-std::string AnswerJson(const QueryAnswer& answer) {
-  std::string out = R"({"columns":[)";
-  for (const std::string& name : answer.result.names) {
-    if (&name != &answer.result.names.front()) out.push_back(',');
-    AppendJsonString(name, &out);
+std::string StringsJson(const std::vector<std::string>& strings) {
+  std::string out = "[";
+  for (const std::string& one : strings) {
+    if (out.size() > 1) out.push_back(',');
+    AppendJsonString(one, &out);
   }
-  out += R"(],"rows":)" + sql::RowsJson(answer.result);
+  return out + "]";
+}
+
+// A header holds only printable ASCII.
+std::string HeaderText(std::string text) {
+  std::ranges::replace_if(
+      text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return text;
+}
+
+std::string AnswerJson(const QueryAnswer& answer) {
+  std::string out = R"({"columns":)" + StringsJson(answer.result.names);
+  out += R"(,"rows":)" + sql::RowsJson(answer.result);
   const QueryProgress& progress = answer.progress;
-  out += fmt::format(
-      R"(,"complete_to":{},"partial":{},"read":{{"chunks":{},"events":{},"value_bytes":{},)"
-      R"("unreadable":{},"listed_events":{},"kept_events":{}}}}})",
-      answer.complete_to ? fmt::format("{}", *answer.complete_to) : "null", answer.partial,
-      progress.read.chunks, progress.read.events, progress.read.bytes, progress.read.unreadable,
-      progress.listed_events, progress.read.kept);
+  out += fmt::format(R"(,"complete_to":{},"partial":{},"warnings":{},"estimated_columns":[{}],)"
+                     R"("read":{{"chunks":{},"events":{},"value_bytes":{},)"
+                     R"("unreadable":{},"listed_events":{},"kept_events":{}}}}})",
+                     answer.complete_to ? fmt::format("{}", *answer.complete_to) : "null",
+                     answer.partial, StringsJson(answer.warnings),
+                     fmt::join(answer.estimated_columns, ","), progress.read.chunks,
+                     progress.read.events, progress.read.bytes, progress.read.unreadable,
+                     progress.listed_events, progress.read.kept);
   return out + "\n";
 }
 
@@ -60,6 +76,9 @@ HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept) {
     return TextResponse(kJsonType, AnswerJson(answer));
   }
   if (answer.partial) response.headers.emplace_back("X-Carillon-Partial", "true");
+  for (const std::string& warning : answer.warnings) {
+    response.headers.emplace_back("X-Carillon-Warning", HeaderText(warning));
+  }
   return response;
 }
 

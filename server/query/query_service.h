@@ -51,6 +51,9 @@ struct QueryAnswer {
   // Every second up to it was complete when it was listed; nullopt: none was.
   std::optional<Epoch> complete_to;
   bool partial = false;  // acknowledged events may be missing
+  // Reasons why the result may not be what the query meant, one sentence each, for the user.
+  std::vector<std::string> warnings = {};
+  std::vector<std::uint32_t> estimated_columns = {};  // positions from 0
 };
 
 struct QueryOptions {

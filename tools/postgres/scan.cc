@@ -116,6 +116,9 @@ NodeRows::State TryNext(ForeignScanState* node) {
   Scan* scan = ScanOf(node);
   std::string_view row;
   const NodeRows::State state = Protected([&] { return scan->source->rows.Next(&row); });
+  while (const char* warning = scan->source->rows.NextWarning()) {
+    ereport(NOTICE, errcode(ERRCODE_WARNING), errmsg("%s", warning));
+  }
   if (state == NodeRows::State::kFailed) Report(scan->source->rows);
   if (state == NodeRows::State::kRow) Fill(scan, row, slot);
   return state;

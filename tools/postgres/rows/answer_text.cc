@@ -27,6 +27,25 @@ std::size_t FindEnd(std::string_view line, char sign, int number) {
   return line.size();
 }
 
+// The strings of the first list in `line`.
+std::vector<std::string> FirstListOf(std::string_view line) {
+  std::vector<std::string> strings;
+  const std::size_t begin = FindEnd(line, '[', 1) - 1;
+  const std::size_t end = FindEnd(line, ']', 1);
+  if (begin >= end) return strings;
+  simdjson::dom::parser parser;
+  simdjson::dom::array list;
+  if (parser.parse(simdjson::padded_string(line.substr(begin, end - begin))).get(list) !=
+      simdjson::SUCCESS) {
+    return strings;
+  }
+  for (const simdjson::dom::element one : list) {
+    std::string_view text;
+    if (one.get(text) == simdjson::SUCCESS) strings.emplace_back(text);
+  }
+  return strings;
+}
+
 // The number of the escape at `at`; nothing else than "\uXXXX" is asked for.
 std::uint32_t UnitAt(std::string_view json, std::size_t at) {
   std::uint32_t unit = 0;
@@ -55,21 +74,12 @@ std::string_view RowOfLine(std::string_view line, bool is_first) {
 }
 
 std::vector<std::string> ColumnsOfLine(std::string_view line) {
-  std::vector<std::string> names;
-  const std::size_t begin = FindEnd(line, '[', 1) - 1;
-  const std::size_t end = FindEnd(line, ']', 1);
-  if (begin >= end) return names;
-  simdjson::dom::parser parser;
-  simdjson::dom::array list;
-  if (parser.parse(simdjson::padded_string(line.substr(begin, end - begin))).get(list) !=
-      simdjson::SUCCESS) {
-    return names;
-  }
-  for (const simdjson::dom::element name : list) {
-    std::string_view text;
-    if (name.get(text) == simdjson::SUCCESS) names.emplace_back(text);
-  }
-  return names;
+  return FirstListOf(line);
+}
+
+std::vector<std::string> WarningsOfLine(std::string_view line) {
+  const std::size_t at = line.find(R"("warnings":)", line.rfind(kBehindRows));
+  return at == std::string_view::npos ? std::vector<std::string>() : FirstListOf(line.substr(at));
 }
 
 bool IsLastLine(std::string_view line) {

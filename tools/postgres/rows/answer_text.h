@@ -17,6 +17,9 @@ std::vector<std::string> ColumnsOfLine(std::string_view line);
 // Whether the answer ends with this line.
 bool IsLastLine(std::string_view line);
 
+// The warnings of the answer, which stand in its last line.
+std::vector<std::string> WarningsOfLine(std::string_view line);
+
 // The integer that a row begins with.
 long long FirstNumberOf(std::string_view row);
 

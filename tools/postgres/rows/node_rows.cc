@@ -1,5 +1,7 @@
 #include "tools/postgres/rows/node_rows.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/json_writer.h"
@@ -107,6 +109,7 @@ void NodeRows::TakeLines() {
        begin = end + 1) {
     const std::string_view line = std::string_view(*received).substr(begin, end - begin);
     has_last_line_ = IsLastLine(line);
+    if (has_last_line_) AddWarnings(line);
     if (is_first_line_) columns_ = ColumnsOfLine(line);
     AddRow(RowOfLine(line, is_first_line_));
     is_first_line_ = false;
@@ -114,6 +117,14 @@ void NodeRows::TakeLines() {
   received->erase(0, begin);
   if (has_ended) return EndPage();
   exchange_.SetPaused(text_.size() - taken_ > kMaxText && lines_.size() > pages_.held());
+}
+
+void NodeRows::AddWarnings(std::string_view last_line) {
+  constexpr std::size_t kMaxWarnings = 20;
+  for (std::string& warning : WarningsOfLine(last_line)) {
+    const bool is_new = std::ranges::find(warnings_, warning) == warnings_.end();
+    if (is_new && warnings_.size() < kMaxWarnings) warnings_.push_back(std::move(warning));
+  }
 }
 
 void NodeRows::EndPage() {

@@ -42,6 +42,10 @@ class NodeRows {
   std::uint64_t rows() const { return rows_; }  // that have come
   const Question& question() const { return question_; }
   const std::vector<std::string>& columns() const { return columns_; }  // once a row has come
+  // The next warning of the nodes that was not returned yet, or null. It lives as long as this.
+  const char* NextWarning() {
+    return warned_ < warnings_.size() ? warnings_[warned_++].c_str() : nullptr;
+  }
 
  private:
   struct Line {
@@ -51,6 +55,7 @@ class NodeRows {
   void AskPage();
   void TakeLines();
   void AddRow(std::string_view row);
+  void AddWarnings(std::string_view last_line);
   void EndPage();
   void Fail(std::string error);
   void DropTaken();
@@ -71,6 +76,8 @@ class NodeRows {
   std::uint64_t requests_ = 0;
   std::uint64_t rows_ = 0;
   std::string error_;
+  std::deque<std::string> warnings_;  // of all pages and queries, without repetitions
+  std::size_t warned_ = 0;
 };
 
 }  // namespace carillon::postgres

@@ -19,6 +19,13 @@ TEST(AnswerTextTest, FindsRowsInLines) {
   EXPECT_EQ(FirstNumberOf("[1766544000,1]"), 1766544000);
 }
 
+TEST(AnswerTextTest, FindsWarningsOnlyBehindTheRows) {
+  const std::string rows = R"([{"warnings":["of an event"]}]],"complete_to":17,"partial":false,)";
+  EXPECT_EQ(WarningsOfLine(rows + R"("warnings":["a]","b"],"read":{}})"),
+            (std::vector<std::string>{"a]", "b"}));
+  EXPECT_TRUE(WarningsOfLine(rows + R"("read":{}})").empty());
+}
+
 TEST(AnswerTextTest, ReplacesWhatJsonbHasNoRoomFor) {
   std::string scratch;
   EXPECT_EQ(CleanJson(R"({"a":"\u0000b\\u0000"})", &scratch), R"({"a":"\ufffdb\\u0000"})");
