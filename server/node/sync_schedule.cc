@@ -114,21 +114,26 @@ void SyncSchedule::WantSettling(const Scene& scene) {
   }
 }
 
-void SyncSchedule::WantAntiEntropy(const Scene& scene) {
+void SyncSchedule::WantAntiEntropy(const Scene& scene, bool thorough) {
+  ++rounds_;
   for (std::size_t p = 0; p < scene.state->placement.size(); ++p) {
     const PartitionHomes& partition = scene.state->placement[p];
     const WriteSets sets = WriteSetsOf(partition, kMaxReplicas);
     if (!Contains(sets.members, scene.self)) continue;
     for (const MemberIndex home : sets.members) {
       if (home == scene.self || !scene.IsUp(home)) continue;
-      Want({.partition = PartitionId(static_cast<std::uint16_t>(p)), .source = scene.NodeOf(home)},
-           SyncReason::kAntiEntropy, scene.time.now);
+      const PullKey key{.partition = PartitionId(static_cast<std::uint16_t>(p)),
+                        .source = scene.NodeOf(home)};
+      Want(key, SyncReason::kAntiEntropy, scene.time.now);
+      const auto wanted = wanted_.find(key);
+      if (wanted == wanted_.end()) continue;
+      if (thorough || (rounds_ + p) % kThoroughEvery == 0) wanted->second.thorough = true;
     }
   }
 }
 
 void SyncSchedule::WantAntiEntropyNow(const Scene& scene) {
-  WantAntiEntropy(scene);
+  WantAntiEntropy(scene, /*thorough=*/true);
   wake_at_ = scene.time.now;
 }
 
@@ -196,7 +201,8 @@ std::optional<SyncSchedule::Pull> SyncSchedule::Next(const Scene& scene) {
   if (best == wanted_.end()) return std::nullopt;
   const Pull pull{.key = best->first,
                   .reason = best->second.reason,
-                  .bytes_per_second = options_.bytes_per_second / options_.max_running};
+                  .bytes_per_second = options_.bytes_per_second / options_.max_running,
+                  .thorough = best->second.thorough};
   wanted_.erase(best);
   running_.emplace(pull.key, Running{.reason = pull.reason, .began = scene.state->version});
   return pull;
@@ -220,7 +226,7 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   for (auto* moves : {&moves_, &settles_}) {
     const auto move = moves->find(key.partition);
     // What was pulled before the source knew of the change may miss what it took since; and
-    // anti-entropy leaves out claims.
+    // anti-entropy leaves out claims and expiring hours.
     if (move != moves->end() && began >= move->second.changed &&
         reason != SyncReason::kAntiEntropy) {
       move->second.pulled.insert(key.source);
@@ -228,7 +234,7 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   }
   WantSettling(scene);
   const auto offered = offered_.find(key);
-  if (offered != offered_.end()) {
+  if (offered != offered_.end() && reason != SyncReason::kAntiEntropy) {
     offered->second.done = true;
     offered->second.total = total;
   }
@@ -239,7 +245,7 @@ void SyncSchedule::Tick(const Scene& scene) {
   WantMoves(scene);
   WantSettling(scene);
   if (now >= anti_entropy_at_) {
-    if (anti_entropy_at_ != Instant{}) WantAntiEntropy(scene);
+    if (anti_entropy_at_ != Instant{}) WantAntiEntropy(scene, /*thorough=*/false);
     const auto jitter = std::chrono::milliseconds(random_->Below(1000));
     anti_entropy_at_ = now + options_.anti_entropy_period + jitter;
   }

@@ -50,7 +50,9 @@ class SyncSchedule {
     PullKey key;
     SyncReason reason = SyncReason::kAntiEntropy;
     std::uint64_t bytes_per_second = 0;
+    bool thorough = false;  // as of SyncTarget: in one of kThoroughEvery rounds, and on request
   };
+  static constexpr std::uint64_t kThoroughEvery = 16;
   // The pull to begin now, if one is wanted and there is room. Counts as running until Ended.
   std::optional<Pull> Next(const Scene& scene);
   void Ended(const PullKey& key, const Status& status, const DigestLine& total, const Scene& scene);
@@ -97,6 +99,7 @@ class SyncSchedule {
   struct Wanted {
     SyncReason reason = SyncReason::kAntiEntropy;
     Instant not_before;
+    bool thorough = false;
   };
 
   void Want(const PullKey& key, SyncReason reason, Instant not_before);
@@ -104,7 +107,7 @@ class SyncSchedule {
   bool IsPulling(PartitionId partition) const;
   void WantMoves(const Scene& scene);
   void WantSettling(const Scene& scene);
-  void WantAntiEntropy(const Scene& scene);
+  void WantAntiEntropy(const Scene& scene, bool thorough);
   bool HasEnough(const PartitionHomes& partition, const Move& move, const Scene& scene) const;
   bool HasEnoughToSettle(const PartitionHomes& partition, const Move& settle,
                          const Scene& scene) const;
@@ -120,6 +123,7 @@ class SyncSchedule {
   std::map<PullKey, Offered> offered_;
   ReplicaRules rules_;  // of the state in force
   Instant anti_entropy_at_{};
+  std::uint64_t rounds_ = 0;  // of anti-entropy
   Instant wake_at_{};
 };
 

@@ -1,6 +1,7 @@
 #include "server/node/sync_target.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "ring/hash_ring.h"
 #include "server/node/request_checks.h"
@@ -22,11 +23,12 @@ SyncMode SyncOf(const ClusterState& state, const std::string& bucket) {
 }  // namespace
 
 SyncTarget::SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-                       bool settled_only)
+                       bool settled_only, bool thorough)
     : partition_(partition),
       source_(source),
       bytes_per_second_(bytes_per_second),
-      settled_only_(settled_only) {}
+      settled_only_(settled_only),
+      thorough_(thorough) {}
 
 void SyncTarget::End(Status status) {
   if (done_) return;
@@ -73,19 +75,48 @@ void SyncTarget::Handle(PeerReplied replied, Outbox* out) {
   End(Internal("an answer of another kind"));
 }
 
+bool SyncTarget::IsExpiring(const DigestLine& line, const Scene& scene) const {
+  const BucketProperties* bucket = scene.state->FindBucket(line.bucket);
+  return bucket != nullptr && bucket->ttl_seconds != 0 &&
+         line.hour * 3600 + bucket->ttl_seconds <= scene.now_seconds();
+}
+
 void SyncTarget::Compare(Outbox* out) {
   if (!theirs_ || !ours_) return;
+  const bool first = ++comparisons_ == 1;
+  const std::map<HourName, Difference> before = std::exchange(undecided_, {});
   std::map<std::pair<std::string, std::uint64_t>, const DigestLine*> mine;
   for (const DigestLine& line : *ours_) mine[{line.bucket, line.hour}] = &line;
   for (const DigestLine& line : *theirs_) {
-    total_.count += line.count;
-    total_.sum.low ^= line.sum.low;
-    total_.sum.high ^= line.sum.high;
-    const auto own = mine.find({line.bucket, line.hour});
     const HourName name{.bucket = line.bucket, .hour = line.hour};
-    const bool agrees = own != mine.end() && *own->second == line && !damaged_.contains(name);
-    if (line.count == 0 || agrees || LeavesOut(line, out->scene())) continue;
+    const auto last = before.find(name);
+    if (first) {
+      total_.count += line.count;
+      total_.sum.low ^= line.sum.low;
+      total_.sum.high ^= line.sum.high;
+    } else if (last == before.end()) {
+      continue;
+    }
+    const auto found = mine.find({line.bucket, line.hour});
+    const DigestLine own = found == mine.end() ? DigestLine() : *found->second;
+    const bool damaged = damaged_.contains(name);
+    const bool agrees = own == line || (!first && own == last->second.theirs);
+    if (line.count == 0 || (agrees && !damaged) || LeavesOut(line, out->scene())) continue;
+    if (settled_only_ && !damaged && !IsClaimSlot(line.hour) && line.count >= kLargeHour) {
+      if (!thorough_ && IsExpiring(line, out->scene())) continue;
+      const bool changes = first || line != last->second.theirs || own != last->second.ours;
+      if (changes && comparisons_ < kMaxComparisons) {
+        undecided_[name] = {.theirs = line, .ours = own};
+        continue;
+      }
+    }
     hours_.push_back(name);
+  }
+  if (!undecided_.empty()) {
+    theirs_.reset();
+    ours_.reset();
+    pause_until_ = out->scene().time.now + kCompareAgainAfter;
+    return out->WakeAt(*pause_until_);
   }
   std::stable_sort(hours_.begin(), hours_.end(),
                    [](const HourName& a, const HourName& b) { return a.hour > b.hour; });
@@ -295,6 +326,7 @@ void SyncTarget::HandleStored(OperationId operation, const Status& status, Outbo
 void SyncTarget::HandleTime(Outbox* out) {
   if (!pause_until_ || out->scene().time.now < *pause_until_) return;
   pause_until_.reset();
+  if (!undecided_.empty()) return Start(out);
   GoOn(out);
 }
 

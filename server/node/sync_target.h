@@ -38,6 +38,13 @@ struct SyncProgress {
 // votes on them, as copied by one that does not yet. `settled_only` leaves out slots that are not
 // over yet, or whose claims have all expired: of those homes differ all the time.
 //
+// With `settled_only`, an hour of kLargeHour entries is not listed for a difference that passes:
+//   * Writes under way. The digests are compared again after a pause, while they keep changing, up
+//     to kMaxComparisons times.
+//   * Expiry. Replicas remove their segments at different times, so an hour that has begun to
+//   expire
+//     always differs. Only a pull that is `thorough` lists it.
+//
 // Throttled, and behind live traffic: after each batch it rests as PauseAfterBatch says.
 // Pure. One owner at a time. Memory: the entries of one hour or slot, one batch of values.
 class SyncTarget {
@@ -48,9 +55,12 @@ class SyncTarget {
   static constexpr std::size_t kMaxConflicts = 1'000;
   static constexpr std::size_t kBatchClaims = 2'000;
   static constexpr std::uint64_t kSettledAfterSeconds = 10;  // a slot, after its end
+  static constexpr std::uint64_t kLargeHour = 500;
+  static constexpr int kMaxComparisons = 5;
+  static constexpr Duration kCompareAgainAfter = std::chrono::milliseconds(600);
 
   SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-             bool settled_only);
+             bool settled_only, bool thorough);
 
   void Start(Outbox* out);
   void Handle(PeerReplied replied, Outbox* out);
@@ -74,7 +84,14 @@ class SyncTarget {
  private:
   using EntryName = std::pair<bool, ChunkKey>;  // manifest or chunk
 
+  // The digests of a large hour that differed at the last comparison.
+  struct Difference {
+    DigestLine theirs;
+    DigestLine ours;
+  };
+
   void Compare(Outbox* out);
+  bool IsExpiring(const DigestLine& line, const Scene& scene) const;
   void NextHour(Outbox* out);
   void AskTheirs(Bytes after, Outbox* out);
   void AskOurs(Bytes after, Outbox* out);
@@ -96,12 +113,15 @@ class SyncTarget {
   const NodeId source_;
   const std::uint64_t bytes_per_second_;
   const bool settled_only_;
+  const bool thorough_;
 
   std::optional<std::vector<DigestLine>> theirs_;
   std::optional<std::vector<DigestLine>> ours_;
   DigestLine total_;
-  std::set<HourName> damaged_;  // here: to be pulled though digests agree
-  std::deque<HourName> hours_;  // left, the first is under way
+  int comparisons_ = 0;
+  std::map<HourName, Difference> undecided_;  // to be compared again
+  std::set<HourName> damaged_;                // here: to be pulled though digests agree
+  std::deque<HourName> hours_;                // left, the first is under way
 
   std::vector<EntryLine> their_entries_;
   std::map<EntryName, ChunkFound> our_entries_;
