@@ -103,8 +103,14 @@ const Key kKeys[] = {
      Number{&ServerConfig::anti_entropy_seconds, 1, 86'400}},
     {"read_threads", "Threads that read from the disks.",
      Number{&ServerConfig::read_threads, 1, 256}},
-    {"scrub_mib_per_second", "How fast old data is read and verified, per disk (MiB/s); 0: never.",
+    {"scrub_mib_per_second",
+     "How fast old data is read and verified, per disk (MiB/s); 0: never. While more than an hour\n"
+     "# of reading is left in a round, the rate of writes is added.",
      Number{&ServerConfig::scrub_mib_per_second, 0, 10'000}},
+    {"clock_settle_seconds",
+     "Expired data stays on disk for this long after a start or a jump of the clock, so that a\n"
+     "# wrong clock can be corrected before it removes anything (seconds).",
+     Number{&ServerConfig::clock_settle_seconds, 0, 86'400}},
 };
 
 }  // namespace

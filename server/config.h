@@ -41,6 +41,7 @@ struct ServerConfig {
   std::uint64_t index_buffer_mib = 64;
   std::uint64_t read_threads = 4;
   std::uint64_t scrub_mib_per_second = 8;
+  std::uint64_t clock_settle_seconds = 600;
   std::uint64_t sync_mib_per_second = 64;
   std::uint64_t max_moving = 8;
   std::uint64_t anti_entropy_seconds = 60;

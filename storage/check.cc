@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "storage/data_directory.h"
 #include "storage/index.h"
+#include "storage/retention.h"
 #include "storage/segment_scanner.h"
 
 namespace carillon {
@@ -35,7 +36,10 @@ class Checker {
     ASSIGN_OR_RETURN(const auto numbering, index_->Numbering());
     ASSIGN_OR_RETURN(positions_, index_->Positions());
     ASSIGN_OR_RETURN(const auto registered, index_->Segments());
-    for (const SegmentEntry& entry : registered) registered_.insert(entry.id);
+    for (const SegmentEntry& entry : registered) {
+      if (IsDoomed(entry)) doomed_.insert(entry.id);
+      if (!IsEmptied(entry)) registered_.insert(entry.id);
+    }
     if (numbering && numbering->split) {
       Find(false, "index", "its partitions are being split: the next start finishes that");
     } else if (numbering) {
@@ -211,7 +215,7 @@ class Checker {
         std::pair(id, item.offset) < std::pair(position->second.segment, position->second.offset);
     if (!covered) {
       ++report_.not_indexed_yet;
-    } else {
+    } else if (!doomed_.contains(id)) {
       suspects_.push_back({ttl_class, item.header, Hash64(item.key), where + ", " + NameOf(item),
                            "is good, and not in the index"});
     }
@@ -253,6 +257,7 @@ class Checker {
   std::uint32_t partition_bits_ = 0;
   std::map<std::uint32_t, CoveredPosition> positions_;
   std::set<SegmentId> registered_;
+  std::set<SegmentId> doomed_;  // their entries are being removed
   std::map<SegmentId, std::shared_ptr<SegmentReader>> segments_;
   std::vector<Suspect> suspects_;
   std::map<std::uint32_t, std::vector<PartitionDrop>> drops_;

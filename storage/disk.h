@@ -1,6 +1,8 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -15,6 +17,7 @@
 #include "storage/log_stream.h"
 #include "storage/replay.h"
 #include "storage/retention.h"
+#include "storage/segment_keys.h"
 #include "storage/segment_scanner.h"
 #include "storage/segment_table.h"
 #include "storage/space_guard.h"
@@ -26,7 +29,8 @@ namespace carillon {
 // one disk's share of them.
 //
 // Threads: any; Write, Maintain, DropPartition*, SetPartitionBits, and Close wait for each other,
-// and everything that looks into the index for SetPartitionBits. Scrub: one caller at a time.
+// and everything that looks into the index for SetPartitionBits. Expire, TallyHours, and Scrub:
+// one caller at a time each.
 class Disk {
  public:
   static StatusOr<std::unique_ptr<Disk>> Open(const StoreOptions& options, const std::string& path,
@@ -41,6 +45,8 @@ class Disk {
   // All requests are of partitions of this disk.
   std::vector<WriteOutcome> Write(std::span<const WriteRequest> requests);
   void Maintain();
+  bool Expire();
+  bool TallyHours();
   StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref) const;
   std::optional<StoredChunk> ReadChunkAtOnce(const ChunkRef& ref) const;
   StatusOr<std::vector<std::optional<ChunkStat>>> StatChunks(
@@ -77,8 +83,6 @@ class Disk {
  private:
   struct PlannedItem;   // planned_write.h
   struct PlannedWrite;  // likewise
-
-  StatusOr<PartitionSize> MeasureIn(const Index& index, PartitionId partition) const;
 
   Disk(const StoreOptions& options, DataDirectory directory, Random* random);
 
@@ -147,8 +151,6 @@ class Disk {
                                      const Rope* value);
   Status IndexClaims(const ClaimsWrite& write, const PlannedItem& item, bool look_up,
                      IndexUpdate* update) const;
-  Status RemoveClaimsOf(std::string_view bucket, const Bytes& value, SegmentId segment,
-                        IndexUpdate* update) const;
   StatusOr<ClaimPage> ListTimes(const Index& index, const Bytes& from, const Bytes& limit,
                                 std::size_t max_claims) const;
 
@@ -156,16 +158,52 @@ class Disk {
   Status FlushIndexIfDue();
   void CheckSpace();
   void MaintainStreams(std::uint64_t now);
-  void DropSegments(std::uint64_t now);
   void KeepIndex(const Status& status);
-  StatusOr<bool> DropSegment(SegmentId id);
-  Status RemoveSegmentFile(SegmentId id);
-  StatusOr<bool> RemoveEntriesOf(const SegmentReader& reader);
   void PersistQuarantine();
+  void PersistScrubPosition(IndexUpdate* update);
+  std::uint64_t ScrubBudget(std::uint64_t bytes, const std::vector<SegmentEntry>& segments,
+                            const ScrubPosition& at);
+  Status ScrubFrom(ScrubPosition* at, std::uint64_t bytes,
+                   const std::vector<SegmentEntry>& segments);
   bool IsDead(const ScanItem& item, SegmentId segment) const;
   void NoteDamage(QuarantineEntry entry) const;
   void NoteWhole(const RecordLocation& location) const;
   bool IsQuarantined(const RecordLocation& location) const;
+
+  // Expiry (disk_expire.cc).
+  struct Doomed {
+    SegmentEntry entry;
+    DropReason reason = DropReason::kExpired;
+    bool has_file = true;
+    std::shared_ptr<SegmentReader> reader = {};
+    std::optional<SegmentKeyScanner> heads = {};  // while they are being read
+    std::uint32_t partitions_left = 0;            // to be searched for entries that no head named
+    SegmentKeys keys = {};                        // found, and still in the index
+    bool begun = false;
+  };
+  // Which index, and which keys: work that was begun for another is void.
+  using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
+  struct ExpiryRound {
+    IndexVersion version;
+    std::deque<Doomed> waiting;
+    std::vector<Doomed> emptied;
+  };
+  IndexVersion index_version() const { return {index_generation_, partition_bits_}; }
+  std::unique_lock<std::mutex> LockWrites();
+  Status CheckVersion(const IndexVersion& version) const;
+  Status ChangeIndex(const IndexVersion& version, const std::function<Status()>& change);
+  void PlanExpiry();
+  StatusOr<bool> EmptyStep(Doomed* doomed);
+  StatusOr<bool> FindKeys(Doomed* doomed);
+  Status RemoveKeys(const SegmentKeys& keys, SegmentId segment);
+  Status MarkDoomed(SegmentEntry entry);
+  Status MarkEmptied(const Doomed& doomed);
+  Status RemoveEmptied();
+  bool RemoveFileOf(Doomed* doomed);
+  void AbandonExpiry(const Status& status);
+
+  // Sizes (disk_sizes.cc).
+  StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
 
   // Dropping (disk_drop.cc).
   Status Drop(PartitionId partition);
@@ -190,6 +228,7 @@ class Disk {
   Health HealthOf(const ChunkEntry& entry) const;
   Health HealthOf(const ManifestEntry& entry) const;
   Health HealthIn(SegmentId segment) const;
+  std::vector<EpochRange> DamagedSeconds(PartitionId partition) const;
   StatusOr<EntryPage> ListRange(const Index& index, const EntryCursor& after, const Bytes& first,
                                 const Bytes& limit, std::size_t max_entries, Health health) const;
 
@@ -210,6 +249,7 @@ class Disk {
   std::map<std::uint32_t, std::unique_ptr<LogStream>> streams_;  // by ttl class
   SpaceGuard space_;
 
+  std::mutex write_turn_mutex_;            // held while waiting for write_mutex_ (LockWrites)
   std::mutex write_mutex_;                 // before index_mutex_
   mutable std::mutex turn_mutex_;          // between the two; held while the index is renumbered
   std::atomic<bool> turn_taken_{false};    // turn_mutex_ is held
@@ -245,8 +285,17 @@ class Disk {
   int open_again_in_ = 0;                    // calls of Maintain
   int open_again_wait_ = 0;                  // the next time; doubles
   int calm_ = 0;                             // calls of Maintain without trouble
-  std::pair<SegmentId, std::uint64_t> scrub_at_{};
-  std::pair<SegmentId, std::uint64_t> removed_{};  // entries of a segment, up to an offset
+
+  ExpiryRound expiry_;  // of the caller of Expire, as is wall_
+  // Of index_mutex_, or of the caller of Expire with it shared: expired segments without a file,
+  // whose entries are still in the index.
+  std::vector<SegmentEntry> fileless_;
+  std::uint32_t tally_at_ = 0;  // the partition that was tallied last
+
+  std::mutex scrub_mutex_;
+  ScrubPosition scrub_at_;
+  ScrubPosition scrub_saved_;         // in the index
+  std::uint64_t scrub_appended_ = 0;  // appended_bytes_ at the last Scrub
 
   std::atomic<bool> failed_{false};  // until a restart
   std::atomic<bool> open_{false};    // index and log; for those that must not wait for index_mutex_

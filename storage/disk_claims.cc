@@ -92,29 +92,13 @@ Status Disk::IndexClaims(const ClaimsWrite& write, const PlannedItem& item, bool
   return OkStatus();
 }
 
-Status Disk::RemoveClaimsOf(std::string_view bucket, const Bytes& value, SegmentId segment,
-                            IndexUpdate* update) const {
-  const auto decoded = DecodeClaimsValue(value);
-  if (!decoded.ok()) return OkStatus();  // it was never indexed
-  std::vector<PlacedClaim> claims;
-  for (const ClaimId& id : decoded->ids) {
-    claims.push_back({.id = id, .ring_position = ClaimPosition(bucket, id)});
-  }
-  RETURN_IF_ERROR(update->FetchClaims(bucket, claims, partition_bits_));
-  for (const auto& [id, position] : claims) {
-    RETURN_IF_ERROR(
-        update->RemoveClaim(PartitionAt(position, partition_bits_), bucket, id, segment));
-  }
-  return OkStatus();
-}
-
 StatusOr<ClaimPage> Disk::ListTimes(const Index& index, const Bytes& from, const Bytes& limit,
                                     std::size_t max_claims) const {
   ClaimPage page;
   std::vector<Bytes> keys;  // by id
   std::vector<ParsedClaimKey> times;
   const auto cursor = index.entries().NewCursor(Family::kClaims);
-  for (cursor->Seek(from); cursor->Valid() && cursor->key() < limit; cursor->Next()) {
+  for (cursor->SeekWithin(from, limit); cursor->Valid(); cursor->Next()) {
     if (times.size() == max_claims) {
       page.next = cursor->key();
       break;

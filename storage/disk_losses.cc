@@ -107,32 +107,16 @@ std::optional<std::string> Disk::DamageOf(std::string_view record_key) const {
 }
 
 Status Disk::ForgetEntriesOf(SegmentId id) {
-  IndexUpdate update(index_.get());
-  Status status;
-  const auto note = [&](const Status& removed) {
-    if (status.ok()) status = removed;
-    if (!status.ok() || update.changes() < kLossesPerUpdate) return;
-    status = index_->Apply(&update);
-    update = IndexUpdate(index_.get());
-  };
   for (std::uint32_t p = 0; p < 1u << partition_bits_; ++p) {
-    const PartitionId partition(static_cast<std::uint16_t>(p));
-    RETURN_IF_ERROR(
-        index_->ForEachChunk(partition, [&](const ParsedIndexKey& key, const ChunkEntry& entry) {
-          if (entry.location.segment != id) return;
-          note(update.RemoveChunk(partition, key.bucket, key.key, id));
-        }));
-    RETURN_IF_ERROR(index_->ForEachManifestEntry(
-        partition, [&](const ParsedIndexKey& key, const ManifestEntry& entry) {
-          if (entry.segment != id) return;
-          note(update.RemoveManifestEntry(partition, key.bucket, key.key, id));
-        }));
-    RETURN_IF_ERROR(index_->ForEachClaim(
-        partition, [&](std::string_view bucket, const ClaimId& claim, const ClaimEntry& entry) {
-          if (entry.segment == id) note(update.RemoveClaim(partition, bucket, claim, id));
-        }));
+    ASSIGN_OR_RETURN(SegmentKeys keys,
+                     FindKeysOf(id, *index_, PartitionId(static_cast<std::uint16_t>(p))));
+    while (!keys.empty()) {
+      IndexUpdate update(index_.get());
+      RETURN_IF_ERROR(RemoveFromIndex(TakeKeys(&keys, kLossesPerUpdate), id, &update));
+      RETURN_IF_ERROR(index_->Apply(&update));
+    }
   }
-  RETURN_IF_ERROR(status);
+  IndexUpdate update(index_.get());
   update.DeleteSegment(id);
   return index_->Apply(&update);
 }

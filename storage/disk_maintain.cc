@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "base/log.h"
 #include "storage/disk.h"
@@ -7,9 +8,8 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kEntriesPerUpdate = 2000;
-// Of a segment that goes, at a time: writes wait meanwhile.
-constexpr std::size_t kEntriesPerMaintain = 50'000;
+// A scrub that cannot follow the writes still returns, so that the node can stop.
+constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
 
 }  // namespace
 
@@ -22,7 +22,6 @@ void Disk::Maintain() {
     if (Writable().ok()) MaintainStreams(now);
     if (Writable().ok()) PersistQuarantine();
     if (Writable().ok()) KeepIndex(FlushIndexIfDue());
-    if (Writable().ok()) DropSegments(now);
     segments_.OpenUnopened();
   }
   CheckSpace();
@@ -73,6 +72,7 @@ void Disk::MaintainStreams(std::uint64_t now) {
     const auto position = quiet ? std::nullopt : stream->position();
     if (position) update.PutPosition(ttl_class, *position);
   }
+  PersistScrubPosition(&update);
   // Also with nothing to write: RocksDB tells a failure in the background to the next writer.
   KeepIndex(index_->Apply(&update));
 }
@@ -99,131 +99,57 @@ void Disk::PersistQuarantine() {
   if (!update.empty()) KeepIndex(index_->Apply(&update));
 }
 
-// A segment that cannot be dropped now keeps no other from it.
-void Disk::DropSegments(std::uint64_t now) {
-  const bool steady = wall_.IsSteady(options_.clock->Now(), options_.clock->WallNow());
-  const bool knows_time = !options_.knows_time || options_.knows_time();
-  const auto space = options_.files->Space(directory_.path);
-  if (!space.ok()) return;
-  const RetentionRules rules{.expiry_grace_seconds = options_.expiry_grace_seconds,
-                             .watermark_free = options_.watermark_free,
-                             .knows_time = steady && knows_time};
-  for (const SegmentDrop& drop : PlanRetention(segments_.Entries(), now, *space, rules)) {
-    const bool expired = drop.reason == DropReason::kExpired;
-    auto dropped = DropSegment(drop.id);
-    if (dropped.status().code() == StatusCode::kResourceExhausted) {
-      KeepIndex(dropped.status());
-      // What has expired is never served again, whatever the index still says of it (LoadLost).
-      if (!expired || !RemoveSegmentFile(drop.id).ok()) return;
-      dropped = true;
-    }
-    if (!dropped.ok()) {
-      LogError("{}: segment {} is not removed: {}", directory_.path, drop.id,
-               ToString(dropped.status()));
-      continue;
-    }
-    if (!*dropped) return;  // the rest of it next time
-    if (expired) {
-      ++expired_;
-      LogInfo("segment {}: expired and removed", drop.id);
-    } else {
-      ++for_space_;
-      LogWarning("segment {}: removed before its time: the disk is above its watermark", drop.id);
-    }
-    if (!Writable().ok()) return;
-  }
+void Disk::PersistScrubPosition(IndexUpdate* update) {
+  const std::lock_guard lock(scrub_mutex_);
+  if (scrub_at_ != scrub_saved_) update->PutScrubbed(scrub_at_);
+  scrub_saved_ = scrub_at_;
 }
 
-// Entries first, then the file: a crash in between leaves a file that the index does not know,
-// which the next start removes. False: it has more entries than go at a time.
-StatusOr<bool> Disk::DropSegment(SegmentId id) {
-  ASSIGN_OR_RETURN(const auto reader, segments_.Open(id));
-  ASSIGN_OR_RETURN(const bool removed, RemoveEntriesOf(*reader));
-  if (!removed) return false;
-  IndexUpdate update(index_.get());
-  update.DeleteSegment(id);
-  {
-    const std::lock_guard lock(quarantine_mutex_);
-    for (auto it = quarantine_.lower_bound({id, 0});
-         it != quarantine_.end() && it->first.first == id; it = quarantine_.erase(it)) {
-      update.DeleteQuarantine(id, it->first.second);
-    }
+std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const std::vector<SegmentEntry>& segments,
+                                const ScrubPosition& at) {
+  const std::uint64_t appended = appended_bytes_;
+  const std::uint64_t written = appended - std::exchange(scrub_appended_, appended);
+  std::uint64_t left = 0;
+  for (const SegmentEntry& entry : segments) {
+    if (entry.sealed && entry.id >= at.segment) left += entry.bytes;
   }
-  RETURN_IF_ERROR(index_->Apply(&update));
-  RETURN_IF_ERROR(index_->RemoveEmptyDigests(/*prefix=*/{}));
-  RETURN_IF_ERROR(index_->Flush());
-  RETURN_IF_ERROR(RemoveSegmentFile(id));
-  return true;
-}
-
-Status Disk::RemoveSegmentFile(SegmentId id) {
-  segments_.Remove(id);
-  RETURN_IF_ERROR(options_.files->Remove(directory_.SegmentPath(id)));
-  return options_.files->SyncDirectory(directory_.segments());
-}
-
-// Goes on where it stopped the last time, if that was in this segment.
-StatusOr<bool> Disk::RemoveEntriesOf(const SegmentReader& reader) {
-  const SegmentId id = reader.header().id;
-  const std::uint64_t from = removed_.first == id ? removed_.second : kSegmentHeaderBytes;
-  SegmentScanner scanner(&reader.file(), reader.header(), from, /*read_values=*/false);
-  IndexUpdate update(index_.get());
-  std::size_t removed = 0;
-  while (true) {
-    ASSIGN_OR_RETURN(const ScanItem item, scanner.Next());
-    if (item.kind == ScanItem::Kind::kEnd) break;
-    if (item.kind == ScanItem::Kind::kDamage) continue;
-    const PartitionId partition = PartitionAt(item.header.ring_position, partition_bits_);
-    const auto record_key = SplitRecordKey(item.key);
-    if (!record_key.ok()) continue;
-    if (item.header.type == RecordType::kChunk) {
-      const auto key = ParseChunkKey(record_key->key);
-      if (!key.ok()) continue;
-      RETURN_IF_ERROR(update.RemoveChunk(partition, record_key->bucket, *key, id));
-    } else if (item.header.type == RecordType::kManifest && item.value_status.ok()) {
-      Commit commit;
-      commit.bucket = record_key->bucket;
-      commit.epoch = Epoch(item.header.epoch);
-      commit.dc = record_key->key.substr(record_key->key.find('-') + 1);
-      if (!DecodeCommitValue(item.value, &commit).ok()) continue;
-      for (const ChunkInfo& chunk : commit.chunks) {
-        RETURN_IF_ERROR(update.RemoveManifestEntry(partition, commit.bucket, chunk.key, id));
-      }
-    } else if (item.header.type == RecordType::kClaims && item.value_status.ok()) {
-      RETURN_IF_ERROR(RemoveClaimsOf(record_key->bucket, item.value, id, &update));
-    }
-    if (update.changes() < kEntriesPerUpdate) continue;
-    removed += update.changes();
-    RETURN_IF_ERROR(index_->Apply(&update));
-    update = IndexUpdate(index_.get());
-    removed_ = {id, item.limit};
-    if (removed >= kEntriesPerMaintain) return false;
-  }
-  RETURN_IF_ERROR(index_->Apply(&update));
-  return true;
+  if (left / Store::kMaxScrubCalls <= bytes) return bytes;
+  return bytes + std::min(written, kMaxScrubCatchUpBytes);
 }
 
 Status Disk::Scrub(std::uint64_t bytes) {
+  std::unique_lock lock(scrub_mutex_);
+  ScrubPosition at = scrub_at_;
+  lock.unlock();
+  const std::vector<SegmentEntry> segments = segments_.Entries();
+  const Status status = ScrubFrom(&at, ScrubBudget(bytes, segments, at), segments);
+  lock.lock();
+  scrub_at_ = at;
+  return status;
+}
+
+Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes,
+                       const std::vector<SegmentEntry>& segments) {
   std::uint64_t read = 0;
-  for (const SegmentEntry& entry : segments_.Entries()) {
-    if (!entry.sealed || entry.id < scrub_at_.first) continue;
+  for (const SegmentEntry& entry : segments) {
+    if (!entry.sealed || entry.id < at->segment) continue;
     const auto opened = segments_.Open(entry.id);
     if (!opened.ok()) continue;  // it has been told
     const auto& reader = *opened;
     const std::uint64_t from =
-        std::max(kSegmentHeaderBytes, entry.id == scrub_at_.first ? scrub_at_.second : 0);
+        std::max(kSegmentHeaderBytes, entry.id == at->segment ? at->offset : 0);
     SegmentScanner scanner(&reader->file(), reader->header(), from, /*read_values=*/true);
     while (true) {
       const auto next = scanner.Next();
       if (!next.ok()) {
-        scrub_at_ = {SegmentId(entry.id.value() + 1), 0};  // else no later segment is ever read
+        *at = {SegmentId(entry.id.value() + 1), 0};  // else no later segment is ever read
         return Annotate(next.status(), fmt::format("segment {}", entry.id));
       }
       const ScanItem& item = *next;
       if (item.kind == ScanItem::Kind::kEnd) break;
       read += item.limit - item.offset;
       const bool bad = item.kind == ScanItem::Kind::kDamage || !item.value_status.ok();
-      if (bad && !IsDead(item, entry.id)) {
+      if (bad && !IsDead(item, entry.id) && segments_.IsHere(entry.id)) {
         const bool torn = item.kind == ScanItem::Kind::kDamage;
         NoteDamage({.segment = entry.id,
                     .offset = item.offset,
@@ -234,12 +160,12 @@ Status Disk::Scrub(std::uint64_t bytes) {
                     .reason = torn ? item.reason : std::string(Message(item.value_status))});
       }
       if (!bad) NoteWhole({.segment = entry.id, .offset = item.offset});
-      scrub_at_ = {entry.id, item.limit};
+      *at = {entry.id, item.limit};
       if (read >= bytes) return OkStatus();
     }
-    scrub_at_ = {SegmentId(entry.id.value() + 1), 0};
+    *at = {SegmentId(entry.id.value() + 1), 0};
   }
-  scrub_at_ = {};  // a round is done
+  *at = {};  // a round is done
   return OkStatus();
 }
 
@@ -259,10 +185,12 @@ bool Disk::IsDead(const ScanItem& item, SegmentId segment) const {
 
 StoreStats Disk::stats() const {
   StoreStats stats;
-  for (const SegmentEntry& entry : segments_.Entries()) {
-    ++stats.segments;
-    const auto reader = entry.sealed ? nullptr : segments_.Reader(entry.id);
-    stats.segment_bytes += reader == nullptr ? entry.bytes : reader->file().Size().value_or(0);
+  const SegmentTable::Totals totals = segments_.totals();
+  stats.segments = totals.segments;
+  stats.segment_bytes = totals.sealed_bytes;
+  for (const auto& [id, bytes] : totals.unsealed) {
+    const auto reader = segments_.Reader(id);
+    stats.segment_bytes += reader == nullptr ? bytes : reader->file().Size().value_or(0);
   }
   stats.segments_missing = segments_.missing();
   {
@@ -312,6 +240,7 @@ Status Disk::Close() {
     if (const auto position = stream->position()) update.PutPosition(ttl_class, *position);
   }
   RegisterSegments(&update);
+  PersistScrubPosition(&update);
   RETURN_IF_ERROR(result);
   RETURN_IF_ERROR(index_->Apply(&update));
   return index_->Flush();

@@ -163,9 +163,8 @@ class PartitionLines {
     at_ = 0;
     entries_.clear();
     if (rest_.empty()) return false;
-    for (cursor->Seek(std::exchange(rest_, {})); cursor->Valid(); cursor->Next()) {
+    for (cursor->SeekWithin(std::exchange(rest_, {}), limit_); cursor->Valid(); cursor->Next()) {
       const std::string_view key = cursor->key();
-      if (key >= limit_) break;
       if (entries_.size() == ahead) {
         rest_ = key;
         break;

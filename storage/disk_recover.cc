@@ -28,7 +28,7 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
               .ballast_bytes = options.ballast_bytes,
               .index_bytes = options.index_bytes}),
       partition_bits_(options.partition_bits),
-      wall_(options.clock->Now(), options.clock->WallNow()) {
+      wall_(options.clock->Now(), options.clock->WallNow(), options.clock_settle) {
   log_.files = options_.files;
   log_.directory = &directory_;
   log_.segments = &segments_;
@@ -46,6 +46,8 @@ StatusOr<std::unique_ptr<Disk>> Disk::Open(const StoreOptions& options, const st
   auto disk = std::unique_ptr<Disk>(new Disk(options, std::move(directory), random));
   RETURN_IF_ERROR(disk->ReadSuspects());
   RETURN_IF_ERROR(disk->OpenParts(/*rebuild=*/false));
+  // A position that cannot be read begins a new round.
+  disk->scrub_at_ = disk->scrub_saved_ = disk->index_->Scrubbed().value_or(ScrubPosition());
   disk->CheckSpace();
   return disk;
 }
@@ -106,7 +108,7 @@ Status Disk::OpenParts(bool rebuild) {
     streams_.clear();
     segments_.Clear();
     index_.reset();
-    removed_ = {};  // what was taken out may be back
+    fileless_.clear();
     MakeRoomForIndex();
     closed_ = anew ? options_.indexes->Destroy(directory_.index()) : OkStatus();
     if (closed_.ok()) closed_ = OpenIndexAsIs();
@@ -238,11 +240,15 @@ Status Disk::LoadForgotten(const std::shared_ptr<SegmentReader>& reader) {
 }
 
 // The index knows it, and there is no file. One whose data have expired was removed for its space
-// before the index could say so.
+// before the index could say so: Expire takes its entries out.
 Status Disk::LoadLost(const SegmentEntry& entry) {
   if (!entry.sealed || !HasExpired(entry.summary, NowSeconds())) {
     LogError("{}: segment {} is missing", directory_.path, entry.id);
     segments_.AddMissing(entry);
+    return OkStatus();
+  }
+  if (!IsEmptied(entry)) {
+    fileless_.push_back(entry);
     return OkStatus();
   }
   IndexUpdate update(index_.get());

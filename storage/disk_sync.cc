@@ -1,3 +1,6 @@
+#include <algorithm>
+#include <iterator>
+
 #include "base/log.h"
 #include "storage/disk.h"
 #include "storage/index_codec.h"
@@ -10,7 +13,7 @@ template <typename ToEntry>
 Status ListFamily(const Index& index, Family family, Bytes from, const Bytes& limit,
                   std::size_t max_entries, ToEntry to_entry, EntryPage* page) {
   const auto cursor = index.entries().NewCursor(family);
-  for (cursor->Seek(from); cursor->Valid() && cursor->key() < limit; cursor->Next()) {
+  for (cursor->SeekWithin(from, limit); cursor->Valid(); cursor->Next()) {
     ASSIGN_OR_RETURN(const ParsedIndexKey key, ParseChunkIndexKey(cursor->key()));
     ASSIGN_OR_RETURN(std::optional<SyncEntry> entry, to_entry(key, cursor->value()));
     if (!entry) continue;
@@ -83,33 +86,6 @@ StatusOr<std::vector<OpenRemoval>> Disk::OpenRemovals(std::span<const OpenRemova
   return index_->OpenRemovals(most);
 }
 
-StatusOr<PartitionSize> Disk::MeasureIn(const Index& index, PartitionId partition) const {
-  PartitionSize size{.partition = partition};
-  const std::uint64_t now = NowSeconds();
-  const Bytes prefix = PartitionPrefix(partition);
-  const auto cursor = index.entries().NewCursor(Family::kChunks);
-  for (cursor->Seek(prefix); cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
-    ASSIGN_OR_RETURN(const ChunkEntry entry, DecodeChunkEntry(cursor->value()));
-    if (entry.expire_at != 0 && entry.expire_at <= now) continue;
-    ++size.chunks;
-    size.bytes += entry.value_bytes;
-  }
-  RETURN_IF_ERROR(cursor->status());
-  return size;
-}
-
-StatusOr<StoreSizes> Disk::Measure() const {
-  StoreSizes sizes;
-  ASSIGN_OR_RETURN(sizes.free_bytes, space_.Room());
-  ASSIGN_OR_RETURN(const std::vector<PartitionId> held, HeldPartitions());
-  for (const PartitionId partition : held) {
-    ASSIGN_OR_RETURN(const PartitionSize size,
-                     WithIndex([&](const Index& index) { return MeasureIn(index, partition); }));
-    if (size.chunks > 0) sizes.partitions.push_back(size);
-  }
-  return sizes;
-}
-
 StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after,
                                     const Bytes& first, const Bytes& limit, std::size_t max_entries,
                                     Health health) const {
@@ -152,18 +128,65 @@ StatusOr<EntryPage> Disk::ListEntries(PartitionId partition, const std::string& 
   });
 }
 
+// The seconds in which entries of a partition may be damaged. Requires: index_mutex_.
+std::vector<EpochRange> Disk::DamagedSeconds(PartitionId partition) const {
+  std::vector<EpochRange> seconds;
+  std::set<SegmentId> segments;  // of which any record may be damaged
+  {
+    const std::lock_guard lock(quarantine_mutex_);
+    for (const auto& [place, entry] : quarantine_) {
+      if (entry.record_key.empty()) {
+        segments.insert(entry.segment);
+        continue;
+      }
+      if (PartitionAt(entry.ring_position, partition_bits_) != partition) continue;
+      const auto parts = SplitRecordKey(entry.record_key);
+      if (!parts.ok()) continue;
+      const auto key = ParseChunkKey(parts->key);
+      if (key.ok())
+        seconds.push_back({.first = key->epoch, .limit = Epoch(key->epoch.value() + 1)});
+    }
+  }
+  if (segments_.missing() > 0) {
+    for (const SegmentEntry& entry : segments_.Missing()) segments.insert(entry.id);
+  }
+  for (const SegmentId id : segments) {
+    const auto entry = segments_.Find(id);
+    if (!entry) continue;
+    const bool known = entry->sealed && entry->summary.records > 0;
+    seconds.push_back(known ? SecondsIn(*entry)
+                            : EpochRange{.first = Epoch(0), .limit = Epoch(kMaxEpoch)});
+  }
+  return seconds;
+}
+
 StatusOr<std::vector<SyncEntry>> Disk::DamagedEntries(PartitionId partition,
                                                       std::size_t max_entries) const {
   if (segments_.missing() == 0) {
     const std::lock_guard lock(quarantine_mutex_);
     if (quarantine_.empty()) return std::vector<SyncEntry>();
   }
-  const Bytes first = PartitionPrefix(partition);
-  ASSIGN_OR_RETURN(EntryPage page, WithIndex([&](const Index& index) {
-                     return ListRange(index, {}, first, PrefixLimit(first), max_entries,
-                                      Health::kDamaged);
-                   }));
-  return std::move(page.entries);
+  return WithIndex([&](const Index& index) -> StatusOr<std::vector<SyncEntry>> {
+    std::vector<SyncEntry> damaged;
+    const std::vector<EpochRange> seconds = DamagedSeconds(partition);
+    if (seconds.empty()) return damaged;
+    ASSIGN_OR_RETURN(const auto hours, index.ListDigests(partition));
+    for (const HourDigest& hour : hours) {
+      if (IsClaimSlot(hour.hour) || damaged.size() >= max_entries) continue;
+      const Epoch first(hour.hour * 3600);
+      const Epoch limit(first.value() + 3600);
+      const auto overlaps = [&](const EpochRange& range) {
+        return range.first < limit && first < range.limit;
+      };
+      if (std::none_of(seconds.begin(), seconds.end(), overlaps)) continue;
+      ASSIGN_OR_RETURN(EntryPage page,
+                       ListRange(index, {}, EpochPrefix(partition, hour.bucket, first),
+                                 EpochPrefix(partition, hour.bucket, limit),
+                                 max_entries - damaged.size(), Health::kDamaged));
+      std::move(page.entries.begin(), page.entries.end(), std::back_inserter(damaged));
+    }
+    return damaged;
+  });
 }
 
 }  // namespace carillon

@@ -447,7 +447,7 @@ std::vector<WriteOutcome> Disk::WriteBatch(std::span<const WriteRequest> request
 }
 
 std::vector<WriteOutcome> Disk::Write(std::span<const WriteRequest> requests) {
-  const std::lock_guard writing(write_mutex_);
+  const std::unique_lock writing = LockWrites();
   std::vector<WriteOutcome> outcomes;
   if (const Status writable = Writable(); !writable.ok()) {
     // Not even "already stored" is true of what a failed disk may not have kept.

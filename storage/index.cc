@@ -1,7 +1,6 @@
 #include "storage/index.h"
 
 #include <array>
-#include <set>
 
 #include "base/coding.h"
 #include "storage/index_codec.h"
@@ -14,7 +13,7 @@ template <typename Visit>
 Status ForEachWithPrefix(const KeyValueStore& entries, Family family, std::string_view prefix,
                          Visit visit) {
   const auto cursor = entries.NewCursor(family);
-  for (cursor->Seek(prefix); cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+  for (cursor->SeekWithin(prefix, PrefixLimit(prefix)); cursor->Valid(); cursor->Next()) {
     RETURN_IF_ERROR(visit(cursor->key(), cursor->value()));
   }
   return cursor->status();
@@ -124,21 +123,25 @@ StatusOr<bool> Index::HasPartition(PartitionId partition) const {
   return false;
 }
 
+// By the digests: the entries of a partition begin with all those that expiry has deleted.
 StatusOr<std::vector<PartitionId>> Index::HeldPartitions() const {
-  std::set<PartitionId> held;
-  for (const Family family : kPartitionedFamilies) {
-    const auto cursor = entries_->NewCursor(family);
-    cursor->Seek({});
-    while (cursor->Valid()) {
-      ASSIGN_OR_RETURN(const PartitionId partition, ParsePartition(cursor->key()));
-      held.insert(partition);
-      const Bytes limit = PrefixLimit(PartitionPrefix(partition));
-      if (limit.empty()) break;
-      cursor->Seek(limit);
+  std::vector<PartitionId> held;
+  const auto cursor = entries_->NewCursor(Family::kDigests);
+  cursor->Seek({});
+  while (cursor->Valid()) {
+    ASSIGN_OR_RETURN(const Digest digest, DecodeDigest(cursor->value()));
+    if (digest.count == 0) {
+      cursor->Next();
+      continue;
     }
-    RETURN_IF_ERROR(cursor->status());
+    ASSIGN_OR_RETURN(const PartitionId partition, ParsePartition(cursor->key()));
+    held.push_back(partition);
+    const Bytes limit = PrefixLimit(PartitionPrefix(partition));
+    if (limit.empty()) break;
+    cursor->Seek(limit);
   }
-  return std::vector(held.begin(), held.end());
+  RETURN_IF_ERROR(cursor->status());
+  return held;
 }
 
 StatusOr<std::vector<HourDigest>> Index::ListDigests(PartitionId partition) const {
@@ -163,8 +166,8 @@ StatusOr<std::vector<HourDigest>> Index::ListDigestsOf(PartitionId partition,
   std::vector<HourDigest> digests;
   const Bytes limit = DigestKey(partition, bucket, kMaxEpoch);
   const auto cursor = entries_->NewCursor(Family::kDigests);
-  for (cursor->Seek(DigestKey(partition, bucket, first_hour));
-       cursor->Valid() && cursor->key() < limit && digests.size() < most; cursor->Next()) {
+  for (cursor->SeekWithin(DigestKey(partition, bucket, first_hour), limit);
+       cursor->Valid() && digests.size() < most; cursor->Next()) {
     ASSIGN_OR_RETURN(const Digest digest, DecodeDigest(cursor->value()));
     ASSIGN_OR_RETURN(const ParsedDigestKey parsed, ParseDigestKey(cursor->key()));
     if (digest.count == 0) continue;
@@ -184,6 +187,36 @@ Status Index::RemoveEmptyDigests(std::string_view prefix) {
                                       return OkStatus();
                                     }));
   return batch.changes.empty() ? OkStatus() : entries_->Write(batch);
+}
+
+Status Index::ApplyRemovals(IndexUpdate* update) {
+  const KeyValueBatch& removals = update->Finish();
+  RETURN_IF_ERROR(entries_->Write(removals));
+  KeyValueBatch empty;
+  for (const KeyValueBatch::Change& change : removals.changes) {
+    if (change.kind != KeyValueBatch::Kind::kMergeDigest) continue;
+    ASSIGN_OR_RETURN(const auto value, entries_->Get(Family::kDigests, change.key));
+    if (value == EncodeDigest(Digest())) empty.Delete(Family::kDigests, change.key);
+  }
+  return empty.changes.empty() ? OkStatus() : entries_->Write(empty);
+}
+
+StatusOr<std::map<Bytes, HourSize>> Index::HourSizes(PartitionId partition) const {
+  std::map<Bytes, HourSize> sizes;
+  RETURN_IF_ERROR(
+      ForEachWithPrefix(*entries_, Family::kMeta, HourSizeMetaKey(PartitionPrefix(partition)),
+                        [&](std::string_view key, std::string_view value) -> Status {
+                          ASSIGN_OR_RETURN(sizes[Bytes(key.substr(1))], DecodeHourSize(value));
+                          return OkStatus();
+                        }));
+  return sizes;
+}
+
+StatusOr<ScrubPosition> Index::Scrubbed() const {
+  ASSIGN_OR_RETURN(const std::optional<Bytes> value,
+                   entries_->Get(Family::kMeta, Bytes(1, kScrubKind)));
+  if (!value) return ScrubPosition();
+  return DecodeScrubPosition(*value);
 }
 
 StatusOr<std::optional<IndexNumbering>> Index::Numbering() const {

@@ -76,6 +76,21 @@ struct CoveredPosition {
   std::uint64_t next_sequence = 1;
 };
 
+// Where the scrub goes on.
+struct ScrubPosition {
+  SegmentId segment;
+  std::uint64_t offset = 0;
+  friend bool operator==(const ScrubPosition&, const ScrubPosition&) = default;
+};
+
+// The chunks of one partition, bucket, and hour. It is valid while the hour has this digest.
+struct HourSize {
+  Digest digest;
+  std::uint64_t chunks = 0;
+  std::uint64_t bytes = 0;         // of their values
+  std::uint64_t first_expiry = 0;  // 0: none of them expires
+};
+
 // Under how many partitions the keys of an index are made.
 struct IndexNumbering {
   struct Split {
@@ -137,6 +152,9 @@ class IndexUpdate {
   void DeleteSegment(SegmentId id);
   void PutNumbering(const IndexNumbering& numbering);
   void PutPosition(std::uint32_t ttl_class, const CoveredPosition& position);
+  void PutScrubbed(const ScrubPosition& position);
+  void PutHourSize(std::string_view digest_key, const HourSize& size);
+  void DeleteHourSize(std::string_view digest_key);
   void PutQuarantine(const QuarantineEntry& entry);
   void DeleteQuarantine(SegmentId segment, std::uint64_t offset);
   // Takes an entry out if it points into `segment`. For a chunk, a manifest entry, a claim.
@@ -171,12 +189,14 @@ class IndexUpdate {
   std::map<Bytes, std::uint64_t> seals_;                         // likewise
 };
 
-// Threads: reads from any; Apply and Flush one caller at a time.
+// Threads: reads and Flush from any; Apply one caller at a time.
 class Index {
  public:
   explicit Index(std::unique_ptr<KeyValueStore> entries) : entries_(std::move(entries)) {}
 
   Status Apply(IndexUpdate* update) { return entries_->Write(update->Finish()); }
+  // Apply, and deletes the digests that count nothing after it.
+  Status ApplyRemovals(IndexUpdate* update);
   Status Flush() { return entries_->Flush(); }
   Status FlushSoon() { return entries_->FlushSoon(); }
 
@@ -202,7 +222,7 @@ class Index {
   StatusOr<std::vector<std::optional<ClaimEntry>>> FindClaims(
       const std::vector<Bytes>& id_keys) const;
   StatusOr<bool> HasPartition(PartitionId partition) const;
-  // Those with an entry, ascending. Cost: two seeks for each.
+  // Those with an entry, ascending. Cost: a seek for each.
   StatusOr<std::vector<PartitionId>> HeldPartitions() const;
   // By bucket, then hour; only those that count something.
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const;
@@ -224,6 +244,9 @@ class Index {
   StatusOr<std::vector<SegmentEntry>> Segments() const;
   StatusOr<std::vector<QuarantineEntry>> Quarantine() const;
   StatusOr<std::map<std::uint32_t, CoveredPosition>> Positions() const;
+  StatusOr<ScrubPosition> Scrubbed() const;
+  // By DigestKey; outdated ones too.
+  StatusOr<std::map<Bytes, HourSize>> HourSizes(PartitionId partition) const;
   StatusOr<std::vector<WriterSeal>> Seals() const;
   // Of manifest lines that remove chunks, since CloseRemoval was last told of them.
   StatusOr<std::vector<OpenRemoval>> OpenRemovals(std::size_t most) const;

@@ -176,6 +176,46 @@ StatusOr<CoveredPosition> DecodePosition(std::string_view value) {
   return position;
 }
 
+Bytes EncodeScrubPosition(const ScrubPosition& position) {
+  Bytes value;
+  PutVarint(&value, position.segment.value());
+  PutVarint(&value, position.offset);
+  return value;
+}
+
+StatusOr<ScrubPosition> DecodeScrubPosition(std::string_view value) {
+  Decoder decoder(value);
+  ScrubPosition position;
+  position.segment = SegmentId(decoder.Varint());
+  position.offset = decoder.Varint();
+  if (!decoder.Done()) return DataLoss("index: the position of the scrub is malformed");
+  return position;
+}
+
+Bytes HourSizeMetaKey(std::string_view digest_key) {
+  return Bytes(1, kHourSizeKind).append(digest_key);
+}
+
+Bytes EncodeHourSize(const HourSize& size) {
+  Bytes value = EncodeDigest(size.digest);
+  PutVarint(&value, size.chunks);
+  PutVarint(&value, size.bytes);
+  PutVarint(&value, size.first_expiry);
+  return value;
+}
+
+StatusOr<HourSize> DecodeHourSize(std::string_view value) {
+  constexpr std::size_t kDigestBytes = 24;
+  HourSize size;
+  ASSIGN_OR_RETURN(size.digest, DecodeDigest(value.substr(0, kDigestBytes)));
+  Decoder decoder(value.substr(kDigestBytes));
+  size.chunks = decoder.Varint();
+  size.bytes = decoder.Varint();
+  size.first_expiry = decoder.Varint();
+  if (!decoder.Done()) return DataLoss("index: the size of an hour is malformed");
+  return size;
+}
+
 Bytes QuarantineMetaKey(SegmentId segment, std::uint64_t offset) {
   Bytes key = MetaKey(kQuarantineKind);
   PutOrdered(&key, segment.value());

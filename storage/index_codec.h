@@ -25,6 +25,8 @@ inline constexpr char kQuarantineKind = 'Q';
 inline constexpr char kSealKind = 'W';
 inline constexpr char kNumberingKind = 'B';
 inline constexpr char kRemovalKind = 'R';
+inline constexpr char kScrubKind = 'V';
+inline constexpr char kHourSizeKind = 'H';
 
 Bytes SegmentMetaKey(SegmentId id);
 Bytes EncodeSegmentEntry(const SegmentEntry& entry);
@@ -36,6 +38,13 @@ StatusOr<IndexNumbering> DecodeNumbering(std::string_view value);
 Bytes PositionMetaKey(std::uint32_t ttl_class);
 Bytes EncodePosition(const CoveredPosition& position);
 StatusOr<CoveredPosition> DecodePosition(std::string_view value);
+
+Bytes EncodeScrubPosition(const ScrubPosition& position);
+StatusOr<ScrubPosition> DecodeScrubPosition(std::string_view value);
+
+Bytes HourSizeMetaKey(std::string_view digest_key);
+Bytes EncodeHourSize(const HourSize& size);
+StatusOr<HourSize> DecodeHourSize(std::string_view value);
 
 Bytes QuarantineMetaKey(SegmentId segment, std::uint64_t offset);
 Bytes EncodeQuarantine(const QuarantineEntry& entry);

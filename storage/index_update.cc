@@ -194,6 +194,18 @@ void IndexUpdate::PutPosition(std::uint32_t ttl_class, const CoveredPosition& po
   batch_.Put(Family::kMeta, PositionMetaKey(ttl_class), EncodePosition(position));
 }
 
+void IndexUpdate::PutScrubbed(const ScrubPosition& position) {
+  batch_.Put(Family::kMeta, Bytes(1, kScrubKind), EncodeScrubPosition(position));
+}
+
+void IndexUpdate::PutHourSize(std::string_view digest_key, const HourSize& size) {
+  batch_.Put(Family::kMeta, HourSizeMetaKey(digest_key), EncodeHourSize(size));
+}
+
+void IndexUpdate::DeleteHourSize(std::string_view digest_key) {
+  batch_.Delete(Family::kMeta, HourSizeMetaKey(digest_key));
+}
+
 void IndexUpdate::PutQuarantine(const QuarantineEntry& entry) {
   batch_.Put(Family::kMeta, QuarantineMetaKey(entry.segment, entry.offset),
              EncodeQuarantine(entry));

@@ -50,6 +50,9 @@ class KeyValueCursor {
   virtual ~KeyValueCursor() = default;
   // To the first key >= `key`.
   virtual void Seek(std::string_view key) = 0;
+  // The same, and the walk ends before `limit`; empty: at the end of the family. Prefer it: without
+  // a limit, the step behind the last wanted key passes over all deleted keys that follow it.
+  virtual void SeekWithin(std::string_view key, std::string_view limit) = 0;
   virtual void Next() = 0;
   // False at the end and after an error.
   virtual bool Valid() const = 0;
@@ -63,7 +66,8 @@ class KeyValueCursor {
 //
 // Nothing survives a crash but what a Flush that returned OK covered; a crash brings back the state
 // at such a Flush or a later state of some batch boundary, never a mixture.
-// Threads: reads from any; Write and Flush one caller at a time.
+// Keys do not begin with eight bytes of 0xff.
+// Threads: reads and Flush from any; Write one caller at a time.
 class KeyValueStore {
  public:
   virtual ~KeyValueStore() = default;

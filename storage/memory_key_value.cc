@@ -16,9 +16,15 @@ class MemoryCursor final : public KeyValueCursor {
  public:
   explicit MemoryCursor(std::shared_ptr<const MemoryFamily> entries)
       : entries_(std::move(entries)), at_(entries_->end()) {}
-  void Seek(std::string_view key) override { at_ = entries_->lower_bound(key); }
+  void Seek(std::string_view key) override { SeekWithin(key, {}); }
+  void SeekWithin(std::string_view key, std::string_view limit) override {
+    at_ = entries_->lower_bound(key);
+    limit_ = limit;
+  }
   void Next() override { ++at_; }
-  bool Valid() const override { return at_ != entries_->end(); }
+  bool Valid() const override {
+    return at_ != entries_->end() && (limit_.empty() || at_->first < limit_);
+  }
   std::string_view key() const override { return at_->first; }
   std::string_view value() const override { return at_->second; }
   Status status() const override { return OkStatus(); }
@@ -26,6 +32,7 @@ class MemoryCursor final : public KeyValueCursor {
  private:
   const std::shared_ptr<const MemoryFamily> entries_;
   MemoryFamily::const_iterator at_;
+  Bytes limit_;
 };
 
 }  // namespace

@@ -14,7 +14,7 @@ bool SteadyWall::IsSteady(Instant now, WallTime wall) {
   const Duration offset = Offset(now, wall);
   if (std::chrono::abs(offset - offset_) > kJump) since_ = now;
   offset_ = offset;
-  return now - since_ >= kSettle;
+  return now - since_ >= settle_;
 }
 
 std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments,
@@ -46,6 +46,7 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
   }
   const auto wanted =
       static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules.watermark_free);
+  if (space.free_bytes + freed >= wanted) return drops;
   std::sort(kept.begin(), kept.end(), [](const SegmentEntry* a, const SegmentEntry* b) {
     return std::pair(a->summary.last_epoch, a->id) < std::pair(b->summary.last_epoch, b->id);
   });

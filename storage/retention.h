@@ -20,14 +20,25 @@ struct RetentionRules {
 // Whether all of a segment's data have expired.
 bool HasExpired(const SegmentSummary& summary, std::uint64_t now_seconds);
 
+// Whether the removal of a segment has begun, so that the index may lack its entries.
+inline bool IsDoomed(const SegmentEntry& segment) {
+  return segment.sealed && !segment.summary.forever && segment.summary.max_expire_at == 0;
+}
+
+// Whether the index has no entry of a segment, so that its file may be gone.
+inline bool IsEmptied(const SegmentEntry& segment) {
+  return segment.sealed && segment.summary.records == 0;
+}
+
 // Whether the wall clock may decide what is removed for good: when it has run with the steady clock
-// for kSettle. After a start it may be far ahead until somebody sets it. Pure; one caller at a
+// for `settle`. After a start it may be far ahead until somebody sets it. Pure; one caller at a
 // time.
 class SteadyWall {
  public:
   static constexpr Duration kSettle = std::chrono::minutes(10);
 
-  SteadyWall(Instant now, WallTime wall) : since_(now), offset_(Offset(now, wall)) {}
+  SteadyWall(Instant now, WallTime wall, Duration settle = kSettle)
+      : settle_(settle), since_(now), offset_(Offset(now, wall)) {}
   bool IsSteady(Instant now, WallTime wall);
 
  private:
@@ -35,6 +46,7 @@ class SteadyWall {
     return wall.time_since_epoch() - now.time_since_epoch();
   }
 
+  Duration settle_;
   Instant since_;
   Duration offset_;  // of the wall clock, the last time
 };

@@ -20,6 +20,7 @@ namespace {
 constexpr int kCacheShardBits = 2;
 constexpr std::uint64_t kOpenBytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t kVerifyAtOpenBytes = std::uint64_t{256} << 20;
+constexpr std::string_view kBeyondAllKeys = "\xff\xff\xff\xff\xff\xff\xff\xff";
 constexpr std::array<const char*, kFamilies> kFamilyNames = {"default", "manifests", "digests",
                                                              "meta", "claims"};
 
@@ -67,8 +68,17 @@ class DigestMerge final : public rocksdb::AssociativeMergeOperator {
 
 class RocksdbCursor final : public KeyValueCursor {
  public:
-  explicit RocksdbCursor(rocksdb::Iterator* iterator) : iterator_(iterator) {}
-  void Seek(std::string_view key) override { iterator_->Seek(ToSlice(key)); }
+  RocksdbCursor(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family) {
+    rocksdb::ReadOptions options;
+    options.iterate_upper_bound = &bound_;  // it may change before each seek
+    iterator_.reset(db->NewIterator(options, family));
+  }
+  void Seek(std::string_view key) override { SeekWithin(key, {}); }
+  void SeekWithin(std::string_view key, std::string_view limit) override {
+    limit_ = limit.empty() ? kBeyondAllKeys : limit;
+    bound_ = ToSlice(limit_);
+    iterator_->Seek(ToSlice(key));
+  }
   void Next() override { iterator_->Next(); }
   bool Valid() const override { return iterator_->Valid(); }
   std::string_view key() const override { return FromSlice(iterator_->key()); }
@@ -76,7 +86,9 @@ class RocksdbCursor final : public KeyValueCursor {
   Status status() const override { return FromRocksdb(iterator_->status()); }
 
  private:
-  const std::unique_ptr<rocksdb::Iterator> iterator_;
+  Bytes limit_;
+  rocksdb::Slice bound_ = ToSlice(kBeyondAllKeys);
+  std::unique_ptr<rocksdb::Iterator> iterator_;
 };
 
 using Handles = std::vector<rocksdb::ColumnFamilyHandle*>;
@@ -126,7 +138,7 @@ class RocksdbStore final : public KeyValueStore {
   }
 
   std::unique_ptr<KeyValueCursor> NewCursor(Family family) const override {
-    return std::make_unique<RocksdbCursor>(db_->NewIterator(reads_, Handle(family)));
+    return std::make_unique<RocksdbCursor>(db_.get(), Handle(family));
   }
 
   Status Write(const KeyValueBatch& batch) override {
@@ -204,6 +216,8 @@ class RocksdbFactory final : public KeyValueFactory {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     family_options_.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     family_options_.write_buffer_size = options.write_buffer_bytes / 2;
+    // Expiry may ask for a flush while another runs: with two buffers that would stop all writes.
+    family_options_.max_write_buffer_number = 3;
     // New keys are the rule: that one is new is found out without a search.
     family_options_.memtable_whole_key_filtering = true;
     family_options_.memtable_prefix_bloom_size_ratio = 0.02;

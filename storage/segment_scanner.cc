@@ -8,13 +8,20 @@ namespace carillon {
 namespace {
 
 constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
+// Without values, reads begin small and double until a value of kSkipBytes is stepped over.
+constexpr std::size_t kLeastWindowBytes = 1024;
+constexpr std::size_t kSkipBytes = 16 << 10;
 constexpr std::size_t kHeadBytesMax = kRecordHeaderBytes + kMaxRecordKeyBytes;
 
 }  // namespace
 
 SegmentScanner::SegmentScanner(const ReadableFile* file, const SegmentHeader& segment,
                                std::uint64_t from, bool read_values)
-    : file_(file), segment_(segment), read_values_(read_values), at_(from) {}
+    : file_(file),
+      segment_(segment),
+      read_values_(read_values),
+      at_(from),
+      ahead_(read_values ? kWindowBytes : kLeastWindowBytes) {}
 
 // Up to `size` bytes at `offset`, fewer only at the end of the file. Valid until the next call.
 StatusOr<ByteSpan> SegmentScanner::Window(std::uint64_t offset, std::size_t size) {
@@ -22,7 +29,8 @@ StatusOr<ByteSpan> SegmentScanner::Window(std::uint64_t offset, std::size_t size
   if (!held) {
     const std::uint64_t left = offset < *file_bytes_ ? *file_bytes_ - offset : 0;
     const std::size_t want =
-        static_cast<std::size_t>(std::min<std::uint64_t>(left, std::max(size, kWindowBytes)));
+        static_cast<std::size_t>(std::min<std::uint64_t>(left, std::max(size, ahead_)));
+    ahead_ = std::min(2 * ahead_, kWindowBytes);
     window_.resize(want);
     window_at_ = offset;
     ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(offset, want, window_.data()));
@@ -45,6 +53,7 @@ StatusOr<std::optional<ScanItem>> SegmentScanner::ReadRecord(std::uint64_t offse
   item.header = *head;
   item.key = Bytes(head_bytes.substr(kRecordHeaderBytes, head->key_bytes));
   if (!read_values_ && head->type == RecordType::kChunk) {
+    if (head->value_bytes >= kSkipBytes) ahead_ = kLeastWindowBytes;
     if (item.limit > *file_bytes_) item.value_status = DataLoss("value cut off");
     return std::optional(std::move(item));
   }

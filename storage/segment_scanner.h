@@ -34,7 +34,7 @@ struct ScanItem {
 // end of the file.
 //
 // With `read_values` off, values of chunks are not read, only stepped over: the cost is then that
-// of reading the headers.
+// of reading the headers. Values below 16 KiB are read with them, as the disk reads whole pages.
 // Threads: one caller at a time. Memory: a buffer of 1 MiB and one value.
 class SegmentScanner {
  public:
@@ -57,6 +57,7 @@ class SegmentScanner {
   const bool read_values_;
   std::uint64_t at_;
   std::optional<std::uint64_t> file_bytes_;
+  std::size_t ahead_;  // how much the next read takes at least
   std::uint64_t window_at_ = 0;
   Bytes window_;
   std::string damage_;  // why the last ReadRecord found none

@@ -8,10 +8,39 @@
 
 namespace carillon {
 
+void SegmentTable::Count(const Slot& slot) {
+  const SegmentEntry& entry = slot.entry;
+  if (slot.reader != nullptr) open_.insert(entry.id);
+  if (!slot.failure.empty()) unopened_.insert(entry.id);
+  if (slot.missing) {
+    ++missing_;
+    return;
+  }
+  ++totals_.segments;
+  if (entry.sealed) {
+    totals_.sealed_bytes += entry.bytes;
+  } else {
+    totals_.unsealed[entry.id] = entry.bytes;
+  }
+}
+
+void SegmentTable::Uncount(const Slot& slot) {
+  const SegmentEntry& entry = slot.entry;
+  open_.erase(entry.id);
+  unopened_.erase(entry.id);
+  if (slot.missing) {
+    --missing_;
+    return;
+  }
+  --totals_.segments;
+  if (entry.sealed) totals_.sealed_bytes -= entry.bytes;
+  totals_.unsealed.erase(entry.id);
+}
+
 SegmentTable::Slot& SegmentTable::Put(const SegmentEntry& entry) {
-  Slot& slot = slots_[entry.id];
-  open_ -= slot.reader != nullptr ? 1 : 0;
-  missing_ -= slot.missing ? 1 : 0;
+  const auto [place, fresh] = slots_.try_emplace(entry.id);
+  Slot& slot = place->second;
+  if (!fresh) Uncount(slot);
   slot.entry = entry;
   slot.reader = nullptr;
   slot.missing = false;
@@ -22,57 +51,64 @@ SegmentTable::Slot& SegmentTable::Put(const SegmentEntry& entry) {
 
 void SegmentTable::Add(const SegmentEntry& entry, std::shared_ptr<SegmentReader> reader) {
   const std::unique_lock lock(mutex_);
-  Put(entry).reader = std::move(reader);
-  ++open_;
+  Slot& slot = Put(entry);
+  slot.reader = std::move(reader);
+  Count(slot);
   CloseOldest();
 }
 
 void SegmentTable::AddMissing(const SegmentEntry& entry) {
   const std::unique_lock lock(mutex_);
-  Put(entry).missing = true;
-  ++missing_;
+  Slot& slot = Put(entry);
+  slot.missing = true;
+  Count(slot);
 }
 
 void SegmentTable::AddUnopened(const SegmentEntry& entry, std::string reason) {
   const std::unique_lock lock(mutex_);
-  Put(entry).failure = std::move(reason);
+  Slot& slot = Put(entry);
+  slot.failure = std::move(reason);
+  Count(slot);
 }
 
 void SegmentTable::Update(const SegmentEntry& entry) {
   const std::unique_lock lock(mutex_);
   const auto found = slots_.find(entry.id);
   CHECK(found != slots_.end());
+  Uncount(found->second);
   found->second.entry = entry;
+  Count(found->second);
 }
 
 void SegmentTable::Remove(SegmentId id) {
   const std::unique_lock lock(mutex_);
   const auto found = slots_.find(id);
   if (found == slots_.end()) return;
-  open_ -= found->second.reader != nullptr ? 1 : 0;
-  missing_ -= found->second.missing ? 1 : 0;
+  Uncount(found->second);
   slots_.erase(found);
 }
 
 void SegmentTable::Clear() {
   const std::unique_lock lock(mutex_);
   slots_.clear();
-  open_ = 0;
+  open_.clear();
+  unopened_.clear();
+  totals_ = {};
   missing_ = 0;
 }
 
 // An eighth at a time, so that a table that is always full is not searched for every file.
 void SegmentTable::CloseOldest() {
-  if (open_ <= max_open_) return;
+  if (open_.size() <= max_open_) return;
   std::vector<Slot*> open;
-  for (auto& [id, slot] : slots_) {
-    if (slot.reader != nullptr) open.push_back(&slot);
-  }
+  for (const SegmentId id : open_) open.push_back(&slots_.at(id));
   const std::size_t close = open.size() - max_open_ + max_open_ / 8;
   std::nth_element(open.begin(), open.begin() + static_cast<std::ptrdiff_t>(close), open.end(),
                    [](const Slot* a, const Slot* b) { return a->used < b->used; });
-  for (std::size_t i = 0; i < close; ++i) open[i]->reader = nullptr;
-  open_ -= close;
+  for (std::size_t i = 0; i < close; ++i) {
+    open[i]->reader = nullptr;
+    open_.erase(open[i]->entry.id);
+  }
 }
 
 std::shared_ptr<SegmentReader> SegmentTable::Reader(SegmentId id) const {
@@ -94,22 +130,25 @@ StatusOr<std::shared_ptr<SegmentReader>> SegmentTable::Open(SegmentId id) {
   Slot& slot = found->second;
   if (slot.reader != nullptr) return slot.reader;
   if (opened.ok()) {
+    Uncount(slot);
     slot.failure.clear();
     slot.reader = *opened;
-    ++open_;
+    Count(slot);
     CloseOldest();
     return *std::move(opened);
   }
   const std::string reason(Message(opened.status()));
   if (IsNoSegment(opened.status())) {
     LogError("segment {} is missing: {}", id, reason);
-    missing_ += slot.missing ? 0 : 1;
+    Uncount(slot);
     slot.missing = true;
     slot.failure.clear();
+    Count(slot);
     return DataLoss("segment {} is missing: {}", id, reason);
   }
   if (slot.failure.empty()) LogError("segment {} cannot be opened now: {}", id, reason);
   slot.failure = reason;
+  unopened_.insert(id);
   return Unavailable("segment {} cannot be opened now: {}", id, reason);
 }
 
@@ -164,23 +203,23 @@ std::vector<SegmentEntry> SegmentTable::Missing() const {
   return entries;
 }
 
+SegmentTable::Totals SegmentTable::totals() const {
+  const std::shared_lock lock(mutex_);
+  return totals_;
+}
+
 std::string SegmentTable::Unopened() const {
   const std::shared_lock lock(mutex_);
-  for (const auto& [id, slot] : slots_) {
-    if (!slot.failure.empty()) {
-      return fmt::format("segment {} cannot be opened now: {}", id, slot.failure);
-    }
-  }
-  return "";
+  if (unopened_.empty()) return "";
+  const SegmentId id = *unopened_.begin();
+  return fmt::format("segment {} cannot be opened now: {}", id, slots_.at(id).failure);
 }
 
 void SegmentTable::OpenUnopened() {
-  std::vector<SegmentId> unopened;
+  std::set<SegmentId> unopened;
   {
     const std::shared_lock lock(mutex_);
-    for (const auto& [id, slot] : slots_) {
-      if (!slot.failure.empty()) unopened.push_back(id);
-    }
+    unopened = unopened_;
   }
   for (const SegmentId id : unopened) {
     if (Open(id).ok()) LogInfo("segment {} can be opened again", id);

@@ -55,6 +55,13 @@ class SegmentTable {
   // By id; without the missing ones.
   std::vector<SegmentEntry> Entries() const;
   std::vector<SegmentEntry> Missing() const;
+  // Of Entries(), at a cost that does not grow with them.
+  struct Totals {
+    std::uint64_t segments = 0;
+    std::uint64_t sealed_bytes = 0;
+    std::map<SegmentId, std::uint64_t> unsealed;  // with their bytes, as last known
+  };
+  Totals totals() const;
   std::size_t missing() const { return missing_.load(std::memory_order_relaxed); }
   // Of the first segment that could not be opened when it was last tried; empty: there is none.
   std::string Unopened() const;
@@ -69,6 +76,9 @@ class SegmentTable {
     std::string failure;                         // why it could not be opened the last time
     mutable std::atomic<std::uint64_t> used{0};  // greater: later
   };
+  // A slot changes only between Uncount and Count. Put returns it uncounted.
+  void Count(const Slot& slot);
+  void Uncount(const Slot& slot);
   Slot& Put(const SegmentEntry& entry);
   void CloseOldest();
 
@@ -76,7 +86,9 @@ class SegmentTable {
   const std::size_t max_open_ = ~std::size_t{0};
   mutable std::shared_mutex mutex_;
   std::map<SegmentId, Slot> slots_;
-  std::size_t open_ = 0;
+  std::set<SegmentId> open_;
+  std::set<SegmentId> unopened_;  // those with a failure
+  Totals totals_;
   std::atomic<std::size_t> missing_{0};
   mutable std::atomic<std::uint64_t> uses_{0};
 };

@@ -66,6 +66,8 @@ class DiskStore final : public Store {
   }
 
   void Maintain(std::size_t disk) override { disks_[disk]->Maintain(); }
+  bool Expire(std::size_t disk) override { return disks_[disk]->Expire(); }
+  bool TallyHours(std::size_t disk) override { return disks_[disk]->TallyHours(); }
 
   StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref) const override {
     const std::size_t first = DiskAt(ChunkPosition(ref.bucket, ref.key));

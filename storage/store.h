@@ -61,6 +61,9 @@ struct StoreOptions {
   double min_free = 0.05;                    // of the disk: below it new data is refused
   double watermark_free = 0;                 // below it the oldest segments go; 0: never
   std::uint64_t expiry_grace_seconds = 300;  // after max(expire_at) of a segment
+  // Nothing is removed as expired for so long after a start, or after a jump of the wall clock.
+  Duration clock_settle = std::chrono::minutes(10);
+  std::size_t expiry_step_entries = 512;  // of an index, removed at a time: writes wait for them
   std::uint64_t ballast_bytes = std::uint64_t{64} << 20;  // at most 1 % of the disk; 0: none
   // What an index needs to be opened and written: the ballast is no smaller, within a tenth.
   std::uint64_t index_bytes = 0;
@@ -223,9 +226,19 @@ class Store {
   virtual std::vector<WriteOutcome> Write(std::size_t disk,
                                           std::span<const WriteRequest> requests) = 0;
 
-  // What time asks for: index flush, idle sync marks, expiry, space, rotation. Call about once a
-  // second. Errors are kept in stats and logged.
+  // What time asks for: index flush, idle sync marks, space, rotation. Call about once a second.
+  // Errors are kept in stats and logged. Its cost does not grow with the store.
   virtual void Maintain(std::size_t disk) = 0;
+
+  // One step of removing the segments that have expired, or that must go for space. True: call
+  // again at once. False: call again in about a second. It waits for the disk, so call it on a
+  // thread that serves nobody, one caller a disk at a time. Writes go on beside it, and wait only
+  // while it removes expiry_step_entries from the index. Errors are logged.
+  virtual bool Expire(std::size_t disk) = 0;
+
+  // Stores the sizes of past hours for Measure, for the next 64th of the partitions. True: some
+  // were missing or outdated. Threads: as Expire.
+  virtual bool TallyHours(std::size_t disk) = 0;
 
   // NOT_FOUND: not stored here, or expired.
   // DATA_LOSS: stored and damaged; it is quarantined.
@@ -245,7 +258,7 @@ class Store {
                                       std::uint64_t hour) const = 0;
 
   // Ascending: every partition with an entry, a chunk, a manifest line, or a claim, whole or not.
-  // Cost: three seeks for each.
+  // Cost: a seek for each.
   virtual StatusOr<std::vector<PartitionId>> HeldPartitions() const = 0;
   // By bucket, then hour (of claims: slot); only those that count something. A digest counts what
   // should be here: an entry counts from its write until its segment is removed or its partition
@@ -272,7 +285,7 @@ class Store {
   // Entries, not expired, that are known to be damaged (quarantined) or lost (their segment is
   // missing), at most kMaxDamagedEntries: to be fetched from another home and written again, which
   // repairs them and changes no digest. Cost: nothing if there is no damage on its disks; else a
-  // scan of the partition.
+  // scan of the hours that the damage can be in.
   virtual std::vector<SyncEntry> DamagedEntries(PartitionId partition) const = 0;
   static constexpr std::size_t kMaxDamagedEntries = 10'000;
 
@@ -284,8 +297,9 @@ class Store {
   // nothing else runs. Cost: a scan of the index for each missing segment.
   virtual Status AcceptLosses() = 0;
 
-  // Sums up the chunks that have not expired, damaged ones too. Cost: a scan of the index, a second
-  // for a million chunks or two; the index is let go after every partition.
+  // Sums up the chunks that have not expired, damaged ones too. Cost: two index entries for each
+  // partition and hour, and a scan of the hours that TallyHours has no size for: as a rule the
+  // current hour, and the hour that is expiring.
   virtual StatusOr<StoreSizes> Measure() const = 0;
 
   // Chunks that manifests here call removed, at most `most`: their homes are to remove them, too.
@@ -303,7 +317,10 @@ class Store {
   virtual StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total) = 0;
 
   // Reads and verifies about `bytes` more of the sealed segments of a disk, going round; damage is
-  // quarantined. Any thread, one caller a disk at a time.
+  // quarantined. While the rest of the round is more than kMaxScrubCalls times `bytes`, it also
+  // reads as much as was written since the last call: so a round ends at any rate of writes. A
+  // restart continues the round. Any thread, one caller a disk at a time.
+  static constexpr std::uint64_t kMaxScrubCalls = 3600;
   virtual Status Scrub(std::size_t disk, std::uint64_t bytes) = 0;
 
   virtual StoreStats stats() const = 0;

@@ -11,7 +11,11 @@ StoreThreads::StoreThreads(Store* store, const Options& options)
   for (std::size_t i = 0; i < options_.read_threads; ++i) {
     threads_.emplace_back([this] { ReadLoop(); });
   }
-  if (options_.scrub_bytes_per_second > 0) threads_.emplace_back([this] { ScrubLoop(); });
+  for (std::size_t disk = 0; disk < store_->disks(); ++disk) {
+    threads_.emplace_back([this, disk] { ExpiryLoop(disk); });
+    if (options_.scrub_bytes_per_second == 0) continue;
+    threads_.emplace_back([this, disk] { ScrubLoop(disk); });
+  }
 }
 
 StoreThreads::~StoreThreads() {
@@ -54,19 +58,33 @@ void StoreThreads::ReadLoop() {
   }
 }
 
-// A little every ten seconds: the rate is what counts, and an idle node sleeps.
-void StoreThreads::ScrubLoop() {
-  constexpr auto kEvery = std::chrono::seconds(10);
-  const std::uint64_t bytes = options_.scrub_bytes_per_second * 10;
+bool StoreThreads::Rest(Duration time) {
   std::unique_lock lock(mutex_);
-  while (!wake_scrub_.wait_for(lock, kEvery, [this] { return stopping_; })) {
-    lock.unlock();
-    for (std::size_t disk = 0; disk < store_->disks(); ++disk) {
-      if (const Status status = store_->Scrub(disk, bytes); !status.ok()) {
-        LogWarning("scrub of disk {}: {}", disk, ToString(status));
-      }
+  return !wake_upkeep_.wait_for(lock, time, [this] { return stopping_; });
+}
+
+void StoreThreads::ExpiryLoop(std::size_t disk) {
+  constexpr int kIdleTallySeconds = 10;
+  int tally_in = 0;
+  while (Rest(std::chrono::seconds(1))) {
+    while (store_->Expire(disk)) {
+      if (!Rest(Duration::zero())) return;
     }
-    lock.lock();
+    if (--tally_in <= 0) tally_in = store_->TallyHours(disk) ? 1 : kIdleTallySeconds;
+  }
+}
+
+// A little each second, so that writes meet no long burst of reads. A small store is read only
+// every ten seconds: each call would read all of it.
+void StoreThreads::ScrubLoop(std::size_t disk) {
+  constexpr std::uint64_t kSmallStoreSeconds = 10;
+  const std::uint64_t rate = options_.scrub_bytes_per_second;
+  std::uint64_t seconds = kSmallStoreSeconds;
+  while (Rest(std::chrono::seconds(seconds))) {
+    if (const Status status = store_->Scrub(disk, rate * seconds); !status.ok()) {
+      LogWarning("scrub of disk {}: {}", disk, ToString(status));
+    }
+    seconds = store_->stats().segment_bytes < rate * kSmallStoreSeconds ? kSmallStoreSeconds : 1;
   }
 }
 
@@ -76,7 +94,7 @@ void StoreThreads::Stop() {
     stopping_ = true;
   }
   wake_.notify_all();
-  wake_scrub_.notify_all();
+  wake_upkeep_.notify_all();
   const std::lock_guard joining(join_mutex_);
   for (std::thread& thread : threads_) {
     if (thread.joinable()) thread.join();

@@ -13,8 +13,8 @@
 
 namespace carillon {
 
-// The threads that wait for disks so that nobody else has to: one a disk for writes (GroupCommit),
-// a few for reads, one that scrubs.
+// The threads that wait for disks so that nobody else has to: a few for reads, and for each disk
+// one that writes (GroupCommit), one that removes expired segments, and one that scrubs.
 //
 // Threads: any. Callbacks run on these threads and must not block.
 class StoreThreads {
@@ -46,14 +46,17 @@ class StoreThreads {
 
  private:
   void ReadLoop();
-  void ScrubLoop();
+  void ExpiryLoop(std::size_t disk);
+  void ScrubLoop(std::size_t disk);
+  // False: the threads are stopping.
+  bool Rest(Duration time);
 
   Store* store_;
   const Options options_;
   GroupCommit commit_;
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::condition_variable wake_scrub_;
+  std::condition_variable wake_upkeep_;
   std::deque<std::function<void()>> work_;
   bool stopping_ = false;
   std::mutex join_mutex_;  // two may Stop at once, a thread is joined by one

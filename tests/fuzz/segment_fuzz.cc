@@ -79,6 +79,8 @@ void Use(StoreMachine* machine) {
   }
   PutAndRead(machine);
   machine->store->Maintain(0);
+  while (machine->store->Expire(0)) {
+  }
   (void)machine->store->Scrub(0, 1 << 20);              // whatever it finds
   (void)machine->store->DropPartition(PartitionId(1));  // may be refused
 }

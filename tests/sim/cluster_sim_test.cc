@@ -99,6 +99,10 @@ TEST(ClusterSimTest, WhatIsRemovedStaysSoAndNothingElseGoes) {
   ExpectClean("cluster-removals", Seeds(16));
 }
 
+TEST(ClusterSimTest, WhatExpiresLeavesEveryNodeAndNothingElseGoes) {
+  ExpectClean("cluster-expiry", Seeds(8));
+}
+
 TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
   ExpectClean("cluster-feed", Seeds(40));
 }

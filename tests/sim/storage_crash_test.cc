@@ -18,6 +18,7 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kDefaultSeeds = 6;
+constexpr std::uint64_t kFirstExpirySeed = 1'000'008;
 constexpr std::uint64_t kMaxOperations = 2000;  // of one workload
 
 struct CrashCase {
@@ -72,13 +73,14 @@ class StorageCrashTest : public testing::Test {
   }
 
   // Odd seeds also use weak sync; every third drops partitions, which may come back; half of them
-  // split the partitions.
+  // split the partitions. From kFirstExpirySeed on, segments expire all the time.
   static WorkloadOptions OptionsFor(std::uint64_t seed) {
-    return {.steps = 30,
+    return {.steps = seed >= kFirstExpirySeed ? 16u : 30u,
             .drops = seed % 3 == 0,
             .weak_sync = seed % 2 == 1,
             .restarts = true,
-            .splits = seed % 4 >= 2};
+            .splits = seed % 4 >= 2,
+            .expiry = seed >= kFirstExpirySeed};
   }
 
   // How many operations the workload of `seed` makes when nothing stops it.
@@ -89,11 +91,13 @@ class StorageCrashTest : public testing::Test {
     std::vector<std::string> violations;
     EXPECT_TRUE(machine.Open().ok());
     RunWorkload(OptionsFor(seed), /*faults=*/false, &random, &machine, &model, &violations);
+    const std::uint64_t operations = machine.files.operations();
+    if (OptionsFor(seed).expiry) FinishExpiry(&machine);
     for (const std::string& violation : model.Check(*machine.store)) {
       violations.push_back(violation);
     }
     EXPECT_EQ(violations, std::vector<std::string>()) << "seed " << seed << " without a crash";
-    return machine.files.operations();
+    return operations;
   }
 
   static std::vector<std::string> CheckAfter(StoreMachine* machine, StoreModel* model,
@@ -101,7 +105,15 @@ class StorageCrashTest : public testing::Test {
     if (const Status opened = machine->Open(); !opened.ok()) {
       return {fmt::format("{}: open: {}", when, ToString(opened))};
     }
+    const bool expiry = OptionsFor(machine->seed).expiry;
+    if (expiry) FinishExpiry(machine);
     std::vector<std::string> violations = model->Check(*machine->store);
+    if (expiry && machine->store->stats().segments_missing > 0) {
+      violations.emplace_back("a removed segment counts as missing");
+    }
+    if (expiry && machine->store->stats().index_rebuilds > 0) {
+      violations.emplace_back("the index was rebuilt");
+    }
     for (std::string& violation : violations) violation = fmt::format("{}: {}", when, violation);
     return violations;
   }
@@ -173,6 +185,27 @@ class StorageCrashTest : public testing::Test {
     return CheckAfter(&machine, &model, "after the crash");
   }
 
+  static void CrashEverywhere(std::uint64_t first_seed, std::uint64_t seeds) {
+    std::uint64_t crashes = 0;
+    std::uint64_t failures = 0;
+    for (std::uint64_t seed = first_seed; seed < first_seed + seeds && failures < 5; ++seed) {
+      const std::uint64_t operations = CountOperations(seed);
+      ASSERT_LT(operations, kMaxOperations);
+      for (std::uint64_t k = 0; k <= operations && failures < 5; ++k) {
+        for (const CrashManner manner :
+             {CrashManner::kKeepNothing, CrashManner::kKeepAll, CrashManner::kKeepSome}) {
+          const CrashCase crash{seed, k, manner};
+          ++crashes;
+          const auto violations = RunCase(crash);
+          EXPECT_EQ(violations, std::vector<std::string>()) << ReplayLine(crash);
+          failures += violations.empty() ? 0 : 1;
+        }
+      }
+    }
+    std::printf("%lu crashes\n", static_cast<unsigned long>(crashes));
+    EXPECT_GE(crashes, 1000u);
+  }
+
   static void CrashInRecovery(CrashManner manner, Random* chance, StoreMachine* machine) {
     machine->files.StopAfter(machine->files.operations() + chance->Below(16));
     (void)machine->Open();  // may get through or not: both are to be survived
@@ -186,24 +219,11 @@ TEST_F(StorageCrashTest, LosesNothingThatWasAcknowledgedHoweverItCrashes) {
     EXPECT_EQ(RunCase(*asked), std::vector<std::string>()) << ReplayLine(*asked);
     return;
   }
-  std::uint64_t crashes = 0;
-  std::uint64_t failures = 0;
-  for (std::uint64_t seed = 1; seed <= AskedSeeds() && failures < 5; ++seed) {
-    const std::uint64_t operations = CountOperations(seed);
-    ASSERT_LT(operations, kMaxOperations);
-    for (std::uint64_t k = 0; k <= operations && failures < 5; ++k) {
-      for (const CrashManner manner :
-           {CrashManner::kKeepNothing, CrashManner::kKeepAll, CrashManner::kKeepSome}) {
-        const CrashCase crash{seed, k, manner};
-        ++crashes;
-        const auto violations = RunCase(crash);
-        EXPECT_EQ(violations, std::vector<std::string>()) << ReplayLine(crash);
-        failures += violations.empty() ? 0 : 1;
-      }
-    }
-  }
-  std::printf("%lu crashes\n", static_cast<unsigned long>(crashes));
-  EXPECT_GE(crashes, 1000u);
+  CrashEverywhere(1, AskedSeeds());
+}
+
+TEST_F(StorageCrashTest, ExpiryLeavesNoEntryAndNoLossHoweverItCrashes) {
+  if (!AskedCase()) CrashEverywhere(kFirstExpirySeed, AskedSeeds() * 2 / 3);
 }
 
 TEST_F(StorageCrashTest, ANewDirectoryWithNewParentsSurvivesACrash) {

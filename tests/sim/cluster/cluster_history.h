@@ -13,6 +13,8 @@ inline constexpr char kSimBucket[] = "events";
 // Beside it, in worlds with buckets of all sizes.
 inline constexpr char kSimBucketOfOne[] = "one";  // n_val 1
 inline constexpr char kSimBucketOfTwo[] = "two";  // n_val 2, w 1
+// In worlds in which segments expire (expiry_workload.h).
+inline constexpr char kSimBucketOfExpiry[] = "expiring";
 // In worlds with two writers of the same keys (rival_workload.h).
 inline constexpr char kSimBucketOfRivals[] = "rivals";
 // In worlds where chunks are removed (removal_workload.h).

@@ -19,6 +19,12 @@ Status ClusterMachine::Open() {
   options.allocate_bytes = 16 << 10;
   options.flush_log_bytes = 16 << 10;
   options.ballast_bytes = 4 << 10;
+  if (quick_expiry) {
+    options.segment_window_seconds = 2;
+    options.expiry_grace_seconds = 1;
+    options.clock_settle = std::chrono::seconds(1);
+    options.expiry_step_entries = 2;
+  }
   options.on_sync_failure = [this](const Status&) { sync_failed = true; };
   ASSIGN_OR_RETURN(store, Store::Open(std::move(options)));
   ++boots;

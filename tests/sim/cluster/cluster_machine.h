@@ -59,6 +59,7 @@ struct ClusterMachine {
   SavedRing saved;                        // state null: knows no cluster yet
   std::uint64_t boots = 0;
   bool sync_failed = false;
+  bool quick_expiry = false;  // segments close and expire within seconds
 };
 
 }  // namespace carillon

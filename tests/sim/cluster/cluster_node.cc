@@ -34,7 +34,9 @@ ClusterNode::ClusterNode(std::size_t number, ClusterShared* shared, ClusterPeers
       shared_(shared),
       peers_(peers),
       machine_(std::make_unique<ClusterMachine>(&shared->events, IdentityOf(number),
-                                                shared->seed * 64 + number)) {}
+                                                shared->seed * 64 + number)) {
+  machine_->quick_expiry = shared->settings.expiry;
+}
 
 Member ClusterNode::AsMember() const {
   return {
@@ -61,6 +63,7 @@ void ClusterNode::Start() {
   shared_->Tell("node {} starts, life {}", number_, machine_->boots);
   Step(StartInput{});
   After(kSecond, [this] { Maintain(); });
+  After(kSecond, [this] { Expire(); });
 }
 
 void ClusterNode::Crash() {
@@ -310,6 +313,11 @@ void ClusterNode::EndBatch(std::vector<Input> completions) {
 void ClusterNode::Maintain() {
   machine_->store->Maintain(0);
   After(kSecond, [this] { Maintain(); });
+}
+
+// Anything may happen between two steps.
+void ClusterNode::Expire() {
+  After(machine_->store->Expire(0) ? 20 * kMillisecond : kSecond, [this] { Expire(); });
 }
 
 void ClusterNode::Do(RenumberStore effect) {

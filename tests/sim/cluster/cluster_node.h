@@ -110,6 +110,7 @@ class ClusterNode {
                      std::vector<Input>* completions);
   void EndBatch(std::vector<Input> completions);
   void Maintain();
+  void Expire();
   bool MayStopWithin() const;
   std::uint64_t DiskDelay();
   void EndSave();

@@ -329,6 +329,12 @@ SimResult RunClaimShuffles(std::uint64_t seed, const SimOptions& options) {
 
 // Two writers put other bytes under the same keys. Either nobody is away, and whoever asks gets
 // what is committed at once; or nodes crash and are cut off, and homes agree in the end.
+SimResult RunExpiry(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(
+      seed, options,
+      {.expiry = true, .admin_every_ms = seed % 2 == 0 ? 1500u : 0u, .clock_jumps = false});
+}
+
 SimResult RunRivals(std::uint64_t seed, const SimOptions& options) {
   const bool faults = seed % 2 == 0;
   return RunWorld(seed, options,
@@ -433,6 +439,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-claim-shuffles", .help = "as all homes change", .run = RunClaimShuffles},
       {.name = "cluster-rivals", .help = "two writers of the same keys", .run = RunRivals},
       {.name = "cluster-removals", .help = "chunks that are removed", .run = RunRemovals},
+      {.name = "cluster-expiry", .help = "segments expire all the time", .run = RunExpiry},
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-hundred", .help = "100 nodes, one away", .run = RunHundred},

@@ -35,6 +35,7 @@ ClusterWorld::ClusterWorld(std::uint64_t seed, const ClusterSettings& settings,
   claims_ = std::make_unique<ClaimWorkload>(&shared_, &nodes_);
   rivals_ = std::make_unique<RivalWorkload>(&shared_, &nodes_);
   removals_ = std::make_unique<RemovalWorkload>(&shared_, &nodes_);
+  expiry_ = std::make_unique<ExpiryWorkload>(&shared_, &nodes_);
   feed_ = std::make_unique<FeedWorld>(&shared_, &nodes_);
   admin_ = std::make_unique<ClusterAdmin>(&shared_, &nodes_, [this]() -> ClusterNode* {
     return nodes_.size() < kMaxNodes ? AddNode() : nullptr;
@@ -80,6 +81,7 @@ void ClusterWorld::FoundCluster() {
     state.buckets[kSimBucketOfRemovals] = {};
     state.level = kLevel2;
   }
+  if (settings.expiry) state.buckets[kSimBucketOfExpiry] = {.ttl_seconds = 4};
   if (settings.followers) FeedWorld::AddBuckets(&state);
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),
@@ -113,6 +115,7 @@ SimResult ClusterWorld::Run() {
   claims_->Start();
   rivals_->Start();
   removals_->Start();
+  expiry_->Start();
   if (shared_.settings.followers) feed_->Start();
   admin_->Start();
   faults_->Start();
@@ -124,6 +127,7 @@ SimResult ClusterWorld::Run() {
   claims_->Stop();
   rivals_->Stop();
   removals_->Stop();
+  expiry_->Stop();
   feed_->Stop();
   admin_->Stop();
   faults_->Stop();
@@ -277,6 +281,7 @@ void ClusterWorld::ComeToRest() {
     ++rest_seconds_;
     admin_->Settle();
     unrest = ReplicaChecker(shared_.ring.newest().state.get(), &nodes_).Unrest();
+    if (unrest.empty()) unrest = expiry_->Unrest();
     const ClusterState& newest = *shared_.ring.newest();
     const bool has_lost = std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) {
       return node->is_lost() && newest.FindMember(node->id()) != nullptr;
@@ -372,6 +377,7 @@ SimResult ClusterWorld::Result() const {
                    {"of them committed", rivals_->counts().committed},
                    {"came to be removed", removals_->committed()},
                    {"removed", removals_->removed()},
+                   {"left to expire", expiry_->committed()},
                    {"followed", feed_->ledger().events()},
                    {"of them deleted", feed_->ledger().deleted()},
                    {"crashes", faults_->crashes()},

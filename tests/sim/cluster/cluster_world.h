@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/cluster_faults.h"
 #include "tests/sim/cluster/cluster_peers.h"
 #include "tests/sim/cluster/cluster_workload.h"
+#include "tests/sim/cluster/expiry_workload.h"
 #include "tests/sim/cluster/fence_script.h"
 #include "tests/sim/cluster/removal_workload.h"
 #include "tests/sim/cluster/rival_workload.h"
@@ -58,6 +59,7 @@ class ClusterWorld {
   std::unique_ptr<ClusterWorkload> workload_;
   std::unique_ptr<ClaimWorkload> claims_;
   std::unique_ptr<RivalWorkload> rivals_;
+  std::unique_ptr<ExpiryWorkload> expiry_;
   std::unique_ptr<RemovalWorkload> removals_;
   std::unique_ptr<FeedWorld> feed_;
   std::unique_ptr<ClusterAdmin> admin_;

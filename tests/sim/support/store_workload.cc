@@ -36,6 +36,7 @@ class Workload {
         violations_(violations) {}
 
   void Step() {
+    if (options_.expiry) AdvanceExpiry();
     switch (random_->Below(12)) {
       case 0:
       case 1:
@@ -200,6 +201,40 @@ class Workload {
     (void)Write(requests);  // what was answered is in the model
   }
 
+  // Leaves the removal of a segment at any of its steps, for the next write, drop, or split.
+  void AdvanceExpiry() {
+    if (random_->OneIn(2)) PutShortLived();
+    if (random_->OneIn(3)) {
+      machine_->clock.Advance(500);
+      machine_->store->Maintain(0);
+    }
+    for (std::uint64_t steps = random_->Below(8); steps > 0; --steps) machine_->store->Expire(0);
+  }
+
+  // They share the digests of the chunks that stay.
+  void PutShortLived() {
+    std::vector<WriteRequest> requests(1 + random_->Below(3));
+    const ChunkWrite first = NewChunk();
+    CommitWrite commit;
+    commit.commit = {.bucket = first.bucket, .epoch = first.key.epoch, .dc = first.key.dc};
+    commit.ttl_seconds = 1;
+    commit.place = PlaceOnRing(first.bucket, ManifestKey(first.key.epoch, first.key.dc),
+                               machine_->partition_bits);
+    for (WriteRequest& request : requests) {
+      ChunkWrite& write = request.chunk.emplace(first);
+      write.key.number = random_->Next() >> 1;
+      write.ttl_seconds = 1;
+      write.place = PlaceOnRing(write.bucket, ToString(write.key), machine_->partition_bits);
+      commit.commit.chunks.push_back({.key = write.key,
+                                      .events = 1,
+                                      .raw_bytes = 1,
+                                      .value_bytes = static_cast<std::uint32_t>(write.value.size()),
+                                      .value_crc = write.value_crc});
+    }
+    requests.emplace_back().commit = std::move(commit);
+    (void)machine_->store->Write(0, requests);  // stored or not, nothing of it may stay
+  }
+
   void Upkeep() {
     machine_->clock.Advance(random_->OneIn(4) ? 700 : 1);
     machine_->store->Maintain(0);
@@ -299,6 +334,8 @@ StoreOptions StoreMachine::options() {
   options.allocate_bytes = 8 << 10;
   options.segment_window_seconds = 1200;
   options.flush_log_bytes = 8 << 10;
+  options.clock_settle = {};
+  options.expiry_step_entries = 2;
   options.ballast_bytes = 8 << 10;
   options.on_sync_failure = [this](const Status&) { ++sync_failures; };
   return options;
@@ -307,6 +344,18 @@ StoreOptions StoreMachine::options() {
 Status StoreMachine::Open() {
   ASSIGN_OR_RETURN(store, Store::Open(options()));
   return OkStatus();
+}
+
+void FinishExpiry(StoreMachine* machine) {
+  // A segment with a drop goes only as the oldest of its class: one in each round.
+  for (std::uint64_t before = ~std::uint64_t{0};
+       before != machine->store->stats().segments_expired;) {
+    before = machine->store->stats().segments_expired;
+    machine->clock.Advance(500);
+    machine->store->Maintain(0);
+    while (machine->store->Expire(0)) {
+    }
+  }
 }
 
 void RunWorkload(const WorkloadOptions& options, bool faults, Random* random, StoreMachine* machine,

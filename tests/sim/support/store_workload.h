@@ -38,6 +38,9 @@ struct WorkloadOptions {
   bool weak_sync = true;  // some writes with sync = os or interval
   bool restarts = true;   // clean ones
   bool splits = false;    // of all partitions, once or twice
+  // Short-lived chunks and commits, which the model does not know, are written and removed between
+  // the other steps. Call FinishExpiry before the model checks the store.
+  bool expiry = false;
 };
 
 // A seeded sequence of what nodes ask of a store: batches of chunks in several ttl classes,
@@ -47,5 +50,8 @@ struct WorkloadOptions {
 // `faults`: answers may be errors at any time; otherwise every error is a violation.
 void RunWorkload(const WorkloadOptions& options, bool faults, Random* random, StoreMachine* machine,
                  StoreModel* model, std::vector<std::string>* violations);
+
+// Lets all short-lived data expire, and removes it.
+void FinishExpiry(StoreMachine* machine);
 
 }  // namespace carillon

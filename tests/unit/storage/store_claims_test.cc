@@ -309,7 +309,7 @@ TEST_P(StoreClaimsTest, GoWithTheirSegment) {
   ASSERT_THAT(DigestsOf(*store_), testing::Not(IsEmpty()));
   for (int minutes = 0; minutes < 180; ++minutes) {
     clock_.Advance(60);
-    store_->Maintain(0);
+    Upkeep();
   }
   EXPECT_THAT(DigestsOf(*store_), IsEmpty());
   EXPECT_THAT(store_->HeldPartitions().value(), IsEmpty());

@@ -111,6 +111,13 @@ class StoreFixture : public testing::TestWithParam<Ground> {
     Open();
   }
 
+  // What a node does each second.
+  void Upkeep() {
+    store_->Maintain(0);
+    while (store_->Expire(0)) {
+    }
+  }
+
   WriteOutcome Put(const ChunkWrite& write) {
     std::vector<WriteRequest> requests(1);
     requests[0].chunk = write;

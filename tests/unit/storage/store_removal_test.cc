@@ -130,7 +130,7 @@ TEST_P(StoreRemovalTest, ARemovalOutlivesWhatItRemoves) {
   line.ttl_seconds = 3600;
   ASSERT_TRUE(Put(short_lived).status.ok() && Commit(line).status.ok());
   clock_.Advance(86400 * 30);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_TRUE(IsRemoved(chunk));
   EXPECT_THAT(Lines(), ElementsAre(chunk.key, RemovalOf(chunk.key)));
 }

@@ -53,7 +53,7 @@ TEST_P(StoreSpaceTest, WithUpkeepItRefusesAtFivePercentFree) {
   std::uint64_t n = 0;
   while (Put(Filling(n)).status.ok() && n < 1000) {
     ++n;
-    store_->Maintain(0);
+    Upkeep();
   }
   EXPECT_GT(FreeBytes(), (4u << 20) / 100 * 2) << "refused only when nothing was left";
   EXPECT_LE(FreeBytes(), (4u << 20) / 100 * 5);
@@ -85,7 +85,7 @@ TEST_P(StoreSpaceTest, ItTakesDataAgainWhenThereIsSpaceWithoutARestart) {
   OpenOn(2 << 20);
   const std::uint64_t taken = Fill();
   disk_.SetCapacity("/srv", 8 << 20);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_FALSE(store_->stats().disk_full);
   EXPECT_TRUE(Put(Filling(taken)).status.ok());
 }
@@ -101,7 +101,7 @@ TEST_P(StoreSpaceTest, TheBallastIsLetGoAndComesBack) {
   ASSERT_GT(Fill(), 0u);
   EXPECT_FALSE(disk_.Exists(ballast));
   disk_.SetCapacity("/srv", 16 << 20);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_TRUE(disk_.Exists(ballast));
 }
 
@@ -124,7 +124,7 @@ TEST_P(StoreSpaceTest, AboveTheWatermarkTheOldestSegmentsGoFirst) {
   options_.watermark_free = 0.5;
   OpenOn(2 << 20);
   const std::uint64_t taken = Fill();
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_GE(FreeBytes(), 1u << 20);
   EXPECT_GT(store_->stats().segments_dropped_for_space, 0u);
   bool seen = false;
@@ -135,7 +135,7 @@ TEST_P(StoreSpaceTest, AboveTheWatermarkTheOldestSegmentsGoFirst) {
   }
   EXPECT_TRUE(seen);
   EXPECT_EQ(ReadCode(Filling(0)), StatusCode::kNotFound);
-  store_->Maintain(0);  // looks at the disk again
+  Upkeep();  // looks at the disk again
   EXPECT_TRUE(Put(Filling(0)).status.ok());
 }
 
@@ -206,7 +206,7 @@ TEST_P(StoreSpaceTest, DamageThatWasFoundIsKnownAfterARestart) {
   ASSERT_TRUE(Put(chunk).status.ok());
   disk_.FlipBit(FirstSegment(), disk_.Content(FirstSegment()).find(Bytes(500, 'v')) * 8);
   ASSERT_EQ(ReadCode(chunk), StatusCode::kDataLoss);
-  store_->Maintain(0);
+  Upkeep();
   Reopen();
   EXPECT_EQ(store_->stats().records_quarantined, 1u);
   EXPECT_TRUE(Put(chunk).status.ok());
@@ -242,7 +242,7 @@ TEST_P(StoreSpaceTest, SyncIntervalIsDurableAfterUpkeep) {
   ChunkWrite chunk = TestChunk(1, "value");
   chunk.sync = SyncMode::kInterval;
   ASSERT_TRUE(Put(chunk).status.ok());
-  store_->Maintain(0);
+  Upkeep();
   store_.reset();
   disk_.Crash(CrashManner::kKeepNothing, nullptr);
   Open();

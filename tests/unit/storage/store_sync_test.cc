@@ -179,8 +179,8 @@ TEST_P(StoreSyncTest, EmptyDigestsGoWithTheLastSegmentThatCountedInThem) {
   chunk.ttl_seconds = 3600;
   PutAll({chunk});
   clock_.Advance(3600 + 301);
-  store_->Maintain(0);  // seals
-  store_->Maintain(0);  // removes
+  Upkeep();  // seals
+  Upkeep();  // removes
   EXPECT_EQ(store_->stats().segments_expired, 1u);
   EXPECT_TRUE(store_->ListDigests(Home())->empty());
   EXPECT_TRUE(store_->HeldPartitions().value().empty());
@@ -270,7 +270,7 @@ TEST_P(StoreSyncTest, AnIndexMadeAnewDoesNotBringBackWhatWasDroppedLongAgo) {
   PutAll({TestChunk(1, "of another")});
   const auto seal = [&] {
     clock_.Advance(3601);
-    for (int i = 0; i < 3; ++i) store_->Maintain(0);
+    for (int i = 0; i < 3; ++i) Upkeep();
   };
   seal();
   ASSERT_TRUE(store_->DropPartition(Home()).ok());
@@ -299,7 +299,7 @@ TEST_P(SimulatedStoreSyncTest, DroppedDamageIsForgotten) {
     EXPECT_EQ(store_->stats().records_quarantined, 1u) << "of the neighbour";
     EXPECT_TRUE(store_->DamagedEntries(Home()).empty());
     EXPECT_EQ(store_->DamagedEntries(other.place.partition).size(), 1u);
-    store_->Maintain(0);
+    Upkeep();
     Reopen();
   }
 }

@@ -404,15 +404,15 @@ TEST_P(StoreTest, ExpiredChunksAreNotFoundAndTheirSegmentsGo) {
   ASSERT_TRUE(Put(kept).status.ok());
   ASSERT_TRUE(Commit(TestCommit({old})).status.ok());
   clock_.Advance(3599);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_EQ(Read(old), "old");
   clock_.Advance(1);
   EXPECT_EQ(ReadCode(old), StatusCode::kNotFound);
   EXPECT_TRUE(ScanAll().seconds.empty());
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_EQ(store_->stats().segments_expired, 0u) << "before the grace";
   clock_.Advance(301);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_EQ(store_->stats().segments_expired, 1u);
   EXPECT_EQ(options_.files->List(SegmentsOf(0))->size(), 1u);
   EXPECT_EQ(Read(kept), "kept");

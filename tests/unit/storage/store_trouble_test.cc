@@ -76,7 +76,7 @@ TEST_P(StoreTroubleTest, ASegmentThatCannotBeOpenedNowIsNotMissingAndIsServedWhe
   EXPECT_THAT(store_->Losses(), IsEmpty());
   EXPECT_TRUE(Put(TestChunk(1000, "new")).status.ok());
   disk_.ClearFaults();
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_EQ(store_->stats().trouble, "");
   ExpectAll();
   Reopen();
@@ -123,7 +123,7 @@ TEST_P(StoreTroubleTest, AnIndexThatFailedOnceIsOpenedAgainAndRefusedWritesDoNot
   Open();
   PutAll();
   disk_.FailCalls(DiskCall::kOther, 1);
-  store_->Maintain(0);  // begins a flush, which fails
+  Upkeep();  // begins a flush, which fails
   EXPECT_EQ(Put(TestChunk(100, "unknown")).status.code(), StatusCode::kUnavailable);
   EXPECT_TRUE(store_->stats().failed);
   const std::uint64_t appended = store_->stats().appended_bytes;
@@ -132,7 +132,7 @@ TEST_P(StoreTroubleTest, AnIndexThatFailedOnceIsOpenedAgainAndRefusedWritesDoNot
   }
   EXPECT_EQ(store_->stats().appended_bytes, appended);
   ExpectAll();
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_FALSE(store_->stats().failed);
   EXPECT_TRUE(Put(TestChunk(101, "taken")).status.ok());
   EXPECT_TRUE(Put(TestChunk(100, "unknown")).status.ok());
@@ -170,7 +170,7 @@ TEST_P(StoreTroubleTest, AnFsyncWithoutSpaceIsAFullDisk) {
   EXPECT_EQ(Put(TestChunk(100, "late")).status.code(), StatusCode::kResourceExhausted);
   EXPECT_TRUE(store_->stats().disk_full);
   EXPECT_FALSE(store_->stats().failed);
-  store_->Maintain(0);
+  Upkeep();
   EXPECT_TRUE(Put(TestChunk(100, "late")).status.ok());
   EXPECT_EQ(Read(TestChunk(100, "")), "late");
   ExpectAll();
@@ -184,7 +184,7 @@ TEST_P(StoreTroubleTest, AClockThatIsFarAheadAtAStartRemovesNothing) {
   Open();
   for (int i = 0; i < 300; ++i) {
     clock_.Advance(1);
-    store_->Maintain(0);
+    Upkeep();
   }
   EXPECT_EQ(store_->stats().segments_expired, 0u);
   clock_.SetWall(kTestNow + 300);
@@ -197,14 +197,14 @@ TEST_P(StoreTroubleTest, WhatHasExpiredMakesRoomOnADiskWhereEvenTheIndexFindsNon
   Open();
   PutAll();
   clock_.Advance(3600);
-  store_->Maintain(0);  // closes the last segment
+  Upkeep();  // closes the last segment
   clock_.Advance(16 * 86400);
   disk_.FailCalls(DiskCall::kOther, 1, StatusCode::kResourceExhausted, 1'000'000);
   const std::uint64_t before = store_->stats().segments;
-  for (int i = 0; i < 5; ++i) store_->Maintain(0);
+  for (int i = 0; i < 5; ++i) Upkeep();
   EXPECT_LT(disk_.List(SegmentsOf(0))->size(), before);
   disk_.ClearFaults();
-  for (int i = 0; i < 100; ++i) store_->Maintain(0);
+  for (int i = 0; i < 100; ++i) Upkeep();
   EXPECT_EQ(store_->stats().segments, 0u);
   EXPECT_EQ(store_->stats().segments_missing, 0u);
 }
@@ -249,7 +249,7 @@ TEST_P(StoreTroubleTest, WhatCouldNotBeReadOnceIsNoDamageWhenItCanBeRead) {
   EXPECT_EQ(store_->stats().records_quarantined, 1u);
   EXPECT_EQ(Read(Nth(0)), Nth(0).value.Flatten());
   EXPECT_EQ(store_->stats().records_quarantined, 0u);
-  store_->Maintain(0);
+  Upkeep();
   Reopen();
   EXPECT_EQ(store_->stats().records_quarantined, 0u);
 }
@@ -280,12 +280,12 @@ TEST_P(RocksdbTroubleTest, AnIndexWithoutDescriptorsForAFlushTakesWritesAgain) {
   {
     const FewDescriptors few;
     EXPECT_FALSE(store_->Close().ok()) << "it flushes, and cannot";
-    store_->Maintain(0);
+    Upkeep();
     EXPECT_TRUE(store_->stats().failed);
     EXPECT_EQ(Put(TestChunk(100, "refused")).status.code(), StatusCode::kUnavailable);
     ExpectAll();
   }
-  for (int i = 0; i < 3 && store_->stats().failed; ++i) store_->Maintain(0);
+  for (int i = 0; i < 3 && store_->stats().failed; ++i) Upkeep();
   EXPECT_EQ(store_->stats().trouble, "");
   EXPECT_TRUE(Put(TestChunk(100, "taken")).status.ok());
   ExpectAll();

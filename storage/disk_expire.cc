@@ -1,0 +1,247 @@
+// Removes segments beside the writes, in steps of which each may be the last before a crash:
+//
+//   1. The index marks the segment as doomed (IsDoomed).
+//   2. The entries leave the index, a few hundred at a time, together with their digests.
+//   3. The index marks the segment as emptied (IsEmptied).
+//   4. The index is flushed, and the file is removed.
+//   5. The index forgets the segment.
+//
+// After a start, a marked segment is removed, and its file is no loss if it is gone. Only the
+// changes of the index hold write_mutex_. Whatever waits for the disk runs without it.
+#include <algorithm>
+
+#include "base/log.h"
+#include "storage/disk.h"
+
+namespace carillon {
+namespace {
+
+// So many segments share one flush: each flush makes files that the index must compact.
+constexpr std::size_t kSegmentsPerFlush = 16;
+
+}  // namespace
+
+// Whoever waits gets write_mutex_ next, though its holder asks for it again at once.
+std::unique_lock<std::mutex> Disk::LockWrites() {
+  const std::scoped_lock turn(write_turn_mutex_);
+  return std::unique_lock(write_mutex_);
+}
+
+// Requires: index_mutex_.
+Status Disk::CheckVersion(const IndexVersion& version) const {
+  if (closed_.ok() && Writable().ok() && version == index_version()) return OkStatus();
+  return MakeStatus(StatusCode::kAborted, "the index has failed, or was replaced");
+}
+
+// Runs `change` between two writes. ABORTED: it was not run.
+Status Disk::ChangeIndex(const IndexVersion& version, const std::function<Status()>& change) {
+  const std::unique_lock writing = LockWrites();
+  const std::shared_lock lock(index_mutex_);
+  RETURN_IF_ERROR(CheckVersion(version));
+  Status status = change();
+  KeepIndex(status);
+  return status;
+}
+
+// A round ends with false even if more is due: a file system may count freed space late, and a plan
+// that is made at once would remove too much.
+bool Disk::Expire() {
+  if (expiry_.waiting.empty() && expiry_.emptied.empty()) {
+    PlanExpiry();
+    return !expiry_.waiting.empty();
+  }
+  Status status;
+  if (expiry_.waiting.empty() || expiry_.emptied.size() >= kSegmentsPerFlush) {
+    status = RemoveEmptied();
+  } else {
+    Doomed& doomed = expiry_.waiting.front();
+    const StatusOr<bool> emptied = EmptyStep(&doomed);
+    if (emptied.ok() && *emptied) {
+      expiry_.emptied.push_back(std::move(doomed));
+      expiry_.waiting.pop_front();
+    } else if (!emptied.ok() && !doomed.begun) {  // it keeps no other segment from going
+      LogError("{}: segment {} is not removed: {}", directory_.path, doomed.entry.id,
+               ToString(emptied.status()));
+      expiry_.waiting.pop_front();
+    } else {
+      status = emptied.status();
+    }
+  }
+  if (!status.ok()) AbandonExpiry(status);
+  return !expiry_.waiting.empty() || !expiry_.emptied.empty();
+}
+
+void Disk::PlanExpiry() {
+  const bool steady = wall_.IsSteady(options_.clock->Now(), options_.clock->WallNow());
+  const RetentionRules rules{
+      .expiry_grace_seconds = options_.expiry_grace_seconds,
+      .watermark_free = options_.watermark_free,
+      .knows_time = steady && (!options_.knows_time || options_.knows_time())};
+  const std::shared_lock lock = LockIndex();
+  expiry_.version = index_version();
+  if (!CheckVersion(expiry_.version).ok()) return;
+  const auto space = options_.files->Space(directory_.path);
+  if (!space.ok()) return;
+  for (const SegmentDrop& drop : PlanRetention(segments_.Entries(), NowSeconds(), *space, rules)) {
+    const std::optional<SegmentEntry> entry = segments_.Find(drop.id);
+    if (entry) expiry_.waiting.push_back({.entry = *entry, .reason = drop.reason});
+  }
+  for (const SegmentEntry& entry : fileless_) {
+    expiry_.waiting.push_back({.entry = entry, .has_file = false});
+  }
+}
+
+// True: the segment is emptied.
+StatusOr<bool> Disk::EmptyStep(Doomed* doomed) {
+  if (!doomed->begun) {
+    if (doomed->has_file) {
+      ASSIGN_OR_RETURN(doomed->reader, segments_.Open(doomed->entry.id));
+      doomed->heads.emplace(doomed->reader.get(), expiry_.version.second);
+    } else {
+      doomed->partitions_left = 1U << expiry_.version.second;
+    }
+    doomed->begun = true;
+    RETURN_IF_ERROR(MarkDoomed(doomed->entry));
+  }
+  if (doomed->keys.empty()) {
+    ASSIGN_OR_RETURN(const bool more, FindKeys(doomed));
+    if (!more) {
+      RETURN_IF_ERROR(MarkEmptied(*doomed));
+      return true;
+    }
+  }
+  RETURN_IF_ERROR(
+      RemoveKeys(TakeKeys(&doomed->keys, options_.expiry_step_entries), doomed->entry.id));
+  return false;
+}
+
+// From the heads of the records. Only if they cannot all be read, the index is searched.
+// False: all keys were found before.
+StatusOr<bool> Disk::FindKeys(Doomed* doomed) {
+  if (doomed->heads) {
+    doomed->keys = doomed->heads->Next(options_.expiry_step_entries);
+    if (!doomed->keys.empty()) return true;
+    if (!doomed->heads->HasRead(doomed->entry.summary.records)) {
+      doomed->partitions_left = 1U << expiry_.version.second;
+    }
+    doomed->heads.reset();
+  }
+  if (doomed->partitions_left == 0) return false;
+  const PartitionId partition(static_cast<std::uint16_t>(--doomed->partitions_left));
+  ASSIGN_OR_RETURN(doomed->keys, WithIndex([&](const Index& index) {
+                     return FindKeysOf(doomed->entry.id, index, partition);
+                   }));
+  return true;
+}
+
+// A trial without write_mutex_ brings the old blocks of the index into memory first.
+Status Disk::RemoveKeys(const SegmentKeys& keys, SegmentId segment) {
+  ASSIGN_OR_RETURN(const bool found, WithIndex([&](const Index& index) -> StatusOr<bool> {
+                     IndexUpdate trial(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
+                     RETURN_IF_ERROR(RemoveFromIndex(keys, segment, &trial));
+                     return !trial.empty();
+                   }));
+  if (!found) return OkStatus();
+  return ChangeIndex(expiry_.version, [&]() -> Status {
+    IndexUpdate update(index_.get());
+    RETURN_IF_ERROR(RemoveFromIndex(keys, segment, &update));
+    return index_->ApplyRemovals(&update);
+  });
+}
+
+Status Disk::MarkDoomed(SegmentEntry entry) {
+  entry.summary.forever = false;
+  entry.summary.max_expire_at = 0;
+  return ChangeIndex(expiry_.version, [&] {
+    IndexUpdate update(index_.get());
+    RegisterSegments(&update);  // or a later batch would replace the mark
+    update.PutSegment(entry);
+    return index_->Apply(&update);
+  });
+}
+
+Status Disk::MarkEmptied(const Doomed& doomed) {
+  return ChangeIndex(expiry_.version, [&]() -> Status {
+    SegmentEntry entry = doomed.entry;
+    entry.summary = {};
+    IndexUpdate update(index_.get());
+    update.PutSegment(entry);
+    {
+      const std::scoped_lock lock(quarantine_mutex_);
+      for (auto it = quarantine_.lower_bound({entry.id, 0});
+           it != quarantine_.end() && it->first.first == entry.id; it = quarantine_.erase(it)) {
+        update.DeleteQuarantine(entry.id, it->first.second);
+      }
+    }
+    RETURN_IF_ERROR(index_->Apply(&update));
+    if (doomed.has_file) segments_.Update(entry);
+    std::erase_if(fileless_, [&](const SegmentEntry& one) { return one.id == entry.id; });
+    return OkStatus();
+  });
+}
+
+Status Disk::RemoveEmptied() {
+  std::vector<SegmentId> removed;
+  {
+    // Held until the files are gone: an index that is made anew meanwhile would know them again.
+    const std::shared_lock lock = LockIndex();
+    RETURN_IF_ERROR(CheckVersion(expiry_.version));
+    const Status flushed = index_->Flush();
+    KeepIndex(flushed);
+    RETURN_IF_ERROR(flushed);
+    for (Doomed& doomed : expiry_.emptied) {
+      if (!doomed.has_file || RemoveFileOf(&doomed)) removed.push_back(doomed.entry.id);
+    }
+  }
+  expiry_.emptied.clear();
+  // A file that came back after a crash, and that the index did not know, would cost a rebuild.
+  RETURN_IF_ERROR(options_.files->SyncDirectory(directory_.segments()));
+  return ChangeIndex(expiry_.version, [&] {
+    IndexUpdate update(index_.get());
+    for (const SegmentId id : removed) update.DeleteSegment(id);
+    return index_->Apply(&update);
+  });
+}
+
+// Requires: index_mutex_. The last descriptor of a file frees its blocks, which takes long: this
+// thread keeps one until the name is gone.
+bool Disk::RemoveFileOf(Doomed* doomed) {
+  const SegmentId id = doomed->entry.id;
+  const std::optional<SegmentEntry> entry = segments_.Find(id);
+  if (!entry) return false;
+  segments_.Remove(id);
+  const Status status = options_.files->Remove(directory_.SegmentPath(id));
+  if (!status.ok() && status.code() != StatusCode::kNotFound) {
+    LogError("{}: segment {} is not removed: {}", directory_.path, id, ToString(status));
+    segments_.Add(*entry, doomed->reader);
+    return false;
+  }
+  doomed->heads.reset();
+  doomed->reader.reset();
+  if (doomed->reason == DropReason::kExpired) {
+    ++expired_;
+    LogInfo("segment {}: expired and removed", id);
+  } else {
+    ++for_space_;
+    LogWarning("segment {}: removed before its time: the disk is above its watermark", id);
+  }
+  return true;
+}
+
+// The next round begins anew. If the index has no space even to forget entries, an expired file
+// goes first: nothing of it is served anyway, and its entries follow later (LoadLost).
+void Disk::AbandonExpiry(const Status& status) {
+  ExpiryRound round = std::exchange(expiry_, {});
+  if (status.code() == StatusCode::kAborted) return;
+  LogError("{}: expiry is interrupted: {}", directory_.path, ToString(status));
+  if (status.code() != StatusCode::kResourceExhausted) return;
+  const std::shared_lock lock = LockIndex();
+  if (round.version != index_version()) return;
+  if (!round.waiting.empty()) round.emptied.push_back(std::move(round.waiting.front()));
+  for (Doomed& doomed : round.emptied) {
+    if (doomed.reader != nullptr && doomed.reason == DropReason::kExpired) RemoveFileOf(&doomed);
+  }
+  (void)options_.files->SyncDirectory(directory_.segments());  // a file that returns expires again
+}
+
+}  // namespace carillon

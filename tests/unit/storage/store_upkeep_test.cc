@@ -1,0 +1,252 @@
+// What runs beside the writes: expiry, the sizes of hours, and the scrub.
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "storage/check.h"
+#include "storage/segment_scanner.h"
+#include "tests/sim/support/quiet_log.h"
+#include "tests/unit/storage/store_fixture.h"
+
+namespace carillon {
+namespace {
+
+class StoreUpkeepTest : public StoreFixture {
+ protected:
+  static void SetUpTestSuite() { QuietLog(); }
+
+  StoreUpkeepTest() {
+    options_.clock_settle = {};
+    options_.expiry_step_entries = 4;
+  }
+
+  static ChunkWrite Brief(std::uint64_t n) {
+    return TestChunk(n, Bytes(5000, static_cast<char>('a' + (n % 26))), Epoch(kTestNow), 3600);
+  }
+  static ChunkWrite Lasting(std::uint64_t n) { return TestChunk(1000 + n, "lasting"); }
+
+  // Three segments of committed chunks, closed and past their grace.
+  void PutExpired() {
+    for (std::uint64_t n = 0; n < 30; ++n) {
+      ASSERT_TRUE(Put(Brief(n)).status.ok());
+      ASSERT_TRUE(Commit(TestCommit({Brief(n)})).status.ok());
+    }
+    clock_.Advance(3600 + 301);
+    store_->Maintain(0);
+  }
+  std::uint64_t Counted() const {
+    std::uint64_t count = 0;
+    for (std::uint16_t p = 0; p < 1U << kTestPartitionBits; ++p) {
+      count += TotalOf(store_->ListDigests(PartitionId(p)).value()).count;
+    }
+    return count;
+  }
+  std::uint64_t MeasuredBytes() const {
+    std::uint64_t bytes = 0;
+    const auto sizes = store_->Measure();
+    for (const PartitionSize& one : sizes.value().partitions) bytes += one.bytes;
+    return bytes;
+  }
+  // True: it stored something.
+  bool TallyAll() {
+    bool changed = false;
+    for (std::uint32_t p = 0; p < 1U << kTestPartitionBits; ++p) {
+      changed = store_->TallyHours(0) || changed;
+    }
+    return changed;
+  }
+  std::string FileOf(std::uint64_t segment) const {
+    return SegmentsOf(0) + "/" + SegmentFileName(SegmentId(segment));
+  }
+};
+INSTANTIATE_TEST_SUITE_P(, StoreUpkeepTest, testing::Values(Ground::kSimulated, Ground::kMachine),
+                         GroundName);
+
+class SimulatedUpkeepTest : public StoreUpkeepTest {
+ protected:
+  void FlipValueOf(std::uint64_t segment) {
+    const std::size_t bytes = disk_.Content(FileOf(segment)).size();
+    disk_.FlipBit(FileOf(segment), (bytes - 2000) * 8);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(, SimulatedUpkeepTest, testing::Values(Ground::kSimulated), GroundName);
+
+TEST_P(StoreUpkeepTest, TheWriteThreadRemovesNothing) {
+  Open();
+  PutExpired();
+  store_->Maintain(0);
+  EXPECT_EQ(store_->stats().segments_expired, 0U);
+  Upkeep();
+  EXPECT_EQ(store_->stats().segments_expired, 3U);
+  EXPECT_EQ(store_->stats().segments, 0U);
+  EXPECT_EQ(store_->stats().segment_bytes, 0U);
+  EXPECT_EQ(Counted(), 0U);
+}
+
+TEST_P(StoreUpkeepTest, WritesGoOnWhileAnotherThreadRemovesSegments) {
+  if (GetParam() == Ground::kSimulated) return;  // its index is for one thread
+  Open();
+  PutExpired();
+  std::thread expiry([this] {
+    while (store_->Expire(0)) {
+    }
+  });
+  for (std::uint64_t n = 0; n < 20; ++n) EXPECT_TRUE(Put(Lasting(n)).status.ok());
+  expiry.join();
+  EXPECT_EQ(store_->stats().segments_expired, 3U);
+  EXPECT_EQ(Counted(), 20U);
+}
+
+TEST_P(SimulatedUpkeepTest, ExpiryReadsNoLargeValue) {
+  options_.segment_bytes = 1 << 20;
+  Open();
+  for (std::uint64_t n = 0; n < 8; ++n) {
+    ASSERT_TRUE(Put(TestChunk(n, Bytes(100'000, 'v'), Epoch(kTestNow), 3600)).status.ok());
+  }
+  clock_.Advance(3600 + 301);
+  store_->Maintain(0);
+  const auto file = disk_.OpenReadable(FileOf(1));
+  // Counts what a scan of heads reads, as expiry makes it.
+  class Counting final : public ReadableFile {
+   public:
+    explicit Counting(const ReadableFile* file) : file_(file) {}
+    StatusOr<std::size_t> ReadAt(std::uint64_t offset, std::size_t size, char* out) const override {
+      bytes += size;
+      return file_->ReadAt(offset, size, out);
+    }
+    StatusOr<std::uint64_t> Size() const override { return file_->Size(); }
+    void DropCache() const override {}
+    mutable std::size_t bytes = 0;
+
+   private:
+    const ReadableFile* file_;
+  } counting(file->get());
+  SegmentScanner scanner(&counting, DecodeSegmentHeader(disk_.Content(FileOf(1))).value(),
+                         kSegmentHeaderBytes, /*read_values=*/false);
+  std::size_t chunks = 0;
+  for (auto item = scanner.Next(); item->kind == ScanItem::Kind::kRecord; item = scanner.Next()) {
+    chunks += item->header.type == RecordType::kChunk ? 1 : 0;
+  }
+  EXPECT_EQ(chunks, 8U);
+  EXPECT_LT(counting.bytes, 16'000U);
+}
+
+TEST_P(SimulatedUpkeepTest, EntriesOfADamagedOrUnreadableSegmentGoWithIt) {
+  Open();
+  PutExpired();
+  disk_.Overwrite(FileOf(1), kSegmentHeaderBytes, Bytes(20'000, 'x'));
+  disk_.FailReads(FileOf(2), 10'000, 30'000);
+  disk_.TruncateTo(FileOf(3), kSegmentHeaderBytes);
+  Upkeep();
+  EXPECT_EQ(store_->stats().segments, 0U);
+  EXPECT_EQ(Counted(), 0U);
+}
+
+TEST_P(SimulatedUpkeepTest, EntriesOfAnExpiredSegmentWithoutAFileGo) {
+  Open();
+  PutExpired();
+  ASSERT_TRUE(store_->Close().ok());
+  store_.reset();
+  disk_.Lose(FileOf(2));
+  Open();
+  Upkeep();
+  EXPECT_TRUE(store_->Losses().empty());
+  EXPECT_EQ(Counted(), 0U);
+}
+
+// The data has not expired, so only the marks in the index tell a removal from a loss.
+TEST_P(SimulatedUpkeepTest, ARemovalForSpaceIsNoLossAndNoDamageWhereverItStops) {
+  for (std::uint64_t run = 0; run < 60; ++run) {
+    options_.directories = {fmt::format("/srv/data{}", run)};
+    options_.watermark_free = 1;
+    Open();
+    for (std::uint64_t n = 0; n < 14; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+    Reopen();
+    for (std::uint64_t step = 0; step < run / 6; ++step) store_->Expire(0);
+    Random random(run);
+    if (run % 2 == 0) {
+      ASSERT_TRUE(store_->Close().ok());
+    }
+    disk_.StopAfter(disk_.operations() + (run / 2 % 3));
+    store_->Expire(0);
+    store_.reset();
+    disk_.Crash(CrashManner::kKeepSome, &random);
+    ASSERT_TRUE(disk_.MakeDirectory(options_.directories[0] + "/index").ok());
+    const auto report = CheckDirectory(&disk_, &memory_, options_.directories[0],
+                                       [](std::uint64_t, std::uint64_t) {});
+    EXPECT_EQ(report.value().damaged, 0U) << run;
+    options_.watermark_free = 0;
+    Open();
+    Upkeep();
+    EXPECT_EQ(store_->stats().index_rebuilds, 0U) << run;
+    EXPECT_TRUE(store_->Losses().empty()) << run;
+    // The first segment is whole, or gone with all of its entries.
+    EXPECT_EQ(Counted(), disk_.Exists(FileOf(1)) ? 14U : 3U) << run;
+  }
+}
+
+TEST_P(StoreUpkeepTest, SizesOfPastHoursFollowLateChunksRemovalsAndExpiry) {
+  Open();
+  const Epoch old(kTestNow - 7200);
+  const auto chunk = [&](std::uint64_t n, std::size_t bytes) {
+    return TestChunk(n, Bytes(bytes, 'v'), old, n < 50 ? 10'000 : 0);
+  };
+  for (std::uint64_t n = 0; n < 100; ++n) ASSERT_TRUE(Put(chunk(n, 10)).status.ok());
+  EXPECT_EQ(MeasuredBytes(), 1000U);
+  EXPECT_TRUE(TallyAll());
+  Reopen();
+  EXPECT_FALSE(TallyAll()) << "the sizes are stored";
+  EXPECT_EQ(MeasuredBytes(), 1000U);
+  ASSERT_TRUE(Put(chunk(100, 7)).status.ok());
+  ASSERT_TRUE(Put(chunk(99, 0)).status.ok());
+  EXPECT_EQ(MeasuredBytes(), 997U);
+  EXPECT_TRUE(TallyAll());
+  EXPECT_EQ(MeasuredBytes(), 997U);
+  clock_.Advance(3600);
+  EXPECT_EQ(MeasuredBytes(), 497U);
+  ASSERT_TRUE(store_->SetPartitionBits(kTestPartitionBits + 1).ok());
+  EXPECT_EQ(MeasuredBytes(), 497U);
+}
+
+TEST_P(SimulatedUpkeepTest, TheScrubGoesOnAfterARestart) {
+  Open();
+  for (std::uint64_t n = 0; n < 40; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+  ASSERT_TRUE(store_->Scrub(0, 70'000).ok());
+  FlipValueOf(1);
+  FlipValueOf(2);
+  Reopen();
+  ASSERT_TRUE(store_->Scrub(0, 70'000).ok());
+  EXPECT_EQ(ReadCode(Brief(0)), StatusCode::kOk);
+  ASSERT_EQ(store_->stats().records_quarantined, 1U);
+  EXPECT_FALSE(store_->StatChunks({carillon::RefOf(Brief(21))})->front()) << "of the second";
+}
+
+TEST_P(SimulatedUpkeepTest, AScrubThatIsFarBehindReadsAsMuchAsIsWritten) {
+  Open();
+  for (std::uint64_t n = 0; n < 40; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+  FlipValueOf(3);
+  ASSERT_TRUE(store_->Scrub(0, 1).ok());
+  EXPECT_EQ(store_->stats().records_quarantined, 1U);
+}
+
+TEST_P(StoreUpkeepTest, ACursorEndsAtTheLimitOfEachSeek) {
+  const auto entries = options_.indexes->Open(temporary_.path() + "/entries").value();
+  KeyValueBatch batch;
+  for (const char* key : {"a", "b", "c", "d"}) batch.Put(Family::kChunks, key, "");
+  ASSERT_TRUE(entries->Write(batch).ok());
+  ASSERT_TRUE(entries->Flush().ok());
+  const auto cursor = entries->NewCursor(Family::kChunks);
+  const auto walk = [&](std::string_view from, std::string_view limit) {
+    std::string keys;
+    for (cursor->SeekWithin(from, limit); cursor->Valid(); cursor->Next()) keys += cursor->key();
+    return keys;
+  };
+  EXPECT_EQ(walk("a", "c"), "ab");
+  EXPECT_EQ(walk("b", "d"), "bc");
+  EXPECT_EQ(walk("c", "b"), "");
+  EXPECT_EQ(walk("a", "b"), "a");
+  EXPECT_EQ(walk("b", ""), "bcd");
+}
+
+}  // namespace
+}  // namespace carillon
