@@ -1,9 +1,12 @@
 #include "tools/carillon/bench/local_cluster.h"
 
+#include <algorithm>
+#include <fstream>
 #include <thread>
 
 #include "base/clock.h"
 #include "client/cluster_admin.h"
+#include "tools/carillon/bench/other_program.h"
 #include "tools/carillon/one_ring.h"
 
 namespace carillon {
@@ -12,13 +15,13 @@ namespace {
 constexpr auto kRingTimeout = std::chrono::minutes(1);
 constexpr auto kAskInterval = std::chrono::milliseconds(100);
 
-Status AwaitRing(const std::vector<std::string>& endpoints) {
-  ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect({.endpoints = endpoints}));
+Status AwaitRing(const ClientOptions& connection) {
+  ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(connection));
   const Instant deadline = SystemClock().Now() + kRingTimeout;
   StateVersion committed;
   Status why = OkStatus();
   while (SystemClock().Now() < deadline) {
-    const auto done = AdvanceToOneRing(admin.get(), endpoints.size(), &committed);
+    const auto done = AdvanceToOneRing(admin.get(), connection.endpoints.size(), &committed);
     if (done.ok() && *done) return OkStatus();
     why = done.status();
     std::this_thread::sleep_for(kAskInterval);
@@ -30,33 +33,89 @@ Status AwaitRing(const std::vector<std::string>& endpoints) {
 }  // namespace
 
 StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Start(std::size_t nodes,
-                                                            const std::string& parent) {
+                                                            const std::string& parent,
+                                                            const Options& options) {
   auto cluster = std::unique_ptr<LocalCluster>(new LocalCluster());
   ASSIGN_OR_RETURN(cluster->directory_, TemporaryDirectory::Make(parent));
-  for (std::size_t i = 0; i < nodes; ++i) {
-    const std::string data = fmt::format("{}/node{}", cluster->directory_->path(), i + 1);
-    std::vector<std::string> arguments = {ProgramDirectory() + "/carillond",
-                                          "--name",
-                                          fmt::format("node{}", i + 1),
-                                          "--data",
-                                          data,
-                                          "--listen",
-                                          "127.0.0.1:0",
-                                          "--http",
-                                          "127.0.0.1:0",
-                                          "--log-level",
-                                          "warning"};
-    if (i > 0) arguments.insert(arguments.end(), {"--join", cluster->endpoints_.front()});
-    ASSIGN_OR_RETURN(auto node, ChildProcess::Start(arguments, data + ".log"));
-    cluster->endpoints_.push_back(node->address());
-    cluster->nodes_.push_back(std::move(node));
+  const std::string config = cluster->directory_->path() + "/node.toml";
+  if (!(std::ofstream(config) << options.config << std::flush)) {
+    return Unavailable("cannot write {}", config);
   }
-  RETURN_IF_ERROR(AwaitRing(cluster->endpoints_));
+  cluster->tls_ = options.tls;
+  if (options.tls) RETURN_IF_ERROR(cluster->MakeCertificates(nodes));
+  for (std::size_t i = 0; i < nodes; ++i) {
+    RETURN_IF_ERROR(cluster->StartNode(i, "127.0.0.1:0"));
+    cluster->endpoints_.push_back(cluster->nodes_.back()->address());
+  }
+  RETURN_IF_ERROR(AwaitRing(cluster->connection()));
   return cluster;
 }
 
-LocalCluster::~LocalCluster() {
+Status LocalCluster::MakeCertificates(std::size_t nodes) const {
+  const std::string program = ProgramDirectory() + "/carillon";
+  const std::string certs = directory_->path() + "/certs";
+  const std::string log = certs + ".log";
+  RETURN_IF_ERROR(RunProgram({program, "certs", "init", "--dir", certs}, "", log).status());
+  for (std::size_t i = 0; i < nodes; ++i) {
+    RETURN_IF_ERROR(RunProgram({program, "certs", "node", fmt::format("node{}", i + 1), "--host",
+                                "127.0.0.1", "--dir", certs},
+                               "", log)
+                        .status());
+  }
+  return OkStatus();
+}
+
+Status LocalCluster::StartNode(std::size_t node, const std::string& listen) {
+  const std::string name = fmt::format("node{}", node + 1);
+  std::vector<std::string> arguments = {ProgramDirectory() + "/carillond",
+                                        "--config",
+                                        directory_->path() + "/node.toml",
+                                        "--name",
+                                        name,
+                                        "--data",
+                                        DataOf(node),
+                                        "--listen",
+                                        listen,
+                                        "--http",
+                                        "127.0.0.1:0",
+                                        "--log-level",
+                                        "warning"};
+  if (node > 0) arguments.insert(arguments.end(), {"--join", endpoints_.front()});
+  if (tls_) arguments.insert(arguments.end(), {"--certs", directory_->path() + "/certs/" + name});
+  ASSIGN_OR_RETURN(auto started, ChildProcess::Start(arguments, DataOf(node) + ".log"));
+  nodes_.push_back(std::move(started));
+  return OkStatus();
+}
+
+ClientOptions LocalCluster::connection() const {
+  ClientOptions options{.endpoints = endpoints_};
+  if (tls_) options.login.certs = directory_->path() + "/certs/user-admin";
+  return options;
+}
+
+std::string LocalCluster::DataOf(std::size_t node) const {
+  return fmt::format("{}/node{}", directory_->path(), node + 1);
+}
+
+void LocalCluster::Stop() {
   for (const auto& node : nodes_) node->Terminate();  // all at once; then each is waited for
+  nodes_.clear();
+}
+
+StatusOr<Duration> LocalCluster::Restart() {
+  Stop();
+  Duration longest{};
+  for (std::size_t i = 0; i < endpoints_.size(); ++i) {
+    const Instant began = SystemClock().Now();
+    RETURN_IF_ERROR(StartNode(i, endpoints_[i]));
+    longest = std::max<Duration>(longest, SystemClock().Now() - began);
+  }
+  RETURN_IF_ERROR(AwaitRing(connection()));
+  return longest;
+}
+
+LocalCluster::~LocalCluster() {
+  Stop();
 }
 
 }  // namespace carillon

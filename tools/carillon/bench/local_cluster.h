@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "client/client.h"
 #include "tools/carillon/bench/child_node.h"
 
 namespace carillon {
@@ -12,16 +13,38 @@ namespace carillon {
 // this object.
 class LocalCluster {
  public:
+  struct Options {
+    std::string config = {};  // lines of carillond.toml
+    bool tls = false;         // with certificates of its own
+  };
+
   // Starts `nodes` of them, in `parent`, and waits until they are one ring (a minute at most).
+  static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes, const std::string& parent,
+                                                       const Options& options);
   static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes,
-                                                       const std::string& parent);
+                                                       const std::string& parent) {
+    return Start(nodes, parent, Options());
+  }
   ~LocalCluster();
 
+  // Stops all nodes and waits for them. Their data stays.
+  void Stop();
+  // Starts them again on the same ports. Returns the longest time that one took until it served.
+  StatusOr<Duration> Restart();
+
   const std::vector<std::string>& endpoints() const { return endpoints_; }
+  // The endpoints, and the administrator's certificate if there is TLS.
+  ClientOptions connection() const;
+  std::string DataOf(std::size_t node) const;
+  int PidOf(std::size_t node) const { return nodes_[node]->pid(); }
 
  private:
   LocalCluster() = default;
+  Status MakeCertificates(std::size_t nodes) const;
+  Status StartNode(std::size_t node, const std::string& listen);
+
   std::unique_ptr<TemporaryDirectory> directory_;  // goes after the nodes
+  bool tls_ = false;
   std::vector<std::unique_ptr<ChildProcess>> nodes_;
   std::vector<std::string> endpoints_;
 };

@@ -1,7 +1,6 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <fstream>
 #include <thread>
 
 #include "base/checksum.h"
@@ -78,17 +77,6 @@ Status Fill(const std::string& path, std::uint64_t chunks, std::uint64_t first_e
     if (i % (kBatch * 512) == 0) store->Maintain(0);
   }
   return store->Close();
-}
-
-// A number of /proc/PID/`file`, after `name`.
-std::uint64_t ProcNumber(int pid, const char* file, const std::string& name) {
-  std::ifstream lines(fmt::format("/proc/{}/{}", pid, file));
-  std::string word;
-  std::uint64_t number = 0;
-  while (lines >> word) {
-    if (word == name) lines >> number;
-  }
-  return number;
 }
 
 // Waits until the index compacts no more: its reads are not those of a GET.

@@ -127,4 +127,14 @@ double CpuSecondsOf(int pid) {
   return (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
 
+std::uint64_t ProcNumber(int pid, const char* file, const std::string& name) {
+  std::ifstream lines(fmt::format("/proc/{}/{}", pid, file));
+  std::string word;
+  std::uint64_t number = 0;
+  while (lines >> word) {
+    if (word == name) lines >> number;
+  }
+  return number;
+}
+
 }  // namespace carillon

@@ -49,5 +49,7 @@ StatusOr<Measurement> RunClosedLoop(std::uint64_t outstanding, double seconds,
 
 // CPU seconds of another process; 0 when it is gone.
 double CpuSecondsOf(int pid);
+// The number after `name` in /proc/PID/`file`; 0: there is none.
+std::uint64_t ProcNumber(int pid, const char* file, const std::string& name);
 
 }  // namespace carillon

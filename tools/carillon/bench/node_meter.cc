@@ -44,6 +44,7 @@ NodeUsage NodeUsage::Since(const NodeUsage& before) const {
   result.disk_bytes_written -= before.disk_bytes_written;
   result.log_bytes -= before.log_bytes;
   result.requests -= before.requests;
+  result.segments_expired -= before.segments_expired;
   return result;
 }
 
@@ -60,6 +61,7 @@ NodeUsage UsageOf(std::string_view metrics) {
     if (Has(line, "carillon_peer_received_bytes_total")) usage.peer_bytes += line.value;
     if (Has(line, "carillon_log_appended_bytes_total")) usage.log_bytes += line.value;
     if (Has(line, "carillon_requests_total", "\"grpc\"")) usage.requests += line.value;
+    if (Has(line, "carillon_segments_expired_total")) usage.segments_expired += line.value;
   }
   return usage;
 }

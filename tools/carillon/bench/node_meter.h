@@ -21,6 +21,7 @@ struct NodeUsage {
   double disk_bytes_written = 0;  // as the system counts them; 0 where it does not
   double log_bytes = 0;           // appended to the log
   double requests = 0;            // answered to clients over gRPC
+  double segments_expired = 0;
 
   // What was used after `before`.
   NodeUsage Since(const NodeUsage& before) const;

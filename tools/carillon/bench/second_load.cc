@@ -46,13 +46,15 @@ Commit SecondOf(const LoadSpec& spec, Epoch epoch, std::uint32_t crc) {
   return commit;
 }
 
-void WriteSecond(Client* client, const SharedBytes& value, Commit commit, OperationDone done) {
+void WriteSecond(Client* client, const SharedBytes& value, Commit commit, OperationDone done,
+                 const std::function<void(const Status&)>& each_put) {
   auto second = std::make_shared<SecondUnderWay>();
   second->commit = std::move(commit);
   second->done = std::move(done);
   second->waiting = second->commit.chunks.size();
   const std::uint64_t bytes = second->waiting * value.size();
-  const auto chunk_is_put = [client, second, bytes](const StatusOr<PutReply>& reply) {
+  const auto chunk_is_put = [client, second, bytes, each_put](const StatusOr<PutReply>& reply) {
+    if (each_put) each_put(reply.status());
     {
       const std::lock_guard lock(second->mutex);
       if (!reply.ok() && second->failure.ok()) second->failure = reply.status();

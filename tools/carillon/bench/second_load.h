@@ -16,7 +16,8 @@ SharedBytes ValueOf(const LoadSpec& spec);
 Commit SecondOf(const LoadSpec& spec, Epoch epoch, std::uint32_t crc);
 
 // Puts the chunks of `commit`, each with `value`, in parallel, and then commits. `done` says the
-// bytes of all.
-void WriteSecond(Client* client, const SharedBytes& value, Commit commit, OperationDone done);
+// bytes of all. `each_put` is called when a put has ended, on a thread of the client.
+void WriteSecond(Client* client, const SharedBytes& value, Commit commit, OperationDone done,
+                 const std::function<void(const Status&)>& each_put = {});
 
 }  // namespace carillon

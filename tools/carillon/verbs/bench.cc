@@ -151,6 +151,7 @@ void AddBench(CommandParser* parser, Session* session) {
   verb.Value("--load", &options->load, "what a process of a benchmark is told");
   AddBenchWorkloads(&verb, session);
   AddBenchQuery(&verb, session);
+  AddBenchSteady(&verb, session);
   verb.OnRun([=] { return RunBench(session, *options); });
 }
 

@@ -9,5 +9,7 @@ namespace carillon {
 void AddBenchWorkloads(Command* bench, Session* session);
 // `carillon bench query`
 void AddBenchQuery(Command* bench, Session* session);
+// `carillon bench steady`
+void AddBenchSteady(Command* bench, Session* session);
 
 }  // namespace carillon
