@@ -23,6 +23,24 @@ class StoreThreadsTest : public testing::Test {
   StoreThreads threads_{machine_.store.get(), {.read_threads = 2}};
 };
 
+TEST_F(StoreThreadsTest, ExpiredSegmentsGoWhileTheWriteThreadIsBusy) {
+  Store* store = machine_.store.get();
+  const WriteRequest request = Request(1);
+  ASSERT_TRUE(store->Write(0, std::span(&request, 1)).front().status.ok());
+  std::latch expired(1);
+  ASSERT_TRUE(threads_.Exclusive(0, [&] { expired.wait(); }));
+  machine_.clock.Advance(9 * 86400);
+  store->Maintain(0);  // closes the segment
+  // A look between the two halves of Advance takes it for a jump, and waits ten minutes more.
+  for (int i = 0; i < 6000 && store->stats().segments_expired == 0; ++i) {
+    if (i % 300 == 299) machine_.clock.Advance(600);
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  expired.count_down();
+  threads_.Stop();
+  EXPECT_EQ(store->stats().segments_expired, 1u);
+}
+
 TEST_F(StoreThreadsTest, ReadsRunOnAThreadOfItsOwn) {
   std::thread::id reader;
   std::latch done(1);
