@@ -7,14 +7,69 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
 #include <limits>
+#include <utility>
+
+#include "base/bytes.h"
 
 namespace carillon {
 namespace {
 
 // Pieces that are smaller than a record of TLS go out in one.
 constexpr std::size_t kRecordBytes = 16 * 1024;
+// Plain bytes of one system call. A typical value fits, and the buffer stays in the CPU's cache.
+constexpr std::size_t kSendBytes = 9 * kRecordBytes;
+// With room for the headers and tags of the records.
+constexpr long kSendBufferBytes = kSendBytes + 2048;
+constexpr long kReceiveBufferBytes = 80L * 1024;
+
+// Puts buffers between `ssl` and its socket. Frees `ssl` and returns nullptr if memory is short.
+// OpenSSL's own read-ahead is no substitute: it moves the rest of its buffer for each record.
+ssl_st* WithBuffers(ssl_st* ssl) {
+  if (ssl == nullptr) return nullptr;
+  BIO* buffers = ::BIO_new(::BIO_f_buffer());
+  BIO* socket = ::SSL_get_rbio(ssl);
+  if (buffers == nullptr || BIO_set_write_buffer_size(buffers, kSendBufferBytes) != 1 ||
+      BIO_set_read_buffer_size(buffers, kReceiveBufferBytes) != 1 || ::BIO_up_ref(socket) != 1) {
+    ::BIO_free(buffers);
+    ::SSL_free(ssl);
+    return nullptr;
+  }
+  ::BIO_push(buffers, socket);
+  ::SSL_set_bio(ssl, buffers, buffers);
+  SSL_clear_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
+  return ssl;
+}
+
+// Walks over the bytes of several pieces, a record at a time.
+class RecordSource {
+ public:
+  RecordSource(const iovec* pieces, std::size_t count) : piece_(pieces), end_(pieces + count) {}
+
+  // The next kRecordBytes, or all that is left. Valid until the next call.
+  ByteSpan Next() {
+    std::size_t size = 0;
+    while (piece_ != end_ && size < kRecordBytes) {
+      const ByteSpan rest(static_cast<const char*>(piece_->iov_base) + offset_,
+                          piece_->iov_len - offset_);
+      const ByteSpan part = rest.substr(0, kRecordBytes - size);
+      offset_ += part.size();
+      if (part.size() == rest.size()) {
+        ++piece_;
+        offset_ = 0;
+      }
+      if (size == 0 && (part.size() == kRecordBytes || piece_ == end_)) return part;
+      size += part.copy(joined_.data() + size, part.size());
+    }
+    return {joined_.data(), size};
+  }
+
+ private:
+  const iovec* piece_;
+  const iovec* const end_;
+  std::size_t offset_ = 0;  // in *piece_
+  std::array<char, kRecordBytes> joined_;
+};
 
 int IntSize(std::size_t size) {
   return static_cast<int>(std::min<std::size_t>(size, std::numeric_limits<int>::max()));
@@ -33,6 +88,9 @@ std::unique_ptr<TlsStream> TlsStream::Connect(std::shared_ptr<const TlsContext> 
   ssl_st* ssl = context == nullptr ? nullptr : context->Connect(descriptor, host);
   return std::unique_ptr<TlsStream>(new TlsStream(std::move(context), ssl));
 }
+
+TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, ssl_st* ssl)
+    : context_(std::move(context)), ssl_(WithBuffers(ssl)) {}
 
 TlsStream::~TlsStream() {
   ::SSL_free(ssl_);
@@ -87,28 +145,39 @@ ssize_t TlsStream::Receive(char* into, std::size_t size) {
   return Result(::SSL_read(ssl_, into, IntSize(size)));
 }
 
-ssize_t TlsStream::Send(const iovec* pieces, std::size_t count) {
-  if (count == 0) return 0;
-  std::array<char, kRecordBytes> together;
-  const void* bytes = pieces[0].iov_base;
-  std::size_t size = pieces[0].iov_len;
-  if (size < kRecordBytes && count > 1) {
-    size = 0;
-    for (std::size_t i = 0; i < count && size < kRecordBytes; ++i) {
-      const std::size_t part = std::min(pieces[i].iov_len, kRecordBytes - size);
-      std::memcpy(together.data() + size, pieces[i].iov_base, part);
-      size += part;
-    }
-    bytes = together.data();
-  }
-  const std::lock_guard lock(mutex_);
+// Appends records to the buffer, and returns their plain bytes. Requires: the lock is held.
+ssize_t TlsStream::Encrypt(const iovec* pieces, std::size_t count) {
+  RecordSource source(pieces, count);
+  std::size_t taken = 0;
   ::ERR_clear_error();
-  return Result(::SSL_write(ssl_, bytes, IntSize(size)));
+  while (taken < kSendBytes) {
+    const ByteSpan record = source.Next();
+    if (record.empty()) break;
+    const ssize_t written = Result(::SSL_write(ssl_, record.data(), IntSize(record.size())));
+    if (written == 0) errno = ECONNRESET;
+    if (written <= 0) return taken > 0 && errno == EAGAIN ? static_cast<ssize_t>(taken) : -1;
+    taken += static_cast<std::size_t>(written);
+    if (static_cast<std::size_t>(written) < record.size()) break;  // the peer wants short records
+  }
+  return static_cast<ssize_t>(taken);
+}
+
+ssize_t TlsStream::Send(const iovec* pieces, std::size_t count) {
+  const std::lock_guard lock(mutex_);
+  if (encrypted_ == 0) {
+    const ssize_t taken = Encrypt(pieces, count);
+    if (taken <= 0) return taken;
+    encrypted_ = static_cast<std::size_t>(taken);
+  }
+  BIO* buffers = ::SSL_get_wbio(ssl_);
+  if (BIO_flush(buffers) > 0) return static_cast<ssize_t>(std::exchange(encrypted_, 0));
+  errno = BIO_should_retry(buffers) ? EAGAIN : ECONNRESET;
+  return -1;
 }
 
 bool TlsStream::HasPending() const {
   const std::lock_guard lock(mutex_);
-  return ::SSL_pending(ssl_) > 0;
+  return ::SSL_pending(ssl_) > 0 || BIO_pending(::SSL_get_rbio(ssl_)) > 0;
 }
 
 }  // namespace carillon

@@ -12,7 +12,10 @@
 
 namespace carillon {
 
-// TLS on a connected socket that does not block. One thread may read while another writes.
+// TLS on a connected socket that does not block. Records are buffered in both directions, so one
+// system call moves many of them. Memory: up to 260 KiB, touched only as far as messages need it.
+//
+// Threads: one thread may read while another writes; their calls take turns.
 class TlsStream {
  public:
   // What a call could not do without.
@@ -42,8 +45,8 @@ class TlsStream {
   bool HasPending() const;
 
  private:
-  TlsStream(std::shared_ptr<const TlsContext> context, ssl_st* ssl)
-      : context_(std::move(context)), ssl_(ssl) {}
+  TlsStream(std::shared_ptr<const TlsContext> context, ssl_st* ssl);
+  ssize_t Encrypt(const iovec* pieces, std::size_t count);
   ssize_t Result(int result);
   Status Failure(int error);
 
@@ -51,6 +54,8 @@ class TlsStream {
   std::string peer_;
   mutable std::mutex mutex_;
   ssl_st* const ssl_;  // nullptr: there was no memory
+  // Plain bytes whose records wait in the buffer. Send reports them once the socket has them all.
+  std::size_t encrypted_ = 0;
 };
 
 }  // namespace carillon

@@ -4,6 +4,8 @@
 
 #include <filesystem>
 #include <fstream>
+#include <numeric>
+#include <utility>
 
 #include "base/random.h"
 #include "net/tls/authority.h"
@@ -59,6 +61,31 @@ class TlsTest : public testing::Test {
     ShakeHands(server_.get(), client_.get());
   }
 
+  // The client sends pieces of these sizes. Once Send has reported them all, it is called no more.
+  void ExpectToArrive(const std::vector<std::size_t>& sizes) {
+    std::string wanted(std::accumulate(sizes.begin(), sizes.end(), std::size_t{0}), '\0');
+    for (std::size_t i = 0; i < wanted.size(); ++i) wanted[i] = static_cast<char>(i % 251);
+    std::vector<iovec> left;
+    char* next = wanted.data();
+    for (const std::size_t size : sizes) left.push_back({std::exchange(next, next + size), size});
+    std::string got;
+    std::vector<char> buffer(70'000);
+    while (!left.empty() || got.size() < wanted.size()) {
+      ssize_t sent = left.empty() ? 0 : client_->Send(left.data(), left.size());
+      ASSERT_TRUE(sent >= 0 || errno == EAGAIN);
+      while (sent > 0) {
+        const std::size_t part = std::min<std::size_t>(left[0].iov_len, sent);
+        left[0] = {static_cast<char*>(left[0].iov_base) + part, left[0].iov_len - part};
+        if (left[0].iov_len == 0) left.erase(left.begin());
+        sent -= static_cast<ssize_t>(part);
+      }
+      const ssize_t came = server_->Receive(buffer.data(), buffer.size());
+      if (came > 0) got.append(buffer.data(), came);
+      ASSERT_FALSE(came <= 0 && left.empty() && got.size() < wanted.size()) << "bytes are stuck";
+    }
+    EXPECT_TRUE(got == wanted);
+  }
+
   const std::filesystem::path folder_;
   KeyPair authority_;
   int ends_[2] = {-1, -1};
@@ -85,26 +112,45 @@ TEST_F(TlsTest, WhatIsSentInPiecesArrives) {
   Connect(ContextOf("node"), ContextOf("nobody"), "n1");
   ASSERT_TRUE(client_said_.ok()) << ToString(client_said_.status());
   EXPECT_EQ(server_->peer(), "");
-  std::string small(100, 's');
-  std::string large(300'000, 'l');
-  std::string last(20, 'e');
-  const std::string wanted = small + large + last;
-  std::vector<iovec> left = {
-      {small.data(), small.size()}, {large.data(), large.size()}, {last.data(), last.size()}};
-  std::string got;
-  std::vector<char> buffer(70'000);
-  while (got.size() < wanted.size()) {
-    ssize_t sent = left.empty() ? -1 : client_->Send(left.data(), left.size());
-    while (sent > 0) {
-      const std::size_t part = std::min<std::size_t>(left[0].iov_len, sent);
-      left[0] = {static_cast<char*>(left[0].iov_base) + part, left[0].iov_len - part};
-      if (left[0].iov_len == 0) left.erase(left.begin());
-      sent -= static_cast<ssize_t>(part);
-    }
-    const ssize_t came = server_->Receive(buffer.data(), buffer.size());
-    if (came > 0) got.append(buffer.data(), came);
+  ExpectToArrive({100, 300'000, 20});
+}
+
+// The socket takes a few kilobytes at a time, so most calls of Send end with records left over.
+TEST_F(TlsTest, PiecesOfAnySizeArriveThroughASocketThatIsOftenFull) {
+  Issue(authority_, "node", "node:n1", {"n1"});
+  Connect(ContextOf("node"), ContextOf("nobody"), "n1");
+  const int small = 4096;
+  ASSERT_EQ(::setsockopt(ends_[1], SOL_SOCKET, SO_SNDBUF, &small, sizeof small), 0);
+  const std::vector<std::size_t> kinds = {1, 20, 5000, 16'383, 16'384, 16'385, 147'456, 200'000};
+  Random random(1);
+  for (int round = 0; round < 30; ++round) {
+    std::vector<std::size_t> sizes(1 + random.Below(8));
+    for (std::size_t& size : sizes) size = kinds[random.Below(kinds.size())];
+    ExpectToArrive(sizes);
   }
-  EXPECT_TRUE(got == wanted);
+}
+
+TEST_F(TlsTest, RecordsThatWereReceivedTogetherArePending) {
+  Issue(authority_, "node", "node:n1", {"n1"});
+  Connect(ContextOf("node"), ContextOf("nobody"), "n1");
+  char byte = 'x';
+  const iovec piece{&byte, 1};
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(client_->Send(&piece, 1), 1);
+  EXPECT_EQ(server_->Receive(&byte, 1), 1);
+  EXPECT_EQ(::recv(ends_[0], &byte, 1, MSG_PEEK), -1) << "one receive took both records";
+  EXPECT_TRUE(server_->HasPending());
+  EXPECT_EQ(server_->Receive(&byte, 1), 1);
+  EXPECT_FALSE(server_->HasPending());
+}
+
+TEST_F(TlsTest, SendingToAnEndThatIsGoneFails) {
+  Issue(authority_, "node", "node:n1", {"n1"});
+  Connect(ContextOf("node"), ContextOf("nobody"), "n1");
+  ASSERT_EQ(::shutdown(ends_[0], SHUT_RDWR), 0);
+  char byte = 'x';
+  const iovec piece{&byte, 1};
+  EXPECT_EQ(client_->Send(&piece, 1), -1);
+  EXPECT_EQ(errno, ECONNRESET);
 }
 
 TEST_F(TlsTest, NoOtherCertificateIsBelieved) {
