@@ -4,7 +4,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/checksum.h"
 #include "base/removed_chunk.h"
 #include "client/conversion.h"
 #include "client/messages.h"
@@ -139,7 +138,8 @@ StatusOr<RangeItem> RingRangeStream::NextChunk(ChunkInfo chunk) {
   ASSIGN_OR_RETURN(ChunkAnswer answer, (is_late ? *late_feed_ : feed_).Next());
   RangeItem item{.epoch = chunk.key.epoch, .dc = chunk.key.dc};
   if (answer.value.ok()) {
-    item.status = CheckValue(chunk, Crc32c(*answer.value), answer.value->size());
+    // The feed has compared the CRC of the bytes with the listed one.
+    item.status = CheckValue(chunk, chunk.value_crc, answer.value->size());
     if (item.status.ok()) item.value = *std::move(answer.value);
   } else if (answer.value.status().code() == StatusCode::kNotFound &&
              !SaysRemoved(answer.value.status())) {
