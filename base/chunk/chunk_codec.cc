@@ -201,9 +201,18 @@ std::size_t MiddleOf(ByteSpan lines) {
   return lines.rfind('\n', lines.size() - 2) + 1;
 }
 
+// `find` is memchr, which looks at many bytes at once; std::count looks at each.
+std::size_t CountNewlines(ByteSpan lines) {
+  std::size_t count = 0;
+  for (std::size_t at = lines.find('\n'); at != ByteSpan::npos; at = lines.find('\n', at + 1)) {
+    ++count;
+  }
+  return count;
+}
+
 void EncodePart(ByteSpan lines, std::size_t max_chunk_bytes, const Dictionary* dictionary,
                 std::vector<EncodedChunk>* chunks) {
-  const auto events = static_cast<std::size_t>(std::count(lines.begin(), lines.end(), '\n'));
+  const std::size_t events = CountNewlines(lines);
   const bool small = lines.size() <= kMaxRawBytesWithDictionary;
   Bytes value = EncodeChunkValue(lines, small ? dictionary : nullptr);
   if (value.size() <= max_chunk_bytes) {
