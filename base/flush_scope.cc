@@ -6,6 +6,7 @@ namespace carillon {
 namespace {
 
 thread_local FlushScope* outermost = nullptr;
+thread_local FlushHold* innermost_hold = nullptr;
 
 }  // namespace
 
@@ -22,6 +23,19 @@ FlushScope::~FlushScope() {
 bool FlushScope::Defer(std::shared_ptr<Flushable> what) {
   if (outermost == nullptr) return false;
   outermost->deferred_.push_back(std::move(what));
+  return true;
+}
+
+FlushHold::FlushHold() : outer_(std::exchange(innermost_hold, this)) {}
+
+FlushHold::~FlushHold() {
+  innermost_hold = outer_;
+  for (const auto& what : deferred_) what->Flush();
+}
+
+bool FlushHold::Defer(std::shared_ptr<Flushable> what) {
+  if (innermost_hold == nullptr) return false;
+  innermost_hold->deferred_.push_back(std::move(what));
   return true;
 }
 

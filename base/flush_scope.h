@@ -33,4 +33,24 @@ class FlushScope {
   std::vector<std::shared_ptr<Flushable>> deferred_;
 };
 
+// While one lives on a thread, that thread only queues messages that are too large to be gathered
+// by a FlushScope. Its end flushes them. So a thread can leave a serial section before it encrypts
+// and writes. Of nested ones the innermost counts.
+//
+// A thread must not wait for an answer within one. Not to be moved to another thread.
+class FlushHold {
+ public:
+  FlushHold();
+  ~FlushHold();
+  FlushHold(const FlushHold&) = delete;
+  FlushHold& operator=(const FlushHold&) = delete;
+
+  // True: `what` is flushed at the end of the hold that is open on this thread. False: none is.
+  static bool Defer(std::shared_ptr<Flushable> what);
+
+ private:
+  FlushHold* const outer_;
+  std::vector<std::shared_ptr<Flushable>> deferred_;
+};
+
 }  // namespace carillon

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <bit>
 #include <cstdio>
 #include <cstdlib>
@@ -83,6 +84,12 @@ QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions&
           .column_directories = core.directories,
           .column_percent = config.columns_percent,
           .min_free = core.store.min_free};
+}
+
+// One for each core: they read, check, encrypt, and send the chunks of their connections.
+std::size_t FrameThreads() {
+  constexpr unsigned kMaxThreads = 32;
+  return std::clamp(std::thread::hardware_concurrency(), 1U, kMaxThreads);
 }
 
 std::shared_ptr<Metrics> MakeMetrics() {
@@ -314,8 +321,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
                                        &members, &groups);
-  peers = PeerServer::Start(core->node(), calls.get(), core->metrics(), core->self(), 1, door,
-                            core->gate());
+  peers = PeerServer::Start(core->node(), calls.get(), core->metrics(), core->self(),
+                            FrameThreads(), door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
                                                       &queries, &groups, &members, door, &catalog));
   SayReady(config, core.get(), *grpc, http.get());

@@ -179,6 +179,7 @@ bool FrameConnection::Enqueue(Outgoing frame) {
     deferred_ = deferred_ || FlushScope::Defer(shared_from_this());
     if (deferred_) return true;
   }
+  if (FlushHold::Defer(shared_from_this())) return true;
   writing_ = true;
   Write(&lock);
   return true;

@@ -35,8 +35,9 @@ struct FrameLimits {
 //
 // Whoever sends writes to the socket itself, and with it what others have queued meanwhile: no
 // thread is woken for it, and many small frames go out in one system call, also those of one
-// FlushScope. Only when the socket is full does the connection's own thread go on. Threads: Send
-// and Close from any; the callbacks run on the thread of the socket's io_context, one at a time.
+// FlushScope. Within a FlushHold, Send only queues. Only when the socket is full does the
+// connection's own thread go on. Threads: Send and Close from any; the callbacks run on the thread
+// of the socket's io_context, one at a time.
 class FrameConnection final : public Flushable,
                               public std::enable_shared_from_this<FrameConnection> {
  public:
@@ -63,7 +64,7 @@ class FrameConnection final : public Flushable,
   // frame will not be sent. True promises nothing.
   bool Send(FrameKind kind, std::uint64_t id, Rope body);
 
-  // Writes what a FlushScope kept.
+  // Writes what a FlushScope or a FlushHold kept.
   void Flush() override;
 
   // `on_closed` follows with `why`, unless it was called already.

@@ -1,10 +1,12 @@
 #include "server/shell/node_loop.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/flush_scope.h"
 #include "base/log.h"
 #include "server/node/node.h"
+#include "server/node/own_chunk.h"
 #include "server/shell/claim_writes.h"
 
 namespace carillon {
@@ -37,6 +39,8 @@ NodeLoop::NodeLoop(std::unique_ptr<Node> node, StoreThreads* store, NodeClock* c
       save_ring_(std::move(save_ring)),
       peers_(peers),
       node_(std::move(node)),
+      self_(node_->self()),
+      state_(node_->shared_state()),
       timer_([this] { TimerLoop(); }) {}
 
 NodeLoop::~NodeLoop() {
@@ -104,6 +108,13 @@ void NodeLoop::Ask(RequestId request, Input input, std::function<void(Answer)> d
 
 void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiver> receiver,
                     TraceRef trace) {
+  if (trace != nullptr) Tell(trace.get(), request, input);
+  const auto* get = std::get_if<GetChunksInput>(&input);
+  if (auto item = get == nullptr ? std::nullopt : ReadDirectly(*get)) {
+    if (trace != nullptr) trace->AddBytesOut(item->value.size());
+    receiver->OnItem(*std::move(item));
+    return receiver->OnEnd(OkStatus());
+  }
   bool refused = false;
   {
     const std::lock_guard lock(queue_mutex_);
@@ -111,13 +122,41 @@ void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiv
     if (!refused) ++open_requests_;
   }
   if (refused) return receiver->OnEnd(Unavailable("the node is stopping"));
-  if (trace != nullptr) Tell(trace.get(), request, input);
   Post({.input = std::move(input),
         .done = {},
         .receiver = std::move(receiver),
         .peer = {},
         .request = request,
         .trace = std::move(trace)});
+}
+
+// nullopt: the node has to decide.
+std::optional<StreamItem> NodeLoop::ReadDirectly(const GetChunksInput& get) const {
+  if (get.keys.size() != 1 || get.listed_crcs.size() > 1 || get.credit == 0 || stopping_) {
+    return std::nullopt;
+  }
+  const Instant now = clock_->Now();
+  SharedState state;
+  {
+    const std::lock_guard lock(published_mutex_);
+    if (now >= direct_reads_until_) return std::nullopt;
+    state = state_;
+  }
+  std::optional<ChunkPlace> place = FindOwnChunk(*state, self_, get.bucket, get.keys[0]);
+  if (!place) return std::nullopt;
+  std::optional<StoredChunk> chunk = store_->store().ReadChunkAtOnce(
+      {.partition = place->partition, .bucket = get.bucket, .key = std::move(place->key)});
+  const bool is_listed = !get.listed_crcs.empty();
+  if (!chunk || chunk->value.size() == 0 || (is_listed && chunk->value_crc != get.listed_crcs[0])) {
+    return std::nullopt;
+  }
+  StreamItem item;
+  item.request = get.request;
+  item.key = get.keys[0];
+  if (is_listed) item.info.value_crc = chunk->value_crc;
+  item.value = std::move(chunk->value);
+  item.value_crc = chunk->value_crc;
+  return item;
 }
 
 void NodeLoop::AddCredit(RequestId request, std::uint32_t items) {
@@ -133,51 +172,77 @@ void NodeLoop::Cancel(RequestId request) {
 }
 
 void NodeLoop::Post(Posted posted) {
-  {
-    const std::lock_guard lock(queue_mutex_);
-    queue_.push_back(std::move(posted));
-    if (running_) return;  // whoever runs the node takes it
-    running_ = true;
-  }
-  Run();
+  std::unique_lock lock(queue_mutex_);
+  queue_.push_back(std::move(posted));
+  if (!running_) Run(&lock);  // otherwise whoever runs the node takes it
 }
 
-void NodeLoop::Run() {
-  std::deque<Posted> batch;
-  std::optional<Instant> deadline;
-  while (true) {
+// Requires: the lock is held. No input is left behind: each thread that lets go of the node looks
+// at the queue again before it returns.
+void NodeLoop::Run(std::unique_lock<std::mutex>* lock) {
+  ++runners_;
+  while (!running_ && !queue_.empty()) {
+    running_ = true;
+    batch_.swap(queue_);
+    lock->unlock();
+    std::vector<ReadChunk> reads;
     {
-      const std::lock_guard lock(queue_mutex_);
-      if (queue_.empty()) {
-        running_ = false;
-        if (open_requests_ == 0) idle_.notify_all();
-        return;
-      }
-      batch.swap(queue_);
+      const FlushScope together;  // what they send to other nodes
+      const FlushHold until_let_go;
+      StepBatch();
+      reads.swap(reads_);
+      const std::lock_guard let_go(queue_mutex_);
+      running_ = false;
     }
-    reads_at_once_ = 0;
-    const FlushScope together;  // what they send to other nodes
-    for (Posted& posted : batch) {
-      if (posted.done) {
-        askers_[posted.request.value()] = {std::move(posted.done), std::move(posted.trace)};
-      } else if (posted.receiver) {
-        receivers_[posted.request.value()] = {std::move(posted.receiver), std::move(posted.trace)};
-      }
-      if (posted.peer) peer_askers_[posted.request.value()] = std::move(posted.peer);
-      if (const auto* cancel = std::get_if<CancelInput>(&posted.input)) Forget(cancel->request);
-      Effects effects;
-      {
-        const std::lock_guard lock(node_mutex_);
-        node_->Step(clock_->Read(), std::move(posted.input), &effects);
-        deadline = node_->Deadline();
-      }
-      for (Effect& effect : effects) {
-        std::visit([this](auto&& one) { Perform(std::move(one)); }, std::move(effect));
-      }
+    std::vector<ReadDone> read = ReadAtOnce(std::move(reads));
+    lock->lock();
+    for (ReadDone& done : read) {
+      queue_.push_back(
+          {.input = std::move(done), .done = {}, .receiver = {}, .peer = {}, .request = {}});
     }
-    ArmTimer(deadline);
-    batch.clear();
   }
+  if (--runners_ == 0 && open_requests_ == 0) idle_.notify_all();
+}
+
+// Requires: this thread runs the node.
+void NodeLoop::StepBatch() {
+  std::optional<Instant> deadline;
+  for (Posted& posted : batch_) {
+    if (posted.done) {
+      askers_[posted.request.value()] = {std::move(posted.done), std::move(posted.trace)};
+    } else if (posted.receiver) {
+      receivers_[posted.request.value()] = {std::move(posted.receiver), std::move(posted.trace)};
+    }
+    if (posted.peer) peer_askers_[posted.request.value()] = std::move(posted.peer);
+    if (const auto* cancel = std::get_if<CancelInput>(&posted.input)) Forget(cancel->request);
+    const bool is_get = std::holds_alternative<GetChunksInput>(posted.input);
+    const bool may_end_serving = std::holds_alternative<TickInput>(posted.input) ||
+                                 std::holds_alternative<GossipReceived>(posted.input);
+    {
+      const std::lock_guard lock(node_mutex_);
+      node_->Step(clock_->Read(), std::move(posted.input), &step_effects_);
+      deadline = node_->Deadline();
+      Publish(is_get, may_end_serving);
+    }
+    for (Effect& effect : step_effects_) {
+      std::visit([this](auto&& one) { Perform(std::move(one)); }, std::move(effect));
+    }
+    step_effects_.clear();
+  }
+  batch_.clear();
+  ArmTimer(deadline);
+}
+
+// Shows other threads the outcome of a step, before any of its effects is carried out.
+void NodeLoop::Publish(bool is_get, bool may_end_serving) {
+  const bool ends = may_end_serving || node_->shared_state().state != state_.state;
+  const auto is_read = [](const Effect& one) { return std::holds_alternative<ReadChunk>(one); };
+  const bool serves = is_get && std::ranges::any_of(step_effects_, is_read);
+  if (!ends && !serves) return;
+  const Instant until = ends ? Instant() : clock_->Now() + kDirectReadsFor;
+  const std::lock_guard lock(published_mutex_);
+  state_ = node_->shared_state();
+  direct_reads_until_ = until;
 }
 
 void NodeLoop::ArmTimer(std::optional<Instant> deadline) {
@@ -271,21 +336,29 @@ void NodeLoop::Perform(StoreClaims effect) {
   }
 }
 
-// What is in memory is read here and now while there are few of them: to wake a thread for it would
-// cost more. Of many, the read threads take a share.
+// What is in memory is read by this thread while there are few of them: to wake a thread for it
+// would cost more. Of many, the read threads take a share.
 void NodeLoop::Perform(ReadChunk effect) {
-  if (reads_at_once_ < kMaxReadsAtOnce) {
+  if (reads_.size() == kMaxReadsAtOnce) return Read(std::move(effect));
+  reads_.push_back(std::move(effect));
+}
+
+// Returns the chunks that are in memory, and leaves the others to the read threads.
+std::vector<ReadDone> NodeLoop::ReadAtOnce(std::vector<ReadChunk> reads) {
+  std::vector<ReadDone> read;
+  for (ReadChunk& effect : reads) {
     auto chunk = store_->store().ReadChunkAtOnce(
         {.partition = effect.chunk.partition, .bucket = effect.bucket, .key = effect.chunk.key});
-    if (chunk) {
-      ++reads_at_once_;
-      return PostCompletion(ReadDone{.operation = effect.operation,
-                                     .status = OkStatus(),
-                                     .value = std::move(chunk->value),
-                                     .value_crc = chunk->value_crc});
+    if (!chunk) {
+      Read(std::move(effect));
+      continue;
     }
+    read.push_back({.operation = effect.operation,
+                    .status = OkStatus(),
+                    .value = std::move(chunk->value),
+                    .value_crc = chunk->value_crc});
   }
-  Read(std::move(effect));
+  return read;
 }
 
 void NodeLoop::Perform(DropPartition effect) {
@@ -365,8 +438,8 @@ void NodeLoop::Perform(StreamEnd effect) {
 }
 
 SharedState NodeLoop::state() const {
-  const std::lock_guard lock(node_mutex_);
-  return node_->shared_state();
+  const std::lock_guard lock(published_mutex_);
+  return state_;
 }
 
 NodeCounters NodeLoop::counters() const {
@@ -393,7 +466,7 @@ void NodeLoop::Stop(Duration grace) {
   std::unique_lock lock(queue_mutex_);
   stopping_ = true;
   idle_.wait_for(lock, grace,
-                 [this] { return open_requests_ == 0 && queue_.empty() && !running_; });
+                 [this] { return open_requests_ == 0 && queue_.empty() && runners_ == 0; });
 }
 
 }  // namespace carillon

@@ -46,9 +46,24 @@ using SaveRingState =
 // their order. Whoever posts while nobody runs the node runs it, until the queue is empty; one
 // thread more posts a tick when the node's deadline comes. Decides nothing.
 //
+// Work that costs by the byte is done outside that turn. After each batch of inputs the thread lets
+// go of the node, and only then writes the frames that the batch has queued and reads the chunks
+// that it wants. Other threads step the node meanwhile.
+//
+// A get of one chunk may pass the node by. The calling thread reads the chunk itself if
+//
+//   * the node has served a get from its own store within kDirectReadsFor, and has seen no tick,
+//     gossip, or new cluster state since (with these it learns that it must hold requests back);
+//   * the node would look in its own store first (FindOwnChunk); and
+//   * the chunk is in memory, intact, not removed, and as its manifest lists it.
+//
+// All other gets go to the node, which asks other replicas and repairs.
+//
 // Threads: any, at once.
 class NodeLoop final : public PeerSink {
  public:
+  static constexpr Duration kDirectReadsFor = std::chrono::milliseconds(100);
+
   // All outlive the loop; `peers` may be null: then other nodes cannot be reached.
   NodeLoop(std::unique_ptr<Node> node, StoreThreads* store, NodeClock* clock,
            SaveRingState save_ring, PeerTransport* peers);
@@ -89,6 +104,7 @@ class NodeLoop final : public PeerSink {
   // Of a stream: its receiver hears nothing more once this returns and a call under way has ended.
   void Cancel(RequestId request);
 
+  // Does not wait for a step of the node.
   SharedState state() const;
   NodeCounters counters() const;
   std::vector<Transfer> transfers() const;
@@ -100,7 +116,7 @@ class NodeLoop final : public PeerSink {
   void Stop(Duration grace);
 
  private:
-  static constexpr int kMaxReadsAtOnce = 4;
+  static constexpr std::size_t kMaxReadsAtOnce = 4;
 
   struct Posted {
     Input input;
@@ -122,7 +138,11 @@ class NodeLoop final : public PeerSink {
   void PostCompletion(Input input) {
     Post({.input = std::move(input), .done = {}, .receiver = {}, .peer = {}, .request = {}});
   }
-  void Run();
+  void Run(std::unique_lock<std::mutex>* lock);
+  void StepBatch();
+  void Publish(bool is_get, bool may_end_serving);
+  std::vector<ReadDone> ReadAtOnce(std::vector<ReadChunk> reads);
+  std::optional<StreamItem> ReadDirectly(const GetChunksInput& get) const;
   void ArmTimer(std::optional<Instant> deadline);
   void TimerLoop();
   void StopTimer();
@@ -161,16 +181,24 @@ class NodeLoop final : public PeerSink {
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;
-  std::deque<Posted> queue_;
-  bool running_ = false;  // somebody runs the node
-  bool stopping_ = false;
+  std::vector<Posted> queue_;
+  bool running_ = false;     // somebody runs the node
+  std::size_t runners_ = 0;  // threads in Run: that one, and those that have let go of the node
+  std::atomic<bool> stopping_{false};  // set under the lock
   std::size_t open_requests_ = 0;
   std::unordered_set<std::uint64_t> cancelled_;  // streams whose CancelInput is in the queue
 
-  mutable std::mutex node_mutex_;  // of node_, for the readers of state and counters
+  mutable std::mutex node_mutex_;  // of node_, for those who look at it
   std::unique_ptr<Node> node_;
+  const NodeId self_;
+  // Written only by whoever runs the node. Taken after node_mutex_.
+  mutable std::mutex published_mutex_;
+  SharedState state_;
+  Instant direct_reads_until_;
   // Touched only by whoever runs the node.
-  int reads_at_once_ = 0;  // of the inputs that were queued together
+  std::vector<Posted> batch_;
+  Effects step_effects_;
+  std::vector<ReadChunk> reads_;  // of the batch, for this thread once it has let go of the node
   std::unordered_map<std::uint64_t, Asker> askers_;
   std::unordered_map<std::uint64_t, Reader> receivers_;
   std::unordered_map<std::uint64_t, std::function<void(PeerReply)>> peer_askers_;

@@ -29,5 +29,23 @@ TEST(FlushScopeTest, WhatIsDeferredIsFlushedWhenTheOutermostEnds) {
   EXPECT_FALSE(FlushScope::Defer(one));
 }
 
+TEST(FlushScopeTest, AHoldFlushesAtItsOwnEndWhateverSurroundsIt) {
+  const auto one = std::make_shared<Counted>();
+  EXPECT_FALSE(FlushHold::Defer(one));
+  const FlushScope scope;
+  {
+    const FlushHold outer;
+    {
+      const FlushHold inner;
+      EXPECT_TRUE(FlushHold::Defer(one));
+      EXPECT_EQ(one->flushes, 0);
+    }
+    EXPECT_EQ(one->flushes, 1);
+    EXPECT_TRUE(FlushHold::Defer(one));
+  }
+  EXPECT_EQ(one->flushes, 2);
+  EXPECT_FALSE(FlushHold::Defer(one));
+}
+
 }  // namespace
 }  // namespace carillon

@@ -6,12 +6,17 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <future>
+#include <thread>
 
 #include "base/checksum.h"
+#include "base/removed_chunk.h"
+#include "carillon/v1/events.pb.h"
 #include "client/client.h"
 #include "client/node_frames.h"
 #include "net/frames/call.h"
+#include "proto/wire.h"
 #include "server/api/acceptor.h"
 #include "server/api/grpc_server.h"
 #include "server/peer/peer_server.h"
@@ -44,7 +49,7 @@ class FrameCallsTest : public testing::Test {
     ASSERT_TRUE(core.ok()) << ToString(core.status());
     core_ = *std::move(core);
     calls_ = std::make_unique<FrameCalls>(core_->node(), core_->metrics(), core_->gate());
-    peers_ = PeerServer::Start(core_->node(), calls_.get(), core_->metrics());
+    peers_ = PeerServer::Start(core_->node(), calls_.get(), core_->metrics(), {}, /*threads=*/3);
     auto server = GrpcServer::Start(*std::move(acceptor), core_.get(), peers_.get());
     ASSERT_TRUE(server.ok()) << ToString(server.status());
     server_ = *std::move(server);
@@ -80,6 +85,28 @@ class FrameCallsTest : public testing::Test {
     links.Ask(server_->address(), 0, FrameKind::kCall, Rope(std::move(body)), kLong,
               [&answer](StatusOr<SharedBytes> body) { answer.set_value(std::move(body)); });
     return answer.get_future().get();
+  }
+
+  // What the node itself says of a chunk, right after it has served another get.
+  wire::GetChunksResponse GetAmongOthers(const ChunkKey& key, std::optional<std::uint32_t> crc) {
+    const ChunkKey other = Key(1'000'000);
+    EXPECT_TRUE(client_->PutChunk("events", other, SharedBytes(Bytes("other"))).ok());
+    EXPECT_TRUE(client_->GetChunk("events", other).ok());
+    v1::GetChunkRequest request;
+    request.set_bucket("events");
+    request.set_key(ToString(key));
+    if (crc) request.set_value_crc32c(*crc);
+    const Rope call = EncodeCall(CallMethod::kGetChunk, Rope(request.SerializeAsString()));
+    return wire::DecodeGetChunksResponse(Rope(Call(call.Flatten()).value())).value();
+  }
+
+  // Changes one byte of `value` in the segment that holds it.
+  void Damage(const Bytes& value) const {
+    for (const auto& entry : std::filesystem::directory_iterator(directory_ + "/data/segments")) {
+      std::fstream file(entry.path(), std::ios::in | std::ios::out | std::ios::binary);
+      const std::size_t at = Bytes(std::istreambuf_iterator<char>(file), {}).find(value);
+      if (at != Bytes::npos) file.seekp(static_cast<std::streamoff>(at)).put('!');
+    }
   }
 
   std::string directory_;
@@ -163,6 +190,47 @@ TEST_F(FrameCallsTest, GetsManyInTheOrderOfTheirKeysAndSaysWhichAreMissing) {
       });
   EXPECT_TRUE(status.ok()) << status;
   EXPECT_EQ(next, 100u);
+}
+
+TEST_F(FrameCallsTest, AGetThatFollowsAnotherGivesOnlyIntactBytesThatAreListed) {
+  const ChunkKey key = Key(1);
+  const Bytes value = "a value that is stored nowhere else";
+  ASSERT_TRUE(client_->PutChunk("events", key, SharedBytes(value)).ok());
+  EXPECT_EQ(GetAmongOthers(key, Crc32c(value)).value.Flatten(), value);
+  const auto expect_loss = [](const wire::GetChunksResponse& answer) {
+    EXPECT_EQ(static_cast<StatusCode>(answer.code), StatusCode::kDataLoss) << answer.message;
+    EXPECT_EQ(answer.value.size(), 0U);
+  };
+  expect_loss(GetAmongOthers(key, Crc32c(value) + 1));
+  Damage(value);
+  expect_loss(GetAmongOthers(key, std::nullopt));
+}
+
+TEST_F(FrameCallsTest, AGetThatFollowsAnotherDoesNotGiveARemovedChunk) {
+  const ChunkKey key = Key(1);
+  ASSERT_TRUE(client_->PutChunk("events", key, SharedBytes(Bytes("value"))).ok());
+  Commit commit{.bucket = "events", .epoch = key.epoch, .dc = key.dc};
+  commit.chunks = {RemovalLine(key)};
+  ASSERT_TRUE(client_->CommitSecond(commit).ok());
+  const wire::GetChunksResponse answer = GetAmongOthers(key, std::nullopt);
+  EXPECT_TRUE(SaysRemoved(MakeStatus(static_cast<StatusCode>(answer.code), answer.message)));
+}
+
+TEST_F(FrameCallsTest, ClientsOnSeveralThreadsGetWhatTheyHavePut) {
+  std::vector<std::jthread> threads;
+  for (std::uint64_t t = 0; t < 4; ++t) {
+    threads.emplace_back([this, t] {
+      const auto client = Client::Connect({.endpoints = {server_->address()}}).value();
+      for (std::uint64_t i = 0; i < 5; ++i) {
+        const ChunkKey key = Key(t * 100 + i);
+        const Bytes value(100'000 + i, static_cast<char>('a' + t));
+        ASSERT_TRUE(client->PutChunk("events", key, SharedBytes(value)).ok());
+        for (int again = 0; again < 20; ++again) {
+          ASSERT_TRUE(client->GetChunk("events", key).value_or("") == value);
+        }
+      }
+    });
+  }
 }
 
 TEST_F(FrameCallsTest, SmallChunksTravelTogetherAndARefusedOneFailsAlone) {

@@ -29,19 +29,24 @@ class RecordingReceiver final : public StreamReceiver {
     if (on_item) on_item();
     const std::lock_guard lock(mutex_);
     items_.push_back(std::move(item));
+    changed_.notify_all();
   }
   void OnEnd(Status status) override {
     const Call call(this);
     const std::lock_guard lock(mutex_);
     status_ = std::move(status);
     ++ends_;
-    ended_.notify_all();
+    changed_.notify_all();
   }
 
   Status WaitForEnd() {
     std::unique_lock lock(mutex_);
-    ended_.wait(lock, [this] { return ends_ > 0; });
+    changed_.wait(lock, [this] { return ends_ > 0; });
     return status_;
+  }
+  void WaitForItems(std::size_t count) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return items_.size() >= count; });
   }
   std::vector<StreamItem> items() const {
     const std::lock_guard lock(mutex_);
@@ -65,7 +70,7 @@ class RecordingReceiver final : public StreamReceiver {
   };
 
   mutable std::mutex mutex_;
-  std::condition_variable ended_;
+  std::condition_variable changed_;
   std::vector<StreamItem> items_;
   Status status_;
   int ends_ = 0;

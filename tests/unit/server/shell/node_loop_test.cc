@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/flush_scope.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {
@@ -57,6 +58,7 @@ TEST_F(NodeLoopTest, SendsNothingBeforeThereIsCreditAndThenAsMuchAsThereIs) {
   Settle();
   EXPECT_EQ(receiver->items().size(), 0u);
   loop_.AddCredit(request, 2);
+  receiver->WaitForItems(2);
   Settle();
   EXPECT_EQ(receiver->items().size(), 2u);
   EXPECT_EQ(receiver->ends(), 0);
@@ -78,6 +80,7 @@ TEST_F(NodeLoopTest, ACancelledStreamHearsNothingMore) {
   const auto receiver = std::make_shared<RecordingReceiver>();
   const RequestId request = OpenStream(RangeOf(), receiver);
   loop_.AddCredit(request, 2);
+  receiver->WaitForItems(2);
   Settle();
   loop_.Cancel(request);
   loop_.AddCredit(request, 100);
@@ -107,6 +110,27 @@ TEST_F(NodeLoopTest, AStreamThatIsCancelledDuringACallHearsNothingAfterIt) {
   Settle();
   EXPECT_EQ(receiver->items().size(), 1u);
   EXPECT_EQ(receiver->ends(), 0);
+}
+
+// The flush stands for a large frame that is being encrypted and written.
+TEST_F(NodeLoopTest, OthersAreServedWhileAThreadWritesWhatItsTurnHasQueued) {
+  struct SlowFlush final : Flushable {
+    void Flush() override {
+      began.count_down();
+      go_on.wait();
+    }
+    std::latch began{1};
+    std::latch go_on{1};
+  };
+  const auto flush = std::make_shared<SlowFlush>();
+  std::thread asker([&] {
+    const CreateBucketInput refused = BucketOf("no name");
+    loop_.Ask(refused.request, refused, [flush](const Answer&) { FlushHold::Defer(flush); });
+  });
+  flush->began.wait();
+  EXPECT_EQ(Ask(BucketOf("no name")).status.code(), StatusCode::kInvalidArgument);
+  flush->go_on.count_down();
+  asker.join();
 }
 
 TEST_F(NodeLoopTest, ACancelOrCreditOfAnUnknownRequestChangesNothing) {
