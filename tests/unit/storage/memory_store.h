@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,12 +15,13 @@ namespace carillon {
 // An open store with nothing outside this program, for tests with many threads: every byte of it is
 // code that the thread sanitizer sees.
 struct MemoryStore {
-  explicit MemoryStore(std::size_t disks = 1) {
+  explicit MemoryStore(std::size_t disks = 1, std::function<bool()> knows_time = {}) {
     EXPECT_TRUE(files.MakeDirectory("/srv").ok());
     StoreOptions options;
     options.files = &files;
     options.indexes = &indexes;
     options.clock = &clock;
+    options.knows_time = std::move(knows_time);
     for (std::size_t i = 0; i < disks; ++i) {
       options.directories.push_back("/srv/data" + std::to_string(i));
     }

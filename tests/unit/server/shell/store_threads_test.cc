@@ -24,21 +24,21 @@ class StoreThreadsTest : public testing::Test {
 };
 
 TEST_F(StoreThreadsTest, ExpiredSegmentsGoWhileTheWriteThreadIsBusy) {
-  Store* store = machine_.store.get();
+  std::latch rounds(2);  // each round of expiry asks once whether the time is known
+  MemoryStore machine(1, [&] {
+    if (!rounds.try_wait()) rounds.count_down();
+    return true;
+  });
   const WriteRequest request = Request(1);
-  ASSERT_TRUE(store->Write(0, std::span(&request, 1)).front().status.ok());
-  std::latch expired(1);
-  ASSERT_TRUE(threads_.Exclusive(0, [&] { expired.wait(); }));
-  machine_.clock.Advance(9 * 86400);
-  store->Maintain(0);  // closes the segment
-  // A look between the two halves of Advance takes it for a jump, and waits ten minutes more.
-  for (int i = 0; i < 6000 && store->stats().segments_expired == 0; ++i) {
-    if (i % 300 == 299) machine_.clock.Advance(600);
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  expired.count_down();
-  threads_.Stop();
-  EXPECT_EQ(store->stats().segments_expired, 1u);
+  ASSERT_TRUE(machine.store->Write(0, std::span(&request, 1)).front().status.ok());
+  machine.clock.Advance(9 * 86400);
+  machine.store->Maintain(0);  // closes the segment
+  std::latch checked(1);
+  StoreThreads threads(machine.store.get(), {});
+  ASSERT_TRUE(threads.Exclusive(0, [&] { checked.wait(); }));
+  rounds.wait();
+  EXPECT_EQ(machine.store->stats().segments_expired, 1u);
+  checked.count_down();
 }
 
 TEST_F(StoreThreadsTest, ReadsRunOnAThreadOfItsOwn) {
