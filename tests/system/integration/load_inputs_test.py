@@ -6,6 +6,7 @@ import json
 import os
 import signal
 import subprocess
+import tarfile
 import termios
 import time
 
@@ -78,6 +79,42 @@ class LoadInputsTest(support.NodeTest):
         self.assertIn("one.json:1: value 3: no field /timestamp", said)
         self.assertIn("two.log:2: no JSON", said)
         self.assertIn("3 bad, kept in 2 files named FILE.rejects", said)
+
+    def test_each_file_of_an_archive_is_read_as_it_would_be_alone(self):
+        files = {"a.csv": f"timestamp,type,n,x\n{self.now},APP,0,9\n", "README": "Some logs.\n",
+                 "b.csv": f"timestamp;type;x;n\n{self.now};APP;9,5;1\n", "c.7z": "Rar!",
+                 "d.log": f"ts={self.now} n=2\n"}
+        path = os.path.join(self.root, "all.tgz")
+        with tarfile.open(path, "w:gz") as archive:
+            for name, text in files.items():
+                archive.add(self.write(name, text.encode()), name)
+        for _ in range(2):
+            said = self.assert_done(self.node.cli("load", path, cwd=self.root), 1).stderr.decode()
+            self.assertEqual(sorted(self.numbers()), [0, 1, 2])
+        self.assertIn("all.tgz:b.csv: table with semicolons, decimal commas; numbers: ", said)
+        self.assertIn("all.tgz:README: no line has a time", said)
+        self.assertIn("all.tgz:c.7z: RAR files are not supported", said)
+
+    def test_a_dry_run_shows_events_and_stores_none(self):
+        shown = self.assert_done(self.node.cli(
+            "load", "--dry-run", "--pattern", r"(?P<n>\d+) %{TIME} (?P<message>.*)", "--zone",
+            "+01:00", "--date-order", "dmy", "-", stdin=b"7 01/02/2026 15:05 up\n  at main\n"))
+        self.assertEqual(json.loads(shown.stdout), {
+            "time": "2026-02-01T14:05:00Z", "type": "log", "subtype": "",
+            "event": {"time": "01/02/2026 15:05", "n": 7, "message": "up\n  at main"}})
+        self.assert_done(self.node.cli("load", "--dry-run", "-", stdin=self.lines([0])))
+        self.assertEqual(self.numbers(), [])
+
+    def test_the_last_line_of_a_live_log_waits_for_no_other(self):
+        loading = self.begin("load", "-")
+        loading.stdin.write(f"ts={self.now} n=0\n".encode())
+        loading.stdin.flush()
+        self.await_count(1)
+
+    def test_a_pipe_with_a_name_can_be_shifted(self):
+        self.assert_done(self.node.cli("load", "--shift-to", "now", "/dev/stdin",
+                                       stdin=b'{"timestamp":1700000000,"type":"APP","n":0}\n'))
+        self.assertEqual(self.numbers(), [0])
 
     def test_lines_of_one_second_keep_their_order(self):
         path = self.write("app.log", self.lines(range(ORDERED), pad=70))

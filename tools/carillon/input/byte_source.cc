@@ -32,6 +32,10 @@ class DescriptorSource final : public ByteSource {
     }
   }
   std::uint64_t position() const override { return position_; }
+  bool IsReady(std::chrono::milliseconds wait) override {
+    pollfd entry{descriptor_, POLLIN, 0};
+    return ::poll(&entry, 1, static_cast<int>(wait.count())) > 0;
+  }
 
  private:
   Status AwaitBytes() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,6 +12,11 @@
 // Bytes to be loaded, one after the other: a file, standard input, or what is packed inside.
 namespace carillon {
 
+struct ArchivedFile {
+  std::string name;          // empty: not in an archive
+  std::int64_t written = 0;  // seconds since 1970; 0: not known
+};
+
 // Threads: one caller at a time.
 class ByteSource {
  public:
@@ -21,6 +27,14 @@ class ByteSource {
   virtual StatusOr<std::size_t> Read(char* to, std::size_t size) = 0;
   // Bytes taken from the file itself (compressed, if it is) so far.
   virtual std::uint64_t position() const = 0;
+  // False: Read would wait for a pipe, and longer than `wait`.
+  virtual bool IsReady(std::chrono::milliseconds /*wait*/) { return true; }
+
+  // An archive is a series of files, and Read ends with each. This goes on to the next one, also
+  // after an error in a file. False: there is none. An error is about the file that was reached.
+  virtual StatusOr<bool> NextFile() { return false; }
+  // The file of an archive that is being read, from the first Read on.
+  virtual ArchivedFile file() const { return {}; }
 };
 
 // Called before each read of a file, and about ten times a second while one waits for bytes
@@ -39,7 +53,7 @@ StatusOr<std::unique_ptr<ByteSource>> ReadFile(const std::string& path, ReadHook
 std::unique_ptr<ByteSource> Gunzip(std::unique_ptr<ByteSource> packed);
 std::unique_ptr<ByteSource> Unzstd(std::unique_ptr<ByteSource> packed);
 
-// The files in `packed`, one behind the other, each as `open` reads it and each beginning a line:
+// The files in `packed`, each as `open` reads it (NextFile):
 // of bzip2, xz, lz4, and compress the one inside, of tar and zip all. Memory: what the packing
 // needs, of xz -9 64 MB.
 using EntryReader =

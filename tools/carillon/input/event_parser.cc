@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
+#include "base/event_time.h"
 #include "tools/carillon/input/long_numbers.h"
 #include "tools/carillon/input/stream_buffer.h"
 
@@ -16,7 +17,6 @@ namespace {
 using simdjson::dom::element;
 using simdjson::dom::element_type;
 
-constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
 constexpr std::size_t kFirstCapacity = 64 << 10;
 
 Status NotJson(simdjson::error_code error) {
@@ -29,23 +29,21 @@ Status NotJson(simdjson::error_code error) {
   return InvalidArgument("no JSON: {}", simdjson::error_message(error));
 }
 
-StatusOr<Epoch> TimeOf(const element& value, const TimeFormat& format, std::string_view pointer,
-                       bool* is_local) {
+// False: `value` is neither a string nor a number.
+bool AppendScalar(const element& value, std::string* out) {
   std::string_view text;
   std::int64_t integer = 0;
   double number = 0;
-  StatusOr<Epoch> epoch = Epoch{};
   if (value.get_string().get(text) == simdjson::SUCCESS) {
-    epoch = ParseTimeText(format, text, is_local);
-  } else if (value.get_int64().get(integer) == simdjson::SUCCESS && integer > kExactInDouble) {
-    epoch = ParseTimeText(format, fmt::format("{}", integer));
+    out->append(text);
+  } else if (value.get_int64().get(integer) == simdjson::SUCCESS) {
+    out->append(fmt::format_int(integer).c_str());
   } else if (value.get_double().get(number) == simdjson::SUCCESS) {
-    epoch = ParseTimeNumber(format, number);
+    fmt::format_to(std::back_inserter(*out), "{}", number);
   } else {
-    return InvalidArgument("{} is neither a text nor a number", pointer);
+    return false;
   }
-  if (!epoch.ok()) return Annotate(epoch.status(), pointer);
-  return epoch;
+  return true;
 }
 
 // A text, or an integer or a bool as text.
@@ -78,30 +76,42 @@ bool Find(const element& root, std::string_view pointer, element* value) {
          root.get_object().at_key_case_insensitive(name).get(*value) == simdjson::SUCCESS;
 }
 
-// Whether `value` is a time of these decades.
-bool LooksLikeTime(const element& value) {
-  const bool may_be = value.is_string() || value.is_number();
-  const StatusOr<Epoch> time =
-      may_be ? TimeOf(value, TimeFormat{}, "", nullptr) : InvalidArgument("neither");
-  return time.ok() && time->value() >= kYear2000 && time->value() < kYear2100;
-}
-
-// The first field that looks like a time, at the top or one level below; empty: none.
-std::string FindLikelyTime(const element& parent, const std::string& path, int levels) {
+void AppendFields(const element& parent, const std::string& path, int levels,
+                  std::vector<FieldText>* all) {
   simdjson::dom::object fields;
-  if (parent.get_object().get(fields) != simdjson::SUCCESS) return {};
+  if (parent.get_object().get(fields) != simdjson::SUCCESS) return;
   for (const auto& [key, value] : fields) {
-    std::string pointer = path + '/';
+    FieldText field{.pointer = path + '/'};
     for (const char c : key) {
-      pointer += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
+      field.pointer += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
     }
-    if (LooksLikeTime(value)) return pointer;
-    if (levels == 0 || !value.is_object()) continue;
-    if (std::string below = FindLikelyTime(value, pointer, levels - 1); !below.empty()) {
-      return below;
+    if (AppendScalar(value, &field.text)) {
+      all->push_back(std::move(field));
+    } else if (levels > 0) {
+      AppendFields(value, field.pointer, levels - 1, all);
     }
   }
-  return {};
+}
+
+// Where an event may have its time.
+struct TimeSource {
+  std::string written;  // as the user wrote it
+  std::string pointer;
+  std::string clock_pointer;  // empty: the time is one field
+  bool is_guess = false;      // the field may be something else, such as a duration
+};
+
+std::vector<TimeSource> TimeSourcesOf(const std::string& pointers) {
+  std::vector<TimeSource> sources;
+  for (const std::string& pointer : SplitPointers(pointers)) {
+    const std::size_t plus = pointer.find("+/");
+    sources.push_back(
+        {pointer, pointer.substr(0, plus), plus == pointer.npos ? "" : pointer.substr(plus + 1)});
+  }
+  if (pointers != kTimePointer) return sources;
+  // The names that collectors know, too.
+  for (const char* name : {"/@timestamp", "/time"}) sources.push_back({name, name, "", true});
+  return sources;
 }
 
 }  // namespace
@@ -137,7 +147,11 @@ void MapToName(std::string_view text, std::string* name) {
 
 struct EventParser::State {
   explicit State(FieldRules given)
-      : rules(std::move(given)), time_pointers(SplitPointers(rules.time_pointer)) {
+      : rules(std::move(given)),
+        time_sources(TimeSourcesOf(rules.time_pointer)),
+        times(rules.time_format) {
+    if (rules.written.has_value()) times.set_written(*rules.written);
+    for (const std::string& time : rules.sample_times) times.Learn(time);
     if (rules.type.has_value()) MapToName(*rules.type, &type);
     if (rules.subtype.has_value()) MapToName(*rules.subtype, &subtype);
   }
@@ -165,38 +179,50 @@ struct EventParser::State {
     return root;
   }
 
-  bool HasType(const element& root) const {
-    element value;
-    return rules.type.has_value() || Find(root, rules.type_pointer, &value);
+  // Sets *value to the field that the result points to; null: the event has no time.
+  const TimeSource* FindTimeSource(const element& root, element* value) {
+    for (const TimeSource& source : time_sources) {
+      if (!Find(root, source.pointer, value)) continue;
+      const bool has_other = &source != &time_sources.back() && !time_sources.back().is_guess;
+      if (value->is_null() && has_other) continue;
+      if (!source.is_guess) return &source;
+      if (SetTimeText(root, source, *value) && times.IsTime(time_text)) return &source;
+    }
+    return nullptr;
   }
 
-  Status FindTime(const element& root, EventPlace* place) const {
+  // False: a part of the time is missing, or is neither a string nor a number.
+  bool SetTimeText(const element& root, const TimeSource& source, const element& value) {
+    time_text.clear();
+    if (!AppendScalar(value, &time_text)) return false;
+    if (source.clock_pointer.empty()) return true;
+    // Spreadsheets add midnight to a date.
+    if (time_text.ends_with("00:00:00")) time_text.resize(time_text.find_last_of(" T") + 1);
+    if (!time_text.ends_with(' ') && !time_text.ends_with('T')) time_text += ' ';
+    element clock;
+    return Find(root, source.clock_pointer, &clock) && AppendScalar(clock, &time_text);
+  }
+
+  Status FindTime(const element& root, EventPlace* place) {
     if (rules.time.has_value()) {
       place->epoch = *rules.time;
       return OkStatus();
     }
-    for (const std::string& pointer : time_pointers) {
-      element value;
-      if (!Find(root, pointer, &value)) continue;
-      if (value.is_null() && &pointer != &time_pointers.back()) continue;
-      ASSIGN_OR_RETURN(place->epoch,
-                       TimeOf(value, rules.time_format, pointer, &place->has_local_time));
-      return OkStatus();
+    element value;
+    const TimeSource* const source = FindTimeSource(root, &value);
+    if (source == nullptr) return InvalidArgument("no field {} for the time", rules.time_pointer);
+    std::int64_t number = 0;
+    const bool is_integer =
+        source->clock_pointer.empty() && value.get_int64().get(number) == simdjson::SUCCESS;
+    if (!is_integer && !SetTimeText(root, *source, value)) {
+      return InvalidArgument("{} is neither a text nor a number", source->written);
     }
-    // The names that collectors know, too; what is no time there is something else.
-    for (const std::string_view pointer : {"/@timestamp", "/time"}) {
-      element value;
-      if (rules.time_pointer != kTimePointer || !Find(root, pointer, &value)) continue;
-      if (!LooksLikeTime(value)) continue;
-      ASSIGN_OR_RETURN(place->epoch,
-                       TimeOf(value, rules.time_format, pointer, &place->has_local_time));
-      return OkStatus();
-    }
-    const std::string likely = FindLikelyTime(root, "", 1);
-    return InvalidArgument("no field {} for the time: {}{}", rules.time_pointer,
-                           likely.empty() ? "--time now gives all events one"
-                                          : fmt::format("try --time-field {}", likely),
-                           HasType(root) ? "" : "; nor one for the type: --type NAME");
+    const StatusOr<std::int64_t> us =
+        is_integer ? times.ReadInteger(number) : times.Read(time_text);
+    if (!us.ok()) return Annotate(us.status(), source->written);
+    place->epoch = Epoch{static_cast<std::uint64_t>(*us / kSecondUs)};
+    place->has_local_time = times.was_local();
+    return OkStatus();
   }
 
   Status FindType(const element& root) {
@@ -204,6 +230,8 @@ struct EventParser::State {
     element value;
     has_exact_names = FindExactly(root, rules.type_pointer, &value);
     if (!has_exact_names && !Find(root, rules.type_pointer, &value)) {
+      type = rules.default_type;
+      if (!type.empty()) return OkStatus();
       return InvalidArgument("no field {} for the type: --type NAME gives all events one",
                              rules.type_pointer);
     }
@@ -222,7 +250,10 @@ struct EventParser::State {
   }
 
   const FieldRules rules;
-  const std::vector<std::string> time_pointers;
+  const std::vector<TimeSource> time_sources;
+  TimeReader times;
+  std::string time_text;
+  std::optional<element> event;  // the last one
   simdjson::dom::parser parser;
   std::string blanked;
   std::string type;
@@ -235,11 +266,13 @@ EventParser::EventParser(FieldRules rules) : state_(std::make_unique<State>(std:
 EventParser::~EventParser() = default;
 
 StatusOr<EventPlace> EventParser::Parse(std::string_view text) {
+  state_->event.reset();
   if (text.size() > kMaxEventBytes) {
     return InvalidArgument("an event of {} bytes, at most {} are taken", text.size(),
                            kMaxEventBytes);
   }
   ASSIGN_OR_RETURN(const element root, state_->ParseJson(text));
+  state_->event = root;
   EventPlace place;
   RETURN_IF_ERROR(state_->FindTime(root, &place));
   RETURN_IF_ERROR(state_->FindType(root));
@@ -247,6 +280,28 @@ StatusOr<EventPlace> EventParser::Parse(std::string_view text) {
   place.type = state_->type;
   place.subtype = state_->subtype;
   return place;
+}
+
+bool EventParser::has_object() const {
+  return state_->event.has_value();
+}
+
+std::optional<FieldText> EventParser::TimeField() {
+  element value;
+  const TimeSource* const source = state_->FindTimeSource(*state_->event, &value);
+  if (source == nullptr || !state_->SetTimeText(*state_->event, *source, value))
+    return std::nullopt;
+  return FieldText{source->written, state_->time_text};
+}
+
+std::vector<FieldText> EventParser::Fields() const {
+  std::vector<FieldText> all;
+  AppendFields(*state_->event, "", 1, &all);
+  return all;
+}
+
+const TimeReader& EventParser::times() const {
+  return state_->times;
 }
 
 }  // namespace carillon

@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "tools/carillon/input/time_text.h"
+#include "collector/formats/time_reader.h"
 
 // What an event says of its place: its second, type, and subtype.
 namespace carillon {
@@ -21,10 +21,14 @@ inline constexpr char kTimePointer[] = "/timestamp";
 // may differ in upper case. For an event without kTimePointer, @timestamp or time will do.
 struct FieldRules {
   std::optional<Epoch> time;
-  std::string time_pointer = kTimePointer;  // or several, "/a,/b": the first that an event has
+  // Or several, "/a,/b": the first that an event has. "/a+/b" is a date and a time of day.
+  std::string time_pointer = kTimePointer;
   TimeFormat time_format;
+  std::optional<std::int64_t> written;    // TimeReader::set_written
+  std::vector<std::string> sample_times;  // TimeReader::Learn
   std::optional<std::string> type;
   std::string type_pointer = "/type";
+  std::string default_type;  // of an event without that field; empty: it has a problem
   std::optional<std::string> subtype;
   std::string subtype_pointer = "/subtype";
 };
@@ -48,6 +52,11 @@ struct EventPlace {
   std::string_view cell = {};
 };
 
+struct FieldText {
+  std::string pointer;
+  std::string text;  // of a string or a number
+};
+
 // Threads: one caller at a time. Cost: a whole validating parse, about 1 GB/s; no allocation once
 // it has seen the largest event.
 class EventParser {
@@ -59,6 +68,16 @@ class EventParser {
   // INVALID_ARGUMENT: not one JSON object in UTF-8, nested deeper than kMaxEventDepth, or without
   // the fields the rules want; a number of any length is fine.
   StatusOr<EventPlace> Parse(std::string_view text);
+
+  // Whether the text of the last Parse was a JSON object. The next two require that, and require
+  // that the text is still there.
+  bool has_object() const;
+  // The field that the rules name for the time; nullopt: the event has none.
+  std::optional<FieldText> TimeField();
+  // The strings and numbers at the top of the event, and one level below.
+  std::vector<FieldText> Fields() const;
+
+  const TimeReader& times() const;
 
  private:
   struct State;

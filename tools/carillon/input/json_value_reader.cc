@@ -65,13 +65,48 @@ class ValueScanner {
   bool escaped_ = false;
 };
 
+// Follows the objects around the lists of records, a byte at a time.
+class WrapperScanner {
+ public:
+  // Whether `c` opens an array that is a member of an outermost object. Its name is then name().
+  bool OpensList(char c) {
+    constexpr std::size_t kMaxNameBytes = 256;
+    if (in_string_) {
+      in_string_ = escaped_ || c != '"';
+      escaped_ = !escaped_ && c == '\\';
+      if (in_string_ && name_.size() < kMaxNameBytes) name_ += c;
+    } else if (c == '"') {
+      in_string_ = true;
+      name_.clear();
+    } else if (c == '{' || c == '[') {
+      return ++depth_ == 2 && c == '[';
+    } else if ((c == '}' || c == ']') && depth_ > 0) {
+      --depth_;
+    }
+    return false;
+  }
+  bool is_inside() const { return depth_ > 0; }
+  const std::string& name() const { return name_; }
+
+ private:
+  std::size_t depth_ = 0;
+  bool in_string_ = false;
+  bool escaped_ = false;
+  std::string name_;  // the last string
+};
+
 class JsonValueReader final : public RecordReader {
  public:
-  explicit JsonValueReader(std::unique_ptr<StreamBuffer> buffer) : buffer_(std::move(buffer)) {}
+  JsonValueReader(std::unique_ptr<StreamBuffer> buffer, std::string list)
+      : buffer_(std::move(buffer)), list_(std::move(list)) {}
 
   StatusOr<std::optional<Record>> Next() override {
     ASSIGN_OR_RETURN(const bool found, SkipToValue());
     if (!found) return End();
+    if (std::exchange(lacks_list_, false)) {
+      Consume(1);
+      return Record{{}, {}, line_, InvalidArgument("an object has no list {}", list_)};
+    }
     ValueScanner scanner;
     const std::uint64_t line = line_;
     std::size_t size = 0;
@@ -106,11 +141,19 @@ class JsonValueReader final : public RecordReader {
   }
 
   bool Passes(char c) {
+    if (!list_.empty() && !in_array_ && (wrapper_.is_inside() || c == '{')) return PassesWrapper(c);
+    if (!list_.empty() && in_array_ && c == ']') wrapper_.OpensList(c);
     if (IsSpace(c) || c == ',') return true;
-    if (c == '[' && !in_array_) return in_array_ = true;
+    if (c == '[' && !in_array_ && list_.empty()) return in_array_ = true;
     if (c != ']' || !in_array_) return false;
     in_array_ = false;
     return true;
+  }
+
+  bool PassesWrapper(char c) {
+    if (wrapper_.OpensList(c) && wrapper_.name() == list_) in_array_ = has_list_ = true;
+    lacks_list_ = !wrapper_.is_inside() && !std::exchange(has_list_, false);
+    return !lacks_list_;
   }
 
   std::optional<Record> End() {
@@ -163,6 +206,10 @@ class JsonValueReader final : public RecordReader {
   }
 
   std::unique_ptr<StreamBuffer> buffer_;
+  const std::string list_;
+  WrapperScanner wrapper_;
+  bool has_list_ = false;    // the object that is being read
+  bool lacks_list_ = false;  // the object whose last byte is next
   std::string minified_;
   std::uint64_t line_ = 1;
   bool in_array_ = false;
@@ -170,8 +217,22 @@ class JsonValueReader final : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> ReadJsonValues(std::unique_ptr<StreamBuffer> buffer) {
-  return std::make_unique<JsonValueReader>(std::move(buffer));
+std::unique_ptr<RecordReader> ReadJsonValues(std::unique_ptr<StreamBuffer> buffer,
+                                             std::string list) {
+  return std::make_unique<JsonValueReader>(std::move(buffer), std::move(list));
+}
+
+std::vector<std::string> FindLists(std::string_view json) {
+  std::vector<std::string> names;
+  WrapperScanner wrapper;
+  json.remove_prefix(std::min(json.find_first_not_of(" \t\r\n"), json.size()));
+  if (!json.starts_with('{')) return names;
+  for (std::size_t at = 0; at < json.size() && (at == 0 || wrapper.is_inside()); ++at) {
+    if (!wrapper.OpensList(json[at])) continue;
+    const std::size_t first = json.find_first_not_of(" \t\r\n", at + 1);
+    if (first != json.npos && json[first] == '{') names.push_back(wrapper.name());
+  }
+  return names;
 }
 
 }  // namespace carillon

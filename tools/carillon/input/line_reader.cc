@@ -6,23 +6,24 @@
 namespace carillon {
 namespace {
 
-std::string_view Trim(std::string_view text) {
+std::string_view Trim(std::string_view text, bool keeps_indent) {
   constexpr std::string_view kSpace = " \t\r";
-  const std::size_t first = text.find_first_not_of(kSpace);
+  std::size_t first = text.find_first_not_of(kSpace);
   if (first == std::string_view::npos) return {};
+  if (keeps_indent) first = 0;
   return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
 class LineReader final : public RecordReader {
  public:
-  LineReader(std::unique_ptr<StreamBuffer> buffer, char line_end)
-      : buffer_(std::move(buffer)), line_end_(line_end) {}
+  LineReader(std::unique_ptr<StreamBuffer> buffer, char line_end, bool keeps_indent)
+      : buffer_(std::move(buffer)), line_end_(line_end), keeps_indent_(keeps_indent) {}
 
   StatusOr<std::optional<Record>> Next() override {
     while (true) {
       ASSIGN_OR_RETURN(const std::optional<Line> line, NextLine());
       if (!line.has_value()) return std::nullopt;
-      const std::string_view text = Trim(line->text);
+      const std::string_view text = Trim(line->text, keeps_indent_);
       if (line->too_long) {
         const std::string_view beginning = text.substr(0, kMaxEventBytes);
         return Record{beginning, beginning, line_,
@@ -33,6 +34,17 @@ class LineReader final : public RecordReader {
   }
 
   std::uint64_t position() const override { return buffer_->position(); }
+
+  bool IsReady() override {
+    buffer_->Consume(std::exchange(used_, 0));
+    while (true) {
+      const std::string_view view = buffer_->view();
+      const bool has_line = view.find(line_end_, view.find_first_not_of(" \t\r\n")) != view.npos;
+      if (has_line || view.size() > kMaxEventBytes) return true;
+      if (!buffer_->IsReady(kPause)) return false;
+      if (!buffer_->Fill().value_or(false)) return true;
+    }
+  }
 
  private:
   struct Line {
@@ -82,6 +94,7 @@ class LineReader final : public RecordReader {
 
   std::unique_ptr<StreamBuffer> buffer_;
   const char line_end_;
+  const bool keeps_indent_;
   std::size_t used_ = 0;  // bytes of the line that was returned last
   std::uint64_t line_ = 0;
   bool skipping_ = false;  // inside the rest of a line that was too long
@@ -89,8 +102,9 @@ class LineReader final : public RecordReader {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> ReadLines(std::unique_ptr<StreamBuffer> buffer, char line_end) {
-  return std::make_unique<LineReader>(std::move(buffer), line_end);
+std::unique_ptr<RecordReader> ReadLines(std::unique_ptr<StreamBuffer> buffer, char line_end,
+                                        bool keeps_indent) {
+  return std::make_unique<LineReader>(std::move(buffer), line_end, keeps_indent);
 }
 
 }  // namespace carillon

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/chunk/chunk_codec.h"
+#include "tools/carillon/input/time_text.h"
 
 namespace carillon {
 namespace {

@@ -77,6 +77,9 @@ class HeadSource final : public ByteSource {
     return source_->Read(to, size);
   }
   std::uint64_t position() const override { return source_->position(); }
+  bool IsReady(std::chrono::milliseconds wait) override {
+    return !head_.empty() || !failure_.ok() || source_->IsReady(wait);
+  }
 
  private:
   const std::unique_ptr<ByteSource> source_;

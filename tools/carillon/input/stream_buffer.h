@@ -14,6 +14,9 @@ namespace carillon {
 // Bytes simdjson may read past the end of a text.
 inline constexpr std::size_t kTextPadding = 64;
 
+// A pipe that is silent for so long has said what it has for now.
+inline constexpr std::chrono::milliseconds kPause(200);
+
 // The bytes of a source that were read and not consumed yet, in one piece, always followed by
 // kTextPadding readable bytes. Grows as long as its owner fills without consuming: the owner sets
 // the limit. Threads: one caller at a time.
@@ -26,6 +29,8 @@ class StreamBuffer {
   // Reads on: false at the end of the source. May move the bytes. An error stays: what was read
   // before it can be consumed first.
   StatusOr<bool> Fill();
+  // Whether Fill would return within `wait`.
+  bool IsReady(std::chrono::milliseconds wait) { return !failure_.ok() || source_->IsReady(wait); }
   // Requires: bytes <= view().size().
   void Consume(std::size_t bytes) { begin_ += bytes; }
   // Of the file itself.

@@ -3,28 +3,58 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/carillon/input/record_reader.h"
+#include "tools/carillon/input/table_number.h"
+#include "tools/carillon/input/table_row.h"
 
 // Tables as spreadsheets and databases write them (RFC 4180): a line of names, then a line a row,
-// values between commas, semicolons, tabs, or bars, in quotes where they need them.
+// values between commas, semicolons, tabs, or bars, in quotes where they need them. The logs of
+// IIS, CloudFront (both W3C), and Zeek are tables too, with their names in a line "#Fields".
 namespace carillon {
 
-struct TableShape {
-  char separator = ',';
-  std::uint64_t lines_before = 0;  // the names: titles
+enum class TableKind : std::uint8_t { kPlain, kW3c, kZeek };
+
+struct TableColumn {
+  std::string name;  // not empty, and unique in its table
+  bool is_number = false;
+  DecimalMark mark = DecimalMark::kPoint;
+  bool has_thousands = false;  // if not, 1,200 is no number
 };
 
-// The table that `text` begins with: a line of names, and a row that fits it. nullopt: none, or, if
-// `text` is not whole, none so far. Pure.
-std::optional<TableShape> FindTable(std::string_view text, bool whole);
-// The table in a text that is said to have one, perhaps behind some lines of titles.
-TableShape GuessTable(std::string_view text);
+struct TableShape {
+  TableKind kind = TableKind::kPlain;
+  RowSyntax syntax;
+  std::uint64_t lines_before = 0;  // the header: titles, sep=
+  std::vector<TableColumn> columns;
+  std::vector<std::string> warnings;  // about guesses that the sample left open
+};
 
-// A record a row: {"name":value,..}. A value that is a JSON number without an exponent is one; all
-// others are texts as they stand; empty ones are left out, and so are empty rows. Lines before the
-// names, and rows with more values than names, come with a problem.
+// What the user said.
+struct TableChoices {
+  std::optional<DecimalMark> decimal;
+  std::vector<std::string> string_columns;
+};
+
+// The table in a text that begins with `text`: a header, perhaps below titles, and rows that fit
+// it. Of the columns, only the names are set. nullopt: none, or, if `text` is not whole, none so
+// far. Lines end with '\n'. Pure.
+std::optional<TableShape> FindTable(std::string_view text, bool whole);
+// The table in a text that is said to have one, with the quoting and the types that its rows show.
+TableShape GuessTable(std::string_view text, const TableChoices& choices = {});
+// Sets the types of the columns from `rows`. A column has numbers if at least half of its values
+// are numbers, and none is an identifier (CellKind).
+void ChooseColumnTypes(std::string_view rows, const TableChoices& choices, TableShape* shape);
+// The columns that a header row, or a line "#Fields", names. Empty: `line` is no such line.
+std::vector<TableColumn> ColumnsOfHeader(std::string_view line, const TableShape& shape);
+
+// A record a row: {"name":value,..}. Empty cells and rows are left out. In a column of numbers, a
+// missing value is left out too, and any other cell that is no number stays a string; the reader
+// warns of both. A row with a malformed quote or too many cells comes with a problem, and so does
+// a line above the header that is as wide as a row.
 std::unique_ptr<RecordReader> ReadTable(std::unique_ptr<StreamBuffer> buffer, TableShape shape,
                                         char line_end = '\n');
 

@@ -37,26 +37,23 @@ class ArchiveSource final : public ByteSource {
   }
 
   StatusOr<std::size_t> Read(char* to, std::size_t size) override {
-    while (!ended_) {
-      if (file_ == nullptr) {
-        const StatusOr<bool> more = OpenNext();
-        ended_ = !more.ok() || !*more;
-        if (!more.ok()) return more.status();
-        if (ended_) break;
-        if (std::exchange(last_, '\n') != '\n') {  // a file begins with a line of its own
-          *to = '\n';
-          return 1;
-        }
-      }
-      const StatusOr<std::size_t> got = file_->Read(to, size);
-      ended_ = !got.ok();
-      if (ended_ || *got > 0) {
-        if (!ended_) last_ = to[*got - 1];
-        return got;
-      }
-      file_.reset();
+    if (!opened_) RETURN_IF_ERROR(OpenNext().status());
+    if (file_ == nullptr || is_broken_) return 0;
+    return file_->Read(to, size);
+  }
+  StatusOr<bool> NextFile() override {
+    if (file_ != nullptr && !is_broken_) {  // which may be an archive too
+      StatusOr<bool> more = file_->NextFile();
+      if (!more.ok() || *more) return more;
     }
-    return 0;
+    file_.reset();
+    return is_broken_ ? false : OpenNext();
+  }
+  ArchivedFile file() const override {
+    ArchivedFile inner = file_ == nullptr ? ArchivedFile{} : file_->file();
+    if (inner.name.empty()) return entry_;
+    if (!entry_.name.empty()) inner.name = entry_.name + '/' + inner.name;
+    return inner;
   }
   std::uint64_t position() const override { return packed_->position(); }
 
@@ -85,7 +82,8 @@ class ArchiveSource final : public ByteSource {
     return ARCHIVE_FATAL;
   }
 
-  Status Failure() const {
+  Status Failure() {
+    is_broken_ = true;
     if (!failure_.ok()) return failure_;
     const char* why = ::archive_error_string(archive_.get());
     return DataLoss("cannot be unpacked before byte {}: {}", position(),
@@ -107,8 +105,12 @@ class ArchiveSource final : public ByteSource {
       if (::archive_entry_filetype(entry) != AE_IFREG) continue;
       if (name != nullptr && IsOfAFinder(name)) continue;
       if (name != nullptr && name == std::string_view("[Content_Types].xml")) {
+        is_broken_ = true;
         return InvalidArgument("office documents are not supported: save the table as CSV");
       }
+      const bool has_name =
+          name != nullptr && ::archive_format(archive_.get()) != ARCHIVE_FORMAT_RAW;
+      entry_ = {has_name ? name : "", ::archive_entry_mtime(entry)};
       ASSIGN_OR_RETURN(file_, open_(std::make_unique<File>(this)));
       return true;
     }
@@ -120,9 +122,9 @@ class ArchiveSource final : public ByteSource {
   Status failure_;  // of `packed_`
   const std::unique_ptr<archive, decltype(&::archive_read_free)> archive_;
   std::unique_ptr<ByteSource> file_;
-  char last_ = '\n';
+  ArchivedFile entry_;
   bool opened_ = false;
-  bool ended_ = false;
+  bool is_broken_ = false;
 };
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cstdio>
-#include <filesystem>
 #include <map>
 #include <memory>
 #include <set>
@@ -11,7 +10,6 @@
 #include "base/units.h"
 #include "client/rewrite_store.h"
 #include "client/second_writer.h"
-#include "feed/exports/export_directory.h"
 #include "ring/bucket_change.h"
 #include "tools/carillon/input/loader.h"
 #include "tools/carillon/input/reject_file.h"
@@ -21,12 +19,12 @@
 #include "tools/carillon/verbs/cell_writers.h"
 #include "tools/carillon/verbs/load_input.h"
 #include "tools/carillon/verbs/load_options.h"
+#include "tools/carillon/verbs/load_preview.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kMaxShownRejects = 5;
 // Events that would expire while they are on their way are not worth it.
 constexpr std::uint64_t kTtlMarginSeconds = 30;
 // How long events of a pipe may wait to be stored: while nothing comes, and while more does.
@@ -45,15 +43,14 @@ const VerbText kLoadText = {
         "them.\n"
         "In a type or subtype, spaces and signs other than '.' and '-' become '_'. It is cut at "
         "64.\n"
-        "An access log line becomes an object of type access that holds all of it. A line of "
-        "another\n"
-        "log becomes {\"time\":..,\"message\":..} of type log; it begins with its date, or belongs "
-        "to the\n"
-        "line before. A row of a table becomes an object with the names of its columns.\n"
+        "The format, the time, and the types of a table's columns are decided once for each file,\n"
+        "from its first megabyte, and printed. --dry-run shows the result and stores nothing.\n"
+        "A row of a table becomes an object with the names of its columns. A line of a log\n"
+        "becomes an object of type access or log; lines without a time join the line before.\n"
         "Inputs may be packed with gzip, zstd, bzip2, xz, lz4, tar, and zip.\n"
         "A directory stands for the files that carillon export wrote to it. Events that were\n"
         "exported with --with-key get their second, dc, cell, type, and subtype back.\n"
-        "--shift-to now reads the inputs twice (standard input is spooled to a temporary file); "
+        "--shift-to now reads the inputs twice (a pipe is spooled to a temporary file); "
         "it\n"
         "moves the seconds that events are filed under, not the times inside them.\n"
         "Lines that cannot be loaded are kept in the reject file, and the exit code is 3.\n"
@@ -70,7 +67,8 @@ const VerbText kLoadText = {
         "  carillon load events.ndjson.zst\n"
         "  tail -F app.log | carillon load -\n"
         "  carillon load --shift-to now access.log other.log.gz\n"
-        "  carillon load --time-field /date --type order orders.csv\n"
+        "  carillon load --dry-run --type order orders.csv\n"
+        "  carillon load --pattern '(?P<level>\\w+) %{TIME} (?P<message>.*)' app.log\n"
         "  carillon load --time-field /properties/time --time-format unix_ms \\\n"
         "      --type-field /properties/type quakes.json\n"
         "  carillon load --time-field /date --time-format 'strptime:%Y/%m/%d %H:%M' \\\n"
@@ -95,8 +93,8 @@ class LoadRun {
     ASSIGN_OR_RETURN(client_, session_->client());
     bucket_ = bucket.name;
     SetRules(bucket.properties);
-    ASSIGN_OR_RETURN(const std::vector<std::string> files, ListFiles());
-    for (const std::string& file : files) {
+    ASSIGN_OR_RETURN(const LoadFiles files, ListLoadFiles(options_.files));
+    for (const std::string& file : files.paths) {
       ASSIGN_OR_RETURN(LoadInput input, LoadInput::Prepare(file, options_.shifts()));
       total_bytes_ += input.size_bytes();
       inputs_.push_back(std::move(input));
@@ -110,8 +108,8 @@ class LoadRun {
     PrintSummary(loaded.ok() ? finished : loaded);
     RETURN_IF_ERROR(finished);
     RETURN_IF_ERROR(loaded);
-    return counts_.bad + counts_.expired == 0 && !lacks_files_ ? ExitCode::kDone
-                                                               : ExitCode::kPartial;
+    return counts_.bad + counts_.expired == 0 && !files.lacks_some ? ExitCode::kDone
+                                                                   : ExitCode::kPartial;
   }
 
  private:
@@ -122,30 +120,6 @@ class LoadRun {
     PrintError(fmt::format("{}; waiting for it as long as --timeout says ({} s)",
                            Message(bucket.status()), session_->options.timeout));
     return session_->FindBucket();
-  }
-
-  // A directory stands for the files that were exported to it.
-  StatusOr<std::vector<std::string>> ListFiles() {
-    std::vector<std::string> files;
-    for (const std::string& path : options_.files) {
-      std::error_code ignored;  // the attempt to read it reports the error
-      if (path == "-" || !std::filesystem::is_directory(path, ignored)) {
-        files.push_back(path);
-        continue;
-      }
-      ASSIGN_OR_RETURN(const ExportDirectory found, ReadExportDirectory(path));
-      if (found.files.empty()) {
-        PrintError(fmt::format("{} has no exported files (*.ndjson.zst, *.ndjson.gz)", path));
-        files.push_back(path);  // and fails like any input that cannot be read
-      }
-      files.insert(files.end(), found.files.begin(), found.files.end());
-      if (found.missing.empty()) continue;
-      lacks_files_ = true;
-      PrintError(
-          fmt::format("the export in {} is incomplete: {} missing or damaged, the first is {}",
-                      path, Counted(found.missing.size(), "file"), found.missing.front()));
-    }
-    return files;
   }
 
   // Before each read of an input, and while one waits.
@@ -179,20 +153,25 @@ class LoadRun {
     return writer;
   }
 
-  StatusOr<std::unique_ptr<InputReader>> OpenReader(const LoadInput& input) {
+  void ForEachFile(const LoadInput& input, const FileVisitor& visit) {
     const bool live = input.size_bytes() == 0 && !options_.shifts();
-    ASSIGN_OR_RETURN(std::unique_ptr<ByteSource> source,
-                     input.Open([=, this](bool idle) { return HandleRead(live, idle); }));
-    return InputReader::Open(std::move(source), plan_.format, plan_.fields);
+    input.ForEachFile(
+        plan_, [=, this](bool idle) { return HandleRead(live, idle); }, visit);
   }
 
   Status FindShift() {
     std::optional<Epoch> newest;
     for (const LoadInput& input : inputs_) {
-      ASSIGN_OR_RETURN(const std::unique_ptr<InputReader> reader, OpenReader(input));
-      const StatusOr<std::optional<Epoch>> found = FindNewest(reader.get());
-      if (!found.ok()) return Annotate(found.status(), input.path());
-      newest = std::max(newest, *found);
+      Status status;
+      ForEachFile(input, [&](const std::string& file, StatusOr<InputReader*> reader) {
+        if (reader.ok() && !(*reader)->plan().refusal.ok()) return true;  // the load reports it
+        const StatusOr<std::optional<Epoch>> found =
+            reader.ok() ? FindNewest(*reader) : reader.status();
+        if (!found.ok()) status = Annotate(found.status(), input.NameOf(file));
+        newest = std::max(newest, found.value_or(std::nullopt));
+        return found.ok();
+      });
+      RETURN_IF_ERROR(status);
     }
     if (newest.has_value()) {
       rules_.shift_seconds =
@@ -201,29 +180,62 @@ class LoadRun {
     return OkStatus();
   }
 
-  // An input that fails does not keep the next from being loaded. The last failure is returned, the
-  // others are printed.
   Status LoadAll() {
-    Status failed;
     for (LoadInput& input : inputs_) {
-      const Status status = LoadOne(&input);
+      LoadOne(&input);
       position_before_ += input.size_bytes();
-      if (status.ok()) continue;
-      if (!failed.ok()) PrintError(Explain(failed));
-      failed = Annotate(status, input.path());
-      if (stop_->IsRaised()) {
-        return Cancelled("{}: stopped behind line {}; what came before is stored", input.path(),
-                         counts_.line);
-      }
-      if (!writer_status_.ok() || options_.strict) break;
+      if (!MustEnd()) continue;
+      if (!stop_->IsRaised()) break;
+      return Cancelled("{}: stopped behind line {}; what came before is stored", input.path(),
+                       counts_.line);
     }
-    return failed;
+    return failures_.last();
   }
 
-  Status LoadOne(LoadInput* opened) {
-    const LoadInput& input = *opened;
-    ASSIGN_OR_RETURN(const std::uint64_t source, SourceOf(opened));
-    ASSIGN_OR_RETURN(const std::unique_ptr<InputReader> reader, OpenReader(input));
+  bool MustEnd() const {
+    return !failures_.last().ok() && (stop_->IsRaised() || !writer_status_.ok() || options_.strict);
+  }
+
+  void LoadOne(LoadInput* input) {
+    std::string source = options_.source.empty() ? input->Name() : options_.source;
+    if (!plan_.same_times) source.clear();
+    if (const Status locked = source.empty() ? OkStatus() : Lock(input); !locked.ok()) {
+      return failures_.Add(input->path(), locked);
+    }
+    bool is_first = true;
+    ForEachFile(*input, [&](const std::string& file, StatusOr<InputReader*> reader) {
+      // The first file goes by the name of its archive, however that is packed.
+      const bool is_named = !std::exchange(is_first, false) && !source.empty();
+      const std::string name = input->NameOf(file);
+      failures_.Add(name, reader.ok() ? LoadFile(*input, name,
+                                                 is_named ? source + ':' + file : source, *reader)
+                                      : reader.status());
+      return !MustEnd();
+    });
+  }
+
+  // Prints a decision or a warning, or keeps it for the summary in JSON.
+  void Report(const std::string& name, const std::string& text, std::vector<std::string>* kept) {
+    const std::string line = fmt::format("{}: {}", name, text);
+    if (session_->json()) return kept->push_back(line);
+    EraseProgress();
+    PrintError(line);
+  }
+
+  // `source_name` is empty if what is read of the file cannot be recognized.
+  Status LoadFile(const LoadInput& input, const std::string& name, const std::string& source_name,
+                  InputReader* reader) {
+    // The many files of an export are all alike.
+    const std::string& decision = reader->plan().description;
+    if (!decision.empty() && std::exchange(decision_, decision) != decision) {
+      Report(name, decision, &decisions_);
+    }
+    RETURN_IF_ERROR(reader->plan().refusal);
+    const std::uint64_t source = source_name.empty() ? 0 : Hash64(source_name);
+    // The lists have what was loaded of it a moment ago.
+    if (source != 0 && !sources_.insert(source).second) {
+      RETURN_IF_ERROR(writer_status_ = writer_->Finish());
+    }
     if (rejects_ == nullptr || options_.reject.empty()) {
       // Inputs of one name, in different folders, share it.
       const std::string path =
@@ -233,10 +245,11 @@ class LoadRun {
     befores_.clear();
     const LoadSinks sinks{
         [&](const InputEvent& event) { return writer_status_ = Add(source, event); },
-        [&](const InputEvent& event, const Status& why) { return Reject(input, event, why); },
+        [&](const InputEvent& event, const Status& why) { return Reject(name, event, why); },
         [&](const LoadCounts& counts, std::uint64_t position) { Draw(counts, position); }};
     counts_.line = 0;
-    Status loaded = Load(reader.get(), rules_, sinks, &counts_);
+    Status loaded = Load(reader, rules_, sinks, &counts_);
+    for (const std::string& warning : reader->Warnings()) Report(name, warning, &warnings_);
     for (auto& [cell, before] : befores_) {
       if (writer_status_.ok()) writer_status_ = before.Flush();
       stored_before_ += before.events();
@@ -272,17 +285,6 @@ class LoadRun {
       return writer->AddFrom(origin, place.epoch, place.type, place.subtype, text);
     };
     return befores_.try_emplace(cell, source, list, restore, add).first->second;
-  }
-
-  // 0: what is read of it cannot be recognized.
-  StatusOr<std::uint64_t> SourceOf(LoadInput* input) {
-    const std::string name = options_.source.empty() ? input->Name() : options_.source;
-    if (name.empty() || !plan_.same_times) return 0;
-    const std::uint64_t source = Hash64(name);
-    RETURN_IF_ERROR(Lock(input));
-    // The lists have what was loaded of it a moment ago.
-    if (!sources_.insert(source).second) RETURN_IF_ERROR(writer_status_ = writer_->Finish());
-    return source;
   }
 
   // Two loads of one file at once would both store what neither finds in the lists. An input stays
@@ -323,13 +325,10 @@ class LoadRun {
     return RestoreChunk(&store, key, lines, rules_.max_chunk_bytes).status();
   }
 
-  Status Reject(const LoadInput& input, const InputEvent& event, const Status& why) {
+  Status Reject(const std::string& name, const InputEvent& event, const Status& why) {
     if (++shown_rejects_ <= kMaxShownRejects) {
       EraseProgress();
-      // An array in one line has many values.
-      const std::string value =
-          event.record < event.line ? "" : fmt::format("value {}: ", event.record + 1);
-      PrintError(fmt::format("{}:{}: {}{}", input.path(), event.line, value, Message(why)));
+      PrintError(DescribeReject(name, event, why));
     }
     const Status kept = rejects_->Add(event.source);
     if (!kept.ok() && !std::exchange(rejects_lost_, true)) {
@@ -364,6 +363,12 @@ class LoadRun {
       json.Field("dictionaries", stats.dictionaries);
       json.Key("elapsed_seconds").Decimal(seconds);
       json.Field("events_per_second", PerSecond(counts_.events, seconds));
+      for (const auto& [key, lines] :
+           {std::pair("decisions", &decisions_), {"warnings", &warnings_}}) {
+        json.Key(key).BeginArray();
+        for (const std::string& line : *lines) json.Text(line);
+        json.EndArray();
+      }
       json.Field("rejects", reject_path_).Key("ok").Bool(status.ok()).EndObject();
       std::fprintf(stderr, "%s\n", json.Take().c_str());
       return;
@@ -386,10 +391,7 @@ class LoadRun {
                   : fmt::format(", kept in {} files named FILE.rejects", reject_files_);
     }
     PrintError(line);
-    if (counts_.local_times > 0 && options_.zone.empty()) {
-      PrintError(fmt::format("{} with a time without a zone, taken as UTC: --zone says another",
-                             Counted(counts_.local_times, "event")));
-    }
+    WarnOfLocalTimes(options_, counts_);
   }
 
   Session* const session_;
@@ -405,7 +407,6 @@ class LoadRun {
   std::unique_ptr<CellWriters> writer_;
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input
-  bool lacks_files_ = false;                   // of an exported directory
   std::set<std::uint64_t> sources_;            // that were begun
   std::vector<LoadInput*> locked_;
   std::uint64_t stored_before_ = 0;
@@ -417,6 +418,10 @@ class LoadRun {
   std::string reject_path_;  // of the last input that has some
   std::uint64_t reject_files_ = 0;
   bool rejects_lost_ = false;
+  LoadFailures failures_;
+  std::string decision_;                // the last one
+  std::vector<std::string> decisions_;  // for the summary in JSON
+  std::vector<std::string> warnings_;   // likewise
   LoadCounts counts_;
   DrawPacer pacer_;
   std::uint64_t shown_rejects_ = 0;
@@ -426,6 +431,7 @@ class LoadRun {
 
 Outcome RunLoad(Session* session, const LoadOptions& options) {
   ASSIGN_OR_USAGE(LoadPlan plan, MakePlan(options, Now()));
+  if (options.dry_run) return PreviewLoad(options, plan);
   return LoadRun(session, options, std::move(plan)).Run();
 }
 

@@ -1,5 +1,7 @@
 #include "tools/carillon/verbs/load_options.h"
 
+#include <absl/strings/str_split.h>
+
 #include "base/chunk_key.h"
 #include "base/event_name.h"
 #include "base/moment.h"
@@ -42,6 +44,43 @@ Status CheckOptions(const LoadOptions& options) {
   return CheckName("--cell", options.cell);
 }
 
+StatusOr<TimeFormat> TimeFormatOf(const LoadOptions& options) {
+  ASSIGN_OR_RETURN(TimeFormat format, ParseTimeFormat(options.time_format.value_or("auto")));
+  if (!options.zone.empty()) {
+    ASSIGN_OR_RETURN(format.zone, LocalZone::Parse(options.zone));
+  }
+  if (!options.date_order.empty()) {
+    ASSIGN_OR_RETURN(format.order, ParseDateOrder(options.date_order));
+  }
+  if (options.year.has_value()) {
+    if (*options.year < 1970 || *options.year > 9999) {
+      return InvalidArgument("--year {}: want 1970 to 9999", *options.year);
+    }
+    format.year = static_cast<int>(*options.year);
+  }
+  return format;
+}
+
+// The options for one format.
+Status SetLayout(const LoadOptions& options, FieldChoices* fields) {
+  const bool is_auto = options.input == "auto";
+  if (options.pattern.has_value()) {
+    if ((!is_auto && options.input != "lines") || !options.records.empty()) {
+      return InvalidArgument("--pattern is for logs: not with --records, or --input but lines");
+    }
+    ASSIGN_OR_RETURN(fields->pattern, LinePattern::Parse(*options.pattern));
+  }
+  if (!options.records.empty() && !is_auto && !options.input.ends_with("json")) {
+    return InvalidArgument("--records is for JSON: not with --input {}", options.input);
+  }
+  fields->records = options.records.substr(options.records.starts_with('/') ? 1 : 0);
+  if (!options.decimal.empty()) {
+    fields->table.decimal = options.decimal == "comma" ? DecimalMark::kComma : DecimalMark::kPoint;
+  }
+  fields->table.string_columns = absl::StrSplit(options.strings, ',', absl::SkipEmpty());
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<LoadPlan> MakePlan(const LoadOptions& options, Epoch now) {
@@ -54,12 +93,8 @@ StatusOr<LoadPlan> MakePlan(const LoadOptions& options, Epoch now) {
     ASSIGN_OR_RETURN(const Epoch then, ParseMoment("--time", options.time, later));
     plan.same_times = then == *plan.fields.time;
   }
-  if (options.time_format.has_value()) {
-    ASSIGN_OR_RETURN(plan.fields.time_format, ParseTimeFormat(*options.time_format));
-  }
-  if (!options.zone.empty()) {
-    ASSIGN_OR_RETURN(plan.fields.zone, LocalZone::Parse(options.zone));
-  }
+  ASSIGN_OR_RETURN(plan.fields.time_format, TimeFormatOf(options));
+  RETURN_IF_ERROR(SetLayout(options, &plan.fields));
   plan.fields.time_pointer = options.time_field;
   plan.fields.type = options.type;
   plan.fields.type_pointer = options.type_field;
@@ -72,13 +107,27 @@ void AddLoadOptions(Command* verb, LoadOptions* options) {
   verb->Positionals("FILE", &options->files, "inputs, also packed; - is standard input");
   verb->Choice("--input", &options->input, {"auto", "ndjson", "json", "csv", "clf", "lines"},
                "what the inputs are; clf is an access log, lines any other");
+  verb->Flag("--dry-run", &options->dry_run,
+             "store nothing; print the first events of each file, and all warnings");
+  verb->Value("--pattern", &options->pattern,
+              "of a log's lines: a regular expression with named groups, or a known pattern\n"
+              "such as syslog or logfmt");
+  verb->Value("--records", &options->records, "the list in a JSON object that holds the events");
+  verb->Choice("--decimal", &options->decimal, {"point", "comma"},
+               "the decimal mark in a table (as its numbers show)");
+  verb->Value("--strings", &options->strings, "columns that hold no numbers: zip,account");
   verb->Value(
       "--time-field", &options->time_field,
       "JSON pointer to an event's time (/timestamp, @timestamp, or time; of logs their own);\n"
-      "of several, /time,/created_at, the first that an event has");
+      "of several, /time,/created_at, the first that an event has;\n"
+      "/date+/time joins a day and a time of day");
   verb->Value("--time-format", &options->time_format,
-              "auto (numbers and the usual texts), unix, unix_ms, rfc3339, clf, or\n"
+              "auto (numbers and the usual texts), unix, unix_ms, rfc3339, clf, excel, or\n"
               "strptime:PATTERN, where %f is a fraction and %Z a zone such as EST");
+  verb->Choice("--date-order", &options->date_order, {"dmy", "mdy", "ymd"},
+               "of dates such as 01/02/26 (as the file's other dates show)");
+  verb->Value("--year", &options->year,
+              "of the first time that names none (by the date of the file)");
   verb->Value("--zone", &options->zone, "of times that name none: +02:00 or Europe/Berlin (UTC)");
   verb->Value("--time", &options->time, "one time for all events: now, -5m, 2015-04-07 13:57");
   verb->Value("--shift-to", &options->shift_to,

@@ -15,6 +15,12 @@ struct LoadOptions {
   std::string input = "auto";
   std::optional<std::string> time_field;
   std::optional<std::string> time_format;
+  std::string date_order;  // empty: as the file shows
+  std::optional<std::uint64_t> year;
+  std::optional<std::string> pattern;
+  std::string records;
+  std::string decimal;   // empty: as the file shows
+  std::string strings;   // names of columns, with commas between them
   std::string zone;      // empty: UTC
   std::string time;      // constant, or "now"
   std::string shift_to;  // empty, or "now"
@@ -28,6 +34,7 @@ struct LoadOptions {
   std::string reject;
   std::string dictionaries = "on";
   bool strict = false;
+  bool dry_run = false;
   std::uint64_t max_future = 300;
 
   bool shifts() const { return !shift_to.empty(); }

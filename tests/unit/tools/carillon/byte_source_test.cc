@@ -157,11 +157,17 @@ TEST(ReadTextTest, ReadsTheFilesOfAnArchiveOneBehindTheOther) {
                        {"__MACOSX/._a.log", "of the Finder"},
                        {"b.log.gz", Gzip("three\n")},
                        {"empty", ""}};
-  const std::string text = "one\ntwo\nthree\n";
-  EXPECT_EQ(TextInFile(Archive("zip", "", files)), text);
-  EXPECT_EQ(TextInFile(Archive("ustar", "", files)), text);
-  EXPECT_EQ(TextInFile(Archive("ustar", "xz", files)), text);
-  EXPECT_EQ(TextInFile(Gzip(Archive("ustar", "", files))), text);
+  for (const std::string& packed :
+       {Archive("zip", "", files), Archive("ustar", "", files), Archive("ustar", "xz", files),
+        Gzip(Archive("ustar", "", files))}) {
+    const auto source = ReadText(FromText(packed)).value();
+    Files found;
+    do {
+      const std::string text = ReadAll(source.get()).value();
+      found.emplace_back(source->file().name, text);
+    } while (source->NextFile().value());
+    EXPECT_EQ(found, (Files{{"a.log", "one\ntwo"}, {"b.log.gz", "three\n"}, {"empty", ""}}));
+  }
 }
 
 TEST(ReadTextTest, SaysThatAnArchiveIsCutBehindWhatItHas) {

@@ -49,8 +49,7 @@ TEST_F(EventParserTest, TakesTheFirstOfSeveralTimesThatAnEventHas) {
   EXPECT_EQ(Parse(R"({"created":7,"time":5,"type":"T"})"), "5 T ");
   EXPECT_EQ(Parse(R"({"created":7,"time":null,"type":"T"})"), "7 T ");
   EXPECT_EQ(Parse(R"({"created":7,"a,b":6,"type":"T"})"), "6 T ");
-  EXPECT_EQ(Parse(R"({"timestamp":7,"type":"T"})"),
-            "no field /time,/a,b,/created for the time: --time now gives all events one");
+  EXPECT_EQ(Parse(R"({"timestamp":7,"type":"T"})"), "no field /time,/a,b,/created for the time");
 }
 
 TEST_F(EventParserTest, KnowsTheTimesThatCollectorsKnow) {

@@ -178,26 +178,12 @@ TEST(InputReaderTest, ReadsLogsByTheTimesTheirLinesBeginWith) {
                 {"2026-12-18 16:00:01 +0100: up", "2026-12-18 16:00:01 +0100"}};
   for (const auto& [line, time] : kLines) {
     const auto events = ReadEvents(FromText(line + "\n  at main\n"), InputFormat::kAuto, {});
-    ASSERT_THAT(events, SizeIs(2));
-    EXPECT_EQ(events[0].text, fmt::format(R"({{"time":"{}","message":"{}"}})", time, line));
-    EXPECT_EQ(events[1].text, fmt::format(R"({{"time":"{}","message":"at main"}})", time));
+    ASSERT_THAT(events, SizeIs(1));
+    EXPECT_EQ(events[0].text,
+              fmt::format(R"({{"time":"{}","message":"{}\n  at main"}})", time, line));
     for (const Kept& event : events) EXPECT_EQ(event.epoch, 1797606001u) << line;
     EXPECT_EQ(events[0].type, "log");
   }
-}
-
-TEST(InputReaderTest, NamesTheOptionForWhatIsMissing) {
-  const auto problem = [](const std::string& text) {
-    return ReadEvents(FromText(text), InputFormat::kAuto, {}).at(0).problem;
-  };
-  EXPECT_EQ(problem(R"({"n":1797606001,"a/b":{"at":"2026-12-18"},"type":"x"})"),
-            "no field /timestamp for the time: try --time-field /n");
-  EXPECT_EQ(problem(R"({"n":7,"a/b":{"at":"2026-12-18"}})"),
-            "no field /timestamp for the time: try --time-field /a~1b/at; nor one for the type: "
-            "--type NAME");
-  EXPECT_THAT(problem(R"({"type":"x"})"), HasSubstr("--time now"));
-  EXPECT_THAT(problem(R"({"timestamp":1})"), HasSubstr("--type NAME"));
-  EXPECT_THAT(problem("hello\n"), HasSubstr("--time now"));
 }
 
 TEST(InputReaderTest, GoesOnBehindABadLine) {

@@ -40,13 +40,13 @@ TEST(TableTest, QuotesKeepWhatIsInThem) {
   EXPECT_EQ(rows[1].line, 4u);
 }
 
-TEST(TableTest, OnlyWhatIsANumberAsItStandsBecomesOne) {
+TEST(TableTest, OnlyANumberThatLosesNothingBecomesOne) {
   EXPECT_THAT(Texts(ReadAsTable("a;b;c;d;e\n-0.50;007;12,5;1e5;1.\n")),
-              ElementsAre(R"({"a":-0.50,"b":"007","c":"12,5","d":"1e5","e":"1."})"));
+              ElementsAre(R"({"a":-0.50,"b":"007","c":12.5,"d":1e5,"e":"1."})"));
 }
 
 TEST(TableTest, LinesThatDoNotFitAreNamed) {
-  const auto rows = ReadAsTable("Orders of 2026\n\nid,user\n2,Bo\n1,Ann,more\n3\n");
+  const auto rows = ReadAsTable("Orders of 2026\n0,Al\nid,user\n2,Bo\n1,Ann,more\n3,\n");
   ASSERT_THAT(rows, SizeIs(4));
   EXPECT_THAT(rows[0].problem, HasSubstr("before the header row"));
   EXPECT_EQ(rows[1].text, R"({"id":2,"user":"Bo"})");
@@ -59,7 +59,7 @@ TEST(TableTest, LinesThatDoNotFitAreNamed) {
 TEST(TableTest, AQuoteThatNothingClosesTakesOnlyItsOwnLineAlong) {
   const auto rows = ReadAsTable("id,user\n1,\"Ann\n2,Bo\n");
   ASSERT_THAT(rows, SizeIs(2));
-  EXPECT_EQ(rows[0].text, R"({"id":1,"user":"Ann"})");
+  EXPECT_THAT(rows[0].problem, HasSubstr("not closed"));
   EXPECT_EQ(rows[1].text, R"({"id":2,"user":"Bo"})");
 }
 

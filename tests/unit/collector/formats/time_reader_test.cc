@@ -1,15 +1,43 @@
-#include "tools/carillon/input/time_text.h"
-
-#include <cstdlib>
-#include <ctime>
+#include "collector/formats/time_reader.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "base/ids.h"
 
 namespace carillon {
 namespace {
 
 using ::testing::HasSubstr;
+
+StatusOr<Epoch> ReadWith(TimeReader* reader, std::string_view text) {
+  ASSIGN_OR_RETURN(const std::int64_t us, reader->Read(text));
+  return Epoch{static_cast<std::uint64_t>(us / 1'000'000)};
+}
+
+StatusOr<Epoch> ParseTimeText(const TimeFormat& format, std::string_view text,
+                              bool* is_local = nullptr) {
+  TimeReader reader(format);
+  StatusOr<Epoch> epoch = ReadWith(&reader, text);
+  if (is_local != nullptr) *is_local = reader.was_local();
+  return epoch;
+}
+
+StatusOr<Epoch> ParseUnixTime(std::string_view text) {
+  return ParseTimeText({TimeKind::kUnix}, text);
+}
+StatusOr<Epoch> ParseUnixMillis(std::string_view text) {
+  return ParseTimeText({TimeKind::kUnixMs}, text);
+}
+StatusOr<Epoch> ParseRfc3339(std::string_view text) {
+  return ParseTimeText({TimeKind::kRfc3339}, text);
+}
+StatusOr<Epoch> ParseClfTime(std::string_view text) {
+  return ParseTimeText({TimeKind::kClf}, text);
+}
+StatusOr<Epoch> ParseWithPattern(const std::string& pattern, std::string_view text) {
+  return ParseTimeText({TimeKind::kStrptime, pattern}, text);
+}
 
 std::string Error(const StatusOr<Epoch>& epoch) {
   return epoch.ok() ? "" : std::string(Message(epoch.status()));
@@ -108,10 +136,11 @@ TEST(TimeTextTest, TakesWhatLoggersWriteWithoutBeingToldHow) {
         "1428415043", "1428415043.75", "1428415043250", "1428415043250000000"}) {
     EXPECT_EQ(ParseTimeText(any, text).value_or(Epoch{}), Epoch{1428415043}) << text;
   }
-  for (const double number : {1428415043.0, 1428415043.9, 1428415043250.0, 1428415043250000.0}) {
-    EXPECT_EQ(ParseTimeNumber(any, number).value_or(Epoch{}), Epoch{1428415043}) << number;
+  for (const std::int64_t number :
+       {1428415043L, 1428415043000L, 1428415043000000L, 20150407135723L}) {
+    EXPECT_EQ(TimeReader(any).ReadInteger(number).value_or(0), 1428415043000000) << number;
   }
-  EXPECT_THAT(Error(ParseTimeText(any, "07.04.2015 13:57")), HasSubstr("--time-format"));
+  EXPECT_THAT(Error(ParseTimeText(any, "7. April, 13 Uhr")), HasSubstr("--time-format"));
 }
 
 TEST(TimeTextTest, TakesTimesWithoutAZoneAsOfTheZoneThatIsGiven) {
@@ -144,10 +173,8 @@ TEST(TimeTextTest, KnowsTheZonesOfTheSystem) {
   }
   const StatusOr<LocalZone> berlin = LocalZone::Parse("Europe/Berlin");
   if (!berlin.ok()) GTEST_SKIP() << "no tzdata here";
-  EXPECT_EQ(berlin->ToUtc(Epoch{1428422243}), Epoch{1428415043});  // in summer
-  EXPECT_EQ(berlin->ToUtc(Epoch{1420074000}), Epoch{1420070400});  // 2015-01-01 01:00
-  ::unsetenv("TZ");
-  ::tzset();
+  EXPECT_EQ(berlin->ToUtc(1428422243).early, 1428415043);  // in summer
+  EXPECT_EQ(berlin->ToUtc(1420074000).late, 1420070400);   // 2015-01-01 01:00
 }
 
 TEST(TimeTextTest, KnowsItsFormatsByName) {
@@ -157,14 +184,58 @@ TEST(TimeTextTest, KnowsItsFormatsByName) {
   EXPECT_FALSE(ParseTimeFormat("UNIX").ok());
 }
 
-TEST(TimeTextTest, WritesWhatItReads) {
-  EXPECT_EQ(FormatTime(Epoch{1428415043}), "2015-04-07T13:57:23Z");
-  EXPECT_EQ(ParseRfc3339(FormatTime(Epoch{951782400})).value(), Epoch{951782400});
+TEST(TimeTextTest, RefusesNumbersThatFitNoInteger) {
+  EXPECT_FALSE(ParseTimeText({}, "1e+300").ok());
+  EXPECT_FALSE(ParseTimeText({}, "-1e+300").ok());
 }
 
-TEST(TimeTextTest, RefusesNumbersThatFitNoInteger) {
-  EXPECT_FALSE(ParseTimeNumber({TimeKind::kUnix, {}}, 1e300).ok());
-  EXPECT_FALSE(ParseTimeNumber({TimeKind::kUnix, {}}, -1e300).ok());
+TEST(TimeTextTest, ReadsPmBehindAFractionAndTheDaysOfSpreadsheets) {
+  EXPECT_EQ(ParseWithPattern("%m/%d/%Y %I:%M:%S.%f %p", "04/07/2015 01:57:23.123 PM").value(),
+            Epoch{1428415043});
+  EXPECT_EQ(ParseTimeText({TimeKind::kExcel}, "42101.58151620").value(), Epoch{1428415043});
+  EXPECT_FALSE(ParseTimeFormat("strptime:%F %I:%M").ok());
+}
+
+TEST(TimeTextTest, TakesTheNameOfAZoneAsTheGivenZoneMeansIt) {
+  const StatusOr<LocalZone> shanghai = LocalZone::Parse("Asia/Shanghai");
+  if (!shanghai.ok()) GTEST_SKIP() << "no tzdata here";
+  EXPECT_EQ(ParseTimeText({.zone = *shanghai}, "2015-04-07 21:57:23 CST").value(),
+            Epoch{1428415043});
+  EXPECT_EQ(ParseTimeText({.zone = *shanghai}, "2015-04-07 13:57:23 UTC").value(),
+            Epoch{1428415043});
+  EXPECT_THAT(Error(ParseTimeText({}, "2015-04-07 19:27:23 IST")), HasSubstr("--zone"));
+  TimeReader reader({});
+  EXPECT_EQ(ReadWith(&reader, "2015-04-07 07:57:23 CST").value(), Epoch{1428415043});
+  EXPECT_THAT(reader.Warnings(), ::testing::ElementsAre(HasSubstr("China")));
+}
+
+TEST(TimeTextTest, TellsThePassesOfARepeatedHourApartByTheirOrder) {
+  const StatusOr<LocalZone> berlin = LocalZone::Parse("Europe/Berlin");
+  if (!berlin.ok()) GTEST_SKIP() << "no tzdata here";
+  constexpr std::uint64_t kMidnight = 1761436800;  // 2025-10-26 in UTC
+  std::vector<std::pair<std::string, int>> minutes = {
+      {"01:20", -40}, {"01:50", -10}, {"02:50", 50}, {"02:10", 70}, {"03:10", 130}, {"03:20", 140}};
+  for (int direction = 0; direction < 2; ++direction) {
+    TimeReader reader({.zone = *berlin});
+    for (const auto& [clock, minute] : minutes) {
+      EXPECT_EQ(ReadWith(&reader, "2025-10-26 " + clock).value(), Epoch{kMidnight + minute * 60})
+          << clock;
+    }
+    EXPECT_THAT(reader.Warnings(), ::testing::ElementsAre(HasSubstr("repeat or skip: 2")));
+    std::reverse(minutes.begin(), minutes.end());
+  }
+}
+
+TEST(TimeTextTest, FindsTheYearOfTimesThatHaveNone) {
+  TimeReader by_file({});
+  EXPECT_THAT(Error(ReadWith(&by_file, "Dec 31 23:59:59")), HasSubstr("--year"));
+  by_file.set_written(1420074000);  // 2015-01-01 01:00
+  TimeReader by_option({.year = 2014});
+  for (TimeReader* reader : {&by_file, &by_option}) {
+    EXPECT_EQ(ReadWith(reader, "Dec 31 23:59:59").value(), Epoch{1420070399});
+    EXPECT_EQ(ReadWith(reader, "Jan  1 00:00:00").value(), Epoch{1420070400});
+    EXPECT_EQ(ReadWith(reader, "Dec 31 23:59:58").value(), Epoch{1420070398});
+  }
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "tools/carillon/input/access_log.h"
+#include "collector/formats/access_log.h"
 
 #include <fstream>
 
@@ -104,6 +104,13 @@ TEST(AccessLogTest, TellsAVirtualHostFromTheClient) {
     std::string json;
     EXPECT_FALSE(AppendAccessLogEvent(std::string(client) + kEnd, &json).ok()) << client;
   }
+}
+
+TEST(AccessLogTest, TakesForwardedAddressesOddStatusesAndAnyBytes) {
+  EXPECT_EQ(Json("192.0.2.1, 192.0.2.2 - bob [t] \"GET /caf\xe9\" 009 1"),
+            R"({"host":"192.0.2.1, 192.0.2.2","ident":"-","user":"bob","time":"t",)"
+            "\"request\":\"GET /caf\uFFFD\",\"status\":9,\"bytes\":1}");
+  EXPECT_THAT(Json(std::string(kPrefix) + R"("-" 000 0)"), HasSubstr(R"("status":0,)"));
 }
 
 TEST(AccessLogTest, RefusesWhatIsNoLineOfALogAndLeavesTheOutputAlone) {

@@ -19,7 +19,12 @@ namespace carillon {
 // (\", \xHH) are kept as they are in the file. Nothing of the line is lost: it can be put together
 // again from the fields.
 //
+// Forwarded addresses ("192.0.2.1, 198.51.100.7") are one host. A status of three digits is a
+// number even if it begins with 0. Bytes that are not UTF-8 become U+FFFD.
+//
+// `time`, if given, becomes the part of `line` that is its time.
 // INVALID_ARGUMENT: the line does not have these parts. `json` is unchanged then.
-Status AppendAccessLogEvent(std::string_view line, std::string* json);
+Status AppendAccessLogEvent(std::string_view line, std::string* json,
+                            std::string_view* time = nullptr);
 
 }  // namespace carillon

@@ -1,4 +1,4 @@
-#include "tools/carillon/input/access_log.h"
+#include "collector/formats/access_log.h"
 
 #include <algorithm>
 #include <optional>
@@ -33,12 +33,22 @@ std::optional<std::string_view> TakeUntil(std::string_view* rest, std::string_vi
   return taken;
 }
 
+// As TakeUntil a space, but a space behind a comma is within a list.
+std::optional<std::string_view> TakeAddresses(std::string_view* rest) {
+  std::size_t at = rest->find(' ');
+  while (at != rest->npos && at > 0 && (*rest)[at - 1] == ',') at = rest->find(' ', at + 1);
+  if (at == rest->npos) return std::nullopt;
+  const std::string_view taken = rest->substr(0, at);
+  rest->remove_prefix(at + 1);
+  return taken;
+}
+
 // A user may have spaces, an ident is nearly always "-": that tells the fields apart. nullopt: one
 // too few, or too many.
 std::optional<Client> SplitClient(std::string_view text) {
   std::string_view rest = text;
-  const auto first = TakeUntil(&rest, " ");
-  const auto second = TakeUntil(&rest, " ");
+  const auto first = TakeAddresses(&rest);
+  const auto second = TakeAddresses(&rest);
   if (!first || !second || first->empty()) return std::nullopt;
   if (*second == "-" || rest.find(' ') == std::string_view::npos) {
     return Client{{}, *first, *second, rest};
@@ -94,9 +104,8 @@ std::optional<Request> SplitRequest(std::string_view text) {
 
 void AppendText(std::string_view key, std::string_view value, std::string* json) {
   if (json->back() != '{') json->push_back(',');
-  json->append("\"").append(key).append("\":\"");
-  AppendJsonEscaped(json, value);
-  json->push_back('"');
+  json->append("\"").append(key).append("\":");
+  AppendJsonString(value, json);
 }
 
 void AppendCount(std::string_view key, std::string_view word, std::string* json) {
@@ -134,12 +143,12 @@ void AppendEnd(std::string_view end, std::string* json) {
 
 }  // namespace
 
-Status AppendAccessLogEvent(std::string_view line, std::string* json) {
+Status AppendAccessLogEvent(std::string_view line, std::string* json, std::string_view* time) {
   std::string_view rest = line;
   const auto before = TakeUntil(&rest, " [");
-  const auto time = TakeUntil(&rest, "] ");
+  const auto written = TakeUntil(&rest, "] ");
   const auto client = before.has_value() ? SplitClient(*before) : std::nullopt;
-  if (!client || !time) {
+  if (!client || !written) {
     return InvalidArgument("no access log line: want host ident user [time] \"request\" ...");
   }
   const auto request = TakeQuoted(&rest);
@@ -147,7 +156,10 @@ Status AppendAccessLogEvent(std::string_view line, std::string* json) {
     return InvalidArgument("no access log line: no quoted request behind the time");
   }
   rest.remove_prefix(1);
-  const std::string_view status = TakeWord(&rest);
+  std::string_view status = TakeWord(&rest);
+  // nginx writes 000 and 009.
+  if (status.size() == 3)
+    status.remove_prefix(std::min<std::size_t>(status.find_first_not_of('0'), 2));
   if (!IsCount(status)) return InvalidArgument("no access log line: status '{}'", status);
   if (!rest.starts_with(' ')) return InvalidArgument("no access log line: ends at the status");
   rest.remove_prefix(1);
@@ -159,7 +171,8 @@ Status AppendAccessLogEvent(std::string_view line, std::string* json) {
   AppendText("host", client->host, json);
   AppendText("ident", client->ident, json);
   AppendText("user", client->user, json);
-  AppendText("time", *time, json);
+  AppendText("time", *written, json);
+  if (time != nullptr) *time = *written;
   AppendRequest(*request, json);
   AppendCount("status", status, json);
   AppendCount("bytes", bytes, json);

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "collector/formats/time_reader.h"
+
+// The lines of logs as events, by a table of patterns. Pure.
+namespace carillon {
+
+// Lines stop joining an entry of this size.
+inline constexpr std::size_t kMaxEntryBytes = 64 << 10;
+
+// A line of a log, taken apart, with the lines that continue it.
+struct LogEntry {
+  std::string time;     // as written; empty: none
+  std::string fields;   // members of a JSON object, separated by commas
+  std::string message;  // any bytes
+
+  void Clear();
+  bool Has(std::string_view name) const;
+  // Adds a field whose value is a string. Bytes that are not UTF-8 become U+FFFD.
+  void AddString(std::string_view name, std::string_view value);
+  // Adds a line to the message, such as one of a stack trace.
+  void Continue(std::string_view line);
+  // Becomes an entry with the same time, and with nothing else but `line` as its message.
+  void Restart(std::string_view line);
+  // Appends the event: the fields, and "message" unless it is empty.
+  void AppendJson(std::string* json) const;
+};
+
+enum class LineFit : std::uint8_t {
+  kMatches,
+  kHasOnlyTime,  // it does not match, but begins with a time
+  kContinues,    // it belongs to the line before
+};
+
+// A regular expression (RE2) that matches from the start of a line. Each named group becomes a
+// field: a number if it is one as it stands, and left out if it is empty or "-". Some names have a
+// meaning:
+//
+//   time      the time; behind the group `date`, if there is one
+//   message   always a string
+//   pairs     key=value pairs as in logfmt, each of which becomes a field
+//   rest      text that has no better name
+//
+// A pattern with one of the last three must match the whole line. Otherwise the whole line is the
+// message, so no text is lost. Outside of any group, %{TIME} stands for the first time that
+// SizeOfTime finds at the start of a word, and with which the rest of the pattern matches.
+//
+// Cheap to copy. Threads: any. Cost: linear in the line.
+class LinePattern {
+ public:
+  // The name of a known pattern, or an expression with a named group or %{TIME}.
+  // INVALID_ARGUMENT: neither.
+  static StatusOr<LinePattern> Parse(std::string_view text);
+  // The known pattern that fits these lines of a file best; nullopt: none fits.
+  static std::optional<LinePattern> Choose(std::span<const std::string_view> lines,
+                                           const TimeFormat& format);
+  // "access, alb, ...".
+  static std::string KnownNames();
+
+  // Replaces `entry` with that of `line`. After kContinues, `entry` is unspecified.
+  LineFit Read(std::string_view line, const TimeFormat& format, LogEntry* entry) const;
+
+  // Empty for a user's expression.
+  std::string_view name() const;
+  // The type of its events: "access" or "log".
+  std::string_view type() const;
+
+ private:
+  class Compiled;
+  explicit LinePattern(std::shared_ptr<const Compiled> compiled) : compiled_(std::move(compiled)) {}
+  static const std::vector<LinePattern>& Known();
+
+  std::shared_ptr<const Compiled> compiled_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,89 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "collector/formats/local_zone.h"
+#include "collector/formats/written_time.h"
+
+// The times of one file, as microseconds since 1970. Pure.
+namespace carillon {
+
+enum class TimeKind { kAuto, kUnix, kUnixMs, kRfc3339, kClf, kExcel, kStrptime };
+
+// What the user has said about the times of a file.
+struct TimeFormat {
+  TimeKind kind = TimeKind::kAuto;
+  std::string pattern;                            // of kStrptime
+  std::optional<LocalZone> zone = std::nullopt;   // of times that name none; nullopt: UTC
+  std::optional<DateOrder> order = std::nullopt;  // of dates such as 01/02/2026
+  std::optional<int> year = std::nullopt;         // of the first time that names none
+};
+
+// "auto", "unix", "unix_ms", "rfc3339", "clf", "excel", "strptime:PATTERN". INVALID_ARGUMENT.
+StatusOr<TimeFormat> ParseTimeFormat(std::string_view text);
+// "dmy", "mdy", "ymd". INVALID_ARGUMENT.
+StatusOr<DateOrder> ParseDateOrder(std::string_view text);
+
+// The size of the date and time of day that `text` begins with; 0: none. The values may be invalid.
+std::size_t SizeOfTime(const TimeFormat& format, std::string_view text);
+
+// Reads a time whole or not at all. Give it the times in the order of their file: the order decides
+// about a change of the year, and about an hour that the clocks repeat.
+//
+// Threads: one caller at a time.
+class TimeReader {
+ public:
+  explicit TimeReader(TimeFormat format);
+
+  // A time without a year gets the last year that does not put it after `seconds` since 1970, the
+  // time when the file was last written. Without this call or TimeFormat::year, it is refused.
+  void set_written(std::int64_t seconds) { written_ = seconds; }
+
+  // Shows the reader a time of the file in advance: 24/12/2026 decides what 01/02/2026 means.
+  void Learn(std::string_view text);
+  // Whether the file's other times can change what `text` means.
+  bool IsUnordered(std::string_view text) const;
+  // Whether `text` has more than one meaning after all that was learnt.
+  bool IsAmbiguous(std::string_view text) const;
+  // Whether `text` is spelled like a time. A number must be one of the years 2000 to 2099.
+  bool IsTime(std::string_view text) const;
+
+  // kAuto takes what ScanWholeTime takes, and a number whose size shows its unit.
+  // INVALID_ARGUMENT quotes the text: no time, an ambiguous one, or outside 0..kMaxEpoch seconds.
+  StatusOr<std::int64_t> Read(std::string_view text);
+  StatusOr<std::int64_t> ReadInteger(std::int64_t number);
+
+  // Whether the last time that was read names no zone.
+  bool was_local() const { return was_local_; }
+  // "day first" and the like, if Learn has decided; else empty.
+  std::string_view learnt_order() const;
+  // A sentence for each kind of guess that Read has made, with the option that avoids the guess.
+  std::vector<std::string> Warnings() const;
+
+ private:
+  std::optional<WrittenTime> Scan(std::string_view text) const;
+  StatusOr<std::int64_t> ReadNumber(std::string_view text);
+  StatusOr<std::int64_t> Resolve(const WrittenTime& time, std::string_view text);
+  unsigned Orders() const;
+  int ChooseYear(const WrittenDate& date);
+  StatusOr<std::int64_t> InNamedZone(std::int64_t shown, std::string_view name);
+  std::int64_t InLocalZone(std::int64_t shown);
+
+  const TimeFormat format_;
+  std::optional<std::int64_t> written_;
+  unsigned learnt_orders_;  // a bit for each DateOrder that fits all learnt times
+  bool was_local_ = false;
+  WrittenDate last_date_;                   // of the last time without a year
+  std::optional<std::int64_t> last_local_;  // in seconds, of the last time without a zone
+  bool descends_ = false;                   // the last step between those went back
+  std::optional<int> guessed_year_;         // the first
+  std::uint64_t unclear_hours_ = 0;
+  std::uint64_t central_times_ = 0;
+};
+
+}  // namespace carillon

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+// Numbers as tables spell them. Pure.
+namespace carillon {
+
+enum class DecimalMark : std::uint8_t { kPoint, kComma };
+
+enum class CellKind : std::uint8_t {
+  kString,
+  kIdentifier,  // digits that a number would not give back: 007, +4930123456, more than 18
+  kMissing,     // NA, NaN, null, -, and the like
+  kNumber,
+  kGroupedNumber,  // with marks between its thousands
+};
+
+// Says what `cell` is. For a number, *json becomes its JSON text, with the same digits. A number
+// may have an exponent, thousands marks (1,250.5  1.250,5  1'250), and its sign as +7, U+2212, (7),
+// or 7-.
+CellKind ReadCell(std::string_view cell, DecimalMark mark, std::string* json);
+
+}  // namespace carillon

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// The rows of a table as cells. Pure.
+namespace carillon {
+
+enum class Quoting : std::uint8_t {
+  kDoubled,    // "say ""no""", as in RFC 4180
+  kBackslash,  // "say \"no\"", as MySQL writes
+  kNone,       // a quote is a character like any other
+};
+
+struct RowSyntax {
+  char separator = ',';
+  Quoting quoting = Quoting::kDoubled;
+  char line_end = '\n';
+};
+
+// Keeps its memory from one row to the next.
+class TableRow {
+ public:
+  // Reads the row that `text` begins with. False: the row may go on behind `text`, which cannot
+  // happen if `is_all`.
+  bool Split(std::string_view text, const RowSyntax& syntax, bool is_all);
+
+  // Without their quotes, or without the spaces around them.
+  std::span<const std::string> cells() const { return {cells_.data(), count_}; }
+  // The number of cells up to the last one that is not empty.
+  std::size_t width() const;
+  // In the text, without the line end.
+  std::size_t size() const { return size_; }
+  // A quote is not closed, or text follows it. The row is then only one line, and has no cells.
+  bool is_malformed() const { return is_malformed_; }
+
+ private:
+  std::vector<std::string> cells_;
+  std::size_t count_ = 0;
+  std::size_t size_ = 0;
+  bool is_malformed_ = false;
+};
+
+// Calls `visit(row, its text)` for the rows of `text` that are not empty, until it returns false.
+template <typename Visit>
+void ForEachRow(std::string_view text, const RowSyntax& syntax, const Visit& visit) {
+  TableRow row;
+  while (!text.empty()) {
+    row.Split(text, syntax, /*is_all=*/true);
+    if ((row.is_malformed() || row.width() > 0) && !visit(row, text.substr(0, row.size()))) return;
+    text.remove_prefix(row.size() < text.size() ? row.size() + 1 : text.size());
+  }
+}
+
+}  // namespace carillon
