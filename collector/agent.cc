@@ -130,7 +130,8 @@ void Agent::AddNumbers(CollectorMetrics* metrics) {
   add("tail_lines_total", "Lines that were kept.", counts.lines);
   add("tail_bytes_total", "Bytes that were read and kept.", counts.bytes);
   add("tail_cut_lines_total", "Lines that were too long, and cut off.", counts.cut);
-  add("tail_unparsed_lines_total", "Lines that should have been JSON.", counts.no_json);
+  add("tail_unparsed_lines_total", "Lines that should have been JSON, or have had a time.",
+      counts.no_json);
   add("tail_refused_lines_total", "Lines that no chunk can hold, or a rule blocks.",
       counts.refused);
   add("tail_replaced_files_total", "Files that were truncated.", counts.replaced);

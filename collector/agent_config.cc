@@ -46,6 +46,7 @@ Status ReadPaths(const toml::node& node, std::vector<std::string>* paths) {
 Status ReadFormat(const toml::node& node, LineFormat* format) {
   constexpr std::pair<std::string_view, LineFormat> kFormats[] = {
       {"line", LineFormat::kLine},
+      {"log", LineFormat::kLog},
       {"json", LineFormat::kJson},
       {"container", LineFormat::kContainer},
       {"container-json", LineFormat::kContainerJson}};
@@ -55,10 +56,25 @@ Status ReadFormat(const toml::node& node, LineFormat* format) {
     *format = value;
     return OkStatus();
   }
-  return InvalidArgument("want 'json' or 'line', or 'container' or 'container-json'");
+  return InvalidArgument("want 'json' or 'line', or 'log', 'container', or 'container-json'");
+}
+
+// A string that `parse` turns into *out. Sets *is_given.
+template <typename Value, typename Parse>
+auto ParsedInto(Value* out, Parse parse, bool* is_given) {
+  return [=](const toml::node& node) -> Status {
+    std::string text;
+    RETURN_IF_ERROR(TextOf(&text)(node));
+    ASSIGN_OR_RETURN(*out, parse(text));
+    *is_given = true;
+    return OkStatus();
+  };
 }
 
 Status ReadTail(const toml::node& node, TailOptions* tail) {
+  TimeFormat& times = tail->log.time_format;
+  TimeFormat spelling;
+  bool has_log_key = false;
   std::size_t line_kib = tail->max_line_bytes / 1024;
   RETURN_IF_ERROR(ReadTable(
       kTail, node,
@@ -67,9 +83,20 @@ Status ReadTail(const toml::node& node, TailOptions* tail) {
        {"tenant", TextOf(&tail->tenant)},
        {"stream", TextOf(&tail->stream)},
        {"format", [tail](const toml::node& value) { return ReadFormat(value, &tail->format); }},
+       {"pattern", ParsedInto(&tail->log.pattern, LinePattern::Parse, &has_log_key)},
+       {"time_format", ParsedInto(&spelling, ParseTimeFormat, &has_log_key)},
+       {"zone", ParsedInto(&times.zone, LocalZone::Parse, &has_log_key)},
+       {"date_order", ParsedInto(&times.order, ParseDateOrder, &has_log_key)},
        {"start", Choice("end", "beginning", [tail](bool end) { tail->from_end = end; })},
        {"max_line_kib", WholeOf(&line_kib, 1, kMaxTailLineBytes / 1024)}}));
   tail->max_line_bytes = line_kib * 1024;
+  times.kind = spelling.kind;
+  times.pattern = spelling.pattern;
+  if (has_log_key && tail->format != LineFormat::kLog) {
+    return InvalidArgument(
+        "line {}: tail: pattern, time_format, zone, and date_order need format = \"log\"",
+        node.source().begin.line);
+  }
   if (tail->paths.empty()) {
     return InvalidArgument("line {}: tail: without paths", node.source().begin.line);
   }

@@ -1,8 +1,10 @@
 #include "collector/tail/file_scan.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <utility>
 
@@ -94,14 +96,19 @@ std::uint64_t FindTrimmed(const OpenFile& seen, const OpenFile& file) {
 }  // namespace
 
 std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, const TailFiles& files,
-                                   std::set<std::string>* too_many) {
+                                   std::set<std::string>* too_many, std::set<std::string>* unread) {
   std::vector<SeenFile> all;
   for (const TailPattern& pattern : patterns) {
     PatternPaths found = FindPaths(pattern.paths);
     if (found.too_many) too_many->insert(pattern.paths);
-    for (std::string& path : found.paths) {
+    if (found.paths.empty()) unread->insert(fmt::format("{} matches no file", pattern.paths));
+    for (const std::string& path : found.paths) {
       if (IsPackedName(path)) continue;
-      AddSeen({.path = std::move(path), .tail = pattern.tail}, files, &all);
+      const std::size_t seen = all.size();
+      AddSeen({.path = path, .tail = pattern.tail}, files, &all);
+      if (all.size() == seen && ::access(path.c_str(), R_OK) != 0 && errno == EACCES) {
+        unread->insert(fmt::format("{} cannot be read: permission denied", path));
+      }
     }
   }
   return all;

@@ -1,6 +1,7 @@
 #include "collector/tail/file_tailer.h"
 
 #include <algorithm>
+#include <deque>
 #include <set>
 #include <utility>
 
@@ -125,7 +126,12 @@ TailContents FileTailer::Contents() {
 
 void FileTailer::Look(bool siblings) {
   const std::size_t too_many = too_many_.size();
-  std::vector<SeenFile> seen = ScanPatterns(patterns_, files_, &too_many_);
+  std::set<std::string> unread;
+  std::vector<SeenFile> seen = ScanPatterns(patterns_, files_, &too_many_, &unread);
+  for (const std::string& why : unread) {
+    if (!unread_.contains(why)) LogWarning("tail: {}", why);
+  }
+  unread_ = std::move(unread);
   if (too_many_.size() > too_many) {
     LogWarning("tail: a pattern matches more than {} paths, and the rest is left out: {}",
                kMaxPathsOfPattern, fmt::join(too_many_, ", "));
@@ -239,15 +245,13 @@ bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
     return true;
   }
   const bool at_end = block_.size() < wanted;
-  const std::size_t before = batch->events.size();
-  const std::size_t room = LinesAtOnce(*batch->tail) - before;
-  TakeLines(number, *fresh, at_end && finishing, at_end, batch);
-  const bool more = !at_end || batch->events.size() - before == room;
+  const bool more = TakeLines(number, *fresh, at_end && finishing, at_end, batch) || !at_end;
   if (!more) open.read_at = *size;
   return more;
 }
 
-void FileTailer::TakeLines(std::uint64_t number, std::string_view fresh, bool last, bool at_end,
+// Whether it took as many lines as the batch had room for.
+bool FileTailer::TakeLines(std::uint64_t number, std::string_view fresh, bool last, bool at_end,
                            Batch* batch) {
   const TailFile& file = *files_.Find(number);
   const TailOptions& tail = *batch->tail;
@@ -262,18 +266,23 @@ void FileTailer::TakeLines(std::uint64_t number, std::string_view fresh, bool la
   if (joins) {
     JoinLines(number, room, last, at_end, &cut, batch);
   } else {
-    for (FileLine line : cut.lines) {
-      std::string utf8;
-      if (options.encoding != TextEncoding::kBytes) {
-        line.text = utf8 = ToUtf8(line.text, options.encoding);
-      }
-      AddLine(number, line, line.cut, {}, batch);
+    std::deque<std::string> utf8;
+    if (options.encoding != TextEncoding::kBytes) {
+      for (FileLine& line : cut.lines)
+        line.text = utf8.emplace_back(ToUtf8(line.text, options.encoding));
+    }
+    if (tail.format == LineFormat::kLog) {
+      AddLog(number, cut.lines, batch);
+    } else {
+      for (const FileLine& line : cut.lines) AddLine(number, line, line.cut, {}, batch);
     }
   }
-  if (cut.end == file.offset) return;
+  const bool is_full = joins ? batch->events.size() == LinesAtOnce(tail) : cut.lines.size() == room;
+  if (cut.end == file.offset) return is_full;
   const std::size_t taken = cut.end - file.offset;
   batch->bytes += taken;
   batch->advances.push_back(files_.AfterReading(number, block_, taken, cut.in_cut_line));
+  return is_full;
 }
 
 // Lines of a container: what is read ends behind the last one that is whole.
@@ -300,17 +309,36 @@ void FileTailer::JoinLines(std::uint64_t number, std::size_t room, bool last, bo
   }
 }
 
+void FileTailer::AddLog(std::uint64_t number, const std::vector<FileLine>& lines, Batch* batch) {
+  const TailOptions& tail = *batch->tail;
+  std::optional<LogJoiner>& joiner = open_.at(number).log;
+  if (!joiner.has_value()) joiner.emplace(tail.log);
+  const auto now = static_cast<std::int64_t>(WallSeconds(SystemClock().WallNow()));
+  for (LogEvent& event : joiner->Join(lines, tail.max_line_bytes, now)) {
+    const std::string id = IdOf(number, event.end, event.cut);
+    reader_.Add(&event,
+                {.stream = tail.stream, .path = files_.Find(number)->path, .host = host_, .id = id},
+                &batch->events);
+    if (!event.time_us.has_value()) ++counts_.no_json;
+    if (event.cut) ++counts_.cut;
+  }
+}
+
 // `rest_is_left_out`: at the line's end stands the rest of it, which is no line.
+std::string FileTailer::IdOf(std::uint64_t number, std::uint64_t end, bool rest_is_left_out) const {
+  const std::string_view block(block_);
+  const std::size_t before = BytesBefore(end);
+  const std::uint64_t first = files_.ReadFrom(number);
+  return TailEventId(files_.state().salt,
+                     {.number = number,
+                      .end = end,
+                      .before = Crc32c(block.substr(end - before - first, before)),
+                      .cut = rest_is_left_out});
+}
+
 void FileTailer::AddLine(std::uint64_t number, const FileLine& line, bool rest_is_left_out,
                          LineOrigin origin, Batch* batch) {
-  const std::string_view block(block_);
-  const std::size_t before = BytesBefore(line.end);
-  const std::uint64_t first = files_.ReadFrom(number);
-  const std::string id = TailEventId(
-      files_.state().salt, {.number = number,
-                            .end = line.end,
-                            .before = Crc32c(block.substr(line.end - before - first, before)),
-                            .cut = rest_is_left_out});
+  const std::string id = IdOf(number, line.end, rest_is_left_out);
   origin.format = batch->tail->format;
   origin.stream = batch->tail->stream;
   origin.path = files_.Find(number)->path;
@@ -326,6 +354,7 @@ void FileTailer::Replace(std::uint64_t number, std::uint64_t instead) {
   if (instead == 0) return;
   open.key() = instead;
   open.mapped().read_at = {};
+  open.mapped().log.reset();
   open_.insert(std::move(open));
 }
 

@@ -31,6 +31,7 @@ struct TailOptions {
   LineFormat format = LineFormat::kLine;
   bool from_end = true;                   // of files that are there when it is first looked
   std::size_t max_line_bytes = 64 << 10;  // 1..kMaxTailLineBytes
+  TailLogOptions log;                     // of LineFormat::kLog
 };
 inline constexpr std::size_t kMaxTailLineBytes = std::size_t{1} << 20;
 
@@ -40,7 +41,7 @@ struct TailCounts {
   std::atomic<std::uint64_t> lines{0};
   std::atomic<std::uint64_t> bytes{0};
   std::atomic<std::uint64_t> cut{0};       // lines that were too long
-  std::atomic<std::uint64_t> no_json{0};   // taken as lines although they should have been JSON
+  std::atomic<std::uint64_t> no_json{0};   // should have been JSON, or have had a time
   std::atomic<std::uint64_t> refused{0};   // lines that cannot be kept, ever
   std::atomic<std::uint64_t> replaced{0};  // files that were truncated
   std::atomic<std::uint64_t> too_many{0};  // times that a file was not followed
@@ -86,6 +87,7 @@ class FileTailer {
     OpenFile file;
     OpenFile::Size read_at;  // how it looked when there was nothing more to be read
     std::uint64_t size = 0;
+    std::optional<LogJoiner> log;  // of LineFormat::kLog, once it is read
   };
   // Lines of one tail on their way.
   struct Batch {
@@ -105,10 +107,12 @@ class FileTailer {
   bool Round();
   bool ReadAll(std::vector<Batch>* batches);
   bool ReadOne(std::uint64_t number, Batch* batch);
-  void TakeLines(std::uint64_t number, std::string_view fresh, bool last, bool at_end,
+  bool TakeLines(std::uint64_t number, std::string_view fresh, bool last, bool at_end,
                  Batch* batch);
   void JoinLines(std::uint64_t number, std::size_t room, bool last, bool at_end, CutResult* cut,
                  Batch* batch);
+  void AddLog(std::uint64_t number, const std::vector<FileLine>& lines, Batch* batch);
+  std::string IdOf(std::uint64_t number, std::uint64_t end, bool rest_is_left_out) const;
   void AddLine(std::uint64_t number, const FileLine& line, bool rest_is_left_out, LineOrigin origin,
                Batch* batch);
   void Replace(std::uint64_t number, std::uint64_t instead);
@@ -127,6 +131,7 @@ class FileTailer {
   PackedFiles packed_;
   std::vector<TailPattern> patterns_;
   std::set<std::string> too_many_;  // patterns that match too much
+  std::set<std::string> unread_;    // why patterns and files gave nothing at the last look
   std::map<std::uint64_t, Open> open_;
   std::map<std::string, std::size_t> careful_;  // by tail: lines to be kept one by one
   LineReader reader_;

@@ -37,4 +37,14 @@ bool LineReader::Add(const FileLine& line, const LineOrigin& origin, SentEvents*
   return !is_json;
 }
 
+void LineReader::Add(LogEvent* event, const LineOrigin& origin, SentEvents* events) {
+  LogEntry& entry = event->entry;
+  entry.AddString(entry.Has("file") ? "agent_file" : "file", origin.path);
+  entry.AddString(entry.Has("host") ? "agent_host" : "host", origin.host);
+  if (event->cut) entry.fields += ",\"cut\":true";
+  json_.clear();
+  entry.AppendJson(&json_);
+  events->Add({.stream = origin.stream, .id = origin.id, .time_us = event->time_us, .json = json_});
+}
+
 }  // namespace carillon

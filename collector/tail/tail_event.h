@@ -6,6 +6,7 @@
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/json_document.h"
 #include "collector/tail/line_cutter.h"
+#include "collector/tail/tail_event_log.h"
 
 // Lines of files as events. Pure.
 namespace carillon {
@@ -16,6 +17,7 @@ enum class LineFormat {
   // As kLine and kJson, of what a program in a container wrote (ContainerJoiner).
   kContainer,
   kContainerJson,
+  kLog,  // the time and the fields of a line, by a pattern (LogJoiner)
 };
 inline bool IsOfContainer(LineFormat format) {
   return format == LineFormat::kContainer || format == LineFormat::kContainerJson;
@@ -38,6 +40,9 @@ class LineReader {
   // Appends the event of the line. What is no event in JSON is taken as a line, so that nothing is
   // lost: false then. Bytes that are no UTF-8 become U+FFFD; a line that was cut has "cut":true.
   bool Add(const FileLine& line, const LineOrigin& origin, SentEvents* events);
+  // Appends `event` with "file" and "host"; with "agent_file" or "agent_host" where the log has a
+  // field of that name.
+  void Add(LogEvent* event, const LineOrigin& origin, SentEvents* events);
 
  private:
   bool AddJson(std::string_view text, const LineOrigin& origin, SentEvents* events);

@@ -92,6 +92,23 @@ class TailTest(WithCollector):
         events = collector.await_events(self.node, 4)
         self.assertEqual(messages(events)["unfinished no more"], 1)
 
+    def test_a_log_gives_its_own_times_and_fields(self):
+        shown = time.strftime("%b %e %H:%M:%S", time.gmtime(self.now - 600 + 7200))
+        with open(self.path("app.log"), "w", encoding="utf-8") as file:
+            file.write(f"{shown} web1 app[7]: failed\n  at main\n")
+        running = self.start_agent(f"""
+[[tail]]
+paths = ["{self.root}/app.log", "{self.root}/lgos/*"]
+format = "log"
+zone = "+02:00"
+start = "beginning"
+""")
+        (event,) = collector.await_events(self.node, 1)
+        self.assertEqual([event[name] for name in ("timestamp", "host", "pid", "message")],
+                         [self.now - 600, "web1", 7, "failed\n  at main"])
+        self.assertEqual(event["agent_host"], os.uname().nodename)
+        self.assertEqual(running.log().count("lgos/* matches no file"), 1)
+
     def test_json_lines_are_events_of_their_own_and_go_through_the_rules(self):
         log = self.path("app.json")
         event = {"timestamp": self.now, "type": "WEB", "subtype": "app", "card": "4111"}
