@@ -69,8 +69,12 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   for (std::size_t m = 0; m < scene.state->members.size(); ++m) {
     const auto index = static_cast<MemberIndex>(m);
     const bool may_hold = !scene.mutations.hints_not_asked && MayHoldForOthers(scene, index);
-    members_.push_back({.may_hold = may_hold, .doubtful = !scene.IsUp(index)});
+    const bool given_up = IsGoneForGood(scene.state->members[m]) && !scene.IsUp(index);
+    members_.push_back(
+        {.may_hold = may_hold, .doubtful = !scene.IsUp(index), .given_up = given_up});
+    given_up_ += given_up ? 1 : 0;
   }
+  given_up_ += scene.lately_removed;
   const Quorum& quorum = partitions_.front().quorums.back();
   confirmations_ = std::min<std::size_t>(quorum.wanted, quorum.homes.size() - quorum.wanted + 1);
   CountUntold();
@@ -102,6 +106,15 @@ std::size_t ManifestReads::Untold(const OfPartition& partition, bool only_doubtf
   return untold + partition.given_away;
 }
 
+// How many homes of a quorum must answer.
+std::size_t ManifestReads::Needed(const Quorum& quorum, std::size_t untold) const {
+  const std::size_t needed = quorum.wanted + untold;
+  if (given_up_ == 0) return needed;
+  const auto left = static_cast<std::size_t>(std::ranges::count_if(
+      quorum.homes, [this](MemberIndex home) { return !members_[home].given_up; }));
+  return std::max(needed, std::min(needed + given_up_, left));
+}
+
 bool ManifestReads::HasHomes(const OfPartition& partition) const {
   return std::all_of(partition.quorums.begin(), partition.quorums.end(), [&](const Quorum& quorum) {
     return HomesAmong(partition.answered, quorum) >= quorum.wanted;
@@ -111,7 +124,7 @@ bool ManifestReads::HasHomes(const OfPartition& partition) const {
 bool ManifestReads::IsWhole(const OfPartition& partition) const {
   const std::size_t untold = Untold(partition, /*only_doubtful=*/false);
   return std::all_of(partition.quorums.begin(), partition.quorums.end(), [&](const Quorum& quorum) {
-    return HomesAmong(partition.answered, quorum) >= quorum.wanted + untold;
+    return HomesAmong(partition.answered, quorum) >= Needed(quorum, untold);
   });
 }
 
@@ -126,7 +139,7 @@ std::optional<MemberIndex> ManifestReads::Choose(const OfPartition& partition,
         });
     const std::size_t expected =
         HomesAmong(partition.answered, quorum) + static_cast<std::size_t>(in_time);
-    if (expected >= quorum.wanted + untold) continue;
+    if (expected >= Needed(quorum, untold)) continue;
     const auto next = std::find_if(
         partition.candidates.begin(), partition.candidates.end(), [&](MemberIndex member) {
           return Has(quorum.homes, member) && (asks_dead_ || scene.IsUp(member));

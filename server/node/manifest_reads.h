@@ -19,8 +19,8 @@ namespace carillon {
 //   * other members that did not tell what they hold for others (foreign_partitions.h).
 // While all members are there, that is n - w + 1 homes of each partition, one request a node, and
 // one to each node that is none of them. For each other member that is away one more home is asked.
-// By each of two rules while the bucket's settles. A dead member that is being removed does not
-// count as missing: a line that it acknowledged may be left out until anti-entropy copies it.
+// By each of two rules while the bucket's settles. A dead member that is being removed, or was so
+// lately (removed_members.h), also asks for one more home, as far as the partition has one left.
 //
 // A node that fails or is late is replaced by the next home, and counts as missing unless it
 // answers in time. When too many are missing the page is partial. It is refused, unless the caller
@@ -76,6 +76,7 @@ class ManifestReads {
     bool told = false;      // and has told them
     bool doubtful = false;  // dead, late, or failed: it may not tell them
     bool asked = false;
+    bool given_up = false;  // dead, and being removed
   };
   struct Asked {
     MemberIndex member;
@@ -87,6 +88,7 @@ class ManifestReads {
 
   void CountUntold();
   std::size_t Untold(const OfPartition& partition, bool only_doubtful) const;
+  std::size_t Needed(const Quorum& quorum, std::size_t untold) const;
   bool HasHomes(const OfPartition& partition) const;
   bool IsWhole(const OfPartition& partition) const;
   std::optional<MemberIndex> Choose(const OfPartition& partition, const Scene& scene) const;
@@ -112,6 +114,7 @@ class ManifestReads {
   std::vector<OfMember> members_;
   std::size_t untold_ = 0;           // members that may hold lines of others and have not told them
   std::size_t doubtful_untold_ = 0;  // those of them that may never do
+  std::size_t given_up_ = 0;         // members whose lines have one copy fewer
   std::map<OperationId, Asked> asked_;
   bool asks_dead_ = false;                             // the others are not enough
   std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some

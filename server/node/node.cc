@@ -48,6 +48,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .changes = &changes_,
             .time = time,
             .set_back_seconds = SetBackSeconds(time),
+            .lately_removed = removed_.LatelyAt(time.now),
             .mutations = options_.mutations};
 }
 

@@ -30,6 +30,7 @@
 #include "server/node/put_coordinator.h"
 #include "server/node/range_coordinator.h"
 #include "server/node/removal_upkeep.h"
+#include "server/node/removed_members.h"
 #include "server/node/replica_request.h"
 #include "server/node/ring_control.h"
 #include "server/node/sync_schedule.h"
@@ -220,6 +221,7 @@ class Node {
   SharedState state_;  // in force
   Watermarks watermarks_;
   ForeignPartitions foreign_;
+  RemovedMembers removed_;
   ChangeLog changes_;
   Losses losses_;
   MemberClocks clocks_;

@@ -272,9 +272,11 @@ void Node::AdoptState() {
   drive_at_ = scene_.time.now + kDriveSoon;
   ready_at_ = scene_.time.now;
   const bool was_member = scene_.self != kNoMember;
+  const bool has_removed = removed_.HandleNewState(*before, *state_, scene_.time.now);
   RefreshScene(NodeTime(scene_.time));
   if (was_member && scene_.self == kNoMember) effects_->push_back(Alarm{.text = kNoMemberText});
   if (scene_.self != kNoMember) schedule_.HandleNewState(scene_);
+  if (scene_.self != kNoMember && has_removed) schedule_.WantAntiEntropyNow(scene_);
   std::vector<std::uint64_t> requests;
   for (const auto& [request, coordinator] : coordinators_) requests.push_back(request);
   std::sort(requests.begin(), requests.end());

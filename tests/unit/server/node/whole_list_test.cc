@@ -1,5 +1,6 @@
 #include <map>
 
+#include "base/contains.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {
@@ -19,8 +20,36 @@ class WholeListTest : public ThreeNodesFixture {
         state.placement[p].homes.push_back(static_cast<std::uint16_t>((p + i) % 5));
       }
     }
+    state_ = state;
+    StartWith(std::move(state));
+  }
+  void StartWith(ClusterState state) {
     Start({.state = Share(std::move(state)), .acceptor = {}, .lives = {54, 55}});
+    EndSaves();
     FindNothingForeign();
+  }
+  // The ring forgets a sixth member, which was no home.
+  void RemoveStandIn() {
+    ClusterState before = state_;
+    Member& gone = before.members.emplace_back(MemberOf(6));
+    gone.role = MemberRole::kLeaving;
+    gone.weight = 0;
+    StartWith(before);
+    HearState(Share(*WithMemberForgotten(before, NodeOf(6))));
+    ASSERT_EQ(node_->state().members.size(), 5u);
+    effects_.clear();
+  }
+  // How many members are asked for their lines of partition 1, which has the homes 2, 3, and 4.
+  std::size_t HomesAskedByList() {
+    Step(ListSecondsInput{.request = RequestId(1),
+                          .bucket = "events",
+                          .range = {Epoch(kNow - 10), Epoch(kNow)},
+                          .filter = {}});
+    return static_cast<std::size_t>(
+        std::ranges::count_if(TakeAsked<ReplicaScan>(), [](const AskPeer& asked) {
+          return NumberOf(asked.to) != 5 &&
+                 Contains(std::get<ReplicaScan>(asked.message).partitions, PartitionId(1));
+        }));
   }
 
   void List(const std::map<std::uint8_t, ScanReply>& replies) {
@@ -67,6 +96,7 @@ class WholeListTest : public ThreeNodesFixture {
     return {.gaps = {.lost = {PartitionId(partition)}}};
   }
 
+  ClusterState state_;
   std::map<std::uint8_t, ScanReply> replies_;
   std::vector<AskPeer> silent_;  // asked, and not answered
 };
@@ -139,6 +169,36 @@ TEST_F(WholeListTest, CountsANodeThatDoesNotKnowYetWhatItHoldsForOthersAsSilent)
   list = Listed();
   ASSERT_TRUE(list);
   EXPECT_TRUE(list->partial);
+}
+
+// The removed member and one home could have acknowledged a commit between them.
+TEST_F(WholeListTest, AsksEveryHomeAfterAMemberWasRemoved) {
+  EXPECT_EQ(HomesAskedByList(), 2u);
+  RemoveStandIn();
+  EXPECT_EQ(HomesAskedByList(), 3u);
+}
+
+TEST_F(WholeListTest, IsPartialWhenAHomeHasLostLinesAfterAMemberWasRemoved) {
+  RemoveStandIn();
+  List({{2, Lost(1)}, {3, {}}, {4, {}}, {5, {}}});
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_TRUE(list->partial);
+}
+
+TEST(RemovedMembersTest, CountOnlyForAWhileAndNotIfTheyHandedOff) {
+  const auto with = [](MemberRole role, std::uint32_t weight) {
+    ClusterState state;
+    state.members.push_back({.weight = weight, .role = role});
+    return state;
+  };
+  const Instant now(std::chrono::seconds(5));
+  RemovedMembers removed;
+  EXPECT_FALSE(removed.HandleNewState(with(MemberRole::kLeaving, 100), {}, now));
+  EXPECT_FALSE(removed.HandleNewState(with(MemberRole::kJoining, 100), {}, now));
+  EXPECT_TRUE(removed.HandleNewState(with(MemberRole::kLeaving, 0), {}, now));
+  EXPECT_EQ(removed.LatelyAt(now), 1u);
+  EXPECT_EQ(removed.LatelyAt(now + RemovedMembers::kRemembered), 0u);
 }
 
 // What the store of a ring of one has lost.
