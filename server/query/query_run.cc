@@ -163,11 +163,29 @@ Status QueryRun::ReadView(const EpochRange& range) {
   return OkStatus();
 }
 
+// Events that are deleted between the list and their turn make it begin anew: what was computed is
+// in memory, so the next time is shorter.
+template <typename Attempt>
+auto QueryRun::UntilNothingIsRemoved(const Attempt& attempt) {
+  constexpr int kMaxAttempts = 50;
+  for (int attempts = 1;; ++attempts) {
+    met_removal_ = false;
+    answer_ = {};
+    explanation_ = {};
+    listed_ = {};
+    kept_.reset();
+    auto result = attempt();
+    if (result.ok() || !met_removal_ || attempts == kMaxAttempts) return result;
+  }
+}
+
 StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
-  RETURN_IF_ERROR(Plan());
-  RETURN_IF_ERROR(Read(range));
-  listed_.partial = answer_.partial;
-  return Part{.partial = partial_->Encode(), .listed = listed_};
+  return UntilNothingIsRemoved([&]() -> StatusOr<Part> {
+    RETURN_IF_ERROR(Plan());
+    RETURN_IF_ERROR(Read(range));
+    listed_.partial = answer_.partial;
+    return Part{.partial = partial_->Encode(), .listed = listed_};
+  });
 }
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
@@ -176,18 +194,8 @@ StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<
   return partial_->Encode();
 }
 
-// Events that are deleted between the list and their turn make it begin anew: what was computed is
-// in memory, so the next time is shorter.
 StatusOr<QueryAnswer> QueryRun::Answer() {
-  constexpr int kMaxAttempts = 50;
-  for (int attempt = 1;; ++attempt) {
-    met_removal_ = false;
-    answer_ = {};
-    explanation_ = {};
-    kept_.reset();
-    StatusOr<QueryAnswer> answer = AnswerOnce();
-    if (answer.ok() || !met_removal_ || attempt == kMaxAttempts) return answer;
-  }
+  return UntilNothingIsRemoved([this] { return AnswerOnce(); });
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {

@@ -35,6 +35,8 @@ class QueryRun {
   using Chunks = std::vector<ChunkInfo>;
   struct Share;  // what one member computes of a page
 
+  template <typename Attempt>
+  auto UntilNothingIsRemoved(const Attempt& attempt);
   StatusOr<QueryAnswer> AnswerOnce();
   Status Plan();
   Status ReadAll();

@@ -80,8 +80,8 @@ class ViewTest(cluster.ClusterTest):
                 for member in self.members:
                     self.restart(member)
             self.await_same()
-        plan = "".join(row[0] for row in self.ask("EXPLAIN SELECT * FROM pages"))
-        self.assertIn("stored results of view pages", plan)
+        self.wait_until(lambda: "stored results of view pages" in "".join(
+            row[0] for row in self.ask("EXPLAIN SELECT * FROM pages")), "hours are stored again")
         self.assert_done(self.members[0].cli("view", "remove", "pages", "--yes"))
         self.assertIn(b"no bucket", self.members[0].cli("sql", "SELECT * FROM pages").stderr)
 
