@@ -110,7 +110,6 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
 struct BrokenRule {
   std::string_view scenario;
   const char* mutation;
-  std::uint64_t first_seed = 1;  // of a rule that few seeds need
 };
 class BrokenRuleTest : public testing::TestWithParam<BrokenRule> {};
 
@@ -118,7 +117,7 @@ class BrokenRuleTest : public testing::TestWithParam<BrokenRule> {};
 // (`reads_by_new_rule`: every tenth), so that so many are enough whatever else changes.
 TEST_P(BrokenRuleTest, IsNoticed) {
   constexpr std::uint64_t kSeeds = 60;
-  for (std::uint64_t seed = GetParam().first_seed; seed < GetParam().first_seed + kSeeds; ++seed) {
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     if (!RunSeed(GetParam().scenario, seed, GetParam().mutation).violations.empty()) return;
   }
   FAIL() << "carillon-sim --scenario " << GetParam().scenario << " --mutation "
@@ -148,8 +147,8 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-feed", "leaves_successors"},
         BrokenRule{"cluster-feed", "keeps_predecessor"}, BrokenRule{"cluster-feed", "trusts_rival"},
         BrokenRule{"cluster-feed", "renumbers_removed"}, BrokenRule{"cluster-feed", "ignores_late"},
-        BrokenRule{"cluster-feed", "checkpoints_early", 187},
-        BrokenRule{"cluster-feed", "trusts_views"}, BrokenRule{"cluster-feed", "skips_remainders"},
+        BrokenRule{"cluster-feed", "checkpoints_early"}, BrokenRule{"cluster-feed", "trusts_views"},
+        BrokenRule{"cluster-feed", "skips_remainders"},
         BrokenRule{"cluster-seals", "marks_after_scan"},
         BrokenRule{"cluster-two-away", "hints_not_asked"},
         BrokenRule{"cluster-losses", "losses_ignored"},

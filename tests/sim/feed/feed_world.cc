@@ -60,6 +60,7 @@ struct FeedWorld::Life {
   Followers followers;
   std::vector<GroupCall> calls;
   std::function<void(bool)> wake;
+  bool is_replaced = false;  // other followers run on its node
 };
 
 FeedWorld::FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes)
@@ -107,6 +108,9 @@ void FeedWorld::Start() {
     members->Start();
   }
   ledger_.Start();
+  if (shared_->random.OneIn(4)) {
+    shared_->events.After(shared_->random.Below(10 * kSecond), [this] { sinks_are_down_ = true; });
+  }
   fibers_.Spawn([this] { WatchNodes(); });
   fibers_.Spawn([this] { WatchView(); });
   fibers_.Spawn([this] { CheckInTheEnd(); });
@@ -116,7 +120,8 @@ void FeedWorld::WatchNodes() {
   do {
     for (const auto& node : *nodes_) {
       Life*& life = newest_lives_[node->number()];
-      if (!node->is_serving() || (life != nullptr && life->store.is_alive())) continue;
+      const bool goes_on = life != nullptr && life->store.is_alive() && !life->is_replaced;
+      if (!node->is_serving() || goes_on) continue;
       life = lives_.emplace_back(std::make_unique<Life>(this, node.get())).get();
       fibers_.Spawn([this, its = life] { RunLife(its); });
     }
@@ -127,7 +132,7 @@ void FeedWorld::WatchNodes() {
 void FeedWorld::RunLife(Life* life) {
   const auto tick_every = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::microseconds>(Followers::kTickEvery).count());
-  for (std::uint64_t tick_at = 0; life->store.is_alive();) {
+  for (std::uint64_t tick_at = 0; life->store.is_alive() && !life->is_replaced;) {
     if (!life->calls.empty()) life->followers.Take(std::exchange(life->calls, {}));
     if (shared_->events.now() >= tick_at) {
       life->followers.Tick();
@@ -152,6 +157,7 @@ FeedWorld::Life* FeedWorld::AnyLife() {
 StatusOr<v1::TakeBatchesResponse> FeedWorld::TakeBatches(const v1::TakeBatchesRequest& request) {
   using Response = StatusOr<v1::TakeBatchesResponse>;
   constexpr std::uint64_t kTimeout = 8 * kSecond;
+  if (sinks_are_down_) return Unavailable("the members are down");
   std::vector<Life*> owners;
   for (const auto& [number, life] : newest_lives_) {
     if (life == nullptr || !life->store.is_alive() || !life->node->is_serving()) continue;
@@ -173,7 +179,7 @@ StatusOr<v1::TakeBatchesResponse> FeedWorld::TakeBatches(const v1::TakeBatchesRe
 
 HookAnswer FeedWorld::Post(const Life& life, std::string_view query, ByteSpan body) {
   const bool fails = shared_->storm && !shared_->settings.nobody_away && shared_->random.OneIn(10);
-  if (!life.store.is_alive() || fails) {
+  if (!life.store.is_alive() || fails || sinks_are_down_) {
     return {.kind = HookAnswer::Kind::kFailed, .trouble = "not now", .body = {}};
   }
   std::uint64_t epoch = 0;
@@ -267,12 +273,22 @@ StatusOr<std::string> FeedWorld::CheckFollowers() {
   return CheckStoredView();
 }
 
+// The followers have had time to store checkpoints while their work could not be done. New ones
+// have nothing else to go by.
+void FeedWorld::ReplaceFollowers() {
+  fibers_.Sleep(10 * kSecond);
+  for (const auto& life : lives_) life->is_replaced = true;
+  fibers_.Sleep(2 * kSecond);
+  sinks_are_down_ = false;
+}
+
 // With faults, leases must end and nodes must find each other again.
 void FeedWorld::CheckInTheEnd() {
   while (fibers_.Sleep(100 * kMillisecond) && !ledger_.is_idle()) {
   }
-  const std::uint64_t until =
-      shared_->events.now() + (shared_->settings.nobody_away ? 10 : 150) * kSecond;
+  const bool is_calm = shared_->settings.nobody_away && !sinks_are_down_;
+  if (sinks_are_down_) ReplaceFollowers();
+  const std::uint64_t until = shared_->events.now() + (is_calm ? 10 : 150) * kSecond;
   StatusOr<std::string> wrong = Unavailable("not checked");
   while (!wrong.value_or("?").empty() && shared_->events.now() < until &&
          fibers_.Sleep(2 * kSecond)) {

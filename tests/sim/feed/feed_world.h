@@ -56,6 +56,7 @@ class FeedWorld {
   void WatchView();
   StatusOr<std::string> CheckStoredView();
   StatusOr<std::string> CheckFollowers();
+  void ReplaceFollowers();
   void CheckInTheEnd();
 
   ClusterShared* const shared_;
@@ -67,6 +68,7 @@ class FeedWorld {
   std::vector<std::unique_ptr<Life>> lives_;
   std::map<std::size_t, Life*> newest_lives_;           // by the node's number
   std::map<std::uint64_t, std::set<EventIds>> posted_;  // what the hook has had of each second
+  bool sinks_are_down_ = false;  // the hook's program and the members, until writers have ended
   bool is_checked_ = false;
 };
 
