@@ -6,6 +6,27 @@
 
 namespace carillon {
 
+StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_bucket,
+                                  const std::string& cell, const std::string& name,
+                                  const std::string& bucket) {
+  const EpochRange days = EpochsFrom(0, store->NowSeconds() + kDaySeconds);
+  ASSIGN_OR_RETURN(
+      const VersionsBySecond documents,
+      ListVersions(store, system_bucket, {Epoch(0), "1", cell, kCheckpointType, name, 0},
+                   Checkpoint::DocumentsOf(days)));
+  if (documents.empty()) return 0;
+  // Each day has the floor.
+  ASSIGN_OR_RETURN(const StoredDocument day,
+                   ReadDocument(store, system_bucket, documents.begin()->second));
+  Checkpoint checkpoint;
+  RETURN_IF_ERROR(checkpoint.AddDay(day.lines));
+  const std::uint64_t floor = checkpoint.floor.value_or(0);
+  const std::optional<BucketProperties> events = store->FindBucket(bucket);
+  const bool has_expired =
+      !events || (events->ttl_seconds != 0 && floor + events->ttl_seconds <= store->NowSeconds());
+  return has_expired ? 0 : floor;
+}
+
 Follower::Follower(BucketStore* store, SharedFeed* feed, FollowerSpec spec,
                    std::shared_ptr<Sink> sink, const FeedMutations& mutations)
     : store_(store),
@@ -41,7 +62,12 @@ Status Follower::Load() {
   ASSIGN_OR_RETURN(const std::uint64_t floor, sink_->Load(state.checkpoint));
   if (!state.checkpoint.floor) state.checkpoint.floor = floor;
   state_ = std::move(state);
-  // Before the sink's first record: records without a checkpoint are those of version 0.2.
+  return OkStatus();
+}
+
+// Before the sink's first record: records without a checkpoint are those of version 0.2.
+Status Follower::Prepare() {
+  if (!state_) RETURN_IF_ERROR(Load());
   const bool is_first = !spec_.bucket.empty() && state_->stored.empty() && store_->IsUpgraded();
   return is_first ? StoreDay(0) : OkStatus();
 }
@@ -73,7 +99,7 @@ StatusOr<Duration> Follower::RunTurn(const Subscription::Inbox& inbox, std::uint
     Unload(Unavailable("another node runs {}", spec_.name));
   }
   if (!inbox.is_owner) return kNoTurn;
-  if (const Status loaded = state_ ? OkStatus() : Load(); !loaded.ok()) {
+  if (const Status loaded = Prepare(); !loaded.ok()) {
     Unload(loaded);
     return loaded;
   }

@@ -33,6 +33,12 @@ struct FollowerSpec {
   ChunkKey checkpoint_key;  // cell and subtype of its checkpoint's documents
 };
 
+// The second before which a follower misses changes of events that `bucket` still has; 0: it misses
+// none. `cell` and `name` are those of its checkpoint's documents.
+StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_bucket,
+                                  const std::string& cell, const std::string& name,
+                                  const std::string& bucket);
+
 // One sink with its checkpoint and the seconds that it has yet to handle.
 //
 // The checkpoint gets an hour when the hour is over, has been quiet for a while, and the sink is
@@ -59,6 +65,7 @@ class Follower {
   static constexpr Duration kQuietTime = std::chrono::seconds(3);
 
   Status Load();
+  Status Prepare();
   void Unload(const Status& why);
   Status CompareTokens();
   void AddPending(EpochSet changed);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "feed/follower.h"
 #include "feed/groups/group_message.h"
 
 namespace carillon {
@@ -88,6 +89,11 @@ void AddGroupStatuses(const CatalogCall& call, const std::vector<v1::Group*>& gr
     if (statuses[i].ok()) {
       *asked[i]->mutable_status() = *statuses[i];
       AddGroupLag(call.store(), deadline, asked[i]);
+      const Group group = GroupOfMessage(*asked[i]);
+      const std::uint64_t floor =
+          ReadFloor(call.store(), kGroupsBucket, group.RecordCell(), group.name, group.bucket)
+              .value_or(0);
+      if (floor > group.since) asked[i]->set_follows_from(floor);
     } else {
       asked[i]->mutable_status()->set_trouble(
           fmt::format("the status is unknown: {}", Message(statuses[i].status())));

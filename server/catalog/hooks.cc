@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "feed/follower.h"
 #include "feed/hooks/delivered.h"
 #include "feed/hooks/hook.h"
 
@@ -114,6 +115,9 @@ Status DescribeHook(BucketStore* store, const Definitions& all, const Definition
   v1::HookStatus* const status = message->mutable_status();
   const Status read = ReadHookStatus(store, hook, status);
   if (!read.ok()) status->set_trouble(fmt::format("the status is unknown: {}", Message(read)));
+  const std::uint64_t floor =
+      ReadFloor(store, kHooksBucket, hook.RecordCell(), hook.name, hook.bucket).value_or(0);
+  if (floor > hook.since) message->set_follows_from(floor);
   return OkStatus();
 }
 

@@ -251,6 +251,24 @@ class FullNodeTest(ReleaseTest):
         self.wait_until(consume, "the group gets the new event")
         self.assertEqual((len(consumed), consumed[0]), (1, event))
 
+    def test_a_group_warns_of_the_changes_that_it_cannot_follow(self):
+        """Until the upgrade is finished, its records are those of the release."""
+        later = self.now + 20 * 86400
+        self.stop(self.node)
+        self.live_at(later)
+        self.node = self.start()
+        event = self.add_event(later - 120)
+        self.wait_until(lambda: event in self.events("consume", "billing", "--for", 2),
+                        "the group gets the new event")
+        self.stop(self.node)
+        self.node = self.start()
+        self.printed("ring", "upgrade", "--finish")
+        self.add_event(later - 60)
+        self.wait_until(lambda: b"misses changes" in self.printed("group", "show", "billing"),
+                        "the status warns")
+        self.printed(*HISTORY, "group", "create", "new", "--from", 0)
+        self.assertNotIn(b"misses changes", self.printed("group", "show", "new"))
+
     def test_the_column_file_is_used_or_rebuilt(self):
         events = self.events("read", *EVERYTHING)
         sums = collections.Counter()

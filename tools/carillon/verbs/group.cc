@@ -40,6 +40,7 @@ std::string GroupJson(const v1::Group& group) {
       json.Key(key).Null();
     }
   }
+  if (group.follows_from() != 0) json.Field("follows_from", group.follows_from());
   json.Key("members").BeginArray();
   for (const v1::GroupMember& member : status.members()) {
     json.BeginObject().Field("name", member.name()).Field("batches", member.batches());
@@ -114,6 +115,10 @@ Outcome RunGroupShow(Session* session, const std::string& name) {
                       LagBytes(group.lag()),
                       status.open() == 1 ? "1 batch" : FormatCount(status.open()) + " batches");
   if (!status.trouble().empty()) text += fmt::format("trouble: {}\n", status.trouble());
+  if (group.follows_from() != 0) {
+    text += fmt::format("warning: version 0.2 created the group, and it misses changes before {}\n",
+                        FormatTime(Epoch(group.follows_from())));
+  }
   if (status.members().empty()) text += "no members: events are not being consumed\n";
   Table table({{"member"}, {"batches", Table::Align::kRight}, {"failing since"}, {"last error"}});
   for (const v1::GroupMember& member : status.members()) {

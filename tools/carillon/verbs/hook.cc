@@ -84,6 +84,7 @@ Outcome RunHookList(Session* session) {
 Outcome RunHookStatus(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   ASSIGN_OR_RETURN(const std::vector<v1::Hook> all, catalog->ListHooks(true));
+  std::string warnings;
   JsonWriter json;
   json.BeginArray();
   Table table({{"hook"},
@@ -95,13 +96,19 @@ Outcome RunHookStatus(Session* session) {
     const v1::HookStatus& status = hook.status();
     json.BeginObject().Field("name", hook.name()).Field("delivered_to", status.delivered_to());
     json.Field("behind_seconds", status.behind_seconds()).Field("put_off", status.postponed());
+    if (hook.follows_from() != 0) {
+      json.Field("follows_from", hook.follows_from());
+      warnings +=
+          fmt::format("warning: hook {} was created by version 0.2, and misses changes before {}\n",
+                      hook.name(), FormatTime(Epoch(hook.follows_from())));
+    }
     json.Field("trouble", status.trouble()).EndObject();
     table.Add({hook.name(), FormatTime(Epoch(status.delivered_to())),
                FormatSeconds(static_cast<double>(status.behind_seconds())),
                FormatCount(status.postponed()), status.trouble()});
   }
   if (session->json()) return session->out().Write(json.EndArray().Take() + "\n");
-  return session->out().Write(all.empty() ? "no hooks\n" : table.Render());
+  return session->out().Write(all.empty() ? "no hooks\n" : table.Render() + warnings);
 }
 
 struct ReplayOptions {
