@@ -334,7 +334,9 @@ class Planner {
     }
     // A time of day, a year, or a count of seconds.
     const std::string_view text = sample_.text.substr(0, kDetectBytes);
-    const bool has_times = ContainsClock(text) || std::ranges::search_n(text, 4, true, {}, IsDigit);
+    const bool has_times =
+        ContainsClock(text) || std::search_n(text.begin(), text.end(), 4, '0',
+                                             [](char c, char) { return IsDigit(c); }) != text.end();
     return InvalidArgument(
         "no line has a time in a known place and form: {}; for a table, give --input csv",
         has_times ? "give --time-format strptime:PATTERN, or --pattern with a group (?P<time>...)"
