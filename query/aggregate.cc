@@ -52,13 +52,14 @@ Kind KindOf(const Aggregate& aggregate) {
   switch (aggregate.kind) {
     case AggregateKind::kCount:
     case AggregateKind::kDistinct:
+    case AggregateKind::kSketchedDistinct:
       return Kind::kInteger;
     case AggregateKind::kMin:
     case AggregateKind::kMax:
       return aggregate.argument->kind;
     case AggregateKind::kSum:
     case AggregateKind::kAverage:
-      return Kind::kNull;
+      return aggregate.argument->kind == Kind::kInterval ? Kind::kInterval : Kind::kNull;
     case AggregateKind::kVariance:
     case AggregateKind::kDeviation:
     case AggregateKind::kPopulationVariance:
@@ -136,26 +137,30 @@ void AggregateState::AddExtreme(AggregateKind kind, const Value& value) {
   sql::Encode(value, &more()->extreme);
 }
 
-void AggregateState::Add(AggregateKind kind, const Value& value) {
-  if (value.is_null()) return;
+bool AggregateState::Add(AggregateKind kind, const Value& value) {
+  if (value.is_null()) return true;
   if (kind == AggregateKind::kCount) {
     ++count_;
   } else if (IsExtreme(kind)) {
     AddExtreme(kind, value);
-  } else if (kind == AggregateKind::kDistinct) {
-    Bytes encoded;
+  } else if (IsDistinct(kind)) {
+    thread_local Bytes encoded;
+    encoded.clear();
     sql::Encode(value, &encoded);
     more()->distinct.Add(Hash64(encoded));
-  } else if (value.kind == Kind::kInterval && IsSum(kind)) {
+    if (kind == AggregateKind::kSketchedDistinct) Shrink();
+  } else if (IsSum(kind) && (value.is_number() || value.kind == Kind::kInterval)) {
     AddNumber(value);
-  } else if (value.is_number()) {
-    if (IsSum(kind)) return AddNumber(value);
-    const double number = *ToDouble(value);
-    if (kind == AggregateKind::kQuantile) return more()->quantiles.Add(number);
+  } else if (!value.is_number()) {
+    return false;
+  } else if (kind == AggregateKind::kQuantile) {
+    quantiles()->Add(*ToDouble(value));
+  } else {
     ++count_;
-    sum_.Add(number);
-    more()->squares.AddSquare(number);
+    sum_.Add(*ToDouble(value));
+    more()->squares.AddSquare(*ToDouble(value));
   }
+  return true;
 }
 
 void AggregateState::Merge(AggregateKind kind, const AggregateState& other) {
@@ -172,7 +177,8 @@ void AggregateState::Merge(AggregateKind kind, const AggregateState& other) {
   if (other.more_ == nullptr) return;
   more()->squares.Merge(other.more_->squares);
   more()->distinct.Merge(other.more_->distinct);
-  more()->quantiles.Merge(other.more_->quantiles);
+  if (kind == AggregateKind::kSketchedDistinct) Shrink();
+  if (other.more_->quantiles) quantiles()->Merge(*other.more_->quantiles);
 }
 
 Value AggregateState::SumOf(Scratch* scratch) const {
@@ -197,11 +203,12 @@ Value AggregateState::Result(const Aggregate& aggregate, Scratch* scratch) const
     case AggregateKind::kCount:
       return Value::Integer(static_cast<std::int64_t>(count_));
     case AggregateKind::kDistinct:
+    case AggregateKind::kSketchedDistinct:
       return Value::Integer(more_ ? static_cast<std::int64_t>(more_->distinct.Count())
                                   : std::int64_t{0});
     case AggregateKind::kQuantile:
-      if (more_ == nullptr || more_->quantiles.count() == 0) return Value::Null();
-      return Value::Double(more_->quantiles.At(aggregate.fraction));
+      if (more_ == nullptr || more_->quantiles->count() == 0) return Value::Null();
+      return Value::Double(more_->quantiles->At(aggregate.fraction));
     case AggregateKind::kMin:
     case AggregateKind::kMax:
       return count_ == 0 ? Value::Null() : ValueOf(more_->extreme);
@@ -230,13 +237,10 @@ Value AggregateState::Result(const Aggregate& aggregate, Scratch* scratch) const
   return Value::Null();
 }
 
-void AggregateState::Encode(AggregateKind kind, Bytes* out) const {
-  if (kind == AggregateKind::kDistinct) {
-    return more_ ? more_->distinct.Encode(out) : DistinctCounter().Encode(out);
-  }
-  if (kind == AggregateKind::kQuantile) {
-    return more_ ? more_->quantiles.Encode(out) : Quantiles().Encode(out);
-  }
+void AggregateState::Encode(AggregateKind kind, Encoding encoding, Bytes* out) const {
+  if (HasSketch(kind) && more_ == nullptr) return PutVarint(out, 0);  // no values
+  if (IsDistinct(kind)) return more_->distinct.Encode(encoding != Encoding::kFull, out);
+  if (HasSketch(kind)) return more_->quantiles->Encode(encoding != Encoding::kVersion1, out);
   PutVarint(out, count_);
   if (kind == AggregateKind::kCount || count_ == 0) return;
   if (IsExtreme(kind)) return PutString(out, more_->extreme);
@@ -247,9 +251,9 @@ void AggregateState::Encode(AggregateKind kind, Bytes* out) const {
   PutFixed(out, static_cast<std::uint64_t>(integers_ >> 64));
 }
 
-void AggregateState::Decode(AggregateKind kind, Decoder* decoder) {
-  if (kind == AggregateKind::kDistinct) return more()->distinct.Decode(decoder);
-  if (kind == AggregateKind::kQuantile) return more()->quantiles.Decode(decoder);
+void AggregateState::Decode(AggregateKind kind, Encoding encoding, Decoder* decoder) {
+  if (IsDistinct(kind)) return more()->distinct.Decode(decoder);
+  if (HasSketch(kind)) return quantiles()->Decode(encoding != Encoding::kVersion1, decoder);
   count_ = decoder->Varint();
   if (kind == AggregateKind::kCount || count_ == 0) return;
   if (IsExtreme(kind)) {
@@ -266,8 +270,9 @@ void AggregateState::Decode(AggregateKind kind, Decoder* decoder) {
 
 std::size_t AggregateState::memory() const {
   if (more_ == nullptr) return 0;
-  return sizeof(More) + more_->distinct.memory() + more_->quantiles.memory() +
-         more_->extreme.capacity();
+  const std::size_t quantiles =
+      more_->quantiles ? sizeof(Quantiles) + more_->quantiles->memory() : 0;
+  return sizeof(More) + more_->distinct.memory() + quantiles + more_->extreme.capacity();
 }
 
 }  // namespace carillon::sql

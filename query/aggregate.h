@@ -25,7 +25,23 @@ enum class AggregateKind : std::uint8_t {
   kPopulationDeviation,
   kDistinct,
   kQuantile,
+  kSketchedDistinct,  // never keeps more than DistinctCounter::kExact hashes
 };
+
+// How a partial result is written. Bytes: docs/FORMATS.md, "Partial results".
+enum class Encoding : std::uint8_t {
+  kFull,
+  kSmall,     // to be stored: large sets of distinct values become sketches
+  kVersion1,  // as kSmall, for version 0.2: without warnings and the bounds of percentiles
+};
+
+inline bool IsDistinct(AggregateKind kind) {
+  return kind == AggregateKind::kDistinct || kind == AggregateKind::kSketchedDistinct;
+}
+// Whether its state grows with the values.
+inline bool HasSketch(AggregateKind kind) {
+  return IsDistinct(kind) || kind == AggregateKind::kQuantile;
+}
 
 struct Aggregate {
   AggregateKind kind = AggregateKind::kCount;
@@ -56,18 +72,28 @@ class LongSum {
   double low_ = 0;
 };
 
-// One aggregate of one group. Values that it is not made for, a text for a sum, are passed over.
+// One aggregate of one group.
 class AggregateState {
  public:
-  // `value`: of the argument; for count(*), anything but null.
-  void Add(AggregateKind kind, const Value& value);
+  // `value`: of the argument; for count(*), anything but null. False: the value has a type that the
+  // aggregate is not made for, as a string for a sum, and is skipped.
+  bool Add(AggregateKind kind, const Value& value);
   void AddMany(std::uint64_t rows) { count_ += rows; }  // of count(*)
   void Merge(AggregateKind kind, const AggregateState& other);
   // Its text is that of this state, or of `scratch`.
   Value Result(const Aggregate& aggregate, Scratch* scratch) const;
 
-  void Encode(AggregateKind kind, Bytes* out) const;
-  void Decode(AggregateKind kind, Decoder* decoder);
+  bool is_estimate() const {
+    return more_ != nullptr &&
+           (more_->quantiles ? more_->quantiles->is_estimate() : more_->distinct.is_estimate());
+  }
+  // As DistinctCounter::Shrink.
+  void Shrink() {
+    if (more_ != nullptr) more_->distinct.Shrink();
+  }
+
+  void Encode(AggregateKind kind, Encoding encoding, Bytes* out) const;
+  void Decode(AggregateKind kind, Encoding encoding, Decoder* decoder);
   std::size_t memory() const;  // beyond sizeof
 
  private:
@@ -75,9 +101,13 @@ class AggregateState {
   struct More {
     LongSum squares;
     DistinctCounter distinct;
-    Quantiles quantiles;
+    std::unique_ptr<Quantiles> quantiles;
     Bytes extreme;  // encoded
   };
+  Quantiles* quantiles() {
+    if (more()->quantiles == nullptr) more_->quantiles = std::make_unique<Quantiles>();
+    return more_->quantiles.get();
+  }
   More* more() {
     if (more_ == nullptr) more_ = std::make_unique<More>();
     return more_.get();

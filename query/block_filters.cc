@@ -49,13 +49,19 @@ WordsAsked WordsOf(const Expression& condition) {
     if (!argument.is_constant()) return {};
     const Value& value = argument.constant;
     if (value.is_null()) continue;
-    // A text in a query is also the number, or the truth, that it says.
+    // A string in a query is also the number, the truth, or the time that it spells. A string that
+    // spells a number of the query is no match, but a warning.
     const std::optional<Value> number =
         value.kind == Kind::kText ? NumberOf(value.text) : std::nullopt;
     const bool is_truth = value.text == "true" || value.text == "false";
+    if (value.is_number()) {
+      std::string digits;
+      AppendText(value, &digits);
+      asked.hashes.push_back(HashOfWord(Value::Text(digits)));
+    }
     asked.hashes.push_back(HashOfWord(value));
     if (number) asked.hashes.push_back(HashOfWord(*number));
-    if (asked.hashes.back() == 0 || is_truth) return {};
+    if (asked.hashes.back() == 0 || is_truth || argument.as_time) return {};
   }
   return asked;
 }

@@ -3,34 +3,18 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <utility>
 
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "query/block_filters.h"
-#include "query/functions.h"
+#include "query/expression_shapes.h"
 #include "query/scan.h"
-#include "query/view.h"
 
 namespace carillon::sql {
 namespace {
 
 using Source = Column::Source;
-
-// Bins of whole seconds: the same for all events of a second.
-bool IsOfSecond(const Query& query, const Expression& expression) {
-  if (expression.op != Op::kCall || expression.function == FindFunction("extract")) return false;
-  const std::optional<std::int64_t> bin = BinOfKey(query, expression);
-  return bin && *bin % kSecondUs == 0;
-}
-
-// Whether a condition is true of all numbers above some bound, or below it, and of no others.
-bool HasOneBound(const Expression& condition) {
-  const bool compares = condition.op == Op::kLess || condition.op == Op::kLessOrEqual;
-  if (!compares) return false;
-  const Expression& a = condition.arguments[0];
-  const Expression& b = condition.arguments[1];
-  return (a.op == Op::kSlot && b.is_constant()) || (a.is_constant() && b.op == Op::kSlot);
-}
 
 }  // namespace
 
@@ -70,6 +54,13 @@ class ColumnScan::Rows {
   }
   // Reads what Add needs.
   Status Load();
+  // Hands over the warnings, but for those of the chunks that are left to be read as events.
+  void ReportWarnings(bool leaves_chunks) const {
+    for (const Part& part : parts_) {
+      if (!leaves_chunks || part.begin == part.end) partial_->warnings()->Merge(part.warnings);
+    }
+    partial_->warnings()->Merge(warnings_);
+  }
   Status Add() { return query_.groups && MakeLanes() ? AddToGroups() : AddEach(); }
 
  private:
@@ -78,6 +69,7 @@ class ColumnScan::Rows {
     std::uint32_t first = 0;  // row of the block
     std::size_t begin = 0;    // of rows_
     std::size_t end = 0;
+    Warnings warnings = {};  // of the conditions
   };
   struct Slot {
     FieldPlace place;
@@ -103,6 +95,7 @@ class ColumnScan::Rows {
   Value At(Lane* lane, std::uint32_t row);
   Status SelectTimes();
   Status SelectBy(const Expression& condition);
+  bool Warns(const Lane& lane, std::span<const Value> values);
   void SelectByBound(const Lane& lane);
   Status SelectByWords(const Expression& condition);
   void FillRows();
@@ -130,8 +123,9 @@ class ColumnScan::Rows {
   std::int64_t second_ = 0;
   std::uint32_t first_ = 0;
   std::vector<Value> row_;
-  Scratch scratch_;  // of a row
-  Scratch kept_;     // of words and chunks
+  Warnings warnings_;
+  Scratch scratch_{&warnings_};  // of a row
+  Scratch kept_{&warnings_};     // of words and chunks
 
   // Of AddToGroups.
   std::vector<Lane> keys_;
@@ -254,11 +248,12 @@ Value ColumnScan::Rows::At(Lane* lane, std::uint32_t row) {
   if (lane->mode == Lane::Mode::kOfWord) {
     const std::uint32_t code = lane->values->codes()[row];
     std::optional<Value>& known = lane->of_words[code];
-    if (!known) {
-      row_[lane->slots[0]] = lane->values->words()[code];
-      known = Evaluate(*lane->expression, row_, &kept_);
-    }
-    return *known;
+    if (known) return *known;
+    row_[lane->slots[0]] = lane->values->words()[code];
+    const std::uint64_t counted = warnings_.values();
+    const Value value = Evaluate(*lane->expression, row_, &kept_);
+    if (warnings_.values() == counted) known = value;  // a warning counts every row
+    return value;
   }
   if (lane->expression->op == Op::kSlot) return ValueAt(lane->expression->slot, row);
   for (const std::uint32_t slot : lane->slots) row_[slot] = ValueAt(slot, row);
@@ -297,8 +292,11 @@ Status ColumnScan::Rows::SelectBy(const Expression& condition) {
   RETURN_IF_ERROR(LoadSlots(condition));
   Lane lane = LaneOf(condition);
   if (lane.values && !lane.values->numbers().empty() && HasOneBound(condition)) {
-    SelectByBound(lane);
-    return OkStatus();
+    const Value number = lane.values->OfNumber(1);
+    if (!Warns(lane, {&number, 1})) {
+      SelectByBound(lane);
+      return OkStatus();
+    }
   }
   for (Part& part : parts_) {
     if (part.begin == part.end) continue;
@@ -308,8 +306,22 @@ Status ColumnScan::Rows::SelectBy(const Expression& condition) {
       scratch_.Clear();
       return At(&lane, row).is_true();
     });
+    if (warnings_.values() > 0) part.warnings.Merge(std::exchange(warnings_, {}));
   }
   return OkStatus();
+}
+
+// Whether one of these values of the lane's slot is counted in a warning.
+bool ColumnScan::Rows::Warns(const Lane& lane, std::span<const Value> values) {
+  if (lane.expression->op == Op::kSlot) return false;
+  Warnings warnings;
+  Scratch scratch(&warnings);
+  for (const Value& value : values) {
+    row_[lane.slots[0]] = value;
+    scratch.Clear();
+    Evaluate(*lane.expression, row_, &scratch);
+  }
+  return warnings.values() > 0;
 }
 
 // Looks for the bound among the numbers, so that rows are compared as integers.
@@ -434,12 +446,15 @@ Status ColumnScan::Rows::AddEach() {
   return OkStatus();
 }
 
-// False: the keys have too many values together, or are other in each row.
+// False: the keys have too many values together, are other in each row, or raise warnings, which
+// count rows.
 bool ColumnScan::Rows::MakeLanes() {
   constexpr std::size_t kMaxWidth = 1 << 16;
   for (const Expression& key : query_.keys) {
     keys_.push_back(LaneOf(key));
-    if (keys_.back().mode == Lane::Mode::kOfRow) return false;
+    const Lane& lane = keys_.back();
+    if (lane.mode == Lane::Mode::kOfRow) return false;
+    if (lane.mode == Lane::Mode::kOfWord && Warns(lane, lane.values->words())) return false;
     width_ *= std::max<std::size_t>(keys_.back().of_words.size(), 1);
     if (width_ > kMaxWidth) return false;
   }
@@ -480,7 +495,7 @@ Status ColumnScan::Rows::FindGroups(const Part& part) {
 }
 
 Status ColumnScan::Rows::AddToAggregate(std::size_t number, const Part& part) {
-  const AggregateKind kind = query_.aggregates[number].kind;
+  const AggregateKind kind = partial_->KindOfAggregate(number);
   auto& [filter, argument] = aggregates_[number];
   if (filter) BeginChunk(&*filter);
   if (argument) BeginChunk(&*argument);
@@ -492,11 +507,11 @@ Status ColumnScan::Rows::AddToAggregate(std::size_t number, const Part& part) {
     for (const std::uint32_t group : row_groups_) states[group]->AddMany(1);
     return OkStatus();
   }
-  const bool has_sketch = kind == AggregateKind::kDistinct || kind == AggregateKind::kQuantile;
+  const bool has_sketch = HasSketch(kind);
   // Of each word once is enough.
-  const bool is_once = argument && argument->mode == Lane::Mode::kOfWord &&
-                       (kind == AggregateKind::kDistinct || kind == AggregateKind::kMin ||
-                        kind == AggregateKind::kMax);
+  const bool is_once =
+      argument && argument->mode == Lane::Mode::kOfWord &&
+      (IsDistinct(kind) || kind == AggregateKind::kMin || kind == AggregateKind::kMax);
   std::vector<bool>& seen = seen_[number];
   const std::size_t words = is_once ? argument->of_words.size() : 0;
   seen.resize(std::max(seen.size(), groups_.size() * words));
@@ -513,10 +528,11 @@ Status ColumnScan::Rows::AddToAggregate(std::size_t number, const Part& part) {
     if (is_once) {
       auto is_seen = seen[row_groups_[i] * words + argument->values->codes()[row]];
       if (is_seen) continue;
-      is_seen = true;
+      is_seen = argument->of_words[argument->values->codes()[row]].has_value();
     }
     const std::size_t before = has_sketch ? state->memory() : 0;
-    state->Add(kind, At(&*argument, row));
+    const Value value = At(&*argument, row);
+    if (!state->Add(kind, value)) partial_->CountSkipped(number, value);
     if (has_sketch) grown += state->memory() - before;
   }
   return grown == 0 ? OkStatus() : partial_->AddMemory(grown);
@@ -567,6 +583,7 @@ StatusOr<std::vector<ColumnScan::Chunk>> ColumnScan::Add(const ColumnBlock& bloc
       RETURN_IF_ERROR(rows.Add());
     }
   }
+  rows.ReportWarnings(!left.empty());
   auto is_left = left.begin();
   for (const Chunk& chunk : chunks) {
     if (is_left != left.end() && is_left->place == chunk.place) {

@@ -22,19 +22,30 @@ std::vector<bool> OutputsReadBy(const Query& reader) {
   return read;
 }
 
-StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits,
-                        const Finished& finished) {
-  if (query.inner == nullptr) return source.Finish();
+namespace {
+
+// `wanted`: as of Partial::Finish.
+StatusOr<Result> FinishSelect(const Query& query, const std::vector<bool>& wanted,
+                              const Partial& source, Limits limits, const Finished& finished) {
+  if (query.inner == nullptr) return source.Finish(wanted);
   const bool is_reader = query.inner->inner == nullptr;
-  ASSIGN_OR_RETURN(const Result inner, is_reader ? source.Finish(OutputsReadBy(query))
-                                                 : Finish(*query.inner, source, limits, finished));
+  ASSIGN_OR_RETURN(const Result inner,
+                   FinishSelect(*query.inner, OutputsReadBy(query), source, limits, finished));
+  if (!wanted.empty()) limits.rows = SIZE_MAX;  // only memory limits the rows of an inner SELECT
   Partial outer(&query, limits);
   if (is_reader && !finished.grouped.empty()) RETURN_IF_ERROR(outer.Merge(finished.grouped));
   for (std::size_t part = 0; is_reader && part < finished.rows.size(); ++part) {
     RETURN_IF_ERROR(AddEncodedRows(query, finished.rows[part], &outer, part));
   }
   RETURN_IF_ERROR(AddRows(query, inner, &outer, finished.rows.size()));
-  return outer.Finish();
+  return outer.Finish(wanted);
+}
+
+}  // namespace
+
+StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits,
+                        const Finished& finished) {
+  return FinishSelect(query, {}, source, limits, finished);
 }
 
 }  // namespace carillon::sql

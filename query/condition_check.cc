@@ -77,6 +77,7 @@ class ConditionProbe {
           AddUsualSamples(argument);
         } else {
           AddSamplesAround(Evaluate(argument, {}, &texts_), &samples_[*slot]);
+          if (argument.as_time) AddSamplesAround(Value::Time(*argument.as_time), &samples_[*slot]);
         }
       }
     }
@@ -120,18 +121,20 @@ class ConditionProbe {
       if (value.is_null() && comparison.op != Op::kDistinct) {
         return InvalidArgument("a comparison with NULL never holds: use IS NULL or IS NOT NULL");
       }
-      if (has(Column::Source::kEvent) && !value.text.starts_with('{')) {
+      // A query guesses that the field is meant; a deletion does not guess.
+      const bool names_event = std::ranges::any_of(comparison.arguments, [](const Expression& one) {
+        return one.op == Op::kSlot && one.text != nullptr && *one.text == "event";
+      });
+      if (names_event && !value.text.starts_with('{')) {
         return InvalidArgument(
             "`event` is the whole event, which never equals a string or a number: write "
             "event.event for a field with that name");
       }
       const bool is_second = value.kind == Kind::kInteger && has(Column::Source::kEpoch);
       if (value.kind != Kind::kTime && !is_second) continue;
-      // Fourteen digits were read as milliseconds.
-      for (const std::int64_t unit : {kSecondUs, kSecondUs / 1000}) {
-        const std::string digits = std::to_string(is_second ? value.integer : value.integer / unit);
-        if (IsDateWithoutDashes(digits)) return AmbiguousTime("the time", digits);
-      }
+      std::string digits = std::to_string(is_second ? value.integer : value.integer / kSecondUs);
+      if (argument.text != nullptr) digits = *argument.text;
+      if (IsDateWithoutDashes(digits)) return AmbiguousTime("the time", digits);
     }
     return OkStatus();
   }

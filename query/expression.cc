@@ -2,33 +2,90 @@
 
 #include <algorithm>
 
+#include "base/event_time.h"
 #include "query/functions.h"
 #include "query/pattern.h"
+#include "query/time_text.h"
+#include "query/warnings.h"
 
 namespace carillon::sql {
 namespace {
 
-// A text in a query has no kind of its own: beside a number it is the number it says.
-std::optional<int> CompareArguments(const Expression& expression, const Value& a, const Value& b) {
-  const std::optional<int> order = Compare(a, b);
-  if (order || a.is_null() || b.is_null()) return order;
-  const auto is_said = [&](std::size_t i, const Value& value) {
-    return value.kind == Kind::kText && expression.arguments[i].is_constant();
-  };
-  if (a.is_number() && is_said(1, b)) {
-    const std::optional<Value> said = NumberOf(b.text);
-    return said ? Compare(a, *said) : std::nullopt;
+// A value and the expression that it comes from.
+struct Operand {
+  const Expression& of;
+  const Value& value;
+
+  bool is_literal() const { return value.kind == Kind::kText && of.is_constant(); }
+  // JSON has no type for times: a string in a field that spells a time is that time.
+  bool may_be_time() const {
+    return of.is_constant() ? of.as_time.has_value() : of.kind == Kind::kNull;
   }
-  // Not '1' or 'yes': a field may hold numbers and texts, too.
-  if (a.kind == Kind::kBool && is_said(1, b)) {
-    if (b.text == "true") return Compare(a, Value::Bool(true));
-    return b.text == "false" ? Compare(a, Value::Bool(false)) : std::nullopt;
+  std::optional<std::int64_t> time() const {
+    if (value.kind == Kind::kTime) return value.integer;
+    if (value.kind != Kind::kText) return std::nullopt;
+    return of.is_constant() ? of.as_time : TimeOfText(value.text);
   }
-  if (a.kind == Kind::kJson && is_said(1, b)) return a.text.compare(b.text);
-  if (b.is_number() && is_said(0, a)) {
-    const std::optional<Value> said = NumberOf(a.text);
-    return said ? Compare(*said, b) : std::nullopt;
+};
+
+void CountMismatch(Warnings* warnings, Mismatch mismatch) {
+  if (warnings == nullptr) return;
+  if (mismatch.has == Kind::kInteger) mismatch.has = Kind::kDouble;
+  if (mismatch.wants == Kind::kInteger) mismatch.wants = Kind::kDouble;
+  warnings->Count(mismatch);
+}
+
+// The number, interval, or boolean that a string spells, if `kind` is one of these. Not '1' or
+// 'yes' for a boolean: a field may hold numbers and strings, too.
+std::optional<Value> SpelledAs(Kind kind, std::string_view text) {
+  if (kind == Kind::kInteger || kind == Kind::kDouble) return NumberOf(text);
+  if (kind == Kind::kInterval) return ParseInterval(text);
+  if (kind != Kind::kBool || (text != "true" && text != "false")) return std::nullopt;
+  return Value::Bool(text == "true");
+}
+
+// A string in a query has no type of its own: beside a number it is the number that it spells.
+std::optional<int> CompareWithLiteral(const Value& value, std::string_view literal) {
+  if (value.kind == Kind::kJson) {
+    const bool is_json = literal.starts_with('{') || literal.starts_with('[');
+    return is_json ? std::optional(value.text.compare(literal)) : std::nullopt;
   }
+  const std::optional<Value> spelled = SpelledAs(value.kind, literal);
+  return spelled && !HasLeadingZero(literal) ? Compare(value, *spelled) : std::nullopt;
+}
+
+// Of values that do not compare. They certainly differ, unless a cast would make them equal.
+bool MayBeMeantEqual(const Value& a, const Value& b) {
+  if (a.kind == Kind::kJson || b.kind == Kind::kJson || a.kind == Kind::kTime ||
+      b.kind == Kind::kTime) {
+    return true;
+  }
+  if (a.kind != Kind::kText) return b.kind != Kind::kText || MayBeMeantEqual(b, a);
+  const std::optional<Value> spelled = SpelledAs(b.kind, a.text);
+  return spelled && Compare(*spelled, b) == 0;
+}
+
+// As Compare, by the rules for fields and literals.
+std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_equality,
+                                   Warnings* warnings) {
+  const bool are_texts = a.value.kind == Kind::kText && b.value.kind == Kind::kText;
+  const bool has_time = (a.value.kind == Kind::kTime) != (b.value.kind == Kind::kTime);
+  if (has_time || (are_texts && a.may_be_time() && b.may_be_time())) {
+    const std::optional<std::int64_t> first = a.time();
+    const std::optional<std::int64_t> second = first ? b.time() : std::nullopt;
+    if (second) return Compare(Value::Time(*first), Value::Time(*second));
+  }
+  std::optional<int> order = Compare(a.value, b.value);
+  if (order || a.value.is_null() || b.value.is_null()) return order;
+  if (b.is_literal()) order = CompareWithLiteral(a.value, b.value.text);
+  if (a.is_literal() && (order = CompareWithLiteral(b.value, a.value.text))) order = -*order;
+  if (order || (for_equality && !MayBeMeantEqual(a.value, b.value))) return order;
+  const bool blames_b = a.of.is_constant() || (a.of.kind != Kind::kNull && !b.of.is_constant());
+  CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
+                           .operand = blames_b ? &b.of : &a.of,
+                           .operation = {},
+                           .has = (blames_b ? b : a).value.kind,
+                           .wants = (blames_b ? a : b).value.kind});
   return std::nullopt;
 }
 
@@ -50,15 +107,18 @@ Value EvaluateLogic(const Expression& expression, bool stop, std::span<const Val
 Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   const Value wanted = Evaluate(expression.arguments[0], row, scratch);
   if (wanted.is_null()) return Value::Null();
-  if (expression.set) return Value::Bool(expression.set->Has(wanted));
+  if (const auto has = expression.set ? expression.set->Has(wanted) : std::nullopt) {
+    return Value::Bool(*has);
+  }
   bool has_null = false;
+  Warnings* warnings = scratch->warnings();
+  const std::uint64_t counted = warnings == nullptr ? 0 : warnings->values();
   for (std::size_t i = 1; i < expression.arguments.size(); ++i) {
     const Value one = Evaluate(expression.arguments[i], row, scratch);
     has_null = has_null || one.is_null();
-    std::optional<int> order = Compare(wanted, one);
-    if (!order && wanted.is_number() && one.kind == Kind::kText) {
-      if (const auto said = NumberOf(one.text)) order = Compare(wanted, *said);
-    }
+    const std::optional<int> order = CompareOperands(
+        {expression.arguments[0], wanted}, {expression.arguments[i], one}, true, warnings);
+    if (warnings != nullptr && warnings->values() > counted) warnings = nullptr;  // once a value
     if (order == 0) return Value::Bool(true);
   }
   return has_null ? Value::Null() : Value::Bool(false);
@@ -76,7 +136,10 @@ Value EvaluateComparison(const Expression& expression, std::span<const Value> ro
                          Scratch* scratch) {
   const Value a = Evaluate(expression.arguments[0], row, scratch);
   const Value b = Evaluate(expression.arguments[1], row, scratch);
-  const std::optional<int> order = CompareArguments(expression, a, b);
+  const std::optional<int> order = CompareOperands(
+      {expression.arguments[0], a}, {expression.arguments[1], b},
+      expression.op != Op::kLess && expression.op != Op::kLessOrEqual, scratch->warnings());
+  if (expression.op == Op::kNullIf) return order == 0 ? Value::Null() : a;
   if (expression.op == Op::kDistinct) {
     return Value::Bool(order ? *order != 0 : !(a.is_null() && b.is_null()));
   }
@@ -89,39 +152,104 @@ Value EvaluateComparison(const Expression& expression, std::span<const Value> ro
   return Value::Bool(expression.op == Op::kLess ? *order < 0 : *order <= 0);
 }
 
+// A value of any type is matched as its text.
+Value EvaluateMatch(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  Value value = Evaluate(expression.arguments[0], row, scratch);
+  if (value.is_null()) return value;
+  if (value.kind != Kind::kText && value.kind != Kind::kJson) {
+    std::string* text = scratch->New();
+    AppendText(value, text);
+    value.text = *text;
+  }
+  return Value::Bool(expression.pattern->Matches(value.text));
+}
+
+// From the year 1 to the last that the calendar of C++ has.
+bool IsInCalendar(std::int64_t time) {
+  return time >= -719'162 * kDayUs && time < 11'248'000 * kDayUs;
+}
+
+bool IsTaken(char letter, const Value& value) {
+  if (letter == 'm') {
+    return value.is_number() || value.kind == Kind::kTime || value.kind == Kind::kInterval;
+  }
+  return letter == 'a' || (letter == 'n' ? value.is_number() : value.kind == KindTaken(letter));
+}
+
+// Counts the argument that is to blame for the null that a function has returned.
+void CountFailure(const Expression& call, std::span<const Value> values, Warnings* warnings) {
+  const Function& function = *call.function;
+  // Variants have the name of their function, and more words.
+  std::string_view name = function.name.substr(0, function.name.find(" of "));
+  if (name.starts_with("::")) name = "a cast";
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    if (values[i].is_null() || IsTaken(function.Takes(i), values[i])) continue;
+    return CountMismatch(warnings, {.problem = Mismatch::Problem::kWrongType,
+                                    .operand = &call.arguments[i],
+                                    .operation = name,
+                                    .has = values[i].kind,
+                                    .wants = KindTaken(function.Takes(i))});
+  }
+  if (function.nulls != Function::Nulls::kStrict) return;
+  const auto varying = std::ranges::find_if_not(call.arguments, &Expression::is_constant);
+  CountMismatch(warnings, {.problem = Mismatch::Problem::kNoResult,
+                           .operand = varying == call.arguments.end() ? &call : &*varying,
+                           .operation = name});
+}
+
 Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   constexpr std::size_t kMaxArguments = 8;
+  const Function& function = *expression.function;
   Value values[kMaxArguments];
   const std::size_t count = std::min(expression.arguments.size(), kMaxArguments);
   for (std::size_t i = 0; i < count; ++i) {
-    values[i] = Evaluate(expression.arguments[i], row, scratch);
-    if (values[i].is_null() && !expression.function->takes_null) return Value::Null();
+    Value& value = values[i];
+    value = Evaluate(expression.arguments[i], row, scratch);
+    if (value.is_null() && function.nulls != Function::Nulls::kTaken) return Value::Null();
+    if (value.kind != Kind::kText || (function.Takes(i) != 't' && function.Takes(i) != 'm'))
+      continue;
+    if (const auto time = TimeOfText(value.text)) value = Value::Time(*time);
   }
-  return expression.function->call({values, count}, scratch);
+  const bool is_in_range = std::all_of(values, values + count, [](const Value& value) {
+    return value.kind != Kind::kTime || IsInCalendar(value.integer);
+  });
+  Value result = is_in_range ? function.call({values, count}, scratch) : Value::Null();
+  if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
+  if (result.is_null()) CountFailure(expression, {values, count}, scratch->warnings());
+  return result;
+}
+
+Bytes EncodedValue(const Value& value) {
+  Bytes bytes;
+  Encode(value, &bytes);
+  return bytes;
 }
 
 }  // namespace
 
 ValueSet::ValueSet(const std::vector<Expression>& constants) {
   for (const Expression& one : constants) {
-    Add(one.constant);
-    // A text in a query is also the number that it says.
-    if (one.constant.kind != Kind::kText) continue;
-    if (const auto number = NumberOf(one.constant.text)) Add(*number);
+    const Value& value = one.constant;
+    values_.insert(EncodedValue(value));
+    has_times_ = has_times_ || one.as_time || value.kind == Kind::kTime;
+    if (value.kind != Kind::kText) {
+      std::string text;
+      AppendText(value, &text);
+      lookalikes_.insert(EncodedValue(Value::Text(text)));
+    } else if (const auto number = NumberOf(value.text)) {
+      (HasLeadingZero(value.text) ? lookalikes_ : values_).insert(EncodedValue(*number));
+    }
   }
 }
 
-void ValueSet::Add(const Value& value) {
-  Bytes bytes;
-  Encode(value, &bytes);
-  values_.insert(std::move(bytes));
-}
-
-bool ValueSet::Has(const Value& value) const {
+std::optional<bool> ValueSet::Has(const Value& value) const {
   thread_local Bytes bytes;
   bytes.clear();
   Encode(value, &bytes);
-  return values_.contains(bytes);
+  if (values_.contains(bytes)) return true;
+  const bool is_plain =
+      value.is_number() || value.kind == Kind::kTime || (value.kind == Kind::kText && !has_times_);
+  return is_plain && !lookalikes_.contains(bytes) ? std::optional(false) : std::nullopt;
 }
 
 Expression Expression::Constant(const Value& value) {
@@ -187,14 +315,12 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
     case Op::kLess:
     case Op::kLessOrEqual:
     case Op::kDistinct:
+    case Op::kNullIf:
       return EvaluateComparison(expression, row, scratch);
     case Op::kIn:
       return EvaluateIn(expression, row, scratch);
-    case Op::kMatches: {
-      const Value value = first();
-      return value.kind == Kind::kText ? Value::Bool(expression.pattern->Matches(value.text))
-                                       : Value::Null();
-    }
+    case Op::kMatches:
+      return EvaluateMatch(expression, row, scratch);
     case Op::kCase:
       return EvaluateCase(expression, row, scratch);
     case Op::kCoalesce:

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,7 +36,12 @@ enum class Op : std::uint8_t {
   kCase,      // condition, value, condition, value, ..., else
   kCoalesce,
   kCall,
+  kNullIf,
 };
+
+// PostgreSQL's timestamptz, timestamp, and date. All have values of Kind::kTime; a local time is
+// kept as if it were UTC.
+enum class TimeType : std::uint8_t { kInstant, kLocal, kDate };
 
 struct Expression;
 
@@ -43,20 +49,26 @@ struct Expression;
 class ValueSet {
  public:
   explicit ValueSet(const std::vector<Expression>& constants);
-  bool Has(const Value& value) const;
+  // nullopt: the value must be compared with each constant, because its type may be a mistake.
+  std::optional<bool> Has(const Value& value) const;
 
  private:
-  void Add(const Value& value);
-  absl::flat_hash_set<std::string> values_;  // encoded
+  absl::flat_hash_set<std::string> values_;      // encoded
+  absl::flat_hash_set<std::string> lookalikes_;  // the same spelling in another type
+  bool has_times_ = false;
 };
 
 // A tree. `arguments` are as `op` wants them; the rest is of some kinds only.
 struct Expression {
   Op op = Op::kConstant;
   Kind kind = Kind::kNull;  // what it yields, if that is known; kNull: whatever an event holds
-  std::uint32_t slot = 0;   // kSlot, kAggregate
-  Value constant;           // its text is that of `text`
+  TimeType time_type = TimeType::kInstant;  // if `kind` is kTime
+  std::uint32_t slot = 0;                   // kSlot, kAggregate
+  Value constant;                           // its text is that of `text`
+  // kSlot: its name, for warnings. Of a constant that was written as a string: that string.
   std::shared_ptr<const std::string> text;
+  // Of a string constant beside a field: the time that it spells.
+  std::optional<std::int64_t> as_time;
   const Function* function = nullptr;      // kCall
   std::shared_ptr<const Pattern> pattern;  // kMatches
   std::shared_ptr<const ValueSet> set;     // kIn: all arguments but the first, if there are many
@@ -72,8 +84,9 @@ struct Expression {
   friend bool operator==(const Expression& a, const Expression& b);
 };
 
-// Null wherever the values make no sense for it: an event may hold anything. Texts of the result
-// are those of `row`, of the expression, or of `scratch`.
+// Null wherever the values make no sense for it: an event may hold anything. Such values are
+// counted in the warnings of `scratch`. Texts of the result are those of `row`, of the expression,
+// or of `scratch`.
 Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch);
 
 // Calls `visit` with the number of every slot that is read.

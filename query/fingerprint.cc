@@ -11,6 +11,7 @@ void Put(const Expression& expression, Bytes* out) {
   out->push_back(static_cast<char>(expression.op));
   PutVarint(out, expression.slot);
   Encode(expression.constant, out);
+  Encode(expression.as_time ? Value::Time(*expression.as_time) : Value::Null(), out);
   PutString(out, expression.function == nullptr ? "" : expression.function->name);
   PutString(out, expression.pattern == nullptr ? "" : expression.pattern->name());
   PutVarint(out, expression.arguments.size());

@@ -8,6 +8,8 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "base/event_time.h"
+#include "query/letters.h"
+#include "query/time_text.h"
 
 namespace carillon::sql {
 namespace {
@@ -63,14 +65,19 @@ Value AddIntervals(const Value& a, const Value& b, int sign) {
 
 // What is added to a time without a unit: to a date, days.
 Value Days(const Value& days) {
-  return std::abs(days.integer) < 1'000'000'000 ? Value::Interval(0, days.integer * kDayUs)
-                                                : Value::Null();
+  constexpr std::int64_t kMaxDays = 100'000'000;
+  const bool fits = days.integer > -kMaxDays && days.integer < kMaxDays;
+  return fits ? Value::Interval(0, days.integer * kDayUs) : Value::Null();
 }
 
 Value Add(Arguments a, Scratch* scratch) {
   if (a[0].kind == Kind::kTime && a[1].kind == Kind::kInteger) {
     const Value shifted[] = {a[0], Days(a[1])};
     return Add(shifted, scratch);
+  }
+  if (a[0].kind == Kind::kInteger && a[1].kind == Kind::kTime) {
+    const Value swapped[] = {a[1], a[0]};
+    return Add(swapped, scratch);
   }
   if (a[0].kind == Kind::kTime && a[1].kind == Kind::kInterval) return Shift(a[0], a[1], 1);
   if (a[0].kind == Kind::kInterval && a[1].kind == Kind::kTime) return Shift(a[1], a[0], 1);
@@ -101,10 +108,7 @@ Value Subtract(Arguments a, Scratch* scratch) {
 
 Value Scale(const Value& interval, const Value& by) {
   const double factor = ToDouble(by).value_or(0);
-  const double months = interval.months * factor;
-  const double micros = static_cast<double>(interval.integer) * factor;
-  if (std::abs(months) > 1e9 || std::abs(micros) > 9e18) return Value::Null();
-  return Value::Interval(static_cast<std::int32_t>(months), static_cast<std::int64_t>(micros));
+  return IntervalOf(interval.months * factor, static_cast<double>(interval.integer) * factor);
 }
 
 Value Multiply(Arguments a, Scratch* /*scratch*/) {
@@ -121,6 +125,11 @@ Value DaysBetween(Arguments a, Scratch* /*scratch*/) {
 }
 
 Value Divide(Arguments a, Scratch* /*scratch*/) {
+  if (a[0].kind == Kind::kInterval) {
+    const double by = ToDouble(a[1]).value_or(0);
+    return by == 0 ? Value::Null()
+                   : IntervalOf(a[0].months / by, static_cast<double>(a[0].integer) / by);
+  }
   const bool is_whole =
       AreIntegers(a) && a[1].integer != 0 && a[1].integer != -1 && a[0].integer % a[1].integer == 0;
   if (is_whole) return Value::Integer(a[0].integer / a[1].integer);
@@ -173,11 +182,14 @@ Value Round(Arguments a, Scratch* scratch) {
   if (a.size() == 1) return MapFraction<std::round>(a, scratch);
   const std::optional<double> number = ToDouble(a[0]);
   const std::optional<std::int64_t> places = ToInteger(a[1]);
-  if (!number || !places || std::abs(*places) > 300) return Value::Null();
+  if (!number || !places || *places > 300 || *places < -300) return Value::Null();
   if (a[0].kind == Kind::kInteger && *places >= 0) return a[0];
-  const double scale = std::pow(10.0, static_cast<double>(*places));
-  const double scaled = *number * scale;
-  return std::isfinite(scaled) ? Value::Double(std::round(scaled) / scale) : a[0];
+  const double scale = std::pow(10.0, static_cast<double>(std::abs(*places)));
+  const double scaled = *places < 0 ? *number / scale : *number * scale;
+  if (!(std::abs(scaled) < 1e15)) return a[0];  // it has no digits there
+  // 1.005 is a half in decimal, although its double is slightly less.
+  const double rounded = std::round(std::nextafter(scaled, 2 * scaled));
+  return Value::Double(*places < 0 ? rounded * scale : rounded / scale);
 }
 
 Value Power(Arguments a, Scratch* /*scratch*/) {
@@ -187,10 +199,14 @@ Value Power(Arguments a, Scratch* /*scratch*/) {
 }
 
 template <int Sign>
-Value Extreme(Arguments a, Scratch* /*scratch*/) {
+Value Extreme(Arguments a, Scratch* scratch) {
   Value best;
   for (const Value& value : a) {
-    if (!value.is_null() && (best.is_null() || Order(value, best) * Sign > 0)) best = value;
+    if (value.is_null()) continue;
+    if (!best.is_null() && !Compare(value, best)) {
+      scratch->Warn("greatest or least orders values of different types by their type", 1);
+    }
+    if (best.is_null() || Order(value, best) * Sign > 0) best = value;
   }
   return best;
 }
@@ -201,15 +217,14 @@ Value WidthBucket(Arguments a, Scratch* /*scratch*/) {
   const std::optional<double> low = ToDouble(a[1]);
   const std::optional<double> high = ToDouble(a[2]);
   const std::optional<std::int64_t> parts = ToInteger(a[3]);
-  if (!value || !low || !high || !parts || *parts < 1 || *low >= *high) return Value::Null();
+  if (!value || !low || !high || !parts || *parts < 1 || *parts > INT32_MAX || *low >= *high) {
+    return Value::Null();
+  }
   if (*value < *low) return Value::Integer(0);
   if (*value >= *high) return Value::Integer(*parts + 1);
-  const double part = (*value - *low) / (*high - *low) * static_cast<double>(*parts);
+  const double part = static_cast<double>(*parts) * (*value - *low) / (*high - *low);
+  if (!std::isfinite(part)) return Value::Null();
   return Value::Integer(static_cast<std::int64_t>(part) + 1);
-}
-
-Value NullIf(Arguments a, Scratch* /*scratch*/) {
-  return Compare(a[0], a[1]) == 0 ? Value::Null() : a[0];
 }
 
 Value AsInteger(Arguments a, Scratch* /*scratch*/) {
@@ -241,48 +256,54 @@ Value AsBool(Arguments a, Scratch* /*scratch*/) {
   if (a[0].kind == Kind::kBool) return a[0];
   if (a[0].kind == Kind::kInteger) return Value::Bool(a[0].integer != 0);
   if (a[0].kind != Kind::kText) return Value::Null();
-  for (const std::string_view yes : {"true", "t", "yes", "on", "1"}) {
-    if (a[0].text == yes) return Value::Bool(true);
+  const std::string word = AsciiLowered(a[0].text);
+  for (const std::string_view yes : {"true", "t", "yes", "y", "on", "1"}) {
+    if (word == yes) return Value::Bool(true);
   }
-  for (const std::string_view no : {"false", "f", "no", "off", "0"}) {
-    if (a[0].text == no) return Value::Bool(false);
+  for (const std::string_view no : {"false", "f", "no", "n", "off", "0"}) {
+    if (word == no) return Value::Bool(false);
   }
   return Value::Null();
 }
 
+// A field that stands where a boolean is needed.
+Value Condition(Arguments a, Scratch* /*scratch*/) {
+  return a[0].kind == Kind::kBool ? a[0] : Value::Null();
+}
+
 constexpr Kind kAny = Kind::kNull;
 constexpr Function kFunctions[] = {
-    {"+", 2, 2, kAny, Add},
-    {"-", 2, 2, kAny, Subtract},
-    {"*", 2, 2, kAny, Multiply},
-    {"/", 2, 2, Kind::kDouble, Divide},
-    {"days between", 2, 2, Kind::kInteger, DaysBetween},
-    {"^", 2, 2, Kind::kDouble, Power},
-    {"width_bucket", 4, 4, Kind::kInteger, WidthBucket},
-    {"/ of integers", 2, 2, Kind::kInteger, DivideIntegers},
-    {"%", 2, 2, kAny, Remainder},
-    {"mod", 2, 2, kAny, Remainder},
-    {"negate", 1, 1, kAny, Negate},
-    {"abs", 1, 1, kAny, Absolute},
-    {"round", 1, 2, kAny, Round},
-    {"floor", 1, 1, kAny, MapFraction<std::floor>},
-    {"ceil", 1, 1, kAny, MapFraction<std::ceil>},
-    {"ceiling", 1, 1, kAny, MapFraction<std::ceil>},
-    {"trunc", 1, 1, kAny, MapFraction<std::trunc>},
-    {"sqrt", 1, 1, Kind::kDouble, Map<std::sqrt>},
-    {"exp", 1, 1, Kind::kDouble, Map<std::exp>},
-    {"ln", 1, 1, Kind::kDouble, Map<std::log>},
-    {"log", 1, 1, Kind::kDouble, Map<std::log10>},
-    {"log10", 1, 1, Kind::kDouble, Map<std::log10>},
-    {"power", 2, 2, Kind::kDouble, Power},
-    {"pow", 2, 2, Kind::kDouble, Power},
-    {"greatest", 1, 8, kAny, Extreme<1>, true},
-    {"least", 1, 8, kAny, Extreme<-1>, true},
-    {"nullif", 2, 2, kAny, NullIf, true},
-    {"::integer", 1, 1, Kind::kInteger, AsInteger},
-    {"::number", 1, 1, Kind::kDouble, AsNumber},
-    {"::text", 1, 1, Kind::kText, AsText},
-    {"::boolean", 1, 1, Kind::kBool, AsBool},
+    {"+", 2, 2, "m", kAny, Add},
+    {"-", 2, 2, "m", kAny, Subtract},
+    {"*", 2, 2, "m", kAny, Multiply},
+    {"/", 2, 2, "m", Kind::kDouble, Divide},
+    {"days between", 2, 2, "t", Kind::kInteger, DaysBetween},
+    {"^", 2, 2, "n", Kind::kDouble, Power},
+    {"width_bucket", 4, 4, "n", Kind::kInteger, WidthBucket, 0},
+    {"/ of integers", 2, 2, "n", Kind::kInteger, DivideIntegers},
+    {"%", 2, 2, "n", kAny, Remainder},
+    {"mod", 2, 2, "n", kAny, Remainder},
+    {"negate", 1, 1, "m", kAny, Negate},
+    {"abs", 1, 1, "n", kAny, Absolute},
+    {"round", 1, 2, "n", Kind::kDouble, Round},
+    {"floor", 1, 1, "n", Kind::kDouble, MapFraction<std::floor>},
+    {"ceil", 1, 1, "n", Kind::kDouble, MapFraction<std::ceil>},
+    {"ceiling", 1, 1, "n", Kind::kDouble, MapFraction<std::ceil>},
+    {"trunc", 1, 1, "n", Kind::kDouble, MapFraction<std::trunc>},
+    {"sqrt", 1, 1, "n", Kind::kDouble, Map<std::sqrt>},
+    {"exp", 1, 1, "n", Kind::kDouble, Map<std::exp>},
+    {"ln", 1, 1, "n", Kind::kDouble, Map<std::log>},
+    {"log", 1, 1, "n", Kind::kDouble, Map<std::log10>},
+    {"log10", 1, 1, "n", Kind::kDouble, Map<std::log10>},
+    {"power", 2, 2, "n", Kind::kDouble, Power},
+    {"pow", 2, 2, "n", Kind::kDouble, Power},
+    {"greatest", 1, 8, "a", kAny, Extreme<1>, Function::kNoSubject, Function::Nulls::kTaken},
+    {"least", 1, 8, "a", kAny, Extreme<-1>, Function::kNoSubject, Function::Nulls::kTaken},
+    {"a condition", 1, 1, "b", Kind::kBool, Condition},
+    {"::integer", 1, 1, "a", Kind::kInteger, AsInteger},
+    {"::number", 1, 1, "a", Kind::kDouble, AsNumber},
+    {"::text", 1, 1, "a", Kind::kText, AsText},
+    {"::boolean", 1, 1, "a", Kind::kBool, AsBool},
 };
 
 absl::flat_hash_map<std::string_view, const Function*> AllFunctions() {
@@ -295,6 +316,26 @@ absl::flat_hash_map<std::string_view, const Function*> AllFunctions() {
 }
 
 }  // namespace
+
+Kind KindTaken(char letter) {
+  switch (letter) {
+    case 'n':
+    case 'm':
+      return Kind::kDouble;
+    case 's':
+      return Kind::kText;
+    case 't':
+      return Kind::kTime;
+    case 'v':
+      return Kind::kInterval;
+    case 'b':
+      return Kind::kBool;
+    case 'j':
+      return Kind::kJson;
+    default:
+      return Kind::kNull;
+  }
+}
 
 const Function* FindFunction(std::string_view name) {
   static const auto* const all =

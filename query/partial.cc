@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <cstring>
 
+#include <fmt/ranges.h>
+
 namespace carillon::sql {
 namespace {
 
-constexpr std::uint8_t kFormat = 1;
+constexpr std::uint8_t kFormat = 2;
 // Of a group beside its key: the map's entry, the string, its place.
 constexpr std::size_t kGroupBytes = 96;
 
@@ -45,9 +47,43 @@ void Cut(const Query& query, Rows* rows) {
                                                  rows->size(), query.offset)));
 }
 
+// Puts the first `wanted` rows in order.
+template <typename Rows, typename Before>
+void SortFirst(std::uint64_t wanted, Rows* rows, const Before& before) {
+  const auto limit =
+      rows->begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(wanted, rows->size()));
+  std::nth_element(rows->begin(), limit, rows->end(), before);
+  std::sort(rows->begin(), limit, before);
+}
+
+std::string_view NameOfAggregate(AggregateKind kind) {
+  if (kind == AggregateKind::kSum) return "sum";
+  if (kind == AggregateKind::kAverage) return "avg";
+  return kind == AggregateKind::kQuantile ? "a percentile" : "stddev or variance";
+}
+
+bool ReadsAny(const Expression& expression, const std::vector<bool>& slots) {
+  bool reads = false;
+  ForEachSlot(expression, [&](std::uint32_t slot) { reads = reads || slots[slot]; });
+  return reads;
+}
+
 }  // namespace
 
-Partial::Partial(const Query* query, const Limits& limits) : query_(query), limits_(limits) {
+std::vector<std::string> WarningsOf(const Result& result) {
+  std::vector<std::string> texts = result.warnings.Texts();
+  std::vector<std::string_view> names;
+  names.reserve(result.estimated.size());
+  for (const std::uint32_t column : result.estimated) names.emplace_back(result.names[column]);
+  if (names.size() == 1) texts.push_back(fmt::format("the column {} is an estimate", names[0]));
+  if (names.size() > 1) {
+    texts.push_back(fmt::format("the columns {} are estimates", fmt::join(names, ", ")));
+  }
+  return texts;
+}
+
+Partial::Partial(const Query* query, const Limits& limits)
+    : query_(query), limits_(limits), estimated_(query->columns.size()) {
   groups_by_chunk_ = query->inner == nullptr;
   for (const Expression& key : query->keys) {
     bool is_of_chunk = query->inner == nullptr;
@@ -72,7 +108,37 @@ bool Partial::Passes(std::span<const Value> row, std::size_t conditions) {
   return true;
 }
 
-Status Partial::CheckMemory() const {
+AggregateKind Partial::KindOfAggregate(std::size_t aggregate) const {
+  const AggregateKind kind = query_->aggregates[aggregate].kind;
+  return is_shrunk_ && IsDistinct(kind) ? AggregateKind::kSketchedDistinct : kind;
+}
+
+void Partial::CountSkipped(std::size_t aggregate, const Value& value) {
+  warnings_.Count({.problem = Mismatch::Problem::kWrongType,
+                   .operand = &*query_->aggregates[aggregate].argument,
+                   .operation = NameOfAggregate(query_->aggregates[aggregate].kind),
+                   .has = value.kind,
+                   .wants = Kind::kDouble});
+}
+
+void Partial::Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated) {
+  warnings_.Merge(warnings);
+  for (std::size_t i = 0; i < estimated_.size(); ++i) {
+    const Column& column = query_->columns[i];
+    if (column.source != Column::Source::kResult) continue;
+    if (std::ranges::find(estimated, column.number) != estimated.end()) estimated_[i] = true;
+  }
+}
+
+Status Partial::CheckMemory() {
+  if (memory_ > limits_.memory && !is_shrunk_) {
+    is_shrunk_ = true;
+    for (AggregateState& state : states_) {
+      const std::size_t before = state.memory();
+      state.Shrink();
+      memory_ -= std::min(memory_, before - state.memory());
+    }
+  }
   if (memory_ <= limits_.memory) return OkStatus();
   return InvalidArgument(
       "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
@@ -168,11 +234,10 @@ Status Partial::AddToGroup(std::span<const Value> row, std::uint64_t count) {
       continue;
     }
     const Value value = Look(*aggregate.argument, row, &scratch_);
-    const bool has_sketch =
-        aggregate.kind == AggregateKind::kDistinct || aggregate.kind == AggregateKind::kQuantile;
+    const bool has_sketch = HasSketch(aggregate.kind);
     const std::size_t before = has_sketch ? state->memory() : 0;
     for (std::uint64_t row_number = 0; row_number < count; ++row_number) {
-      state->Add(aggregate.kind, value);
+      if (!state->Add(KindOfAggregate(i), value)) CountSkipped(i, value);
     }
     if (has_sketch && state->memory() != before) {
       memory_ += state->memory() - before;
@@ -234,7 +299,18 @@ void Partial::Prune() {
   }
 }
 
+Status Partial::MergeState(std::size_t group, std::size_t aggregate, const AggregateState& other) {
+  AggregateState* const state = StateOf(group, aggregate);
+  const std::size_t before = state->memory();
+  state->Merge(KindOfAggregate(aggregate), other);
+  return AddMemory(state->memory() - before);
+}
+
 Status Partial::Merge(const Partial& other) {
+  warnings_.Merge(other.warnings_);
+  for (std::size_t i = 0; i < std::min(estimated_.size(), other.estimated_.size()); ++i) {
+    if (other.estimated_[i]) estimated_[i] = true;
+  }
   for (const Row& row : other.rows_) {
     if (bound_ != 0 && !IsBefore(row.values, row.place, rows_[bound_ - 1])) continue;
     RETURN_IF_ERROR(Keep(row.values, row.place));
@@ -243,29 +319,33 @@ Status Partial::Merge(const Partial& other) {
   for (std::size_t from = 0; from < other.keys_.size(); ++from) {
     ASSIGN_OR_RETURN(const std::size_t to, GroupOf(other.keys_[from]));
     for (std::size_t i = 0; i < width; ++i) {
-      AggregateState* const state = &states_[to * width + i];
-      const std::size_t before = state->memory();
-      state->Merge(query_->aggregates[i].kind, other.states_[from * width + i]);
-      memory_ += state->memory() - before;
+      RETURN_IF_ERROR(MergeState(to, i, other.states_[from * width + i]));
     }
-    RETURN_IF_ERROR(CheckMemory());
   }
   return OkStatus();
 }
 
-Bytes Partial::Encode(const std::vector<bool>& wanted) const {
+Bytes Partial::Encode(Encoding encoding, const std::vector<bool>& wanted) const {
   const bool has_all = wanted.empty() || !query_->groups;
   const std::vector<bool> looked_at = has_all ? std::vector<bool>() : AggregatesFor(wanted);
   const AggregateState nothing;
   Bytes out;
-  PutFixed(&out, kFormat);
+  PutFixed(&out, encoding == Encoding::kVersion1 ? std::uint8_t{1} : kFormat);
+  if (encoding != Encoding::kVersion1) {
+    warnings_.Encode(&out);
+    PutVarint(&out,
+              static_cast<std::uint64_t>(std::count(estimated_.begin(), estimated_.end(), true)));
+    for (std::size_t i = 0; i < estimated_.size(); ++i) {
+      if (estimated_[i]) PutVarint(&out, i);
+    }
+  }
   PutVarint(&out, keys_.size());
   const std::size_t width = query_->aggregates.size();
   for (std::size_t group = 0; group < keys_.size(); ++group) {
     PutString(&out, keys_[group]);
     for (std::size_t i = 0; i < width; ++i) {
       const AggregateState& state = has_all || looked_at[i] ? states_[group * width + i] : nothing;
-      state.Encode(query_->aggregates[i].kind, &out);
+      state.Encode(query_->aggregates[i].kind, encoding, &out);
     }
   }
   PutVarint(&out, rows_.size());
@@ -281,7 +361,21 @@ Bytes Partial::Encode(const std::vector<bool>& wanted) const {
 Status Partial::Merge(ByteSpan encoded) {
   Decoder decoder(encoded);
   const auto malformed = [] { return DataLoss("malformed partial result"); };
-  if (decoder.Fixed<std::uint8_t>() != kFormat) return malformed();
+  const auto format = decoder.Fixed<std::uint8_t>();
+  if (format != 1 && format != kFormat) return malformed();
+  const Encoding encoding = format == 1 ? Encoding::kVersion1 : Encoding::kFull;
+  if (format == kFormat) {
+    warnings_.Decode(&decoder);
+    for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
+      const std::uint64_t column = decoder.Varint();
+      if (decoder.failed() || column >= estimated_.size()) return malformed();
+      estimated_[column] = true;
+    }
+  } else if (!query_->corrected.empty()) {
+    warnings_.Add(fmt::format(
+        "version 0.2 may have computed a part of this result, and had other results for {}",
+        query_->corrected));
+  }
   const std::size_t width = query_->aggregates.size();
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
     const ByteSpan key = decoder.String();
@@ -289,14 +383,10 @@ Status Partial::Merge(ByteSpan encoded) {
     ASSIGN_OR_RETURN(const std::size_t group, GroupOf(key));
     for (std::size_t i = 0; i < width; ++i) {
       AggregateState state;
-      state.Decode(query_->aggregates[i].kind, &decoder);
+      state.Decode(query_->aggregates[i].kind, encoding, &decoder);
       if (decoder.failed()) return malformed();
-      AggregateState* const to = &states_[group * width + i];
-      const std::size_t before = to->memory();
-      to->Merge(query_->aggregates[i].kind, state);
-      memory_ += to->memory() - before;
+      RETURN_IF_ERROR(MergeState(group, i, state));
     }
-    RETURN_IF_ERROR(CheckMemory());
   }
   const std::size_t values = query_->order.size() + query_->outputs.size();
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
@@ -315,7 +405,46 @@ Status Partial::Merge(ByteSpan encoded) {
 }
 
 StatusOr<Result> Partial::Finish(const std::vector<bool>& wanted) const {
-  return query_->groups ? FinishGroups(wanted) : FinishRows();
+  ASSIGN_OR_RETURN(Result result, query_->groups ? FinishGroups(wanted) : FinishRows());
+  result.warnings.Merge(warnings_);
+  for (const std::string& warning : query_->warnings) result.warnings.Add(warning);
+  MarkEstimates(wanted, &result);
+  return result;
+}
+
+// Of the slots that the outputs read.
+std::vector<bool> Partial::EstimatedSlots() const {
+  if (!query_->groups) return estimated_;
+  std::vector<bool> slots;
+  for (const Expression& key : query_->keys) slots.push_back(ReadsAny(key, estimated_));
+  const std::size_t width = query_->aggregates.size();
+  for (std::size_t i = 0; i < width; ++i) {
+    const Aggregate& aggregate = query_->aggregates[i];
+    bool is_estimate = (aggregate.argument && ReadsAny(*aggregate.argument, estimated_)) ||
+                       (aggregate.filter && ReadsAny(*aggregate.filter, estimated_));
+    for (std::size_t at = i; HasSketch(aggregate.kind) && !is_estimate && at < states_.size();
+         at += width) {
+      is_estimate = states_[at].is_estimate();
+    }
+    slots.push_back(is_estimate);
+  }
+  return slots;
+}
+
+void Partial::MarkEstimates(const std::vector<bool>& wanted, Result* result) const {
+  const std::vector<bool> slots = EstimatedSlots();
+  for (std::uint32_t i = 0; i < query_->outputs.size(); ++i) {
+    const bool is_wanted = wanted.empty() || wanted[i];
+    if (is_wanted && ReadsAny(query_->outputs[i].value, slots)) result->estimated.push_back(i);
+  }
+  bool chooses = false;
+  for (const Expression& one : query_->conditions) chooses = chooses || ReadsAny(one, estimated_);
+  for (const Expression& one : query_->keys) chooses = chooses || ReadsAny(one, estimated_);
+  for (const Expression& one : query_->having) chooses = chooses || ReadsAny(one, slots);
+  for (const SortKey& key : query_->order) {
+    chooses = chooses || (result->estimated.empty() && ReadsAny(key.value, slots));
+  }
+  if (chooses) result->warnings.Add("the rows were chosen, grouped, or ordered by an estimate");
 }
 
 // Those that the wanted outputs, HAVING, and ORDER BY look at.
@@ -364,7 +493,8 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   // Without GROUP BY there is one group, also of no rows.
   const std::size_t groups = query_->keys.empty() ? 1 : keys_.size();
   const auto texts = std::make_shared<std::deque<std::string>>();
-  Scratch scratch;
+  Warnings warnings;
+  Scratch scratch(&warnings);
   std::vector<Value> row;
   const auto read = [&](std::size_t group) {
     scratch.Clear();
@@ -389,16 +519,17 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
     }
     sorted.push_back(std::move(one));
   }
-  std::sort(sorted.begin(), sorted.end(), [this](const Sorted& a, const Sorted& b) {
+  SortFirst(query_->wanted_rows(), &sorted, [this](const Sorted& a, const Sorted& b) {
     const int order = CompareKeys(query_->order, a.keys, b.keys);
     return order != 0 ? order < 0 : !keys_.empty() && keys_[a.group] < keys_[b.group];
   });
   Cut(*query_, &sorted);
-  if (sorted.size() > limits_.rows) {
+  if (wanted.empty() && sorted.size() > limits_.rows) {
     return InvalidArgument("the result has {} rows; the limit is {}: add LIMIT or HAVING",
                            sorted.size(), limits_.rows);
   }
   Result result = EmptyResult(*query_);
+  result.rows.reserve(sorted.size());
   for (const Sorted& one : sorted) {
     read(one.group);
     std::vector<Value>& values = result.rows.emplace_back();
@@ -406,6 +537,7 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
       values.push_back(Own(Evaluate(output.value, row, &scratch), texts.get()));
     }
   }
+  result.warnings.Merge(warnings);
   result.texts = texts;
   return result;
 }

@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "query/query.h"
+#include "query/warnings.h"
 
 namespace carillon::sql {
 
@@ -37,7 +38,12 @@ struct Result {
   std::vector<std::string> names;
   std::vector<std::vector<Value>> rows;
   std::shared_ptr<const std::deque<std::string>> texts;  // of the rows
+  Warnings warnings = {};
+  std::vector<std::uint32_t> estimated = {};  // the columns that contain estimates, ascending
 };
+
+// All warnings of a final result, with those that name its estimates.
+std::vector<std::string> WarningsOf(const Result& result);
 
 // What is known of a query's answer from a part of the rows: groups with their aggregates, or the
 // rows that can still be among the first. Parts of different rows merge, in any order, to the same.
@@ -75,15 +81,26 @@ class Partial {
     memory_ += bytes;
     return CheckMemory();
   }
+  // What AggregateState::Add is to be called with. It changes when memory runs out.
+  AggregateKind KindOfAggregate(std::size_t aggregate) const;
+  // Counts a value that AggregateState::Add has skipped.
+  void CountSkipped(std::size_t aggregate, const Value& value);
+  Warnings* warnings() { return &warnings_; }
+  // Of a query over an inner one: takes over what is known about the inner rows.
+  void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
 
   Status Merge(const Partial& other);
   // DATA_LOSS: not what Encode of a partial result of this query wrote.
   Status Merge(ByteSpan encoded);
   // `wanted`: as of Finish; aggregates that only other outputs need are written as of no rows.
-  Bytes Encode(const std::vector<bool>& wanted = {}) const;
+  Bytes Encode(const std::vector<bool>& wanted = {}) const {
+    return Encode(Encoding::kFull, wanted);
+  }
+  Bytes Encode(Encoding encoding, const std::vector<bool>& wanted = {}) const;
 
   // Computes what follows the grouping: HAVING, ORDER BY, LIMIT, and the output. `wanted`: a bit an
-  // output, or nothing for all; others may be NULL.
+  // output, or nothing for all; others may be NULL. With `wanted`, the groups are rows for another
+  // SELECT, and Limits::rows does not apply.
   StatusOr<Result> Finish(const std::vector<bool>& wanted = {}) const;
 
   std::size_t groups() const { return keys_.size(); }
@@ -111,15 +128,21 @@ class Partial {
   Status Keep(std::vector<Value> values, const Place& place);
   bool IsBefore(std::span<const Value> a, const Place& a_place, const Row& b) const;
   void Prune();
-  Status CheckMemory() const;
+  Status CheckMemory();
+  Status MergeState(std::size_t group, std::size_t aggregate, const AggregateState& other);
   StatusOr<Result> FinishGroups(const std::vector<bool>& wanted) const;
   std::vector<bool> AggregatesFor(const std::vector<bool>& wanted) const;
   Result FinishRows() const;
+  std::vector<bool> EstimatedSlots() const;
+  void MarkEstimates(const std::vector<bool>& wanted, Result* result) const;
 
   const Query* const query_;
   const Limits limits_;
-  Scratch scratch_;
+  Warnings warnings_;
+  Scratch scratch_{&warnings_};
   std::size_t memory_ = 0;
+  bool is_shrunk_ = false;       // count(DISTINCT) did not fit the memory, and uses sketches
+  std::vector<bool> estimated_;  // of the query's columns
 
   struct KeyHash {
     std::size_t operator()(std::string_view key) const { return Hash64(key); }

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -12,18 +14,27 @@ class RE2;
 
 namespace carillon::sql {
 
-// What a text is matched against: LIKE's % and _, or a regular expression of RE2, anywhere in the
-// text. Threads: any, at once.
+// What a text is matched against: LIKE's % and _, or a regular expression, anywhere in the text.
+// RE2 runs the expressions, with PostgreSQL's meaning: a dot matches a line break, and classes
+// such as \w have the letters of all languages. Threads: any, at once.
 class Pattern {
  public:
-  enum class Kind { kLike, kExpression };
+  // kSearch: an expression for Find, where it matters which of several matches is taken.
+  enum class Kind { kLike, kExpression, kSearch };
+  static constexpr std::size_t kMaxGroups = 10;  // with the whole match
 
-  // INVALID_ARGUMENT: no regular expression, or one that would take too much memory.
+  // INVALID_ARGUMENT: an invalid pattern, one that RE2 lacks, or one that takes too much memory.
   static StatusOr<std::shared_ptr<const Pattern>> Make(Kind kind, std::string_view pattern,
                                                        bool ignores_case);
   ~Pattern();
 
   bool Matches(std::string_view text) const;
+  // The first match at or after the byte `from`: all of it, then its groups, as far as `groups` has
+  // room. A group that took no part has a null pointer. Requires: Kind::kSearch.
+  bool Find(std::string_view text, std::size_t from, std::span<std::string_view> groups) const;
+  int groups() const;  // pairs of parentheses. Requires: Kind::kSearch.
+  // A warning, if PostgreSQL may read the pattern in another way; otherwise empty.
+  std::string_view caveat() const { return caveat_; }
   // Kind and text: patterns of one name match the same.
   const std::string& name() const { return name_; }
   bool operator==(const Pattern& other) const { return name_ == other.name_; }
@@ -31,6 +42,7 @@ class Pattern {
  private:
   explicit Pattern(std::string name);
   std::string name_;
+  std::string_view caveat_;
   std::string inner_;  // of LIKE '%inner%' and its like: found without an expression
   bool begins_ = false;
   bool ends_ = false;

@@ -80,7 +80,10 @@ struct Query {
   std::vector<SortKey> order;
   std::uint64_t limit = kNoLimit;
   std::uint64_t offset = 0;
-  Explain explain = Explain::kNo;  // of the innermost, which reads events
+  Explain explain = Explain::kNo;     // of the innermost, which reads events
+  std::vector<std::string> warnings;  // about the SQL itself
+  // Something it uses whose results version 0.3 corrected, such as "lower"; empty: nothing.
+  std::string_view corrected;
 
   // So many rows of the ordered result can be asked for.
   std::uint64_t wanted_rows() const {

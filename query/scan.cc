@@ -117,6 +117,7 @@ Status Scan::Add(const ChunkKey& key, ByteSpan ndjson) {
 }
 
 Status AddRows(const Query& query, const Result& inner, Partial* partial, std::uint64_t part) {
+  partial->Inherit(inner.warnings, inner.estimated);
   std::vector<Value> row(query.columns.size());
   Place place{.epoch = part};
   for (const std::vector<Value>& from : inner.rows) {
@@ -129,6 +130,9 @@ Status AddRows(const Query& query, const Result& inner, Partial* partial, std::u
 
 Bytes EncodeRows(const Result& result) {
   Bytes bytes;
+  result.warnings.Encode(&bytes);
+  PutVarint(&bytes, result.estimated.size());
+  for (const std::uint32_t column : result.estimated) PutFixed(&bytes, column);
   for (const std::vector<Value>& row : result.rows) {
     for (const Value& value : row) Encode(value, &bytes);
   }
@@ -139,7 +143,13 @@ Status AddEncodedRows(const Query& query, ByteSpan inner, Partial* partial, std:
   std::vector<Value> from(query.inner->outputs.size());
   std::vector<Value> row(query.columns.size());
   Place place{.epoch = part};
-  for (Decoder decoder(inner); decoder.remaining() > 0;) {
+  Decoder decoder(inner);
+  Warnings warnings;
+  warnings.Decode(&decoder);
+  std::vector<std::uint32_t> estimated(decoder.Varint());
+  for (std::uint32_t& column : estimated) column = decoder.Fixed<std::uint32_t>();
+  partial->Inherit(warnings, estimated);
+  while (decoder.remaining() > 0) {
     for (Value& value : from) value = Decode(&decoder);
     ++place.line;
     FillFromResult(query.columns, from, place, &row);

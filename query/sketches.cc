@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <numbers>
+#include <utility>
 
 namespace carillon::sql {
 namespace {
@@ -16,24 +18,38 @@ std::int32_t BucketOf(double value) {
   return value < 0 ? -number : number;
 }
 
-// The middle of a bucket.
-double ValueOfBucket(std::int32_t bucket) {
+// The value at `part`, from 0 to 1, of the way through a bucket.
+double ValueOfBucket(std::int32_t bucket, double part) {
   if (bucket == 0) return 0;
-  const auto bits = static_cast<std::uint64_t>(std::abs(bucket)) << (52 - kFractionBits);
-  const auto next = bits + (std::uint64_t{1} << (52 - kFractionBits));
+  if (bucket < 0) return -ValueOfBucket(-bucket, 1 - part);
+  const auto bits = static_cast<std::uint64_t>(bucket) << (52 - kFractionBits);
   const double low = std::bit_cast<double>(bits);
-  const double middle = low + (std::bit_cast<double>(next) - low) / 2;
-  return bucket < 0 ? -middle : middle;
+  const double high = std::bit_cast<double>(bits + (std::uint64_t{1} << (52 - kFractionBits)) - 1);
+  return low + (high - low) * part;
 }
 
 constexpr std::int32_t kMaxBucket = 0x7ff << kFractionBits;
 
+// The correction for empty registers in Otmar Ertl's estimator ("New cardinality estimation
+// algorithms for HyperLogLog sketches", 2017), which has no bias at any size. `share`: below 1.
+double EmptyRegistersTerm(double share) {
+  double sum = share;
+  for (int k = 0; share > 0; ++k) {
+    share *= share;
+    sum += std::ldexp(share, k);
+  }
+  return sum;
+}
+
+void FailDecoder(Decoder* decoder) {
+  (void)decoder->Take(decoder->remaining() + 1);  // takes more than there is
+}
+
 }  // namespace
 
 void DistinctCounter::Add(std::uint64_t hash) {
-  if (!registers_.empty()) return Register(hash);
-  hashes_.push_back(hash);
-  if (hashes_.size() >= std::max<std::size_t>(2 * sorted_, 64)) Compact();
+  if (is_estimate()) return Register(hash);
+  hashes_.insert(hash);
 }
 
 void DistinctCounter::Register(std::uint64_t hash) {
@@ -43,188 +59,201 @@ void DistinctCounter::Register(std::uint64_t hash) {
   registers_[index] = std::max(registers_[index], rank);
 }
 
-void DistinctCounter::Compact() {
-  std::sort(hashes_.begin() + static_cast<std::ptrdiff_t>(sorted_), hashes_.end());
-  std::inplace_merge(hashes_.begin(), hashes_.begin() + static_cast<std::ptrdiff_t>(sorted_),
-                     hashes_.end());
-  hashes_.erase(std::unique(hashes_.begin(), hashes_.end()), hashes_.end());
-  sorted_ = hashes_.size();
-  if (sorted_ <= kExact) return;
+void DistinctCounter::RegisterHashes() {
   registers_.resize(std::size_t{1} << kBits);
   for (const std::uint64_t hash : hashes_) Register(hash);
-  hashes_ = {};
-  sorted_ = 0;
+  absl::flat_hash_set<std::uint64_t>().swap(hashes_);
+}
+
+void DistinctCounter::Shrink() {
+  if (hashes_.size() > kExact) RegisterHashes();
 }
 
 void DistinctCounter::Merge(const DistinctCounter& other) {
-  if (other.registers_.empty()) {
+  if (!other.is_estimate()) {
+    if (!is_estimate() && hashes_.empty()) hashes_.reserve(other.hashes_.size());
     for (const std::uint64_t hash : other.hashes_) Add(hash);
     return;
   }
-  if (registers_.empty()) {
-    std::vector<std::uint64_t> hashes = std::move(hashes_);
-    hashes_ = {};
-    sorted_ = 0;
-    registers_ = other.registers_;
-    for (const std::uint64_t hash : hashes) Register(hash);
-    return;
-  }
+  RegisterHashes();
   for (std::size_t i = 0; i < registers_.size(); ++i) {
     registers_[i] = std::max(registers_[i], other.registers_[i]);
   }
 }
 
 std::uint64_t DistinctCounter::Count() const {
-  if (registers_.empty()) {
-    DistinctCounter sorted = *this;
-    sorted.Compact();
-    return sorted.registers_.empty() ? sorted.hashes_.size() : sorted.Count();
-  }
+  if (!is_estimate()) return hashes_.size();
   const auto size = static_cast<double>(registers_.size());
   double sum = 0;
-  double zeros = 0;
+  double empty = 0;
   for (const std::uint8_t rank : registers_) {
-    sum += std::ldexp(1.0, -rank);
-    zeros += rank == 0 ? 1 : 0;
+    if (rank == 0) {
+      ++empty;
+    } else {
+      sum += std::ldexp(1.0, -rank);
+    }
   }
-  const double estimate = 0.7213 / (1 + 1.079 / size) * size * size / sum;
-  const bool is_small = estimate <= 2.5 * size && zeros > 0;
-  return static_cast<std::uint64_t>(
-      std::llround(is_small ? size * std::log(size / zeros) : estimate));
+  if (empty == size) return 0;
+  sum += size * EmptyRegistersTerm(empty / size);
+  const double estimate = size * size / (2 * std::numbers::ln2 * sum);
+  return static_cast<std::uint64_t>(std::clamp(std::round(estimate), kExact + 1.0, 1e18));
 }
 
-void DistinctCounter::Encode(Bytes* out) const {
-  if (!registers_.empty()) {
+// The number of hashes comes first. kExact + 1 stands for a sketch, so larger numbers are one more.
+void DistinctCounter::Encode(bool shrunk, Bytes* out) const {
+  if (is_estimate()) {
     PutVarint(out, kExact + 1);
     out->append(registers_.begin(), registers_.end());
-    return;
+  } else if (hashes_.size() <= kExact) {
+    std::vector<std::uint64_t> sorted(hashes_.begin(), hashes_.end());
+    std::ranges::sort(sorted);
+    PutVarint(out, sorted.size());
+    for (const std::uint64_t hash : sorted) PutFixed(out, hash);
+  } else if (shrunk) {
+    DistinctCounter sketch;
+    sketch.RegisterHashes();
+    sketch.Merge(*this);
+    sketch.Encode(shrunk, out);
+  } else {
+    PutVarint(out, hashes_.size() + 1);
+    for (const std::uint64_t hash : hashes_) PutFixed(out, hash);
   }
-  DistinctCounter sorted = *this;
-  sorted.Compact();
-  if (!sorted.registers_.empty()) return sorted.Encode(out);
-  PutVarint(out, sorted.hashes_.size());
-  for (const std::uint64_t hash : sorted.hashes_) PutFixed(out, hash);
 }
 
 void DistinctCounter::Decode(Decoder* decoder) {
-  const std::uint64_t size = decoder->Varint();
-  if (size > kExact) {
+  std::uint64_t size = decoder->Varint();
+  if (size == kExact + 1) {
     const ByteSpan registers = decoder->Take(std::size_t{1} << kBits);
     registers_.assign(registers.begin(), registers.end());
     return;
   }
-  for (std::uint64_t i = 0; i < size && !decoder->failed(); ++i) {
-    hashes_.push_back(decoder->Fixed<std::uint64_t>());
-  }
-  sorted_ = std::is_sorted(hashes_.begin(), hashes_.end()) ? hashes_.size() : 0;
+  if (size > kExact) --size;
+  if (size > decoder->remaining() / 8) return FailDecoder(decoder);
+  hashes_.reserve(size);
+  for (; size > 0; --size) hashes_.insert(decoder->Fixed<std::uint64_t>());
 }
 
 void Quantiles::Add(double value) {
-  ++count_;
-  if (buckets_.empty()) {
-    values_.push_back(value);
-    if (values_.size() > kExact) Spill();
-    return;
-  }
+  least_ = std::min(least_, value);
+  greatest_ = std::max(greatest_, value);
+  if (++count_ <= kExact) return values_.push_back(value);
+  if (!values_.empty()) Spill();
   AddToBucket(BucketOf(value), 1);
 }
 
 void Quantiles::Spill() {
-  const std::vector<double> values = std::move(values_);
-  values_ = {};
-  const auto [least, most] = std::minmax_element(values.begin(), values.end());
-  first_ = BucketOf(*least);
-  buckets_.resize(static_cast<std::size_t>(BucketOf(*most) - first_) + 1);
-  for (const double value : values) AddToBucket(BucketOf(value), 1);
+  for (const double value : std::exchange(values_, {})) AddToBucket(BucketOf(value), 1);
 }
 
 void Quantiles::AddToBucket(std::int32_t bucket, std::uint64_t count) {
-  if (bucket < first_) {
-    buckets_.insert(buckets_.begin(), static_cast<std::size_t>(first_ - bucket), 0);
-    first_ = bucket;
+  if (bucket == 0) {
+    zeros_ += count;
+    return;
   }
-  const auto at = static_cast<std::size_t>(bucket - first_);
-  if (at >= buckets_.size()) buckets_.resize(at + 1);
-  buckets_[at] += count;
+  auto& [first, counts] = bucket < 0 ? negative_ : positive_;
+  if (counts.empty()) first = bucket;
+  if (bucket < first) {
+    counts.insert(counts.begin(), static_cast<std::size_t>(first - bucket), 0);
+    first = bucket;
+  }
+  const auto at = static_cast<std::size_t>(bucket - first);
+  if (at >= counts.size()) counts.resize(at + 1);
+  counts[at] += count;
+}
+
+template <typename Visit>
+void Quantiles::ForEachBucket(const Visit& visit) const {
+  const auto visit_all = [&](const Buckets& buckets) {
+    std::int32_t bucket = buckets.first;
+    for (const std::uint64_t count : buckets.counts) {
+      if (count != 0) visit(bucket, count);
+      ++bucket;
+    }
+  };
+  visit_all(negative_);
+  if (zeros_ != 0) visit(0, zeros_);
+  visit_all(positive_);
 }
 
 void Quantiles::Merge(const Quantiles& other) {
-  if (other.buckets_.empty()) {
+  if (other.count_ <= kExact) {
     for (const double value : other.values_) Add(value);
     return;
   }
-  if (buckets_.empty()) {
-    Quantiles merged = other;
-    for (const double value : values_) merged.Add(value);
-    *this = std::move(merged);
-    return;
-  }
-  count_ += other.count_;
-  for (std::size_t i = 0; i < other.buckets_.size(); ++i) {
-    if (other.buckets_[i] == 0) continue;
-    AddToBucket(other.first_ + static_cast<std::int32_t>(i), other.buckets_[i]);
-  }
+  Spill();
+  count_ += std::min(other.count_, UINT64_MAX - count_);  // bytes of another node may say anything
+  least_ = std::min(least_, other.least_);
+  greatest_ = std::max(greatest_, other.greatest_);
+  other.ForEachBucket([this](std::int32_t bucket, std::uint64_t n) { AddToBucket(bucket, n); });
+}
+
+double Quantiles::AtRank(std::uint64_t rank) const {
+  if (rank == 0) return least_;
+  if (rank >= count_ - 1) return greatest_;
+  std::uint64_t before = 0;
+  std::int32_t found = 0;
+  ForEachBucket([&](std::int32_t bucket, std::uint64_t count) {
+    if (before <= rank) found = bucket;
+    before += count;
+  });
+  return std::clamp(ValueOfBucket(found, 0.5), least_, greatest_);
 }
 
 double Quantiles::At(double fraction) const {
   const double rank = std::clamp(fraction, 0.0, 1.0) * static_cast<double>(count_ - 1);
-  const auto below = static_cast<std::uint64_t>(rank);
-  if (buckets_.empty()) {
-    std::vector<double> sorted = values_;
-    std::sort(sorted.begin(), sorted.end());
-    const double low = sorted[below];
-    const double high = sorted[std::min<std::size_t>(below + 1, sorted.size() - 1)];
-    return low + (high - low) * (rank - static_cast<double>(below));
-  }
-  std::uint64_t seen = 0;
-  std::size_t at = 0;
-  while (at + 1 < buckets_.size() && (seen += buckets_[at]) <= below) ++at;
-  return ValueOfBucket(first_ + static_cast<std::int32_t>(at));
+  const auto below = static_cast<std::uint64_t>(std::min(rank, 0x1p63));
+  const double part = rank - std::floor(rank);
+  if (count_ > kExact) return std::lerp(AtRank(below), AtRank(below + 1), part);
+  std::vector<double> sorted = values_;
+  std::ranges::sort(sorted);
+  const double low = sorted[below];
+  return low + (sorted[std::min<std::size_t>(below + 1, sorted.size() - 1)] - low) * part;
 }
 
-void Quantiles::Encode(Bytes* out) const {
+void Quantiles::Encode(bool with_bounds, Bytes* out) const {
   PutVarint(out, count_);
-  if (buckets_.empty()) {
-    for (const double value : values_) PutFixed(out, std::bit_cast<std::uint64_t>(value));
-    return;
-  }
+  for (const double value : values_) PutFixed(out, std::bit_cast<std::uint64_t>(value));
+  if (count_ <= kExact) return;
   std::size_t filled = 0;
-  for (const std::uint64_t count : buckets_) filled += count != 0 ? 1 : 0;
+  ForEachBucket([&](std::int32_t, std::uint64_t) { ++filled; });
   PutVarint(out, filled);
   std::int32_t last = -kMaxBucket;
-  for (std::size_t i = 0; i < buckets_.size(); ++i) {
-    if (buckets_[i] == 0) continue;
-    const std::int32_t bucket = first_ + static_cast<std::int32_t>(i);
-    PutVarint(out, static_cast<std::uint64_t>(bucket - last));
-    PutVarint(out, buckets_[i]);
-    last = bucket;
-  }
+  ForEachBucket([&](std::int32_t bucket, std::uint64_t count) {
+    PutVarint(out, static_cast<std::uint64_t>(bucket - std::exchange(last, bucket)));
+    PutVarint(out, count);
+  });
+  if (!with_bounds) return;
+  PutFixed(out, std::bit_cast<std::uint64_t>(least_));
+  PutFixed(out, std::bit_cast<std::uint64_t>(greatest_));
 }
 
-void Quantiles::Decode(Decoder* decoder) {
+void Quantiles::Decode(bool with_bounds, Decoder* decoder) {
+  const auto number = [&] { return std::bit_cast<double>(decoder->Fixed<std::uint64_t>()); };
   const std::uint64_t count = decoder->Varint();
   if (count <= kExact) {
     for (std::uint64_t i = 0; i < count && !decoder->failed(); ++i) {
-      const auto value = std::bit_cast<double>(decoder->Fixed<std::uint64_t>());
-      if (std::isfinite(value)) values_.push_back(value);
+      if (const double value = number(); std::isfinite(value)) Add(value);
     }
-    count_ = values_.size();
     return;
   }
-  std::int64_t bucket = -kMaxBucket;
-  const std::uint64_t filled = decoder->Varint();
-  for (std::uint64_t i = 0; i < filled && !decoder->failed(); ++i) {
+  std::int32_t bucket = -kMaxBucket;
+  for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
     const std::uint64_t step = decoder->Varint();
     const std::uint64_t here = decoder->Varint();
-    if (step > 2 * kMaxBucket || (bucket += static_cast<std::int64_t>(step)) > kMaxBucket) {
-      (void)decoder->Take(decoder->remaining() + 1);  // fails
-      return;
-    }
-    if (buckets_.empty()) first_ = static_cast<std::int32_t>(bucket);
-    AddToBucket(static_cast<std::int32_t>(bucket), here);
+    if (step >= static_cast<std::uint64_t>(kMaxBucket - bucket)) return FailDecoder(decoder);
+    bucket += static_cast<std::int32_t>(step);
+    AddToBucket(bucket, here);
     count_ += here;
+    // Without the bounds, the middles of the outer buckets are the best guess. Unequal bounds say
+    // that it is one.
+    least_ = std::min(least_, ValueOfBucket(bucket, 0.4999));
+    greatest_ = std::max(greatest_, ValueOfBucket(bucket, 0.5));
   }
-  if (count_ != count) (void)decoder->Take(decoder->remaining() + 1);
+  if (with_bounds) {
+    least_ = number();
+    greatest_ = number();
+  }
+  if (count_ != count || !(least_ <= greatest_)) FailDecoder(decoder);
 }
 
 }  // namespace carillon::sql

@@ -103,10 +103,8 @@ void DropUnused(Query* query) {
   for (Expression* root : roots) renumber(renumber, root);
 }
 
-Status NoListOfNames() {
-  return InvalidArgument(
-      "a list of column names is not supported: name the columns with AS in the SELECT");
-}
+constexpr std::string_view kNoListOfNames =
+    "a list of column names is not supported: name the columns with AS in the SELECT";
 
 using Queries = std::vector<std::pair<std::string, Node>>;  // of WITH
 
@@ -121,22 +119,23 @@ class SelectReader {
     RETURN_IF_ERROR(ReadWith(select));
     RETURN_IF_ERROR(ReadFrom(select));
     reader_.emplace(sql_, options_, query_.get(), table_, given_);
+    if (reads_types_) query_->conditions.push_back(reader_->HasType(options_.type_table->types));
     if (select.Has("whereClause")) {
-      ASSIGN_OR_RETURN(Expression where, reader_->Read(select.Get("whereClause")));
+      ASSIGN_OR_RETURN(Expression where, reader_->ReadCondition(select.Get("whereClause")));
       if (!query_->aggregates.empty()) {
-        return reader_->Refuse(-1, "aggregates are not allowed in WHERE: use HAVING");
+        return Refuse(select.Get("whereClause"), "aggregates are not allowed in WHERE: use HAVING");
       }
       Flatten(std::move(where), &query_->conditions);
     }
     NarrowInner();
     RETURN_IF_ERROR(ReadTargets(select));
     if (!select.Has("fromClause") && !query_->columns.empty()) {
-      return InvalidArgument("FROM is missing: SELECT ... FROM events");
+      return Refuse(select, "FROM is missing: SELECT ... FROM events");
     }
     RETURN_IF_ERROR(ReadGroups(select));
     RETURN_IF_ERROR(ReadOrder(select));
     if (select.Has("havingClause")) {
-      ASSIGN_OR_RETURN(Expression having, reader_->Read(select.Get("havingClause")));
+      ASSIGN_OR_RETURN(Expression having, reader_->ReadCondition(select.Get("havingClause")));
       Flatten(std::move(having), &query_->having);
       query_->groups = true;
     }
@@ -168,25 +167,35 @@ class SelectReader {
     query_->chunk_conditions = static_cast<std::size_t>(query_->conditions.end() - first);
   }
 
+  Status Refuse(const Node& node, std::string_view why) const {
+    return RefuseAt(sql_, std::max(node.FirstLocation(), 0), why);
+  }
+  Status ReferToPsql(const Node& node, std::string_view why) const {
+    return Refuse(node, WithPsqlHint(why));
+  }
+
   Status CheckForm(const Node& select) const {
-    if (select.type != "SelectStmt") return InvalidArgument("only SELECT is supported");
-    if (select.Text("op") != "SETOP_NONE")
-      return InvalidArgument("UNION, INTERSECT, and EXCEPT are not supported");
-    if (select.Has("valuesLists")) return InvalidArgument("VALUES is not supported");
-    if (select.Has("intoClause")) return InvalidArgument("SELECT INTO is not supported");
-    if (select.Text("limitOption") == "LIMIT_OPTION_WITH_TIES") {
-      return InvalidArgument("WITH TIES is not supported");
+    if (select.type != "SelectStmt") return Refuse({}, "only SELECT is supported");
+    if (select.Text("op") != "SETOP_NONE") {
+      return ReferToPsql(select.Part("rarg"), "UNION, INTERSECT, and EXCEPT are not supported");
     }
-    if (depth_ > kMaxInner) return InvalidArgument("SELECTs are nested too deeply");
+    if (select.Has("valuesLists")) return ReferToPsql(select, "VALUES is not supported");
+    if (select.Has("intoClause")) {
+      return Refuse(select.Part("intoClause"), "SELECT INTO is not supported");
+    }
+    if (select.Text("limitOption") == "LIMIT_OPTION_WITH_TIES") {
+      return ReferToPsql(select.Part("limitCount"), "WITH TIES is not supported");
+    }
+    if (depth_ > kMaxInner) return ReferToPsql(select, "SELECTs are nested too deeply");
     return OkStatus();
   }
 
   Status ReadWith(const Node& select) {
     if (!select.Has("withClause")) return OkStatus();
     const Node with = select.Part("withClause");
-    if (with.Flag("recursive")) return InvalidArgument("WITH RECURSIVE is not supported");
+    if (with.Flag("recursive")) return ReferToPsql(with, "WITH RECURSIVE is not supported");
     for (const Node& one : with.List("ctes")) {
-      if (one.Has("aliascolnames")) return NoListOfNames();
+      if (one.Has("aliascolnames")) return Refuse(one, kNoListOfNames);
       named_.emplace_back(one.Text("ctename"), one.Get("ctequery"));
     }
     return OkStatus();
@@ -236,13 +245,17 @@ class SelectReader {
     const std::vector<Node> from = select.List("fromClause");
     if (from.empty()) return OkStatus();  // SELECT 1
     if (from.size() != 1 || from[0].type == "JoinExpr") {
-      return InvalidArgument("joins are not supported: FROM takes one bucket, or one SELECT");
+      const Node second = from.size() > 1 ? from[1] : from[0].Get("rarg");
+      return ReferToPsql(second, second.type == "RangeFunction"
+                                     ? "functions in FROM are not supported"
+                                     : "joins are not supported");
     }
     const Node alias = from[0].Part("alias");
-    if (alias.Has("colnames")) return NoListOfNames();
+    if (alias.Has("colnames")) return Refuse(from[0], kNoListOfNames);
     if (from[0].Has("alias")) table_.emplace_back(alias.Text("aliasname"));
     if (from[0].type == "RangeSubselect") return ReadInner(from[0].Get("subquery"), named_.size());
-    if (from[0].type != "RangeVar") return InvalidArgument("FROM takes a bucket, or a SELECT");
+    if (from[0].type != "RangeVar")
+      return ReferToPsql(from[0], "FROM takes a bucket, a view, or a SELECT");
     const std::string name(from[0].Text("relname"));
     if (table_.empty()) table_.push_back(name);
     for (std::size_t i = named_.size(); i-- > 0;) {
@@ -253,7 +266,8 @@ class SelectReader {
     if (options_.views != nullptr && view != options_.views->end()) {
       return ReadView(name, view->second);
     }
-    query_->bucket = name;
+    reads_types_ = options_.type_table != nullptr && options_.type_table->name == name;
+    query_->bucket = reads_types_ ? options_.type_table->bucket : name;
     return OkStatus();
   }
 
@@ -316,7 +330,7 @@ class SelectReader {
 
   Status ReadGroups(const Node& select) {
     for (const Node& node : select.List("groupClause")) {
-      if (node.type == "GroupingSet") return InvalidArgument("grouping sets are not supported");
+      if (node.type == "GroupingSet") return ReferToPsql(node, "grouping sets are not supported");
       std::optional<Expression> key;
       if (!IsColumnOfFrom(node)) {
         ASSIGN_OR_RETURN(key, FindOutput(node, true));
@@ -332,11 +346,12 @@ class SelectReader {
     }
     if (!select.Has("distinctClause")) return OkStatus();
     if (query_->groups || !query_->aggregates.empty()) {
-      return InvalidArgument(
+      return ReferToPsql(
+          select.Part("targetList"),
           "DISTINCT with GROUP BY is not supported: group by the columns that must be distinct");
     }
     if (!select.List("distinctClause")[0].type.empty()) {
-      return InvalidArgument("DISTINCT ON is not supported");
+      return ReferToPsql(select.Part("distinctClause"), "DISTINCT ON is not supported");
     }
     for (const Output& output : query_->outputs) query_->keys.push_back(output.value);
     query_->groups = true;
@@ -346,7 +361,7 @@ class SelectReader {
   Status ReadOrder(const Node& select) {
     for (const Node& sort : select.List("sortClause")) {
       if (sort.Has("useOp"))
-        return InvalidArgument("ORDER BY USING is not supported: use ASC or DESC");
+        return Refuse(sort, "ORDER BY USING is not supported: use ASC or DESC");
       const Node node = sort.Get("node");
       SortKey key;
       ASSIGN_OR_RETURN(std::optional<Expression> output, FindOutput(node, false));
@@ -378,10 +393,14 @@ class SelectReader {
 
   // What follows the grouping sees keys and aggregates, not the columns.
   Status Regroup(Expression* expression) {
+    if (expression->is_constant()) return OkStatus();
     const auto key = std::find(query_->keys.begin(), query_->keys.end(), *expression);
     if (key != query_->keys.end()) {
-      *expression = Expression::Slot(static_cast<std::uint32_t>(key - query_->keys.begin()),
-                                     expression->kind);
+      Expression slot = Expression::Slot(static_cast<std::uint32_t>(key - query_->keys.begin()),
+                                         expression->kind);
+      slot.time_type = expression->time_type;
+      if (expression->op == Op::kSlot) slot.text = expression->text;
+      *expression = std::move(slot);
       return OkStatus();
     }
     if (expression->op == Op::kAggregate) {
@@ -412,6 +431,7 @@ class SelectReader {
   std::vector<std::string> table_;
   std::vector<Output> given_;   // of a SELECT in FROM that was pulled up
   std::vector<bool> has_name_;  // of the outputs: given by AS
+  bool reads_types_ = false;    // FROM names SqlOptions::type_table
   std::optional<ExpressionReader> reader_;
 };
 
@@ -421,6 +441,16 @@ Explain ExplainOf(const Node& statement) {
     if (option.Text("defname") == "analyze") return Explain::kAnalyze;
   }
   return Explain::kPlan;
+}
+
+// The parser counts characters in its errors, from 1, and bytes in its tree.
+int ByteOfCharacter(std::string_view sql, int character) {
+  int byte = 0;
+  for (const char c : sql) {
+    if ((static_cast<unsigned char>(c) & 0xc0) != 0x80 && --character <= 0) break;
+    ++byte;
+  }
+  return byte;
 }
 
 struct ParseTree {
@@ -440,9 +470,8 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
     return InvalidArgument("the SQL contains a zero byte");
   const ParseTree tree{std::string(sql)};
   if (tree.result.error != nullptr) {
-    const auto at = static_cast<std::size_t>(std::max(tree.result.error->cursorpos, 1));
-    return InvalidArgument("{}, at character {}: {}", tree.result.error->message, at,
-                           sql.substr(std::min(at - 1, sql.size()), 30));
+    return RefuseAt(sql, ByteOfCharacter(sql, tree.result.error->cursorpos),
+                    tree.result.error->message);
   }
   simdjson::dom::parser parser;
   simdjson::dom::array statements;

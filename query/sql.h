@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -11,11 +12,19 @@
 
 namespace carillon::sql {
 
+// A name in FROM that stands for the events of some types.
+struct TypeTable {
+  std::string name;
+  std::string bucket;
+  std::vector<std::string> types;
+};
+
 struct SqlOptions {
-  std::int64_t now_us = 0;             // what now() is
-  std::vector<Value> parameters = {};  // $1, $2, ...
-  Explain explain = Explain::kNo;      // what EXPLAIN before the SELECT sets
-  const Views* views = nullptr;        // FROM may name them, too
+  std::int64_t now_us = 0;                // what now() is
+  std::vector<Value> parameters = {};     // $1, $2, ...
+  Explain explain = Explain::kNo;         // what EXPLAIN before the SELECT sets
+  const Views* views = nullptr;           // FROM may name them, too
+  const TypeTable* type_table = nullptr;  // likewise, unless a view has the name
 };
 
 // Makes a query of one SELECT, or EXPLAIN [ANALYZE] SELECT, in PostgreSQL's words. `FROM` names a

@@ -3,8 +3,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/event_time.h"
-#include "base/moment.h"
+#include "base/ascii.h"
+#include "query/field_survey.h"
 #include "query/functions.h"
 #include "query/pattern.h"
 #include "query/sql_reader.h"
@@ -28,12 +28,36 @@ bool HasCapital(std::string_view text) {
   return std::any_of(text.begin(), text.end(), [](char c) { return c >= 'A' && c <= 'Z'; });
 }
 
-// By how it is written: a time at midnight has no kind of its own.
-bool IsDate(const Node& node) {
-  if (node.type == "SQLValueFunction") return node.Text("op") == "SVFOP_CURRENT_DATE";
-  if (node.type != "TypeCast") return false;
-  const std::vector<std::string> names = NamesOf(node.Part("typeName"), "names");
-  return !names.empty() && names.back() == "date";
+void NoteLocations(simdjson::dom::element element, int* least) {
+  simdjson::dom::array list;
+  if (element.get(list) == simdjson::SUCCESS) {
+    for (const simdjson::dom::element one : list) NoteLocations(one, least);
+  }
+  simdjson::dom::object object;
+  if (element.get(object) != simdjson::SUCCESS) return;
+  for (const simdjson::dom::key_value_pair& member : object) {
+    std::int64_t at = -1;
+    if (member.key != "location" || member.value.get(at) != simdjson::SUCCESS) {
+      NoteLocations(member.value, least);
+    } else if (at >= 0 && (*least < 0 || at < *least)) {
+      *least = static_cast<int>(at);
+    }
+  }
+}
+
+// As a query would name the column.
+std::string NameOfColumn(const Column& column, const Query* inner) {
+  if (column.source == Column::Source::kResult) return inner->outputs[column.number].name;
+  if (column.source == Column::Source::kSecond) return "time";
+  std::string name;
+  for (const NamedColumn& named : kColumns) {
+    if (named.source == column.source) return std::string(named.name);
+    if (column.path.parts.size() == 1 && column.path.parts[0] == named.name) name = "event";
+  }
+  for (const std::string& part : column.path.parts) {
+    name += (name.empty() ? "" : ".") + NameInSql(part);
+  }
+  return name;
 }
 
 }  // namespace
@@ -67,6 +91,12 @@ std::int64_t Node::Number(const char* member, std::int64_t otherwise) const {
 bool Node::Flag(const char* member) const {
   bool flag = false;
   return body[member].get(flag) == simdjson::SUCCESS && flag;
+}
+
+int Node::FirstLocation() const {
+  int least = -1;
+  if (body.error() == simdjson::SUCCESS) NoteLocations(body.value_unsafe(), &least);
+  return least;
 }
 
 std::vector<std::string> NamesOf(const Node& node, const char* member) {
@@ -107,21 +137,54 @@ ExpressionReader::ExpressionReader(std::string_view sql, const SqlOptions& optio
       table_(std::move(table)),
       given_(std::move(given)) {}
 
-Status ExpressionReader::Refuse(int location, std::string_view why) const {
-  if (location < 0 || static_cast<std::size_t>(location) >= sql_.size()) {
-    return InvalidArgument("{}", why);
-  }
-  const auto at = static_cast<std::size_t>(location);
-  return InvalidArgument("{}, at character {}: {}", why, at + 1, sql_.substr(at, 30));
+Status RefuseAt(std::string_view sql, int location, std::string_view why) {
+  if (location < 0) return InvalidArgument("{}", why);
+  const std::size_t at = std::min(static_cast<std::size_t>(location), sql.size());
+  return InvalidArgument("{}, at character {}: {}", why, at + 1, WholeText(sql.substr(at, 30)));
+}
+
+std::string WithPsqlHint(std::string_view why) {
+  return fmt::format("{} (use carillon psql for this)", why);
 }
 
 Expression ExpressionReader::ColumnOf(Column column) {
   std::vector<Column>& columns = query_->columns;
+  const Query* const inner = query_->inner.get();
   const auto found = std::find(columns.begin(), columns.end(), column);
-  const auto slot = static_cast<std::uint32_t>(found - columns.begin());
-  const Kind kind = KindOf(column, query_->inner.get());
+  Expression slot =
+      Expression::Slot(static_cast<std::uint32_t>(found - columns.begin()), KindOf(column, inner));
+  slot.text = std::make_shared<const std::string>(NameOfColumn(column, inner));
+  if (column.source == Column::Source::kResult) {
+    slot.time_type = inner->outputs[column.number].value.time_type;
+  }
   if (found == columns.end()) columns.push_back(std::move(column));
-  return Expression::Slot(slot, kind);
+  return slot;
+}
+
+bool ExpressionReader::IsEvent(const Expression& expression) const {
+  return expression.op == Op::kSlot &&
+         query_->columns[expression.slot].source == Column::Source::kEvent;
+}
+
+// What `event` means beside a value that no whole event can match.
+Expression ExpressionReader::FieldNamedEvent() {
+  query_->corrected = "a field named event";
+  Expression field = Field({.parts = {"event"}});
+  field.text = std::make_shared<const std::string>("event");
+  return field;
+}
+
+Expression ExpressionReader::HasType(const std::vector<std::string>& types) {
+  std::vector<Expression> arguments = {ColumnOf({.source = Column::Source::kType})};
+  for (const std::string& type : types)
+    arguments.push_back(Expression::Constant(Value::Text(type)));
+  return Expression::Of(Op::kIn, Kind::kBool, std::move(arguments));
+}
+
+StatusOr<Expression> ExpressionReader::ReadCondition(const Node& node) {
+  ASSIGN_OR_RETURN(Expression condition, Read(node));
+  if (condition.kind == Kind::kBool) return condition;
+  return Call("a condition", {std::move(condition)}, node.location());
 }
 
 Expression ExpressionReader::Field(FieldPath path) {
@@ -145,7 +208,9 @@ std::vector<Output> ExpressionReader::AllColumns() {
 }
 
 StatusOr<Expression> ExpressionReader::Read(const Node& node) {
-  if (++depth_ > kMaxExpressionDepth) return Refuse(-1, "the expression is nested too deeply");
+  if (++depth_ > kMaxExpressionDepth) {
+    return Refuse(node.location(), "the expression is nested too deeply");
+  }
   StatusOr<Expression> expression = ReadKind(node);
   --depth_;
   if (expression.ok() && expression->location < 0) expression->location = node.location();
@@ -168,14 +233,22 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
   if (node.type == "BoolExpr") return ReadBool(node);
   if (node.type == "FuncCall") return ReadFunction(node);
   if (node.type == "TypeCast") return ReadCast(node);
-  if (node.type == "CaseExpr") return ReadCase(node);
+  if (node.type == "CaseExpr") {
+    ++open_cases_;
+    StatusOr<Expression> choice = ReadCase(node);
+    --open_cases_;
+    return choice;
+  }
   if (node.type == "SQLValueFunction") return ReadMoment(node);
   if (node.type == "A_Indirection") return ReadSubscript(node);
   if (node.type == "NullTest" || node.type == "BooleanTest") return ReadBoolTest(node);
   if (node.type == "CoalesceExpr") {
     ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
-    const Kind kind = arguments[0].kind;
-    return Expression::Of(Op::kCoalesce, kind, std::move(arguments));
+    Expression choice = Expression::Of(Op::kCoalesce, Kind::kNull, std::move(arguments));
+    std::vector<Expression*> values;
+    for (Expression& value : choice.arguments) values.push_back(&value);
+    Unify(values, &choice);
+    return choice;
   }
   if (node.type == "MinMaxExpr") {
     ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
@@ -190,21 +263,22 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
     return Expression::Constant(options_.parameters[number - 1]);
   }
   if (node.type == "SubLink") {
-    return Refuse(node.location(), "subqueries are allowed only in FROM");
+    return ReferToPsql(node.location(), "subqueries are allowed only in FROM");
   }
   if (node.type == "A_ArrayExpr") {
-    return Refuse(node.location(), "ARRAY[...] is not supported: write IN (...)");
+    return ReferToPsql(node.location(), "ARRAY[...] is not supported: write IN (...)");
   }
-  return Refuse(node.location(), fmt::format("this expression is not supported ({})", node.type));
+  return ReferToPsql(node.FirstLocation(),
+                     fmt::format("this expression, a {}, is not supported", node.type));
 }
 
 // The parse tree leaves negative integers out: they are read where they stand.
 StatusOr<Expression> ExpressionReader::ReadInteger(const Node& node) {
   const auto at = static_cast<std::size_t>(std::max(node.location(), 0));
-  if (at >= sql_.size() || sql_[at] != '-') {
+  if (at >= sql_.size() || sql_[at] != '-' || node.Part("ival").Has("ival")) {
     return Expression::Constant(Value::Integer(node.Part("ival").Number("ival", 0)));
   }
-  const std::size_t first = std::min(sql_.find_first_not_of("- \t\r\n", at), sql_.size());
+  const std::size_t first = std::min(sql_.find_first_not_of("-( \t\r\n", at), sql_.size());
   const std::size_t limit = std::min(sql_.find_first_not_of("0123456789", first), sql_.size());
   const std::optional<Value> number =
       NumberOf("-" + std::string(sql_.substr(first, limit - first)));
@@ -291,8 +365,10 @@ StatusOr<Expression> ExpressionReader::ReadColumn(const Node& node) {
 }
 
 StatusOr<Expression> ExpressionReader::ReadBool(const Node& node) {
-  ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
-  for (Expression& argument : arguments) RETURN_IF_ERROR(Coerce(&argument, Kind::kBool));
+  std::vector<Expression> arguments;
+  for (const Node& argument : node.List("args")) {
+    ASSIGN_OR_RETURN(arguments.emplace_back(), ReadCondition(argument));
+  }
   const std::string_view op = node.Text("boolop");
   return Expression::Of(op == "AND_EXPR"  ? Op::kAnd
                         : op == "OR_EXPR" ? Op::kOr
@@ -301,7 +377,8 @@ StatusOr<Expression> ExpressionReader::ReadBool(const Node& node) {
 }
 
 StatusOr<Expression> ExpressionReader::ReadBoolTest(const Node& node) {
-  ASSIGN_OR_RETURN(Expression argument, Read(node.Get("arg")));
+  ASSIGN_OR_RETURN(Expression argument, node.type == "NullTest" ? Read(node.Get("arg"))
+                                                                : ReadCondition(node.Get("arg")));
   const std::string_view test =
       node.type == "NullTest" ? node.Text("nulltesttype") : node.Text("booltesttype");
   const auto is = [&](std::string_view name) { return test.find(name) != std::string_view::npos; };
@@ -312,73 +389,21 @@ StatusOr<Expression> ExpressionReader::ReadBoolTest(const Node& node) {
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(test_of)});
 }
 
-Status ExpressionReader::Coerce(Expression* text, Kind kind) const {
-  if (!text->is_constant()) return OkStatus();
-  if (kind == Kind::kTime && text->constant.is_number()) {  // as $1: seconds since 1970
-    std::string digits;
-    AppendText(text->constant, &digits);
-    *text = Expression::Constant(ParseTime(digits).value_or(Value::Null()));
-    return OkStatus();
-  }
-  if (text->constant.kind != Kind::kText) return OkStatus();
-  const std::string_view said = text->constant.text;
-  std::optional<Value> value;
-  std::string_view wanted;
-  Scratch scratch;
-  switch (kind) {
-    case Kind::kTime: {
-      wanted = "time";
-      value = ParseTime(said);
-      const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(options_.now_us, 0));
-      if (value) break;
-      const StatusOr<Epoch> moment = ParseMoment("time", said, Epoch(now / kSecondUs));
-      if (moment.ok()) value = Value::Time(static_cast<std::int64_t>(moment->value()) * kSecondUs);
-      break;
-    }
-    case Kind::kInterval:
-      wanted = "interval";
-      value = ParseInterval(said);
-      break;
-    case Kind::kBool:
-      wanted = "boolean";
-      value = FindFunction("::boolean")->call({&text->constant, 1}, &scratch);
-      if (value->is_null()) value.reset();
-      break;
-    case Kind::kInteger:
-    case Kind::kDouble:
-      wanted = "number";
-      value = NumberOf(said);
-      break;
-    case Kind::kNull:
-    case Kind::kText:
-    case Kind::kJson:
-      return OkStatus();
-  }
-  if (!value) return Refuse(text->location, fmt::format("'{}' is not a valid {}", said, wanted));
-  const int location = text->location;
-  *text = Expression::Constant(*value);
-  text->location = location;
-  return OkStatus();
-}
-
 StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Expression left,
                                                       Expression right) {
-  if (!left.is_constant()) RETURN_IF_ERROR(Coerce(&right, left.kind));
-  if (!right.is_constant()) RETURN_IF_ERROR(Coerce(&left, right.kind));
-  // The dc is a text that many write as a number.
-  for (Expression* side : {&left, &right}) {
-    const Expression& other = side == &left ? right : left;
-    if (other.kind != Kind::kText || other.is_constant() || !side->constant.is_number()) continue;
-    std::string text;
-    AppendText(side->constant, &text);
-    *side = Expression::Constant(Value::Text(text));
-  }
+  const bool for_equality = sign == "=" || sign == "<>" || sign == "!=";
+  RETURN_IF_ERROR(Align(&left, &right, for_equality));
+  RETURN_IF_ERROR(Align(&right, &left, for_equality));
   const bool is_swapped = sign.starts_with('>');
   if (is_swapped) std::swap(left, right);
-  const Op op = sign == "=" || sign == "<>" || sign == "!=" ? Op::kEqual
-                : sign.size() == 2                          ? Op::kLessOrEqual
-                                                            : Op::kLess;
+  const Op op = for_equality ? Op::kEqual : sign.size() == 2 ? Op::kLessOrEqual : Op::kLess;
   Expression comparison = Expression::Of(op, Kind::kBool, {std::move(left), std::move(right)});
+  if (std::ranges::all_of(comparison.arguments, &Expression::is_constant)) {
+    // Conditions without columns are decided before events are read, where nothing counts warnings.
+    Expression ignored;
+    for (std::string& text : Try(comparison, &ignored).Texts())
+      query_->warnings.push_back(std::move(text));
+  }
   if (sign != "<>" && sign != "!=") return comparison;
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(comparison)});
 }
@@ -390,39 +415,55 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   const int location = node.location();
   if (kind == "AEXPR_IN") return ReadIn(node);
   if (kind.ends_with("BETWEEN_SYM")) {
-    return Refuse(node.location(), "BETWEEN SYMMETRIC is not supported");
+    return ReferToPsql(node.location(), "BETWEEN SYMMETRIC is not supported");
   }
   if (kind == "AEXPR_BETWEEN" || kind == "AEXPR_NOT_BETWEEN") {
     return ReadBetween(node, kind == "AEXPR_NOT_BETWEEN");
   }
-  const bool is_pattern = sign.find('~') != std::string::npos;
-  if (is_pattern) return ReadPattern(node, sign);
+  if (kind == "AEXPR_OP_ANY" || kind == "AEXPR_OP_ALL" || kind == "AEXPR_SIMILAR") {
+    return ReferToPsql(location, "ANY, ALL, and SIMILAR TO are not supported");
+  }
+  constexpr std::string_view kPatterns[] = {"~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*"};
+  if (node.Has("lexpr") && std::ranges::find(kPatterns, sign) != std::end(kPatterns)) {
+    return ReadPattern(node, sign);
+  }
   ASSIGN_OR_RETURN(Expression right, Read(node.Get("rexpr")));
   if (!node.Has("lexpr")) {
     if (sign == "+") return right;
     if (sign == "-") return Call("negate", {std::move(right)}, location);
-    return Refuse(location, fmt::format("the operator {} is not supported", sign));
+    return ReferToPsql(location, fmt::format("the operator {} is not supported", sign));
   }
   ASSIGN_OR_RETURN(Expression left, Read(node.Get("lexpr")));
-  if (kind == "AEXPR_DISTINCT" || kind == "AEXPR_NOT_DISTINCT") {
-    RETURN_IF_ERROR(Coerce(&right, left.kind));
+  if (kind == "AEXPR_DISTINCT" || kind == "AEXPR_NOT_DISTINCT" || kind == "AEXPR_NULLIF") {
+    RETURN_IF_ERROR(Align(&left, &right, true));
+    RETURN_IF_ERROR(Align(&right, &left, true));
     Expression test =
         Expression::Of(Op::kDistinct, Kind::kBool, {std::move(left), std::move(right)});
+    if (kind == "AEXPR_NULLIF") {
+      test.op = Op::kNullIf;
+      Unify({test.arguments.data()}, &test);
+      return FoldOrCheck(std::move(test));
+    }
     if (kind == "AEXPR_DISTINCT") return test;
     return Expression::Of(Op::kNot, Kind::kBool, {std::move(test)});
   }
-  if (kind == "AEXPR_NULLIF") return Call("nullif", {std::move(left), std::move(right)}, location);
-  if (kind != "AEXPR_OP") return Refuse(location, "this operator is not supported");
+  if (kind != "AEXPR_OP") return ReferToPsql(location, "this operator is not supported");
   constexpr std::string_view kComparisons[] = {"=", "<>", "!=", "<", "<=", ">", ">="};
   if (std::find(std::begin(kComparisons), std::end(kComparisons), sign) != std::end(kComparisons)) {
     return ReadComparison(sign, std::move(left), std::move(right));
   }
   if (sign == "->" || sign == "->>") return ReadArrow(sign, left, right, location);
-  if (sign == "+" || sign == "-") {
-    // now() - '1 hour'
-    if (left.kind == Kind::kTime) RETURN_IF_ERROR(Coerce(&right, Kind::kInterval));
+  if (FindFunction(sign) == nullptr) {
+    return ReferToPsql(location, fmt::format("the operator {} is not supported", sign));
   }
-  if (sign == "-" && IsDate(node.Get("lexpr")) && IsDate(node.Get("rexpr"))) {
+  if (sign != "||") {
+    RETURN_IF_ERROR(CoerceOperand(sign, &right, left.kind));
+    RETURN_IF_ERROR(CoerceOperand(sign, &left, right.kind));
+  }
+  const auto is_date = [](const Expression& one) {
+    return one.kind == Kind::kTime && one.time_type == TimeType::kDate;
+  };
+  if (sign == "-" && is_date(left) && is_date(right)) {
     return Call("days between", {std::move(left), std::move(right)}, location);
   }
   if (sign == "/" && left.kind == Kind::kInteger && right.kind == Kind::kInteger) {
@@ -445,7 +486,7 @@ StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negate
 StatusOr<Expression> ExpressionReader::ReadIn(const Node& node) {
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
   ASSIGN_OR_RETURN(std::vector<Expression> items, ReadAll(node.Get("rexpr").List("items")));
-  for (Expression& item : items) RETURN_IF_ERROR(Coerce(&item, value.kind));
+  for (Expression& item : items) RETURN_IF_ERROR(Align(&value, &item, true));
   constexpr std::size_t kMany = 8;
   const bool has_set =
       items.size() > kMany && std::all_of(items.begin(), items.end(), [](const Expression& item) {
@@ -463,12 +504,25 @@ StatusOr<Expression> ExpressionReader::ReadPattern(const Node& node, std::string
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
   ASSIGN_OR_RETURN(const Expression pattern, Read(node.Get("rexpr")));
   if (!pattern.is_constant() || pattern.constant.kind != Kind::kText) {
-    return Refuse(pattern.location, "a pattern must be a string constant");
+    return ReferToPsql(pattern.location, "a pattern must be a string constant");
   }
   const auto kind =
       sign.find("~~") != std::string_view::npos ? Pattern::Kind::kLike : Pattern::Kind::kExpression;
   auto made = Pattern::Make(kind, pattern.constant.text, sign.ends_with('*'));
   if (!made.ok()) return Refuse(pattern.location, Message(made.status()));
+  if (!(*made)->caveat().empty()) query_->warnings.emplace_back((*made)->caveat());
+  if (kind == Pattern::Kind::kExpression) query_->corrected = "regular expressions";
+  if (IsEvent(value)) {
+    query_->corrected = "patterns over the whole event";
+    // An event begins with a brace.
+    const std::string_view text = pattern.constant.text;
+    const std::string_view start = kind == Pattern::Kind::kLike ? text.substr(0, 1)
+                                   : text.starts_with('^') && text.find('|') == std::string::npos
+                                       ? text.substr(1, 1)
+                                       : "";
+    if (!start.empty() && AsciiLower(start[0]) != AsciiUpper(start[0])) value = FieldNamedEvent();
+  }
+  ASSIGN_OR_RETURN(value, AsPrinted(std::move(value)));
   Expression matches = Expression::Of(Op::kMatches, Kind::kBool, {std::move(value)});
   matches.pattern = *std::move(made);
   if (!sign.starts_with('!')) return matches;
@@ -482,7 +536,7 @@ StatusOr<Expression> ExpressionReader::ReadArrow(std::string_view sign, const Ex
   const bool is_event = is_column && (column->source == Column::Source::kField ||
                                       column->source == Column::Source::kEvent);
   if (!is_event || !right.is_constant() || right.constant.is_null()) {
-    return Refuse(
+    return ReferToPsql(
         location,
         fmt::format("{} requires an event field on the left and a constant key on the right",
                     sign));
@@ -502,6 +556,7 @@ StatusOr<Expression> ExpressionReader::ReadSubscript(const Node& node) {
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
   for (const Node& part : node.List("indirection")) {
     Expression name = Expression::Constant(Value::Text(part.Text("sval")));
+    if (part.Flag("is_slice")) return Refuse(part.FirstLocation(), "slices are not supported");
     if (part.type == "A_Indices") {
       ASSIGN_OR_RETURN(name, Read(part.Get("uidx")));
     }
@@ -513,7 +568,8 @@ StatusOr<Expression> ExpressionReader::ReadSubscript(const Node& node) {
 StatusOr<Expression> ExpressionReader::ReadCase(const Node& node) {
   std::vector<Expression> parts;
   for (const Node& when : node.List("args")) {
-    ASSIGN_OR_RETURN(Expression condition, Read(when.Get("expr")));
+    ASSIGN_OR_RETURN(Expression condition,
+                     node.Has("arg") ? Read(when.Get("expr")) : ReadCondition(when.Get("expr")));
     if (node.Has("arg")) {
       ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
       ASSIGN_OR_RETURN(condition, ReadComparison("=", std::move(value), std::move(condition)));
@@ -526,9 +582,13 @@ StatusOr<Expression> ExpressionReader::ReadCase(const Node& node) {
   if (node.Has("defresult")) {
     ASSIGN_OR_RETURN(otherwise, Read(node.Get("defresult")));
   }
-  const Kind kind = parts[1].kind;
   parts.push_back(std::move(otherwise));
-  return Expression::Of(Op::kCase, kind, std::move(parts));
+  Expression choice = Expression::Of(Op::kCase, Kind::kNull, std::move(parts));
+  std::vector<Expression*> values = {&choice.arguments.back()};
+  for (std::size_t i = 1; i < choice.arguments.size(); i += 2)
+    values.push_back(&choice.arguments[i]);
+  Unify(values, &choice);
+  return choice;
 }
 
 }  // namespace carillon::sql

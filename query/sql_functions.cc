@@ -1,8 +1,11 @@
 // Functions, aggregates, and casts of SQL.
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "base/event_time.h"
 #include "query/functions.h"
+#include "query/pattern.h"
 #include "query/sql_reader.h"
 
 namespace carillon::sql {
@@ -28,7 +31,7 @@ constexpr NamedAggregate kAggregates[] = {
     {"variance", AggregateKind::kVariance},
     {"var_samp", AggregateKind::kVariance},
     {"var_pop", AggregateKind::kPopulationVariance},
-    {"approx_count_distinct", AggregateKind::kDistinct},
+    {"approx_count_distinct", AggregateKind::kSketchedDistinct},
     {"percentile_cont", AggregateKind::kQuantile},
     {"approx_percentile", AggregateKind::kQuantile},
     {"median", AggregateKind::kQuantile},
@@ -81,8 +84,57 @@ bool NeedsOnlySecond(std::string_view function, const std::vector<Expression>& a
 }
 
 bool TakesTime(std::string_view function) {
-  return function == "date_trunc" || function == "date_bin" || function == "extract" ||
-         function == "date_part" || function == "timezone";
+  return function == "date_trunc" || function == "date_bin" || function == "extract";
+}
+
+// What Query::corrected says of a call; empty: version 0.2 had the same results.
+std::string_view CorrectionOf(const Expression& call) {
+  const Function& function = *call.function;
+  for (const std::string_view name : {"lower", "upper", "initcap", "to_char", "regexp_replace"}) {
+    if (function.name == name) return name;
+  }
+  if (function.name == "local_to_instant") return "AT TIME ZONE";
+  if (function.name == "::text of a time") return "times as strings";
+  if (function.name == "substring" && call.arguments[1].kind == Kind::kText) return "substring";
+  for (std::size_t i = 0; i < call.arguments.size() && !function.name.starts_with("::"); ++i) {
+    if (function.Takes(i) == 't' && call.arguments[i].kind != Kind::kTime &&
+        call.arguments[i].kind != Kind::kInterval) {
+      return "times in fields";
+    }
+  }
+  return {};
+}
+
+// An ordinary value for the subject of a function.
+Expression SampleFor(const Expression& subject, char letter) {
+  if (subject.kind == Kind::kInterval) return Expression::Constant(Value::Interval(0, 0));
+  if (letter == 't') return Expression::Constant(Value::Time(0));
+  return Expression::Constant(letter == 's' ? Value::Text("a") : Value::Integer(1));
+}
+
+// "date_trunc does not accept 'fortnight'"
+std::string WhyRefused(const Expression& call) {
+  const std::string_view name = call.function->name;
+  if ((name == "regexp_replace" || name == "substring") && call.arguments[1].is_constant()) {
+    const auto made = Pattern::Make(Pattern::Kind::kSearch, call.arguments[1].constant.text, false);
+    if (!made.ok()) return std::string(Message(made.status()));
+  }
+  std::vector<std::string> constants;
+  for (const Expression& argument : call.arguments) {
+    if (!argument.is_constant() || argument.constant.is_null()) continue;
+    std::string text;
+    AppendText(argument.constant, &text);
+    constants.push_back(argument.constant.is_number() ? text : fmt::format("'{}'", text));
+  }
+  return fmt::format("{} does not accept {}",
+                     name == "local_to_instant" ? "timezone" : name.substr(0, name.find(" of ")),
+                     fmt::join(constants, ", "));
+}
+
+// Whether PostgreSQL's interval would also have fewer than 24 hours beside its days.
+bool IsDifferenceOfTimes(const Expression& interval) {
+  return interval.op == Op::kCall && interval.function->name == "-" &&
+         interval.arguments[0].kind != Kind::kInterval;
 }
 
 }  // namespace
@@ -93,32 +145,61 @@ std::string NameOf(const Node& node) {
   if (node.type == "TypeCast") return NameOf(node.Get("arg"));
   if (node.type == "CoalesceExpr") return "coalesce";
   if (node.type == "CaseExpr") return "case";
-  if (node.type == "SQLValueFunction") return "now";
+  if (node.type == "SQLValueFunction") return node.Text("op") == "SVFOP_USER" ? "user" : "now";
   return "?column?";
+}
+
+// A time as the string that PostgreSQL prints; anything else as it is.
+StatusOr<Expression> ExpressionReader::AsPrinted(Expression value) {
+  if (value.kind != Kind::kTime) return value;
+  const Value suffix = value.time_type == TimeType::kDate    ? Value::Null()
+                       : value.time_type == TimeType::kLocal ? Value::Text("")
+                                                             : Value::Text("+00");
+  const int location = value.location;
+  return Call("::text of a time", {std::move(value), Expression::Constant(suffix)}, location);
+}
+
+// Computes a call of constants, and refuses constants that a function cannot take.
+StatusOr<Expression> ExpressionReader::FoldOrCheck(Expression call) {
+  const auto varying = std::ranges::count_if(
+      call.arguments, [](const Expression& argument) { return !argument.is_constant(); });
+  const int subject = call.op == Op::kCall ? call.function->subject : Function::kNoSubject;
+  const auto at = static_cast<std::size_t>(subject);
+  const bool has_sample = varying == 1 && subject >= 0 && !call.arguments[at].is_constant();
+  if (varying > 0 && !has_sample) return call;
+  Expression probe = call;
+  if (has_sample) probe.arguments[at] = SampleFor(call.arguments[at], call.function->Takes(at));
+  Expression result;
+  if (Try(probe, &result).values() > 0) {
+    if (call.op != Op::kCall || (subject < 0 && open_cases_ > 0)) return call;
+    if (subject < 0) return Refuse(call.location, WhyRefused(call));
+    return Refuse(call.location, WhyRefused(call) + " (carillon psql has all that PostgreSQL has)");
+  }
+  if (has_sample) return call;
+  result.time_type = call.time_type;
+  if (call.kind == Kind::kDouble && result.kind == Kind::kInteger) result.kind = Kind::kDouble;
+  return result;
 }
 
 StatusOr<Expression> ExpressionReader::Call(std::string_view name,
                                             std::vector<Expression> arguments, int location) {
+  if (name == "timezone" && arguments.size() == 2 && arguments[1].kind == Kind::kTime &&
+      arguments[1].time_type == TimeType::kLocal) {
+    name = "local_to_instant";
+  }
   const Function* const function = FindFunction(name);
-  if (function == nullptr) return Refuse(location, fmt::format("there is no function {}", name));
+  if (function == nullptr) {
+    return Refuse(location, fmt::format("there is no function {} (carillon psql has all that "
+                                        "PostgreSQL has)",
+                                        name));
+  }
   if (arguments.size() < function->least || arguments.size() > function->most) {
     return Refuse(location, fmt::format("{} does not take {} arguments", name, arguments.size()));
   }
-  if (TakesTime(name)) {
-    const bool is_bin = name == "date_bin";
-    RETURN_IF_ERROR(Coerce(&arguments.front(), is_bin ? Kind::kInterval : Kind::kNull));
-    RETURN_IF_ERROR(Coerce(&arguments[1], Kind::kTime));
-    if (is_bin && arguments.size() > 2) RETURN_IF_ERROR(Coerce(&arguments[2], Kind::kTime));
-    // What does not do for one time does for none.
-    std::vector<Value> probe;
-    probe.reserve(arguments.size());
-    for (const Expression& argument : arguments) probe.push_back(argument.constant);
-    probe[1] = Value::Time(0);
-    Scratch scratch;
-    if (arguments[0].is_constant() && function->call(probe, &scratch).is_null()) {
-      std::string text;
-      AppendText(arguments[0].constant, &text);
-      return Refuse(location, fmt::format("{} does not accept '{}'", name, text));
+  RETURN_IF_ERROR(CoerceArguments(*function, &arguments));
+  if (name == "::text" || name == "||" || name.starts_with("concat")) {
+    for (Expression& argument : arguments) {
+      ASSIGN_OR_RETURN(argument, AsPrinted(std::move(argument)));
     }
   }
   const std::size_t time_at = name == "::date" ? 0 : 1;
@@ -127,39 +208,37 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
       query_->columns[arguments[time_at].slot].source == Column::Source::kTime) {
     arguments[time_at] = ColumnOf({.source = Column::Source::kSecond});
   }
-  const bool is_known = std::all_of(arguments.begin(), arguments.end(),
-                                    [](const Expression& a) { return a.is_constant(); });
-  Kind kind = function->kind;
-  if (kind == Kind::kNull && !arguments.empty()) {
-    // + and its like: of integers an integer, of a time and an interval a time.
-    const bool is_same = std::all_of(arguments.begin(), arguments.end(), [&](const Expression& a) {
-      return a.kind == arguments[0].kind;
-    });
-    if (is_same) kind = arguments[0].kind;
-    const bool shifts_time = arguments[0].kind == Kind::kTime && arguments.size() == 2 &&
-                             arguments[1].kind == Kind::kInterval;
-    if (shifts_time) kind = Kind::kTime;
-    if (is_same && kind == Kind::kTime && name == "-") kind = Kind::kInterval;
+  if (name == "extract" && arguments[1].kind == Kind::kInterval &&
+      (arguments[0].constant.text == "day" || arguments[0].constant.text == "hour") &&
+      !IsDifferenceOfTimes(arguments[1])) {
+    query_->warnings.emplace_back(
+        "extract counts 24 hours of an interval as a day, which PostgreSQL does not always do; "
+        "extract(epoch FROM ...) gives the whole length");
   }
-  Expression call = Expression::Of(Op::kCall, kind, std::move(arguments));
+  Expression call = Expression::Of(Op::kCall, function->kind, std::move(arguments));
   call.function = function;
   call.location = location;
-  if (!is_known) return call;
-  Scratch scratch;
-  return Expression::Constant(Evaluate(call, {}, &scratch));
+  if (name == "greatest" || name == "least") {
+    std::vector<Expression*> values;
+    for (Expression& value : call.arguments) values.push_back(&value);
+    Unify(values, &call);
+  } else {
+    InferType(&call);
+  }
+  ASSIGN_OR_RETURN(call, FoldOrCheck(std::move(call)));
+  if (call.op == Op::kCall && !CorrectionOf(call).empty()) query_->corrected = CorrectionOf(call);
+  return call;
 }
 
 StatusOr<Expression> ExpressionReader::ReadMoment(const Node& node) {
   const std::string_view op = node.Text("op");
-  if (op == "SVFOP_CURRENT_DATE") {
-    return Call("::date", {Expression::Constant(Value::Time(options_.now_us))}, node.location());
-  }
-  if (op.find("TIMESTAMP") != std::string_view::npos) {
-    return Expression::Constant(Value::Time(options_.now_us));
-  }
+  Expression now = Expression::Constant(Value::Time(options_.now_us));
+  if (op == "SVFOP_CURRENT_DATE") return Call("::date", {std::move(now)}, node.location());
+  if (op.find("LOCALTIMESTAMP") != std::string_view::npos) now.time_type = TimeType::kLocal;
+  if (op.find("TIMESTAMP") != std::string_view::npos) return now;
   // There are no users here: what PostgreSQL takes for one is a field.
   if (op == "SVFOP_USER") return Field({.parts = {"user"}});
-  return Refuse(node.location(), "this value is not supported");
+  return ReferToPsql(node.location(), "this value is not supported");
 }
 
 namespace {
@@ -186,28 +265,68 @@ std::vector<std::int64_t> SizesOf(const Node& type) {
   return sizes;
 }
 
+// Equal aggregates share a state, and so do an exact and an approximate count of the same values:
+// stored partial results depend on that.
+Expression AddAggregate(Aggregate aggregate, const std::string& name, Query* query) {
+  const auto found = std::ranges::find_if(query->aggregates, [&](const Aggregate& other) {
+    return other == aggregate ||
+           (IsDistinct(other.kind) && IsDistinct(aggregate.kind) &&
+            other.argument == aggregate.argument && other.filter == aggregate.filter);
+  });
+  Expression expression;
+  expression.op = Op::kAggregate;
+  expression.kind = KindOf(aggregate);
+  if (aggregate.argument) expression.time_type = aggregate.argument->time_type;
+  expression.slot = static_cast<std::uint32_t>(found - query->aggregates.begin());
+  expression.text = std::make_shared<const std::string>(name + "(...)");
+  if (found == query->aggregates.end()) {
+    query->aggregates.push_back(std::move(aggregate));
+  } else if (aggregate.kind == AggregateKind::kDistinct) {
+    found->kind = aggregate.kind;
+  }
+  return expression;
+}
+
 }  // namespace
 
 StatusOr<Expression> ExpressionReader::ReadCast(const Node& node) {
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
   const std::vector<std::string> names = NamesOf(node.Part("typeName"), "names");
   const std::string type = names.empty() ? "" : names.back();
-  if (type == "json" || type == "jsonb") return value;
+  const int location = std::max(node.location(), node.Part("typeName").location());
   const std::string_view function = CastOf(type);
-  if (function.empty())
-    return Refuse(node.location(), fmt::format("casts to {} are not supported", type));
+  const bool is_json = type == "json" || type == "jsonb";
+  if (node.Part("typeName").Has("arrayBounds")) {
+    return ReferToPsql(location, "casts to arrays are not supported");
+  }
+  if (is_json) {
+    RETURN_IF_ERROR(Coerce(&value, Kind::kJson));
+    return value;
+  }
+  if (function.empty()) {
+    return ReferToPsql(location, fmt::format("casts to {} are not supported", type));
+  }
   const std::vector<std::int64_t> sizes = SizesOf(node.Part("typeName"));
-  if (type == "interval" && !sizes.empty() && value.is_constant()) {
-    const std::string_view unit = UnitOfInterval(sizes[0]);
-    const bool is_bare = NumberOf(value.constant.text).has_value();
-    if (is_bare)
-      value = Expression::Constant(Value::Text(fmt::format("{} {}", value.constant.text, unit)));
+  const Kind wanted = FindFunction(function)->kind;
+  const bool is_literal = value.is_constant() && value.constant.kind == Kind::kText;
+  if (wanted == Kind::kInterval && sizes.size() == 1 && is_literal &&
+      !UnitOfInterval(sizes[0]).empty() &&
+      NumberOf(value.constant.text).value_or(Value()).kind == Kind::kInteger) {
+    value = Expression::Constant(
+        Value::Text(fmt::format("{} {}", value.constant.text, UnitOfInterval(sizes[0]))));
+  } else if ((wanted == Kind::kInterval || wanted == Kind::kTime) && !sizes.empty()) {
+    return ReferToPsql(location,
+                       fmt::format("a precision or a unit for this {} is not supported", type));
   }
-  if (value.is_constant() && value.constant.kind == Kind::kText && function != "::text") {
-    const Kind wanted = function == "::date" ? Kind::kTime : FindFunction(function)->kind;
-    RETURN_IF_ERROR(Coerce(&value, wanted));
+  const TimeType time_type = type == "date"        ? TimeType::kDate
+                             : type == "timestamp" ? TimeType::kLocal
+                                                   : TimeType::kInstant;
+  if (is_literal) RETURN_IF_ERROR(Coerce(&value, wanted, time_type));
+  if (is_literal && wanted == Kind::kInteger && value.kind != Kind::kInteger) {
+    return Refuse(value.location, fmt::format("'{}' is not a valid integer", *value.text));
   }
-  ASSIGN_OR_RETURN(Expression cast, Call(function, {std::move(value)}, node.location()));
+  ASSIGN_OR_RETURN(Expression cast, Call(function, {std::move(value)}, location));
+  cast.time_type = time_type;
   // varchar(3), numeric(10, 2)
   const bool is_text = function == "::text";
   if (sizes.empty() || (!is_text && type != "numeric")) return cast;
@@ -219,11 +338,11 @@ StatusOr<Expression> ExpressionReader::ReadCast(const Node& node) {
 StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const std::string name = NamesOf(node, "funcname").back();
   const int location = node.location();
-  if (node.Has("over")) return Refuse(location, "window functions are not supported");
+  if (node.Has("over")) return ReferToPsql(location, "window functions are not supported");
   if (FindAggregate(name) != nullptr) return ReadAggregate(name, node);
   if (std::find(std::begin(kOtherAggregates), std::end(kOtherAggregates), name) !=
       std::end(kOtherAggregates)) {
-    return Refuse(location, fmt::format("the aggregate {} is not supported", name));
+    return ReferToPsql(location, fmt::format("the aggregate {} is not supported", name));
   }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
   if (name == "now" && arguments.empty()) return Expression::Constant(Value::Time(options_.now_us));
@@ -235,6 +354,9 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   }
   if (name == "date" && arguments.size() == 1)
     return Call("::date", std::move(arguments), location);
+  if (name == "substring" && arguments.size() == 3) {
+    return Call("substr", std::move(arguments), location);
+  }
   if (name == "date_part") return Call("extract", std::move(arguments), location);
   // floor(extract(epoch from time) / 300), as Grafana groups, needs no fraction of the second.
   if (name == "floor" && arguments.size() == 1 && arguments[0].op == Op::kCall &&
@@ -268,7 +390,7 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
     }
   }
   StatusOr<Expression> filter = Expression();
-  if (node.Has("agg_filter")) filter = Read(node.Get("agg_filter"));
+  if (node.Has("agg_filter")) filter = ReadCondition(node.Get("agg_filter"));
   in_aggregate_ = false;
   RETURN_IF_ERROR(arguments.status());
   RETURN_IF_ERROR(filter.status());
@@ -279,6 +401,7 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
   if (aggregate.kind == AggregateKind::kQuantile) {
     aggregate.fraction = 0.5;
     if (name != "median") {
+      if (!all.empty()) RETURN_IF_ERROR(Coerce(all.data(), Kind::kDouble));
       const std::optional<double> fraction =
           all.empty() || !all[0].is_constant() ? std::nullopt : ToDouble(all[0].constant);
       if (!fraction || *fraction < 0 || *fraction > 1) {
@@ -290,7 +413,7 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
     }
     all.insert(all.end(), sorted.begin(), sorted.end());
   }
-  const bool counts_rows = node.Flag("agg_star");
+  const bool counts_rows = node.Flag("agg_star") && name == "count";
   if (all.size() != (counts_rows ? 0 : 1)) {
     const std::string_view wanted =
         name == "percentile_cont" ? "WITHIN GROUP (ORDER BY value)" : "one argument";
@@ -298,16 +421,13 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
   }
   if (!all.empty()) aggregate.argument = std::move(all[0]);
   if (node.Flag("agg_distinct") && name == "count") aggregate.kind = AggregateKind::kDistinct;
-  if (node.Flag("agg_distinct") && (name == "sum" || name == "avg")) {
-    return Refuse(location, fmt::format("{}(DISTINCT ...) is not supported", name));
+  const bool ignores_repeats = IsDistinct(aggregate.kind) ||
+                               aggregate.kind == AggregateKind::kMin ||
+                               aggregate.kind == AggregateKind::kMax;
+  if (node.Flag("agg_distinct") && !ignores_repeats) {
+    return ReferToPsql(location, fmt::format("{}(DISTINCT ...) is not supported", name));
   }
-  const auto found = std::find(query_->aggregates.begin(), query_->aggregates.end(), aggregate);
-  Expression expression;
-  expression.op = Op::kAggregate;
-  expression.kind = KindOf(aggregate);
-  expression.slot = static_cast<std::uint32_t>(found - query_->aggregates.begin());
-  if (found == query_->aggregates.end()) query_->aggregates.push_back(std::move(aggregate));
-  return expression;
+  return AddAggregate(std::move(aggregate), name, query_);
 }
 
 }  // namespace carillon::sql

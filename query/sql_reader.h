@@ -8,6 +8,7 @@
 #include <simdjson.h>
 
 #include "query/sql.h"
+#include "query/warnings.h"
 
 // The parts of ParseSql: from PostgreSQL's parse tree, as JSON, to expressions.
 namespace carillon::sql {
@@ -28,7 +29,14 @@ struct Node {
   bool Flag(const char* member) const;
   bool Has(const char* member) const { return body[member].error() == simdjson::SUCCESS; }
   int location() const { return static_cast<int>(Number("location", -1)); }
+  // The least location within it; -1: there is none.
+  int FirstLocation() const;
 };
+
+// INVALID_ARGUMENT with the position of `location` in `sql`.
+Status RefuseAt(std::string_view sql, int location, std::string_view why);
+// `why`, and that `carillon psql` can answer.
+std::string WithPsqlHint(std::string_view why);
 
 // The names of a node's list of strings: `a.b` is {"a", "b"}.
 std::vector<std::string> NamesOf(const Node& node, const char* member);
@@ -43,11 +51,19 @@ class ExpressionReader {
                    std::vector<std::string> table, std::vector<Output> given);
 
   StatusOr<Expression> Read(const Node& node);
+  // An expression that must be a boolean.
+  StatusOr<Expression> ReadCondition(const Node& node);
+  // The condition that events have one of these types.
+  Expression HasType(const std::vector<std::string>& types);
   // Every column of the table, for `*`.
   std::vector<Output> AllColumns();
 
   // INVALID_ARGUMENT with the position of `location`.
-  Status Refuse(int location, std::string_view why) const;
+  Status Refuse(int location, std::string_view why) const { return RefuseAt(sql_, location, why); }
+  // The same for what PostgreSQL can do.
+  Status ReferToPsql(int location, std::string_view why) const {
+    return Refuse(location, WithPsqlHint(why));
+  }
 
  private:
   StatusOr<std::vector<Expression>> ReadAll(const std::vector<Node>& nodes);
@@ -77,10 +93,25 @@ class ExpressionReader {
   StatusOr<Expression> ReadMoment(const Node& node);
 
   StatusOr<Expression> Call(std::string_view name, std::vector<Expression> arguments, int location);
+  StatusOr<Expression> FoldOrCheck(Expression call);
+  StatusOr<Expression> AsPrinted(Expression value);
   Expression Field(FieldPath path);
   Expression ColumnOf(Column column);
-  // A text of the query becomes what it stands beside.
-  Status Coerce(Expression* text, Kind kind) const;
+  bool IsEvent(const Expression& expression) const;
+  Expression FieldNamedEvent();
+
+  // The types of constants (sql_types.cc).
+  // A string of the query becomes what it stands beside.
+  Status Coerce(Expression* text, Kind kind, TimeType time_type = TimeType::kInstant) const;
+  StatusOr<Value> TimeOfConstant(const Value& constant) const;
+  // Prepares a comparison of `side` with `other`, if that is a constant.
+  Status Align(Expression* side, Expression* other, bool for_equality);
+  Status CoerceArguments(const Function& function, std::vector<Expression>* arguments) const;
+  Status CoerceOperand(std::string_view sign, Expression* text, Kind other) const;
+  // Sets the type of `choice`, whose value is one of `values`.
+  void Unify(const std::vector<Expression*>& values, Expression* choice) const;
+  // Evaluates an expression without columns, and keeps its warnings about the query.
+  Warnings Try(const Expression& expression, Expression* result);
 
   const std::string_view sql_;
   const SqlOptions& options_;
@@ -88,11 +119,15 @@ class ExpressionReader {
   const std::vector<std::string> table_;
   const std::vector<Output> given_;
   int depth_ = 0;
+  int open_cases_ = 0;  // within CASE, a constant that fails may never be computed
   bool in_aggregate_ = false;
 };
 
 // What a column is called when nobody has named it.
 std::string NameOf(const Node& node);
+
+// Sets the type of a call from its function and arguments.
+void InferType(Expression* call);
 
 // The kind of a column.
 Kind KindOf(const Column& column, const Query* inner);

@@ -1,14 +1,15 @@
 // Functions over texts: positions and lengths count code points.
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
 
 #include <absl/container/flat_hash_map.h>
-#include <re2/re2.h>
 
-#include "base/ascii.h"
 #include "query/functions.h"
 #include "query/json_scanner.h"
+#include "query/letters.h"
+#include "query/pattern.h"
 
 namespace carillon::sql {
 namespace {
@@ -41,13 +42,10 @@ bool AreTexts(Arguments a) {
   return std::all_of(a.begin(), a.end(), [](const Value& v) { return v.kind == Kind::kText; });
 }
 
-template <char (*Of)(char)>
-Value MapBytes(Arguments a, Scratch* scratch) {
-  if (!AreTexts(a)) return Value::Null();
+template <LetterCase kCase>
+Value InCase(Arguments a, Scratch* scratch) {
   std::string* text = scratch->New();
-  text->resize(a[0].text.size());
-  std::transform(a[0].text.begin(), a[0].text.end(), text->begin(), Of);
-  return Value::Text(*text);
+  return AreTexts(a) && AppendInCase(a[0].text, kCase, text) ? Value::Text(*text) : Value::Null();
 }
 
 Value Length(Arguments a, Scratch* /*scratch*/) {
@@ -77,7 +75,8 @@ Value Left(Arguments a, Scratch* /*scratch*/) {
 Value Right(Arguments a, Scratch* /*scratch*/) {
   const std::optional<std::int64_t> count = ToInteger(a[1]);
   if (a[0].kind != Kind::kText || !count) return Value::Null();
-  const std::int64_t skipped = *count < 0 ? -*count : CountOf(a[0].text) - *count;
+  const std::int64_t skipped =
+      *count < 0 ? -std::max(*count, -INT64_MAX) : CountOf(a[0].text) - *count;
   return Value::Text(a[0].text.substr(OffsetOf(a[0].text, std::max<std::int64_t>(skipped, 0))));
 }
 
@@ -86,16 +85,48 @@ Value Trim(Arguments a, Scratch* /*scratch*/) {
   if (!AreTexts(a)) return Value::Null();
   const std::string_view what = a.size() > 1 ? a[1].text : " ";
   std::string_view text = a[0].text;
-  if (kFront) text.remove_prefix(std::min(text.find_first_not_of(what), text.size()));
-  if (kBack) text = text.substr(0, text.find_last_not_of(what) + 1);
+  while (kFront && !text.empty()) {
+    const std::string_view first = text.substr(0, OffsetOf(text, 1));
+    if (what.find(first) == std::string_view::npos) break;
+    text.remove_prefix(first.size());
+  }
+  while (kBack && !text.empty()) {
+    std::size_t last = text.size() - 1;
+    while (last > 0 && !BeginsCodePoint(text[last])) --last;
+    if (what.find(text.substr(last)) == std::string_view::npos) break;
+    text = text.substr(0, last);
+  }
   return Value::Text(text);
 }
 
-// Numbers and times become texts, null is nothing.
-Value Concatenate(Arguments a, Scratch* scratch) {
+// Two arrays or objects are not strings: PostgreSQL would merge them.
+Value Join(Arguments a, Scratch* scratch) {
+  if (a[0].kind == Kind::kJson && a[1].kind == Kind::kJson) return Value::Null();
   std::string* text = scratch->New();
   for (const Value& value : a) AppendText(value, text);
   return Value::Text(*text);
+}
+
+// Skips nulls. Unlike a cast, PostgreSQL's concat prints a boolean as one letter.
+Value ConcatenateAll(std::string_view between, Arguments values, Scratch* scratch) {
+  std::string* text = scratch->New();
+  bool is_first = true;
+  for (const Value& value : values) {
+    if (value.is_null()) continue;
+    if (!is_first) text->append(between);
+    is_first = false;
+    AppendText(value.kind == Kind::kBool ? Value::Text(value.is_true() ? "t" : "f") : value, text);
+  }
+  return Value::Text(*text);
+}
+
+Value Concatenate(Arguments a, Scratch* scratch) {
+  return ConcatenateAll("", a, scratch);
+}
+
+Value ConcatenateWith(Arguments a, Scratch* scratch) {
+  return a[0].kind == Kind::kText ? ConcatenateAll(a[0].text, a.subspan(1), scratch)
+                                  : Value::Null();
 }
 
 Value Replace(Arguments a, Scratch* scratch) {
@@ -122,9 +153,17 @@ Value StartsWith(Arguments a, Scratch* /*scratch*/) {
 }
 
 Value SplitPart(Arguments a, Scratch* /*scratch*/) {
-  const std::optional<std::int64_t> wanted = ToInteger(a[2]);
-  if (!AreTexts(a.first(2)) || !wanted || *wanted < 1 || a[1].text.empty()) return Value::Null();
+  std::optional<std::int64_t> wanted = ToInteger(a[2]);
+  if (!AreTexts(a.first(2)) || !wanted || *wanted == 0) return Value::Null();
   std::string_view rest = a[0].text;
+  if (a[1].text.empty()) return Value::Text(*wanted == 1 || *wanted == -1 ? rest : "");
+  if (*wanted < 0) {  // counts from the end
+    *wanted += 2;
+    for (std::size_t at = rest.find(a[1].text); at != std::string_view::npos;
+         at = rest.find(a[1].text, at + a[1].text.size())) {
+      ++*wanted;
+    }
+  }
   for (std::int64_t part = 1;; ++part) {
     const std::size_t at = rest.find(a[1].text);
     if (part == *wanted) return Value::Text(rest.substr(0, at));
@@ -153,78 +192,80 @@ Value TypeOf(Arguments a, Scratch* /*scratch*/) {
   return Value::Null();
 }
 
-// Patterns are few and used for many rows: each thread keeps those that it has met.
-const RE2* ExpressionOf(std::string_view pattern, bool ignores_case) {
+// Patterns are few and used for many rows: each thread keeps those that it has met. Null: the
+// pattern is invalid, which is a warning.
+const Pattern* ExpressionOf(std::string_view pattern, bool ignores_case, Scratch* scratch) {
   constexpr std::size_t kMost = 100;
-  thread_local absl::flat_hash_map<std::string, std::unique_ptr<RE2>> known;
+  thread_local absl::flat_hash_map<std::string, StatusOr<std::shared_ptr<const Pattern>>> known;
   std::string name = (ignores_case ? "i" : "c") + std::string(pattern);
-  const auto found = known.find(name);
-  if (found != known.end()) return found->second.get();
-  if (known.size() >= kMost) known.clear();
-  RE2::Options options(RE2::Quiet);
-  options.set_case_sensitive(!ignores_case);
-  auto made = std::make_unique<RE2>(re2::StringPiece(pattern.data(), pattern.size()), options);
-  if (!made->ok()) made.reset();
-  return known.emplace(std::move(name), std::move(made)).first->second.get();
+  auto found = known.find(name);
+  if (found == known.end()) {
+    if (known.size() >= kMost) known.clear();
+    auto made = Pattern::Make(Pattern::Kind::kSearch, pattern, ignores_case);
+    found = known.emplace(std::move(name), std::move(made)).first;
+  }
+  if (!found->second.ok()) {
+    scratch->Warn(Message(found->second.status()), 1);
+    return nullptr;
+  }
+  const Pattern* const expression = found->second->get();
+  if (!expression->caveat().empty()) scratch->Warn(expression->caveat());
+  return expression;
 }
 
-// The first match, or what stands in its parentheses.
-Value Match(Arguments a, Scratch* /*scratch*/) {
-  const RE2* const expression = AreTexts(a) ? ExpressionOf(a[1].text, false) : nullptr;
-  if (expression == nullptr) return Value::Null();
-  re2::StringPiece found[2];
-  const int wanted = expression->NumberOfCapturingGroups() > 0 ? 2 : 1;
-  const bool matches = expression->Match(re2::StringPiece(a[0].text.data(), a[0].text.size()), 0,
-                                         a[0].text.size(), RE2::UNANCHORED, found, wanted);
-  const re2::StringPiece& part = found[wanted - 1];
-  return matches && part.data() != nullptr ? Value::Text({part.data(), part.size()})
-                                           : Value::Null();
+// The first match, or what stands in its first parentheses.
+Value Match(Arguments a, Scratch* scratch) {
+  const Pattern* const expression = ExpressionOf(a[1].text, false, scratch);
+  std::array<std::string_view, 2> found;
+  if (expression == nullptr || !expression->Find(a[0].text, 0, found)) return Value::Null();
+  const std::string_view part = found[expression->groups() > 0 ? 1 : 0];
+  return part.data() != nullptr ? Value::Text(part) : Value::Null();
 }
 
 Value SubstringOrMatch(Arguments a, Scratch* scratch) {
-  return a.size() == 2 && a[1].kind == Kind::kText ? Match(a, scratch) : Substring(a, scratch);
+  if (AreTexts(a)) return Match(a, scratch);
+  const Value rest = Substring(a, scratch);
+  if (rest.is_null() && a[0].kind == Kind::kText) {
+    scratch->Warn("the second argument of substring is neither an integer nor a pattern", 1);
+  }
+  return rest;
+}
+
+// \1 to \9 are groups, \& is the whole match, and \\ is a backslash.
+void AppendReplacement(std::string_view with, std::span<const std::string_view> groups,
+                       std::string* out) {
+  for (std::size_t i = 0; i < with.size(); ++i) {
+    const char next = with[i] == '\\' && i + 1 < with.size() ? with[i + 1] : '\0';
+    if (next == '&' || (next >= '1' && next <= '9')) {
+      out->append(groups[next == '&' ? 0 : static_cast<std::size_t>(next - '0')]);
+      ++i;
+      continue;
+    }
+    out->push_back(with[i]);
+    if (next == '\\') ++i;
+  }
 }
 
 // The first match; all with the flag g.
 Value ReplaceMatches(Arguments a, Scratch* scratch) {
   const std::string_view flags = a.size() > 3 ? a[3].text : "";
-  const bool ignores_case = flags.find('i') != std::string_view::npos;
-  const RE2* const expression = AreTexts(a) ? ExpressionOf(a[1].text, ignores_case) : nullptr;
+  if (!AreTexts(a) || flags.find_first_not_of("gi") != std::string_view::npos) return Value::Null();
+  const Pattern* const expression =
+      ExpressionOf(a[1].text, flags.find('i') != std::string_view::npos, scratch);
   if (expression == nullptr) return Value::Null();
+  const std::string_view source = a[0].text.empty() ? "" : a[0].text;  // not a null pointer
   std::string* text = scratch->New();
-  *text = a[0].text;
-  const re2::StringPiece with(a[2].text.data(), a[2].text.size());
-  if (flags.find('g') != std::string_view::npos) {
-    RE2::GlobalReplace(text, *expression, with);
-  } else {
-    RE2::Replace(text, *expression, with);
+  std::array<std::string_view, Pattern::kMaxGroups> groups;
+  std::size_t copied = 0;
+  for (std::size_t from = 0; from <= source.size() && expression->Find(source, from, groups);) {
+    const auto begin = static_cast<std::size_t>(groups[0].data() - source.data());
+    text->append(source.substr(copied, begin - copied));
+    AppendReplacement(a[2].text, groups, text);
+    from = copied = begin + groups[0].size();
+    if (groups[0].empty()) from += std::max<std::size_t>(OffsetOf(source.substr(from), 1), 1);
+    if (flags.find('g') == std::string_view::npos) break;
   }
-  return Value::Text(*text);
-}
-
-Value ConcatenateWith(Arguments a, Scratch* scratch) {
-  std::string* text = scratch->New();
-  bool is_first = true;
-  for (const Value& value : a.subspan(1)) {
-    if (value.is_null()) continue;
-    if (!is_first) AppendText(a[0], text);
-    is_first = false;
-    AppendText(value, text);
-  }
-  return Value::Text(*text);
-}
-
-Value Capitalize(Arguments a, Scratch* scratch) {
-  if (!AreTexts(a)) return Value::Null();
-  std::string* text = scratch->New();
-  bool begins = true;
-  for (const char c : a[0].text) {
-    text->push_back(begins ? AsciiUpper(c) : AsciiLower(c));
-    const char lower = AsciiLower(c);
-    begins = !(lower >= 'a' && lower <= 'z') && !(c >= '0' && c <= '9') &&
-             static_cast<unsigned char>(c) < 0x80;
-  }
-  return Value::Text(*text);
+  return Value::Text(text->append(source.substr(copied)));
 }
 
 template <bool kLeft>
@@ -233,13 +274,27 @@ Value Pad(Arguments a, Scratch* scratch) {
   const std::optional<std::int64_t> length = ToInteger(a[1]);
   const std::string_view with = a.size() > 2 ? a[2].text : " ";
   if (a[0].kind != Kind::kText || !length || *length > kMost) return Value::Null();
+  if (!AreTexts(a.subspan(2))) return Value::Null();
+  if (*length < 0) return Value::Text("");
   const std::int64_t missing = *length - CountOf(a[0].text);
-  if (missing <= 0 || with.empty()) return Left(a.subspan(0, 2), scratch);
+  if (missing <= 0 || CountOf(with) == 0) return Left(a.subspan(0, 2), scratch);
   std::string* padding = scratch->New();
   while (CountOf(*padding) < missing) padding->append(with);
   padding->resize(OffsetOf(*padding, missing));
   std::string* text = scratch->New();
   *text = kLeft ? *padding + std::string(a[0].text) : std::string(a[0].text) + *padding;
+  return Value::Text(*text);
+}
+
+// What PostgreSQL's #>> makes of a field. The digits of a fraction and the spaces in an object are
+// not kept as PostgreSQL keeps them.
+Value JsonAsText(Arguments a, Scratch* scratch) {
+  if (a[0].kind == Kind::kText) return a[0];
+  if (a[0].kind == Kind::kJson || (a[0].kind == Kind::kDouble && a[0].text.empty())) {
+    scratch->Warn("#>> may spell fractions, objects, and arrays differently from PostgreSQL", 1);
+  }
+  std::string* text = scratch->New();
+  AppendText(a[0], text);
   return Value::Text(*text);
 }
 
@@ -256,34 +311,36 @@ Value ListLength(Arguments a, Scratch* /*scratch*/) {
   return Value::Integer(count);
 }
 
+constexpr int kNoSubject = Function::kNoSubject;
 constexpr Function kTextFunctions[] = {
-    {"||", 2, 2, Kind::kText, Concatenate},
-    {"concat", 1, 8, Kind::kText, Concatenate, true},
-    {"lower", 1, 1, Kind::kText, MapBytes<AsciiLower>},
-    {"upper", 1, 1, Kind::kText, MapBytes<AsciiUpper>},
-    {"length", 1, 1, Kind::kInteger, Length},
-    {"char_length", 1, 1, Kind::kInteger, Length},
-    {"substring", 2, 3, Kind::kText, SubstringOrMatch},
-    {"substr", 2, 3, Kind::kText, Substring},
-    {"left", 2, 2, Kind::kText, Left},
-    {"right", 2, 2, Kind::kText, Right},
-    {"btrim", 1, 2, Kind::kText, Trim<true, true>},
-    {"ltrim", 1, 2, Kind::kText, Trim<true, false>},
-    {"rtrim", 1, 2, Kind::kText, Trim<false, true>},
-    {"replace", 3, 3, Kind::kText, Replace},
-    {"strpos", 2, 2, Kind::kInteger, Position},
-    {"position", 2, 2, Kind::kInteger, Position},
-    {"starts_with", 2, 2, Kind::kBool, StartsWith},
-    {"split_part", 3, 3, Kind::kText, SplitPart},
-    {"regexp_replace", 3, 4, Kind::kText, ReplaceMatches},
-    {"concat_ws", 2, 8, Kind::kText, ConcatenateWith, true},
-    {"initcap", 1, 1, Kind::kText, Capitalize},
-    {"lpad", 2, 3, Kind::kText, Pad<true>},
-    {"rpad", 2, 3, Kind::kText, Pad<false>},
-    {"jsonb_array_length", 1, 1, Kind::kInteger, ListLength},
-    {"json_array_length", 1, 1, Kind::kInteger, ListLength},
-    {"jsonb_typeof", 1, 1, Kind::kText, TypeOf},
-    {"json_typeof", 1, 1, Kind::kText, TypeOf},
+    {"||", 2, 2, "a", Kind::kText, Join},
+    {"concat", 1, 8, "a", Kind::kText, Concatenate, kNoSubject, Function::Nulls::kTaken},
+    {"concat_ws", 2, 8, "sa", Kind::kText, ConcatenateWith, kNoSubject, Function::Nulls::kTaken},
+    {"lower", 1, 1, "s", Kind::kText, InCase<LetterCase::kLower>},
+    {"upper", 1, 1, "s", Kind::kText, InCase<LetterCase::kUpper>},
+    {"initcap", 1, 1, "s", Kind::kText, InCase<LetterCase::kCapitalized>},
+    {"length", 1, 1, "s", Kind::kInteger, Length},
+    {"char_length", 1, 1, "s", Kind::kInteger, Length},
+    {"substring", 2, 2, "sa", Kind::kText, SubstringOrMatch, 0, Function::Nulls::kReturned},
+    {"substr", 2, 3, "sn", Kind::kText, Substring, 0},
+    {"left", 2, 2, "sn", Kind::kText, Left, 0},
+    {"right", 2, 2, "sn", Kind::kText, Right, 0},
+    {"btrim", 1, 2, "s", Kind::kText, Trim<true, true>, 0},
+    {"ltrim", 1, 2, "s", Kind::kText, Trim<true, false>, 0},
+    {"rtrim", 1, 2, "s", Kind::kText, Trim<false, true>, 0},
+    {"replace", 3, 3, "s", Kind::kText, Replace, 0},
+    {"strpos", 2, 2, "s", Kind::kInteger, Position, 0},
+    {"position", 2, 2, "s", Kind::kInteger, Position, 0},
+    {"starts_with", 2, 2, "s", Kind::kBool, StartsWith, 0},
+    {"split_part", 3, 3, "ssn", Kind::kText, SplitPart, 0},
+    {"regexp_replace", 3, 4, "s", Kind::kText, ReplaceMatches, 0},
+    {"lpad", 2, 3, "sns", Kind::kText, Pad<true>, 0},
+    {"rpad", 2, 3, "sns", Kind::kText, Pad<false>, 0},
+    {"jsonb_array_length", 1, 1, "j", Kind::kInteger, ListLength},
+    {"json_array_length", 1, 1, "j", Kind::kInteger, ListLength},
+    {"jsonb_as_text", 1, 1, "a", Kind::kText, JsonAsText},
+    {"jsonb_typeof", 1, 1, "a", Kind::kText, TypeOf},
+    {"json_typeof", 1, 1, "a", Kind::kText, TypeOf},
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/ascii.h"
 #include "base/event_time.h"
 #include "base/json_writer.h"
 #include "base/utf8.h"
@@ -142,6 +143,11 @@ std::optional<Value> ShortNumberOf(std::string_view digits) {
 }
 
 }  // namespace
+
+bool HasLeadingZero(std::string_view digits) {
+  if (digits.starts_with('-')) digits.remove_prefix(1);
+  return digits.size() > 1 && digits[0] == '0' && IsDigit(digits[1]);
+}
 
 std::string WholeText(std::string_view text) {
   return RepairUtf8(text);

@@ -63,10 +63,14 @@ struct Value {
   }
 };
 
+class Warnings;  // query/warnings.h
+
 // Keeps the texts that are made while a row is computed. Not copied, not moved.
 class Scratch {
  public:
   Scratch() = default;
+  // Values that the computation cannot use are counted in `warnings`, which outlives it.
+  explicit Scratch(Warnings* warnings) : warnings_(warnings) {}
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;
 
@@ -79,7 +83,12 @@ class Scratch {
   }
   void Clear() { used_ = 0; }
 
+  Warnings* warnings() const { return warnings_; }  // null: nobody counts
+  // As Warnings::Add.
+  void Warn(std::string_view text, std::uint64_t values = 0) const;
+
  private:
+  Warnings* const warnings_ = nullptr;
   std::deque<std::string> texts_;
   std::size_t used_ = 0;
 };
@@ -97,6 +106,9 @@ std::optional<std::int64_t> ToInteger(const Value& value);
 // What a JSON number says: an integer if it has a whole value that fits, digits if that does not
 // fit, else a double. nullopt: no number. `digits` must outlive the value.
 std::optional<Value> NumberOf(std::string_view digits);
+
+// "007", "-07": an id or a code rather than a number.
+bool HasLeadingZero(std::string_view digits);
 
 // "2026-12-24T02:42:31.5Z", "1 mon 2 days 03:00:00", "true". Of null: nothing.
 void AppendText(const Value& value, std::string* out);

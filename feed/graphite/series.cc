@@ -41,7 +41,7 @@ bool IsTotal(const sql::Query& query, const sql::Expression& value) {
   if (value.op != sql::Op::kSlot || value.slot < query.keys.size()) return false;
   const sql::AggregateKind kind = query.aggregates[value.slot - query.keys.size()].kind;
   return kind == sql::AggregateKind::kCount || kind == sql::AggregateKind::kSum ||
-         kind == sql::AggregateKind::kDistinct;
+         sql::IsDistinct(kind);
 }
 
 }  // namespace

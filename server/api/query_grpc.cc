@@ -25,7 +25,7 @@ sql::Value FromProto(const v1::QueryValue& value) {
     case v1::QueryValue::kText:
       return sql::Value::Text(value.text());
     case v1::QueryValue::kJson:
-      return sql::Value::Json(value.json());
+      return sql::NumberOf(value.json()).value_or(sql::Value::Json(value.json()));
     case v1::QueryValue::kTimeUs:
       return sql::Value::Time(value.time_us());
     case v1::QueryValue::kInterval:

@@ -23,6 +23,7 @@ StatusOr<sql::Value> ParameterOf(simdjson::dom::element value, std::deque<std::s
     case simdjson::dom::element_type::INT64:
       return sql::Value::Integer(value.get_int64().value_unsafe());
     case simdjson::dom::element_type::UINT64:
+      return *sql::NumberOf(texts->emplace_back(std::to_string(value.get_uint64().value_unsafe())));
     case simdjson::dom::element_type::DOUBLE:
       return sql::Value::Double(value.get_double().value_unsafe());
     case simdjson::dom::element_type::STRING:

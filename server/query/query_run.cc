@@ -86,7 +86,8 @@ Status QueryRun::CheckCancelled() const {
 Status QueryRun::Plan() {
   ASSIGN_OR_RETURN(query_, sql::ParseSql(order_.sql, {.now_us = now_us_,
                                                       .parameters = order_.parameters,
-                                                      .views = &views_}));
+                                                      .views = &views_,
+                                                      .type_table = order_.type_table.get()}));
   source_ = &sql::SourceOf(*query_);
   shared_sql_ = order_.sql;
   shared_query_ = query_;
@@ -184,14 +185,15 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
     RETURN_IF_ERROR(Plan());
     RETURN_IF_ERROR(Read(range));
     listed_.partial = answer_.partial;
-    return Part{.partial = partial_->Encode(), .listed = listed_};
+    return Part{.partial = partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall)),
+                .listed = listed_};
   });
 }
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
   RETURN_IF_ERROR(Plan());
   RETURN_IF_ERROR(StoredGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
-  return partial_->Encode();
+  return partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall));
 }
 
 StatusOr<QueryAnswer> QueryRun::Answer() {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/event_time.h"
 #include "feed/documents.h"
+#include "query/field_survey.h"
 #include "server/query/column_keeper.h"
 #include "server/query/query_run.h"
 #include "server/query/view_checker.h"
@@ -18,7 +20,41 @@ std::size_t ThreadsOf(const QueryOptions& options) {
   return std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kMaxScanThreads);
 }
 
+// The types of the default bucket that FROM names, if it names no bucket; otherwise null. They must
+// have events in the query's range of time, so that a misspelled bucket stays an error.
+std::shared_ptr<const sql::TypeTable> FindTypeTable(const NodeContext& parts, QueryRequest request,
+                                                    const CancelFlag& cancelled) {
+  const WallTime now = parts.clock->WallNow();
+  const auto now_us = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch()).count();
+  const auto query =
+      sql::ParseSql(request.sql, {.now_us = now_us, .parameters = request.parameters});
+  if (!query.ok()) return nullptr;
+  const sql::Query& source = sql::SourceOf(**query);
+  const SharedState state = parts.node->state();
+  if (source.bucket.empty() || !state || state->FindBucket(source.bucket) != nullptr) {
+    return nullptr;
+  }
+  sql::TimeRange times = source.times;
+  if (!times.has_first() && !request.all) times.first = now_us - kDayUs;
+  const EpochRange seconds = sql::SecondsOf(times);
+  request.sql = fmt::format("SELECT DISTINCT type FROM {} WHERE epoch >= {} AND epoch < {}",
+                            kDefaultBucket, seconds.first.value(), seconds.limit.value());
+  const StatusOr<QueryAnswer> types = QueryRun(parts, request, cancelled, {}).Answer();
+  if (!types.ok()) return nullptr;
+  sql::TypeTable table{.name = source.bucket, .bucket = kDefaultBucket, .types = {}};
+  for (const std::vector<sql::Value>& row : types->result.rows) {
+    const std::string_view type = row[0].text;
+    if (type == table.name || PlainName(type) == table.name) table.types.emplace_back(type);
+  }
+  return table.types.empty() ? nullptr : std::make_shared<sql::TypeTable>(std::move(table));
+}
+
 }  // namespace
+
+sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted) {
+  const SharedState state = parts.node->state();
+  return state && state->level >= kLevel3 ? wanted : sql::Encoding::kVersion1;
+}
 
 QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* clock,
                            const NodeId& self, const QueryOptions& options)
@@ -72,6 +108,25 @@ CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
   return cancelled;
 }
 
+StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
+  StatusOr<QueryAnswer> answer =
+      QueryRun(parts_, query.order, query.cancelled, query.progress).Answer();
+  const StatusCode code = answer.status().code();
+  if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
+    QueryRequest of_types = query.order;
+    of_types.type_table = FindTypeTable(parts_, query.order, query.cancelled);
+    if (of_types.type_table != nullptr) {
+      answer = QueryRun(parts_, of_types, query.cancelled, query.progress).Answer();
+    }
+  }
+  if (!answer.ok()) return answer;
+  for (std::string& warning : sql::WarningsOf(answer->result)) {
+    answer->warnings.push_back(std::move(warning));
+  }
+  answer->estimated_columns = answer->result.estimated;
+  return answer;
+}
+
 void QueryService::Loop() {
   std::unique_lock lock(mutex_);
   while (true) {
@@ -82,8 +137,7 @@ void QueryService::Loop() {
     ++running_;
     under_way_.push_back(next.cancelled);
     lock.unlock();
-    QueryRun run(parts_, next.order, next.cancelled, next.progress);
-    next.done(run.Answer());
+    next.done(Answer(next));
     lock.lock();
     --running_;
     std::erase(under_way_, next.cancelled);
@@ -95,17 +149,19 @@ void QueryService::Compute(const SharedBytes& order, std::function<void(StatusOr
   if (!decoded.ok()) return done(decoded.status());
   auto query = sql::ParseSql(decoded->sql, {decoded->now_us, decoded->parameters});
   if (!query.ok()) return done(query.status());
-  computer_.Start({.query = *std::move(query),
-                   .bucket = decoded->bucket,
-                   .chunks = decoded->chunks,
-                   .now_us = decoded->now_us,
-                   .cancelled = std::make_shared<std::atomic<bool>>(false)},
-                  [done = std::move(done)](StatusOr<Computed> computed) {
-                    if (!computed.ok()) return done(computed.status());
-                    done(Rope(Encode(ComputeReply{.partial = computed->partial->Encode(),
-                                                  .counts = computed->counts,
-                                                  .missing = std::move(computed->missing)})));
-                  });
+  computer_.Start(
+      {.query = *std::move(query),
+       .bucket = decoded->bucket,
+       .chunks = decoded->chunks,
+       .now_us = decoded->now_us,
+       .cancelled = std::make_shared<std::atomic<bool>>(false)},
+      [done = std::move(done),
+       encoding = AllowedEncoding(parts_, sql::Encoding::kFull)](StatusOr<Computed> computed) {
+        if (!computed.ok()) return done(computed.status());
+        done(Rope(Encode(ComputeReply{.partial = computed->partial->Encode(encoding),
+                                      .counts = computed->counts,
+                                      .missing = std::move(computed->missing)})));
+      });
 }
 
 void QueryService::KeepColumns() {

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "net/frames/frame_links.h"
+#include "query/sql.h"
 #include "server/local/local_store.h"
 #include "server/query/chunk_computer.h"
 
@@ -38,6 +39,7 @@ struct QueryRequest {
   // `ended`. Null: nobody wants to know.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
+  std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
 };
 
 struct QueryProgress {
@@ -82,6 +84,9 @@ struct NodeContext {
   sql::Limits limits;
 };
 
+// `wanted`, or the encoding of version 0.2 until the upgrade of the cluster is finished.
+sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted);
+
 // Answers questions about the whole ring: lists the seconds, has each chunk computed by a member
 // that holds it, and merges what comes back. No chunk travels, but those that no home could
 // compute.
@@ -98,8 +103,8 @@ class QueryService {
   ~QueryService();  // Stop
 
   // `done` is called once. INVALID_ARGUMENT: the SQL, no lower bound of time, or too large an
-  // answer. NOT_FOUND: no such bucket. RESOURCE_EXHAUSTED: too many questions at once.
-  // Setting the flag that it returns gives up.
+  // answer. NOT_FOUND: no such bucket, view, or event type. RESOURCE_EXHAUSTED: too many questions
+  // at once. Setting the flag that it returns gives up.
   CancelFlag Ask(QueryRequest order, Progress progress, Done done);
 
   // The share of this node in another one's question (ComputeRequest, ComputeReply).
@@ -121,6 +126,7 @@ class QueryService {
     Done done;
   };
   void Loop();
+  StatusOr<QueryAnswer> Answer(const Waiting& query) const;
 
   const QueryOptions options_;
   const Store* const store_;

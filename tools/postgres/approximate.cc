@@ -83,6 +83,7 @@ Datum carillon_distinct_add(PG_FUNCTION_ARGS) {
       Bytes encoded;
       sql::Encode(value, &encoded);
       state->Add(Hash64(encoded));
+      state->Shrink();
     });
   }
   PG_RETURN_POINTER(state);

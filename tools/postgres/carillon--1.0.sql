@@ -38,6 +38,11 @@ CREATE FUNCTION carillon_holds(has text, wanted text) RETURNS boolean
   SELECT CASE has WHEN 'boolean' THEN wanted = 'boolean'
                   WHEN 'bigint' THEN wanted = 'bigint'
                   WHEN 'double precision' THEN wanted IN ('bigint', 'double precision')
+                  WHEN 'numeric' THEN wanted IN ('bigint', 'double precision', 'numeric')
+                  WHEN 'date' THEN wanted = 'date'
+                  WHEN 'timestamp without time zone' THEN wanted IN ('date', 'timestamp')
+                  WHEN 'timestamp with time zone'
+                    THEN wanted IN ('date', 'timestamp', 'timestamptz')
                   WHEN 'text' THEN wanted <> 'jsonb'
                   ELSE true END $$;
 

@@ -95,7 +95,7 @@ class Postgres:
                     "--pdeathsig=KILL"]
         data = os.path.join(self.folder, "data")
         subprocess.run([*user, f"{self.bin}/initdb", "-D", data, "-A", "trust", "--locale=C",
-                        "--encoding=UTF8", "-U", "judge", "--no-sync"],
+                        "--lc-ctype=C.UTF-8", "--encoding=UTF8", "-U", "judge", "--no-sync"],
                        check=True, capture_output=True)
         test.spawn(*user, POSTGRES, "-D", data, "-k", self.folder, "-c", "listen_addresses=",
                    "-c", "timezone=UTC", "-c", "fsync=off",

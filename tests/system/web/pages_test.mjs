@@ -86,11 +86,15 @@ test('Query answers with lines and a table, and shows where a question is wrong'
 
   await page.fill('textarea', "SELECT 'é€', cuont(*) FROM events WHERE time > $1");
   await page.click('text=Run');
-  await reads('.says.wrong', /There is no function cuont\.$/);
+  await reads('.says.wrong', /There is no function cuont \(.*\)\.$/);
   const chosen = await page.$eval('textarea', (area) =>
     area.value.slice(area.selectionStart, area.selectionEnd),
   );
   assert.equal(chosen, 'cuont');
+
+  await page.fill('textarea', 'SELECT sum(type) FROM events WHERE time > $1');
+  await page.click('text=Run');
+  await reads('.warnings', /type is a string, which sum cannot use/);
 });
 
 test('Tail shows events as they come, filters them, and holds still', async () => {

@@ -21,11 +21,7 @@ StatusOr<Result> Compute(std::string_view sql, const std::vector<TestChunk>& chu
   return Finish(*query, all);
 }
 
-}  // namespace
-
-std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
-                   std::vector<Value> parameters) {
-  const StatusOr<Result> result = Compute(sql, chunks, std::move(parameters));
+std::string RowsOf(const StatusOr<Result>& result) {
   if (!result.ok()) return "error: " + std::string(Message(result.status()));
   std::string text;
   for (const std::vector<Value>& row : result->rows) {
@@ -35,6 +31,23 @@ std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
       if (row[i].is_null()) text += '-';
       AppendText(row[i], &text);
     }
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
+                   std::vector<Value> parameters) {
+  return RowsOf(Compute(sql, chunks, std::move(parameters)));
+}
+
+std::string AnswerWithWarnings(std::string_view sql, const std::vector<TestChunk>& chunks) {
+  const StatusOr<Result> result = Compute(sql, chunks, {});
+  std::string text = RowsOf(result);
+  if (!result.ok()) return text;
+  for (const std::string& warning : WarningsOf(*result)) {
+    text += (text.empty() ? "warning: " : "\nwarning: ") + warning;
   }
   return text;
 }

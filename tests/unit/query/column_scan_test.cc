@@ -68,6 +68,7 @@ std::string TextOf(const StatusOr<Result>& result) {
 struct Asked {
   std::string answer;
   std::size_t by_events = 0;  // chunks whose events were read
+  std::string warnings = {};  // as AnswerWithWarnings ends
 };
 
 // As a node does: what the columns lack, or do not tell, is read from the events.
@@ -114,7 +115,10 @@ Asked AskColumns(std::string_view sql, const std::vector<TestChunk>& chunks,
     const Status status = read_events(chunks[i]);
     if (!status.ok()) return {.answer = TextOf(status)};
   }
-  asked.answer = TextOf(Finish(*query, partial));
+  const StatusOr<Result> result = Finish(*query, partial);
+  asked.answer = TextOf(result);
+  if (!result.ok()) return asked;
+  for (const std::string& text : WarningsOf(*result)) asked.warnings += "\nwarning: " + text;
   return asked;
 }
 
@@ -282,6 +286,23 @@ TEST(ColumnScanTest, AnswersAsEventsDo) {
 }
 
 constexpr std::string_view kWeb = "1700000000:1:0:web:click:chunk0";
+
+TEST(ColumnScanTest, CountsWarningsAsEventsDo) {
+  std::vector<TestChunk> chunks = {{.key = std::string(kWeb)}};
+  for (int i = 0; i < 90; ++i) {
+    chunks[0].events += fmt::format("{{\"n\":{},\"v\":{}}}\n", i, i % 3 == 0 ? "\"7\"" : "7");
+  }
+  const Columns columns = MakeColumns(chunks);
+  for (const char* sql :
+       {"SELECT count(*) FROM events WHERE v > 5", "SELECT count(*) FROM events WHERE n > 'five'",
+        "SELECT sum(v), max(v + 1), count(DISTINCT lower(v)) FROM events",
+        "SELECT lower(v), count(*) FROM events GROUP BY 1",
+        "SELECT length(event::text) FROM events WHERE v = 7"}) {
+    const std::string warnings = AskColumns(sql, chunks, columns).warnings;
+    EXPECT_NE(warnings, "") << sql;
+    EXPECT_TRUE(AnswerWithWarnings(sql, chunks).ends_with(warnings)) << sql << warnings;
+  }
+}
 
 // So many events that some fields have too many values to be kept.
 TestChunk LargeChunk(std::string_view key, std::uint64_t seed) {

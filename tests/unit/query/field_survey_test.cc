@@ -25,7 +25,7 @@ TEST(FieldSurveyTest, TellsIntegersFromOtherNumbers) {
   survey.Add(R"({"n":-2,"price":1.5,"id":1})");
   EXPECT_FALSE(survey.fields().at("n").has_fraction);
   EXPECT_TRUE(survey.fields().at("price").has_fraction);
-  EXPECT_TRUE(survey.fields().at("id").has_fraction);
+  EXPECT_TRUE(survey.fields().at("id").has_large_integer);
 }
 
 TEST(FieldSurveyTest, CutsLongExamplesBetweenCharacters) {

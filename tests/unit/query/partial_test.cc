@@ -19,21 +19,103 @@ constexpr std::string_view kSql =
 constexpr std::string_view kEvents =
     "{\"page\":\"home\",\"ms\":10}\n{\"page\":\"home\",\"ms\":2.5}\n{\"ms\":7}\n";
 
-Bytes PartOf(const Query& query, std::string_view events) {
+Bytes PartOf(const Query& query, std::string_view events, Encoding encoding = Encoding::kFull) {
   Partial partial(&query);
   Scan scan(&query, &partial);
   EXPECT_TRUE(scan.Add(*ParseChunkKey(TestChunk().key), events).ok());
-  return partial.Encode();
+  return partial.Encode(encoding);
 }
 
 TEST(PartialTest, KeepsItsBytes) {
   const auto query = ParseSql(kSql, {});
   ASSERT_TRUE(query.ok());
-  const std::string path = CARILLON_TEST_DATA "/golden/partial_v1";
-  const Bytes part = PartOf(**query, kEvents);
-  if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(path) << part;
-  std::ifstream file(path);
-  EXPECT_EQ(part, Bytes(std::istreambuf_iterator<char>(file), {}));
+  for (const Encoding encoding : {Encoding::kVersion1, Encoding::kSmall}) {
+    const bool is_old = encoding == Encoding::kVersion1;
+    const std::string path = fmt::format(CARILLON_TEST_DATA "/golden/partial_v{}", is_old ? 1 : 2);
+    std::string events(kEvents);
+    for (int i = 0; !is_old && i < 1100; ++i) events += fmt::format("{{\"ms\":{}}}\n", i % 3);
+    const Bytes part = PartOf(**query, is_old ? events : events + "{\"ms\":\"slow\"}\n", encoding);
+    if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(path) << part;
+    std::ifstream file(path);
+    EXPECT_EQ(part, Bytes(std::istreambuf_iterator<char>(file), {})) << path;
+    EXPECT_TRUE(Partial(&**query).Merge(part).ok()) << path;
+  }
+}
+
+// Events whose field n counts from `first` up to `limit`.
+std::string CountingEvents(int first, int limit) {
+  std::string events;
+  for (int n = first; n < limit; ++n) events += fmt::format("{{\"n\":{}}}\n", n);
+  return events;
+}
+
+// Of two parts with 30,000 different values together.
+Result MergedResult(const std::string& sql, Encoding encoding, const Limits& limits = {}) {
+  const auto query = *ParseSql(sql, {});
+  const Query& source = SourceOf(*query);
+  Partial all(&source, limits);
+  EXPECT_TRUE(all.Merge(PartOf(source, CountingEvents(0, 20'000), encoding)).ok());
+  EXPECT_TRUE(all.Merge(PartOf(source, CountingEvents(10'000, 30'000))).ok());
+  return *Finish(*query, all, limits);
+}
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+TEST(PartialTest, CountsDistinctValuesExactlyWhileTheyFitTheMemory) {
+  const std::string sql = "SELECT count(*) n, count(DISTINCT n) ids FROM events";
+  const Result exact = MergedResult(sql, Encoding::kFull);
+  EXPECT_EQ(exact.rows[0][1].integer, 30'000);
+  EXPECT_THAT(WarningsOf(exact), IsEmpty());
+  for (const Result& estimate :
+       {MergedResult(sql, Encoding::kFull, {.memory = 100'000}),
+        MergedResult(sql, Encoding::kSmall), MergedResult(sql, Encoding::kVersion1),
+        MergedResult("SELECT count(*), approx_count_distinct(n) ids FROM events",
+                     Encoding::kFull)}) {
+    EXPECT_NEAR(estimate.rows[0][1].integer, 30'000, 900);
+    EXPECT_THAT(estimate.estimated, ElementsAre(1));
+    EXPECT_THAT(WarningsOf(estimate), ElementsAre("the column ids is an estimate"));
+  }
+}
+
+TEST(PartialTest, MarksWhatIsComputedFromAnEstimate) {
+  const std::string from = " FROM (SELECT count(*) AS n, median(n) AS m FROM events) x";
+  const auto warnings = [&](const std::string& sql) {
+    return WarningsOf(MergedResult(sql, Encoding::kFull));
+  };
+  EXPECT_THAT(warnings("SELECT n" + from), IsEmpty());
+  EXPECT_THAT(warnings("SELECT max(n), sum(m) / 2 AS half" + from),
+              ElementsAre("the column half is an estimate"));
+  EXPECT_THAT(warnings("SELECT n" + from + " WHERE m > 5"),
+              ElementsAre(HasSubstr("by an estimate")));
+}
+
+// As the finished days of a view are.
+TEST(PartialTest, KeepsMarksAndWarningsInEncodedRows) {
+  const auto query = *ParseSql("SELECT max(m) AS m FROM (SELECT median(n) AS m FROM events) x", {});
+  Partial day(query->inner.get());
+  ASSERT_TRUE(day.Merge(PartOf(*query->inner, CountingEvents(0, 2000) + "{\"n\":\"x\"}")).ok());
+  Partial days(query.get());
+  ASSERT_TRUE(AddEncodedRows(*query, EncodeRows(*day.Finish()), &days, 0).ok());
+  const Bytes grouped = days.Encode();
+  const auto result =
+      Finish(*query, Partial(query->inner.get()), {}, {.rows = {}, .grouped = grouped});
+  EXPECT_THAT(WarningsOf(*result), ElementsAre(HasSubstr("n is a string"), HasSubstr("estimate")));
+}
+
+TEST(PartialTest, WarnsOfPartsFromBeforeACorrection) {
+  const std::string sql = "SELECT count(lower(page)) FROM events";
+  EXPECT_THAT(WarningsOf(MergedResult(sql, Encoding::kSmall)), IsEmpty());
+  EXPECT_THAT(WarningsOf(MergedResult(sql, Encoding::kVersion1)),
+              ElementsAre(HasSubstr("version 0.2")));
+}
+
+TEST(PartialTest, LimitsOnlyTheRowsOfTheOutermostSelect) {
+  const Result result =
+      MergedResult("SELECT count(*) FROM (SELECT n FROM (SELECT DISTINCT n FROM events) a) b",
+                   Encoding::kFull, {.rows = 10});
+  EXPECT_EQ(result.rows[0][0].integer, 30'000);
 }
 
 TEST(PartialTest, RefusesWhatIsCutOrLonger) {

@@ -8,10 +8,6 @@
 // How types and fields of events are called in PostgreSQL. Pure.
 namespace carillon::postgres {
 
-// A name that needs no quotes where that is possible: "userId" and tuning.wallclock become userid
-// and tuning_wallclock.
-std::string PlainName(std::string_view name);
-
 // The column of a field: its name, "" if events have it as a column of their own already.
 std::string ColumnNameOf(std::string_view path);
 

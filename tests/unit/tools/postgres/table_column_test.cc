@@ -30,5 +30,18 @@ TEST(TableColumnTest, HasATypeForEveryKind) {
   EXPECT_EQ(ColumnTypeOf({.kinds = {"null"}}), "");
 }
 
+TEST(TableColumnTest, GivesTimesAndLargeIntegersTheirTypes) {
+  FieldSurvey survey;
+  survey.Add(R"({"paid":"2024-01-01T04:02:52Z","local":"2024-01-01 04:02","day":"2024-01-01",)"
+             R"("note":"2024-01-01","trace":18446744073709551615})");
+  survey.Add(R"({"paid":"2024-01-01 04:02:52","note":"soon","trace":1})");
+  const auto type = [&](const char* name) { return ColumnTypeOf(survey.fields().at(name)); };
+  EXPECT_EQ(type("paid"), "timestamptz");
+  EXPECT_EQ(type("local"), "timestamp");
+  EXPECT_EQ(type("day"), "date");
+  EXPECT_EQ(type("note"), "text");
+  EXPECT_EQ(type("trace"), "numeric");
+}
+
 }  // namespace
 }  // namespace carillon::postgres
