@@ -54,12 +54,6 @@ void AppendQuoted(StringInfo sql, char c) {
   appendStringInfoChar(sql, c);
 }
 
-void AppendName(StringInfo sql, const char* name) {
-  appendStringInfoChar(sql, '"');
-  for (; *name != '\0'; ++name) AppendQuoted(sql, *name);
-  appendStringInfoChar(sql, '"');
-}
-
 // `path`: tuning."wall.clock"; each part is exact, with and without quotes.
 void AppendPath(StringInfo sql, const char* path) {
   while (*path != '\0') {
@@ -78,7 +72,19 @@ void AppendPath(StringInfo sql, const char* path) {
   }
 }
 
+bool IsKnown(Oid table, AttrNumber column, std::string_view name) {
+  return column > 0 && OptionsOfTable(table).view == nullptr &&
+         FieldOfColumn(table, column) == nullptr && get_attname(table, column, false) == name &&
+         get_atttype(table, column) == FindKnown(name)->type;
+}
+
 }  // namespace
+
+void AppendName(StringInfo sql, const char* name) {
+  appendStringInfoChar(sql, '"');
+  for (; *name != '\0'; ++name) AppendQuoted(sql, *name);
+  appendStringInfoChar(sql, '"');
+}
 
 void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
   Oid type = InvalidOid;
@@ -105,10 +111,11 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
 }
 
 bool IsTime(Oid table, AttrNumber column) {
-  return column > 0 && OptionsOfTable(table).view == nullptr &&
-         FieldOfColumn(table, column) == nullptr &&
-         std::string_view(get_attname(table, column, false)) == "time" &&
-         get_atttype(table, column) == TIMESTAMPTZOID;
+  return IsKnown(table, column, "time");
+}
+
+bool IsEvent(Oid table, AttrNumber column) {
+  return IsKnown(table, column, "event");
 }
 
 }  // namespace carillon::postgres

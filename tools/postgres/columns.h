@@ -10,5 +10,10 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column);
 
 // Whether it is the time of events: what a scan can be sorted by.
 bool IsTime(Oid table, AttrNumber column);
+// Whether it is the whole event.
+bool IsEvent(Oid table, AttrNumber column);
+
+// A name in quotes.
+void AppendName(StringInfo sql, const char* name);
 
 }  // namespace carillon::postgres

@@ -1,6 +1,8 @@
-#include "tools/postgres/functions.h"
-
+#include <clocale>
 #include <string_view>
+
+#include "tools/postgres/columns.h"
+#include "tools/postgres/functions.h"
 
 namespace carillon::postgres {
 namespace {
@@ -76,6 +78,81 @@ bool AppendLocal(NodeSql* sql, Expr* time, const char* behind) {
   return AppendSessionZone(sql) && Append(sql, ", ", time, behind);
 }
 
+// The instant at which the session's zone shows a local time or a date.
+bool AppendInstant(NodeSql* sql, Expr* local) {
+  appendStringInfoString(&sql->text, "local_to_instant(");
+  return AppendSessionZone(sql) && Append(sql, ", ", local, ")");
+}
+
+// Nodes change the case of letters as the locale C.UTF-8 does, and English ones do the same.
+bool MapsCaseAsNodes(Oid collation) {
+  if (collation != DEFAULT_COLLATION_OID || default_locale.provider == COLLPROVIDER_ICU ||
+      GetDatabaseEncoding() != PG_UTF8) {
+    return false;
+  }
+  const std::string_view locale = std::setlocale(LC_CTYPE, nullptr);
+  return locale.starts_with("C.") || locale.starts_with("en_");
+}
+
+// A time plus or minus a constant interval, as Metabase moves the start of the week.
+bool AppendShift(NodeSql* sql, const OpExpr* operation, bool is_local, char sign) {
+  const auto* constant = reinterpret_cast<const Const*>(Argument(operation->args, 1));
+  if (!IsA(constant, Const) || constant->constisnull) return false;
+  const Interval* by = DatumGetIntervalP(constant->constvalue);
+  constexpr int kMost = 10'000;
+  const int parts = (by->month != 0 ? 1 : 0) + (by->day != 0 ? 1 : 0) + (by->time != 0 ? 1 : 0);
+  if (parts != 1 || by->month > kMost || by->month < -kMost || by->day > kMost ||
+      by->day < -kMost || by->time > kMost * USECS_PER_DAY || by->time < -kMost * USECS_PER_DAY) {
+    return false;
+  }
+  const char* shift = by->month != 0 ? psprintf(" %c interval '%d mon')", sign, by->month)
+                      : by->day != 0
+                          ? psprintf(" %c interval '%d day')", sign, by->day)
+                          : psprintf(" %c interval '" INT64_FORMAT " us')", sign, by->time);
+  Expr* time = Argument(operation->args, 0);
+  if (is_local || by->time != 0) return Append(sql, "(", time, shift);
+  // Days and months are those of the session's zone.
+  appendStringInfoString(&sql->text, "local_to_instant(");
+  if (!AppendSessionZone(sql)) return false;
+  appendStringInfoString(&sql->text, ", ");
+  return AppendLocal(sql, time, psprintf(")%s", shift));
+}
+
+// event #>> '{a,b}', as Metabase reads a field of a jsonb column.
+bool AppendFieldAsText(NodeSql* sql, const OpExpr* operation) {
+  const auto* event = reinterpret_cast<const Var*>(Argument(operation->args, 0));
+  const auto* path = reinterpret_cast<const Const*>(Argument(operation->args, 1));
+  if (!IsA(event, Var) || event->varno != static_cast<int>(sql->relation) ||
+      event->varlevelsup != 0 || !IsEvent(sql->table, event->varattno) || !IsA(path, Const) ||
+      path->constisnull) {
+    return false;
+  }
+  Datum* names = nullptr;
+  bool* nulls = nullptr;
+  int count = 0;
+  deconstruct_array(DatumGetArrayTypeP(path->constvalue), TEXTOID, -1, false, TYPALIGN_INT, &names,
+                    &nulls, &count);
+  appendStringInfoString(&sql->text, "jsonb_as_text(\"event\"");
+  for (int i = 0; i < count; ++i) {
+    const char* name = nulls[i] ? "" : TextDatumGetCString(names[i]);
+    // PostgreSQL also reads "-1" and "01" as positions in an array.
+    const bool is_plain =
+        std::string_view(name) == "0" || (name[0] > '0' && strlen(name) < NAMEDATALEN);
+    if (!is_plain) return false;
+    appendStringInfoChar(&sql->text, '.');
+    AppendName(&sql->text, name);
+  }
+  appendStringInfoChar(&sql->text, ')');
+  return count > 0;
+}
+
+// Nodes compute with integers beyond 64 bits as with doubles.
+bool HasNumericColumn(Node* node, void* context) {
+  if (node == nullptr) return false;
+  if (IsA(node, Var)) return reinterpret_cast<Var*>(node)->vartype == NUMERICOID;
+  return expression_tree_walker(node, reinterpret_cast<bool (*)()>(HasNumericColumn), context);
+}
+
 bool AppendTruncation(NodeSql* sql, const FuncExpr* call) {
   const char* unit = WordOf(Argument(call->args, 0));
   if (!IsAmong(kUnits, unit)) return false;
@@ -141,6 +218,40 @@ bool IsWhole(const Expr* expression) {
   return DatumGetBool(DirectFunctionCall2(numeric_eq, floor, constant->constvalue));
 }
 
+bool AppendNumericOperator(NodeSql* sql, const OpExpr* operation) {
+  const char* sign = nullptr;
+  switch (operation->opfuncid) {
+    case F_NUMERIC_ADD:
+      sign = "+";
+      break;
+    case F_NUMERIC_SUB:
+      sign = "-";
+      break;
+    case F_NUMERIC_MUL:
+      sign = "*";
+      break;
+    case F_NUMERIC_EQ:
+    case F_NUMERIC_NE:
+    case F_NUMERIC_LT:
+    case F_NUMERIC_LE:
+    case F_NUMERIC_GT:
+    case F_NUMERIC_GE:
+      break;
+    default:
+      return false;
+  }
+  Expr* left = Argument(operation->args, 0);
+  Expr* right = Argument(operation->args, 1);
+  if (sign != nullptr && (!IsWhole(left) || !IsWhole(right))) return false;
+  if (sign != nullptr && HasNumericColumn(reinterpret_cast<Node*>(operation->args), nullptr))
+    return false;
+  if (sign == nullptr) sign = get_opname(operation->opno);
+  appendStringInfoChar(&sql->text, '(');
+  if (!AppendExpression(sql, left)) return false;
+  appendStringInfo(&sql->text, " %s ", sign);
+  return Append(sql, "", right, ")");
+}
+
 }  // namespace
 
 bool AppendFunction(NodeSql* sql, const FuncExpr* call) {
@@ -169,6 +280,18 @@ bool AppendFunction(NodeSql* sql, const FuncExpr* call) {
              Append(sql, ", ", Argument(call->args, 1), ")");
     case F_TIMESTAMP_TIMESTAMPTZ:
       return AppendLocal(sql, Argument(call->args, 0), ")");
+    case F_TIMESTAMPTZ_DATE:
+    case F_TIMESTAMPTZ_TIMESTAMP:
+      return AppendInstant(sql, Argument(call->args, 0));
+    case F_TIMEZONE_TEXT_TIMESTAMP:
+      appendStringInfoString(&sql->text, "local_to_instant(");
+      return AppendZone(sql, Argument(call->args, 0)) &&
+             Append(sql, ", ", Argument(call->args, 1), ")");
+    case F_LOWER_TEXT:
+    case F_UPPER_TEXT:
+      return MapsCaseAsNodes(call->inputcollid) &&
+             Append(sql, call->funcid == F_LOWER_TEXT ? "lower(" : "upper(",
+                    Argument(call->args, 0), ")");
     case F_DATE_TIMESTAMPTZ:
       return AppendLocal(sql, Argument(call->args, 0), ")::date");
     case F_DATE_TIMESTAMP:
@@ -187,44 +310,40 @@ bool AppendFunction(NodeSql* sql, const FuncExpr* call) {
     case F_NUMERIC_INT2:
     case F_NUMERIC_INT4:
     case F_NUMERIC_INT8:
-    case F_INT4_NUMERIC:  // of what is whole, as all numerics that are translated
-    case F_INT8_NUMERIC:
+    case F_TIMESTAMP_DATE:
       return AppendExpression(sql, Argument(call->args, 0));
+    case F_INT4_NUMERIC:
+    case F_INT8_NUMERIC:
+      return Append(sql, "", Argument(call->args, 0), "::int8");
     default:
       return false;
   }
 }
 
-bool AppendNumericOperator(NodeSql* sql, const OpExpr* operation) {
-  const char* sign = nullptr;
+bool AppendMixedOperator(NodeSql* sql, const OpExpr* operation) {
   switch (operation->opfuncid) {
-    case F_NUMERIC_ADD:
-      sign = "+";
-      break;
-    case F_NUMERIC_SUB:
-      sign = "-";
-      break;
-    case F_NUMERIC_MUL:
-      sign = "*";
-      break;
-    case F_NUMERIC_EQ:
-    case F_NUMERIC_NE:
-    case F_NUMERIC_LT:
-    case F_NUMERIC_LE:
-    case F_NUMERIC_GT:
-    case F_NUMERIC_GE:
-      break;
+    case F_TIMESTAMPTZ_PL_INTERVAL:
+      return AppendShift(sql, operation, false, '+');
+    case F_TIMESTAMPTZ_MI_INTERVAL:
+      return AppendShift(sql, operation, false, '-');
+    case F_TIMESTAMP_PL_INTERVAL:
+    case F_DATE_PL_INTERVAL:
+      return AppendShift(sql, operation, true, '+');
+    case F_TIMESTAMP_MI_INTERVAL:
+    case F_DATE_MI_INTERVAL:
+      return AppendShift(sql, operation, true, '-');
+    case F_JSONB_EXTRACT_PATH_TEXT:
+      return AppendFieldAsText(sql, operation);
     default:
-      return false;
+      return AppendNumericOperator(sql, operation);
   }
-  Expr* left = Argument(operation->args, 0);
-  Expr* right = Argument(operation->args, 1);
-  if (sign != nullptr && (!IsWhole(left) || !IsWhole(right))) return false;
-  if (sign == nullptr) sign = get_opname(operation->opno);
-  appendStringInfoChar(&sql->text, '(');
-  if (!AppendExpression(sql, left)) return false;
-  appendStringInfo(&sql->text, " %s ", sign);
-  return Append(sql, "", right, ")");
+}
+
+bool AppendCaselessLike(NodeSql* sql, const OpExpr* operation) {
+  const char* between = operation->opfuncid == F_TEXTICLIKE ? ") LIKE lower(" : ") NOT LIKE lower(";
+  return MapsCaseAsNodes(operation->inputcollid) &&
+         Append(sql, "(lower(", Argument(operation->args, 0), between) &&
+         Append(sql, "", Argument(operation->args, 1), "))");
 }
 
 }  // namespace carillon::postgres

@@ -121,7 +121,7 @@ bool AppendOperator(NodeSql* sql, const OpExpr* operation) {
   right = AsTimeBeside(right, left);
   const Family family = FamilyOf(left);
   if (family != FamilyOf(right) || family == Family::kNone) {
-    return AppendNumericOperator(sql, operation);
+    return AppendMixedOperator(sql, operation);
   }
   if (IsOneOf(sign, "= <>")) {
     return (family != Family::kText || get_collation_isdeterministic(operation->inputcollid)) &&
@@ -133,6 +133,9 @@ bool AppendOperator(NodeSql* sql, const OpExpr* operation) {
   }
   if (family == Family::kText && IsOneOf(sign, "~~ !~~")) {
     return IsConstant(right) && AppendPair(sql, left, sign[0] == '!' ? "NOT LIKE" : "LIKE", right);
+  }
+  if (family == Family::kText && IsOneOf(sign, "~~* !~~*")) {
+    return IsConstant(right) && AppendCaselessLike(sql, operation);
   }
   const bool is_number = family == Family::kInteger || family == Family::kFloat;
   if (is_number && IsOneOf(sign, "+ - *")) return AppendPair(sql, left, sign, right);

@@ -31,6 +31,7 @@ extern "C" {
 #include <foreign/fdwapi.h>
 #include <foreign/foreign.h>
 #include <funcapi.h>
+#include <mb/pg_wchar.h>
 #include <miscadmin.h>
 #include <nodes/makefuncs.h>
 #include <nodes/nodeFuncs.h>

@@ -95,6 +95,7 @@ class Questions:
             lambda: f"date_trunc('{self.pick('hour', 'day', 'week')}', time) {sign} "
                     f"date_trunc('day', ({self.moment()})::timestamptz)",
             lambda: f"extract(hour FROM time) {sign} 12",
+            lambda: f"page {self.pick('', 'NOT')} ILIKE {self.pick(*map(repr_sql, LIKE))}",
             lambda: "tags @> '[1]'", lambda: "event ? 'who'", lambda: "page ~ '^h'"]
         if depth < 2:
             forms += [lambda: f"({self.condition(depth + 1)} AND {self.condition(depth + 1)})",
@@ -112,7 +113,12 @@ class Questions:
             f"date_bin('{self.pick('1 hour', '90 s', '1 day')}', {time_}, '2020-01-01')",
             f"floor(extract(epoch FROM {time_}) / {self.pick(300, 3600)}) * 300",
             f"extract({self.pick('hour', 'dow', 'day', 'week', 'doy')} FROM {time_})",
-            "to_char(time, 'YYYY-MM-DD')", "upper(page)")
+            "to_char(time, 'YYYY-MM-DD')", "upper(page)", "lower(page)",
+            f"{time_}::date::timestamptz", f"extract(hour FROM {time_})::int / 5",
+            f"date_trunc('week', {time_} + interval '1 day') + interval '-1 day'",
+            f"{time_} - interval '{self.pick('1 day', '1 month', '90 min')}'",
+            f"{time_}::timestamp AT TIME ZONE 'America/New_York'",
+            f"event #>> '{self.pick('{page}', '{who,age}', '{userId}', '{tags,0}')}'")
 
     def aggregate(self):
         call = self.pick(

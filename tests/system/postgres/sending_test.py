@@ -33,6 +33,15 @@ AS_A_WHOLE = {
            GROUP BY DATE_TRUNC('hour', "public"."web"."time") ORDER BY 1""",
     "Metabase: by day": """SELECT CAST("public"."web"."time" AS date) AS "time", SUM("ms")
            FROM "public"."web" GROUP BY CAST("public"."web"."time" AS date)""",
+    "Metabase: by day, as a time":
+        "SELECT CAST(CAST(time AS date) AS timestamptz), count(*) FROM web GROUP BY 1",
+    "Metabase: by week from Sunday":
+        "SELECT date_trunc('week', time + interval '1 day') + interval '-1 day', count(*) "
+        "FROM web GROUP BY 1",
+    "Metabase: contains": "SELECT count(*) FROM web WHERE lower(page) LIKE '%p1%'",
+    "Metabase: an unfolded field":
+        "SELECT (event #>> (array['page']::text[]))::text, count(*) FROM web GROUP BY 1",
+    "ILIKE": "SELECT count(*) FROM web WHERE page ILIKE 'P1'",
     "Metabase: by hour of day": "SELECT CAST(extract(hour from time) AS integer), count(*) "
                                 "FROM web GROUP BY 1",
     "Superset": """SELECT DATE_TRUNC('minute', time) AS __timestamp, count(*) AS count
@@ -104,6 +113,30 @@ class SendingTest(postgres.PostgresTest):
         self.assertEqual(database.execute("SELECT ms, ms_text FROM web WHERE ms_text = 'slow'")
                          .fetchall(), [(None, "slow")])
         self.assertEqual(database.execute("SELECT carillon_refresh()").fetchall(), [])
+
+    def test_times_and_large_integers_have_their_types(self):
+        ids = [2**64 - 2, 2**64 - 1]
+        lines = "".join(json.dumps({"timestamp": self.now, "type": "SPAN", "trace": trace,
+                                    "paid": "2024-01-01T04:02:52Z"}) + "\n" for trace in ids)
+        self.assert_done(self.node.cli("load", "-", stdin=lines.encode()))
+        database = self.serve(self.node)
+        for sql, rows in (
+                ("SELECT trace FROM span ORDER BY 1", [(trace,) for trace in ids]),
+                (f"SELECT count(*) FROM span WHERE trace = {ids[0]}", [(1,)]),
+                (f"SELECT count(*) FROM span WHERE trace - 1 = {ids[0]}", [(1,)]),
+                ("SELECT count(*) FROM span GROUP BY trace", [(1,), (1,)]),
+                ("SELECT count(*) FROM span WHERE paid < '2024-01-01 23:55:00Z'", [(2,)])):
+            self.assertEqual(database.execute(sql).fetchall(), rows, sql)
+
+    def test_warnings_of_nodes_are_notices(self):
+        database = self.serve(self.node)
+        event = {"timestamp": self.now, "type": "WEB", "ms": "slow"}
+        self.assert_done(self.node.cli("load", "-", stdin=json.dumps(event).encode() + b"\n"))
+        notices = []
+        database.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        database.execute("SELECT approx_percentile(0.5, ms) FROM web")
+        self.assertEqual(notices, ["a cast has no result for ms and returns null (1 value)",
+                                   "the column approx_percentile is an estimate"])
 
     def test_views_of_the_ring_are_tables(self):
         self.assert_done(self.node.cli(
