@@ -147,8 +147,7 @@ def describe_help(name, verbs=()):
             for variable in re.findall(r"\(Env:(\w+)\)", line):
                 yield f"{words} {flag.group(2)} ${variable}"
         elif entry and section == "Positionals":
-            if "REQUIRED" in line:
-                yield f"{words} {entry.group(1)} REQUIRED"
+            yield f"{words} {entry.group(1)} {'REQUIRED' if 'REQUIRED' in line else 'OPTIONAL'}"
         elif is_command and section:
             below.append(entry.group(1))
     for verb in below:
@@ -160,8 +159,10 @@ def describe_programs():
 
 
 def without_placeholder(line):
-    """The name of a positional argument appears only in the help text, so it may change."""
-    return re.sub(r"\S+ REQUIRED$", "ARGUMENT REQUIRED", line)
+    """The name of a positional argument appears only in the help text, so it may change.
+
+    A required argument may become optional."""
+    return re.sub(r"\S+ (REQUIRED|OPTIONAL)$", "ARGUMENT", line)
 
 
 def describe_headers():

@@ -1,14 +1,18 @@
 #include <algorithm>
 #include <cmath>
+#include <iostream>
+#include <iterator>
 #include <memory>
 
 #include <fmt/ranges.h>
 
 #include "base/units.h"
 #include "client/sql.h"
+#include "query/field_survey.h"
 #include "query/render.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/sql_prompt.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
 
@@ -28,9 +32,11 @@ const VerbText kSqlText = {
     .group = kForDashboards,
     .description = "Run a SQL query on the nodes",
     .examples =
-        "FROM names a bucket. Its columns are time, epoch, dc, cell, type, subtype, and event.\n"
+        "FROM names a bucket, a view, or an event type.\n"
+        "The columns of events are time, epoch, dc, cell, type, subtype, and event.\n"
         "Every other name is a field of the events, such as page or tuning.wallclock. The query\n"
-        "runs on the nodes that store the events.\n\n"
+        "runs on the nodes that store the events. Without SQL, the command opens a prompt, or\n"
+        "reads the query from standard input.\n\n"
         "  carillon sql \"SELECT type, count(*) FROM events\n"
         "    WHERE time > now() - interval '10 min' GROUP BY type\"\n"
         "  carillon sql \"SELECT date_bin('10 s', time) t, percentile_cont(0.99) WITHIN GROUP\n"
@@ -120,7 +126,7 @@ sql::Result ResultOf(const SqlAnswer& answer) {
 
 SqlValue ParameterOf(const std::string& text) {
   const std::optional<sql::Value> number = sql::NumberOf(text);
-  if (number && number->kind == sql::Kind::kInteger) {
+  if (number && number->kind == sql::Kind::kInteger && !sql::HasLeadingZero(text)) {
     return {.kind = SqlValue::Kind::kInteger, .integer = number->integer};
   }
   return {.kind = SqlValue::Kind::kText, .text = text};
@@ -196,19 +202,58 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   return ExitCode::kPartial;
 }
 
+// The types of the newest events and their fields, as queries name them.
+std::vector<std::string> NamesOfEvents(Session* session) {
+  std::vector<std::string> names = {session->options.bucket};
+  const StatusOr<Client*> client = session->client();
+  if (!client.ok()) return names;
+  const StatusOr<SqlAnswer> answer = (*client)->Query(
+      {.sql = fmt::format("SELECT type, event FROM \"{}\" WHERE time > '-7d' ORDER BY time DESC "
+                          "LIMIT 2000",
+                          session->options.bucket)});
+  if (!answer.ok()) return names;
+  FieldSurvey survey;
+  for (const std::vector<SqlValue>& row : answer->rows) {
+    names.push_back(PlainName(row[0].text));
+    survey.Add(row[1].text);
+  }
+  for (const auto& [path, field] : survey.fields()) names.push_back(path);
+  return names;
+}
+
+Outcome RunSqlPrompt(Session* session, SqlOptions options) {
+  RETURN_IF_ERROR(session->client().status());  // may ask for a password
+  std::fputs("End a query with a semicolon. Tab completes names, and Ctrl-D quits.\n", stderr);
+  SqlPrompt prompt([session] { return NamesOfEvents(session); });
+  while (std::optional<std::string> sql = prompt.Read()) {
+    options.sql = *std::move(sql);
+    const Outcome outcome = RunSql(session, options);
+    if (!outcome.status.ok()) PrintError(session->ExplainFailure(outcome.status));
+  }
+  return ExitCode::kDone;
+}
+
+Outcome RunSqlCommand(Session* session, SqlOptions options) {
+  if (options.sql.empty() && IsTerminal(0)) return RunSqlPrompt(session, std::move(options));
+  if (options.sql.empty()) options.sql.assign(std::istreambuf_iterator<char>(std::cin), {});
+  if (options.sql.empty()) return UsageError(InvalidArgument("SQL is required"));
+  return RunSql(session, options);
+}
+
 }  // namespace
 
 void AddSql(CommandParser* parser, Session* session) {
   auto options = std::make_shared<SqlOptions>();
   Command verb = parser->root().AddVerb(kSqlText);
-  verb.Positional("SQL", &options->sql, "one SELECT, in PostgreSQL's syntax");
+  verb.OptionalPositional("SQL", &options->sql, "one SELECT, in PostgreSQL's syntax");
   verb.Values("-p,--parameter", &options->parameters, "the value of $1, then of $2, and so on");
-  verb.Choice("--as", &options->as, {"table", "csv", "ndjson", "json"},
-              "how to print the rows (table; with --format json: json)");
+  const std::vector<std::string> formats = {"table", "csv", "ndjson", "json"};
+  verb.Choice("--format", &options->as, formats, "how to print the rows (table by default)");
+  verb.Choice("--as", &options->as, formats, "the same as --format");
   verb.Flag("--all", &options->all, "read the whole bucket if the query has no start time");
   verb.Flag("--partial", &options->partial,
             "if too many nodes are down, return a result that may be incomplete");
-  verb.OnRun([=] { return RunSql(session, *options); });
+  verb.OnRun([=] { return RunSqlCommand(session, *options); });
 }
 
 }  // namespace carillon

@@ -1,0 +1,88 @@
+"""`carillon sql` and /v1/query as users meet them: warnings, types as tables, and the prompt."""
+
+import json
+import os
+import pty
+import select
+import termios
+import time
+
+from harness import support
+
+RECENT = "WHERE time > '-1h'"
+
+
+class SqlCommandTest(support.NodeTest):
+    def load(self, node, events):
+        lines = "".join(json.dumps(event) + "\n" for event in events)
+        self.assert_done(node.cli("load", "-", stdin=lines.encode()))
+
+    def start_with_orders(self):
+        node = self.start()
+        now = int(time.time()) - 60
+        self.load(node, [{"timestamp": now, "type": "WEB", "account": "007", "who": "first"},
+                         {"timestamp": now, "type": "WEB", "account": 7, "who": "second"},
+                         {"timestamp": now, "type": "API", "account": 8, "who": "third"}])
+        return node
+
+    def test_warnings_and_exact_counts_cross_a_cluster(self):
+        node = self.start_ring(3)[0]
+        now = int(time.time()) - 90
+        self.load(node, [{"timestamp": now + n % 30, "type": "WEB", "id": n,
+                          "ms": n if n % 100 else "slow"} for n in range(18_000)])
+        sql = f"SELECT count(DISTINCT id), median(ms) AS ms FROM events {RECENT}"
+        warnings = ["ms is a string, which a percentile cannot use and treats as null; "
+                    "write ms::numeric (180 values)", "the column ms is an estimate"]
+        with node.client() as client:
+            answer = client.request("POST", "/v1/query", json.dumps({"sql": sql})).json()
+        self.assertEqual(answer["rows"][0][0], 18_000)
+        self.assertEqual((answer["warnings"], answer["estimated_columns"]), (warnings, [1]))
+        printed = self.assert_done(node.cli("sql", sql)).stderr.decode().splitlines()
+        self.assertEqual(printed, [f"carillon: warning: {warning}" for warning in warnings])
+
+    def test_a_type_is_a_table_and_a_parameter_keeps_its_zeros(self):
+        node = self.start_with_orders()
+        found = node.cli("sql", "--format", "csv", stdin=f"SELECT who FROM web {RECENT}".encode())
+        self.assertEqual(self.assert_done(found).stdout.split(), [b"who", b"first", b"second"])
+        found = node.output("sql", "--format", "json", "-p", "007",
+                            f"SELECT who FROM events {RECENT} AND account = $1")
+        self.assertEqual(json.loads(found), [["first"]])
+        misspelled = self.assert_done(node.cli("sql", f"SELECT 1 FROM wbe {RECENT}"), 1)
+        self.assertIn(b"no bucket 'wbe'", misspelled.stderr)
+
+    def test_the_prompt_completes_and_remembers(self):
+        node = self.start_with_orders()
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+
+        def expect(text):
+            seen = bytearray()
+
+            def has_come():
+                while text not in seen and select.select([ours], [], [], 0.05)[0]:
+                    seen.extend(os.read(ours, 1))
+                return text in seen
+            self.wait_until(has_come, f"the prompt prints {text}")
+
+        # The second run finds the query in the history, with Ctrl-P.
+        for keys in (f"SELECT sum(acco\t) * 111 FROM api {RECENT};\n".encode(), b"\x10\x10\n"):
+            prompt = self.spawn(support.CLI, "--endpoint", node.grpc, "sql", stdin=theirs,
+                                stdout=theirs, stderr=theirs,
+                                environment={"XDG_STATE_HOME": self.root, "TERM": "dumb"})
+            for typed, printed in ((keys, b"888"), (b"SELECT nope();\n", b"no function")):
+                expect(b"sql> ")
+                self.wait_until(lambda: is_editing(theirs), "the prompt reads keys")
+                os.write(ours, typed)
+                expect(printed)
+            expect(b"sql> ")
+            os.write(ours, b"\\q\n")
+            self.assertEqual(prompt.wait(support.STOP_SECONDS), 0)
+
+
+def is_editing(terminal):
+    return not termios.tcgetattr(terminal)[3] & termios.ICANON
+
+
+if __name__ == "__main__":
+    support.main()
