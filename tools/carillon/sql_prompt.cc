@@ -84,8 +84,8 @@ SqlCompletion CompleteSql(std::string_view line, const std::vector<std::string>&
     if (lower.starts_with(word) || lower.starts_with('"' + word)) completion.names.push_back(name);
   }
   std::ranges::sort(completion.names);
-  const auto repeated = std::ranges::unique(completion.names);
-  completion.names.erase(repeated.begin(), repeated.end());
+  completion.names.erase(std::unique(completion.names.begin(), completion.names.end()),
+                         completion.names.end());
   if (completion.names.empty()) return completion;
   const std::string& first = completion.names.front();
   completion.common.assign(first.begin(),
