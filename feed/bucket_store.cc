@@ -30,6 +30,19 @@ StatusOr<std::vector<ChunkInfo>> ListChunks(BucketStore* store, const std::strin
   return chunks;
 }
 
+StatusOr<HoursAnswer> ListTokens(BucketStore* store, const std::string& bucket,
+                                 const EpochRange& range) {
+  HoursAnswer all;
+  for (std::optional<Epoch> from = range.first; from && *from < range.limit;) {
+    ASSIGN_OR_RETURN(HoursAnswer page,
+                     store->ListHours(bucket, {.first = *from, .limit = range.limit}));
+    all.tokens.merge(page.tokens);
+    all.partial = all.partial || page.partial;
+    from = page.next_from;
+  }
+  return all;
+}
+
 Status RemoveChunks(BucketStore* store, const std::string& bucket,
                     const std::vector<ChunkKey>& keys) {
   for (std::size_t at = 0; at < keys.size();) {

@@ -28,7 +28,8 @@ struct ListFilter {
   std::string dc = {};
   std::string type = {};  // or several, separated by commas
   std::optional<std::string> subtype = {};
-  bool allow_partial = false;  // with too few replicas: what there is, not UNAVAILABLE
+  bool allow_partial = false;    // with too few replicas: what there is, not UNAVAILABLE
+  std::uint32_t max_chunks = 0;  // of a page, which ends with a whole second; 0: the most
 };
 
 // The cluster's buckets, as the code above the core sees them: followers, the catalog, and jobs.
@@ -74,6 +75,9 @@ Status ForEachPage(BucketStore* store, const std::string& bucket, const EpochRan
 // All chunks of `range`, by time. Memory: 200 bytes a chunk.
 StatusOr<std::vector<ChunkInfo>> ListChunks(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
+// The tokens of all hours that `range` overlaps.
+StatusOr<HoursAnswer> ListTokens(BucketStore* store, const std::string& bucket,
+                                 const EpochRange& range);
 // One commit for each run of keys with the same second and dc, or several if the run is long.
 Status RemoveChunks(BucketStore* store, const std::string& bucket,
                     const std::vector<ChunkKey>& keys);

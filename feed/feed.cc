@@ -32,10 +32,11 @@ EpochSet Feed::Suspect(std::uint64_t now) {
 Feed::News Feed::HandleChanges(ChangesAnswer answer, std::uint64_t now) {
   ++version_;
   cursor_ = std::move(answer.cursor);
-  silent_members_ = answer.silent_members;
+  const std::uint32_t silent_before = std::exchange(silent_members_, answer.silent_members);
   News news{.changed = std::move(answer.changed),
             .suspected = answer.is_local ? Suspect(now) : EpochSet(),
-            .has_gap = answer.has_gap};
+            .has_gap = answer.has_gap,
+            .has_lost_member = silent_members_ > silent_before};
   if (news.has_gap || !news.suspected.empty()) {
     gap_at_ = news_at_ = version_;
     for (auto& [bucket, hours] : buckets_) hours = {};

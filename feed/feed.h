@@ -27,8 +27,9 @@ class Feed {
   // What followers are told after each read of the logs.
   struct News {
     std::map<std::string, EpochSet> changed;  // by bucket
-    EpochSet suspected;    // of every bucket, while the other members' logs cannot be read
-    bool has_gap = false;  // as of ChangesAnswer
+    EpochSet suspected;            // of every bucket, while the other members' logs cannot be read
+    bool has_gap = false;          // as of ChangesAnswer
+    bool has_lost_member = false;  // more members are silent than at the read before
 
     EpochSet Of(const std::string& bucket) const;
   };

@@ -6,9 +6,10 @@
 
 namespace carillon {
 
-void SharedFeed::SetListener(Listener listener) {
+void SharedFeed::SetListener(const void* owner, Listener listener) {
   const std::lock_guard lock(mutex_);
-  listener_ = std::move(listener);
+  std::erase_if(listeners_, [owner](const auto& one) { return one.first == owner; });
+  if (listener) listeners_.emplace_back(owner, std::move(listener));
 }
 
 Status SharedFeed::Poll() {
@@ -20,7 +21,7 @@ Status SharedFeed::Poll() {
   lock.lock();
   feed_.ExpirePages(store_->clock().Now());
   const Feed::News news = feed_.HandleChanges(std::move(answer), now);
-  if (listener_) listener_(news, now);
+  for (const auto& [owner, listener] : listeners_) listener(news, now);
   return OkStatus();
 }
 
@@ -28,18 +29,6 @@ bool SharedFeed::SeesAll(const std::string& bucket) {
   const std::optional<BucketProperties> properties = store_->FindBucket(bucket);
   const std::lock_guard lock(mutex_);
   return properties && feed_.SeesAll(properties->AcksWanted());
-}
-
-StatusOr<HoursAnswer> SharedFeed::ReadTokens(const std::string& bucket, const EpochRange& range) {
-  HoursAnswer all;
-  for (std::optional<Epoch> from = range.first; from && *from < range.limit;) {
-    ASSIGN_OR_RETURN(HoursAnswer page,
-                     store_->ListHours(bucket, {.first = *from, .limit = range.limit}));
-    all.tokens.merge(page.tokens);
-    all.partial = all.partial || page.partial;
-    from = page.next_from;
-  }
-  return all;
 }
 
 StatusOr<HoursAnswer> SharedFeed::Tokens(const std::string& bucket, const EpochRange& range) {
@@ -56,7 +45,7 @@ StatusOr<HoursAnswer> SharedFeed::Tokens(const std::string& bucket, const EpochR
   HoursAnswer answer{.tokens = std::move(lookup.tokens), .next_from = {}};
   if (lookup.unknown.empty()) return answer;
   for (const EpochRange& hours : lookup.unknown) {
-    ASSIGN_OR_RETURN(HoursAnswer read, ReadTokens(bucket, hours));
+    ASSIGN_OR_RETURN(HoursAnswer read, ListTokens(store_, bucket, hours));
     answer.tokens.merge(read.tokens);
     answer.partial = answer.partial || read.partial;
   }

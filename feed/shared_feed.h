@@ -3,6 +3,8 @@
 #include <functional>
 #include <mutex>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "feed/bucket_store.h"
 #include "feed/feed.h"
@@ -20,8 +22,8 @@ class SharedFeed {
   // `store` outlives it.
   explicit SharedFeed(BucketStore* store) : store_(store) {}
 
-  // Null: nobody.
-  void SetListener(Listener listener);
+  // Sets the listener of `owner`. Null removes it.
+  void SetListener(const void* owner, Listener listener);
 
   // Reads the members' change logs. Cost: one small request to each member.
   Status Poll();
@@ -40,12 +42,10 @@ class SharedFeed {
   StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
 
  private:
-  StatusOr<HoursAnswer> ReadTokens(const std::string& bucket, const EpochRange& range);
-
   BucketStore* const store_;
   std::mutex mutex_;  // guards what follows
   Feed feed_;
-  Listener listener_;
+  std::vector<std::pair<const void*, Listener>> listeners_;
 };
 
 }  // namespace carillon

@@ -12,7 +12,7 @@ Followers::Followers(Parts parts)
       views_(parts_.store, {kViewsBucket, kViewType, "", ""}),
       hooks_(parts_.store, {kHooksBucket, kHookType, kDeliveredType, kReplayType}),
       groups_(parts_.store, {kGroupsBucket, kGroupType, kGroupWindowType, kGroupRangeType}) {
-  parts_.feed->SetListener([this](const Feed::News& news, std::uint64_t asked_at) {
+  parts_.feed->SetListener(this, [this](const Feed::News& news, std::uint64_t asked_at) {
     set_.HandleNews(news, asked_at);
     for (Shelf* const shelf : {&views_, &hooks_, &groups_}) {
       const bool may_differ = news.has_gap || !news.suspected.empty() ||
@@ -23,7 +23,7 @@ Followers::Followers(Parts parts)
 }
 
 Followers::~Followers() {
-  parts_.feed->SetListener(nullptr);
+  parts_.feed->SetListener(this, nullptr);
 }
 
 void Followers::Tick() {

@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "base/json_writer.h"
 #include "server/access/request_trace.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 #include "server/members/member_reports.h"
+#include "server/query/count_keeper.h"
 
 namespace carillon {
 namespace {
@@ -51,15 +53,17 @@ HttpResponse TransfersResponse(const ClusterState& state, const Reports& reports
   return TextResponse(kJsonType, TransfersJson(state, pulls, left));
 }
 
-HttpResponse SizesResponse(const ClusterState& state, const Reports& reports) {
-  SizesByBucket sizes;
-  for (const auto& [name, properties] : state.buckets) sizes[name];
-  bool is_whole = true;
-  for (const auto& report : reports) {
-    is_whole = report.ok() && AddSizes(*report, &sizes).ok() && is_whole;
+HttpResponse SizesResponse(const BucketSizes& sizes) {
+  JsonWriter json;
+  json.BeginObject();
+  for (const auto& [bucket, size] : sizes.buckets) {
+    json.Key(bucket).BeginObject().Field("events", size.events);
+    json.Field("raw_bytes", size.raw_bytes).Field("value_bytes", size.value_bytes).Key("first");
+    size.first ? json.Number(size.first->value()) : json.Null();
+    json.EndObject();
   }
-  HttpResponse response = TextResponse(kJsonType, EncodeSizes(sizes) + "\n");
-  if (!is_whole) response.headers.emplace_back("X-Carillon-Partial", "true");
+  HttpResponse response = TextResponse(kJsonType, json.EndObject().Take() + "\n");
+  if (sizes.partial) response.headers.emplace_back("X-Carillon-Partial", "true");
   return response;
 }
 
@@ -78,7 +82,14 @@ void HandleRingTransfers(const RouteContext& context, HttpRequest request, Reply
 }
 
 void HandleSizes(const RouteContext& context, HttpRequest request, Reply reply) {
-  AnswerFromAll(context, request, MemberReports::kSizes, SizesResponse, std::move(reply));
+  const auto query = QueryString::Parse(request.query, {});
+  if (!query.ok()) return reply(Problem(query.status()));
+  if (context.queries == nullptr) {
+    return reply(Problem(Unimplemented("sizes are not available on this node")));
+  }
+  if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
+  context.queries->counts()->AskSizes(
+      [reply = std::move(reply)](const BucketSizes& sizes) { reply(SizesResponse(sizes)); });
 }
 
 void HandleCollectors(const RouteContext& context, HttpRequest request, Reply reply) {

@@ -14,7 +14,7 @@ ListSecondsInput ListInputOf(const std::string& bucket, const EpochRange& range,
           .bucket = bucket,
           .range = range,
           .filter = {.dc = filter.dc, .cell = {}, .type = filter.type, .subtype = filter.subtype},
-          .max_chunks = 0,
+          .max_chunks = filter.max_chunks,
           .allow_partial = filter.allow_partial};
 }
 

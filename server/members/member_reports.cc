@@ -14,12 +14,9 @@
 namespace carillon {
 namespace {
 
-constexpr auto kSizesKept = std::chrono::seconds(10);
 constexpr auto kPartitionsKept = std::chrono::seconds(5);
 // Somebody looks at a page: a member that hangs does not hold up the others.
 constexpr auto kAnswerWithin = std::chrono::seconds(1);
-// The first count of a node reads all it lists.
-constexpr auto kSizesWithin = std::chrono::seconds(5);
 constexpr std::size_t kMaxReplyBytes = std::size_t{1} << 20;
 constexpr int kLane = 0;
 
@@ -50,8 +47,6 @@ MemberReports::MemberReports(ServerCore* core, std::vector<std::string> director
                              FrameSecurity security)
     : core_(core),
       directories_(std::move(directories)),
-      bucket_sizes_(&core->store()),
-      sizes_([this] { return CountSizes(); }, kSizesKept),
       partitions_([this] { return MeasurePartitions(); }, kPartitionsKept),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = std::move(security)}) {}
 
@@ -127,22 +122,6 @@ std::shared_ptr<const MemberReports::BytesByPartition> MemberReports::MeasurePar
   return bytes;
 }
 
-std::shared_ptr<const SizesByBucket> MemberReports::CountSizes() {
-  const ClusterView view = Look(core_);
-  std::vector<PartitionId> mine;
-  for (std::size_t p = 0; p < view.state->placement.size(); ++p) {
-    const HomeList& homes = view.state->placement[p].homes;
-    const auto first = std::find_if(homes.begin(), homes.end(), [&](std::uint16_t home) {
-      return IsWell(view.HealthOf(home));
-    });
-    if (first == homes.end() || view.state->members[*first].node != view.viewer) continue;
-    mine.emplace_back(static_cast<std::uint16_t>(p));
-  }
-  auto sizes = bucket_sizes_.Count(mine, is_stopping_);
-  if (!sizes.ok()) return nullptr;
-  return std::make_shared<const SizesByBucket>(*std::move(sizes));
-}
-
 void MemberReports::Describe(std::string_view subject, Done done) {
   if (subject == kNode) return done(NodeJson());
   if (subject == kActivity) {
@@ -153,11 +132,7 @@ void MemberReports::Describe(std::string_view subject, Done done) {
   if (subject == kCollectors) {
     return done(collectors_.Encode(SystemClock().Now(), kMaxReplyBytes));
   }
-  if (subject != kSizes) return done(Unimplemented("unknown report '{}'", subject));
-  sizes_.Ask([done = std::move(done)](const std::shared_ptr<const SizesByBucket>& sizes) {
-    if (sizes == nullptr) return done(Unavailable("cannot compute the bucket sizes"));
-    done(EncodeSizes(*sizes));
-  });
+  done(Unimplemented("unknown report '{}'", subject));
 }
 
 void MemberReports::AskAll(const SharedState& state, std::string_view subject,
@@ -187,8 +162,7 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
       continue;
     }
     links_.Ask(
-        member.address, kLane, FrameKind::kCall, call,
-        subject == kSizes ? kSizesWithin : kAnswerWithin,
+        member.address, kLane, FrameKind::kCall, call, kAnswerWithin,
         [gathering, i](const StatusOr<SharedBytes>& reply) {
           if (!reply.ok()) return gathering->Take(i, reply.status());
           gathering->Take(i, std::string(reply->view()));
@@ -199,9 +173,7 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
 }
 
 void MemberReports::Stop() {
-  is_stopping_ = true;
   links_.Stop();
-  sizes_.Stop();
   partitions_.Stop();
 }
 

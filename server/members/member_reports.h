@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "net/frames/frame_links.h"
-#include "server/members/bucket_sizes.h"
 #include "server/members/cached_value.h"
 #include "server/members/collector_reports.h"
 #include "server/members/process_use.h"
@@ -32,9 +31,6 @@ class MemberReports {
   static constexpr std::string_view kActivity = "activity";
   // EncodeTransfers.
   static constexpr std::string_view kTransfers = "transfers";
-  // EncodeSizes of the partitions of which this node is the first home that is up: those of all
-  // members together are the ring's.
-  static constexpr std::string_view kSizes = "sizes";
   // CollectorReports::Encode: what this node has heard.
   static constexpr std::string_view kCollectors = "collectors";
 
@@ -66,7 +62,6 @@ class MemberReports {
 
   std::string NodeJson();
   std::string TransfersJson();
-  std::shared_ptr<const SizesByBucket> CountSizes();
   std::shared_ptr<const BytesByPartition> MeasurePartitions() const;
   std::string HttpAddress(const Member& self);
 
@@ -74,12 +69,9 @@ class MemberReports {
   const std::vector<std::string> directories_;
   std::mutex mutex_;
   std::string http_address_;
-  std::atomic<bool> is_stopping_{false};
   CollectorReports collectors_;
   GrowthRate cpu_;
   GrowthRate pulled_;
-  BucketSizes bucket_sizes_;  // of sizes_' thread
-  CachedValue<SizesByBucket> sizes_;
   CachedValue<BytesByPartition> partitions_;
   FrameLinks links_;
 };

@@ -23,6 +23,7 @@ struct Explanation {
   std::uint64_t passed_over = 0;  // of the chunks: their keys say that no event counts
   std::uint64_t counted = 0;      // of the chunks: the lists say all that is asked
   std::uint64_t fetched = 0;      // of the chunks: read by the node that was asked
+  std::uint64_t summed = 0;       // events that come from blocks of counts
   std::uint64_t kept = 0;         // hours and days of a view
   std::map<std::string, Share> shares;
 

@@ -4,11 +4,13 @@
 #include <future>
 #include <map>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/event_time.h"
 #include "base/hash.h"
 #include "feed/documents.h"
 #include "net/frames/call.h"
 #include "server/node/node_view.h"
+#include "server/query/count_index.h"
 #include "server/query/view_checker.h"
 
 namespace carillon {
@@ -21,7 +23,9 @@ constexpr std::uint64_t kFirstWindowSeconds = 32;
 constexpr std::size_t kFirstChunks = 64;
 constexpr std::uint64_t kFirstBytes = 1 << 20;        // of values, where any rows will do
 constexpr std::uint64_t kMaxBytesAtOnce = 128 << 20;  // of values
-constexpr std::uint64_t kManyChunks = 50'000;         // of a window: the next is no longer
+// A longer window is halved if it has more chunks than were listed so far, within these bounds.
+constexpr std::uint64_t kLeastOfWindow = 1'000;
+constexpr std::uint64_t kMostOfWindow = 10'000;
 
 // Takes the chunks out that are of `epoch` or later. Chunks are by epoch.
 std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chunks) {
@@ -35,11 +39,13 @@ std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chu
 
 // As ListSeconds, for `order`.
 StatusOr<SecondsAnswer> ListFor(const QueryRequest& order, const NodeContext& parts,
-                                const std::string& bucket, const EpochRange& range) {
+                                const std::string& bucket, const EpochRange& range,
+                                std::uint32_t max_chunks = 0) {
   constexpr char kWhat[] = "the list of seconds";
   const Instant began = parts.clock->Now();
   if (order.waits) order.waits(kWhat, began, std::nullopt);
-  auto page = parts.store->ListSeconds(bucket, range, {.allow_partial = order.allow_partial});
+  auto page = parts.store->ListSeconds(
+      bucket, range, {.allow_partial = order.allow_partial, .max_chunks = max_chunks});
   if (order.waits) order.waits(kWhat, began, parts.clock->Now());
   return page;
 }
@@ -126,25 +132,83 @@ bool QueryRun::HasEnough() const {
   return !source_->groups && source_->wanted_rows() <= partial_->rows();
 }
 
-// Newest first, windows grow until they hold what is asked for.
 Status QueryRun::ReadAll() {
   EpochRange all = sql::SecondsOf(source_->times);
   const std::uint64_t now = WallSeconds(time_.wall);
   all.limit = std::min(all.limit, Epoch(now + kDaySeconds));
   if (all.first >= all.limit) return OkStatus();
   if (!source_->view.empty()) return ReadView(all);
-  if (!newest_first_) return Read(all);
+  if (newest_first_) return ReadNewest(all);
+  return BlockCounter::CanAnswer(*source_) ? ReadCounts(all) : Read(all);
+}
+
+// Windows grow over time with few chunks. One that turns out to have many is halved, until its last
+// seconds are found.
+Status QueryRun::ReadNewest(const EpochRange& all) {
+  const std::uint64_t now = WallSeconds(time_.wall);
   std::uint64_t limit = all.limit.value();
   std::uint64_t size = kFirstWindowSeconds;
+  std::uint64_t crowded_from = kMaxEpoch;  // many chunks lie between it and `limit`
   while (limit > all.first.value() && !HasEnough()) {
+    RETURN_IF_ERROR(CheckCancelled());
     const std::uint64_t end = std::min(limit, now);
-    const std::uint64_t first = std::max(end > size ? end - size : 0, all.first.value());
+    if (crowded_from < end) size = std::max((end - crowded_from) / 2, kFirstWindowSeconds);
+    const EpochRange window =
+        EpochsFrom(std::max(end - std::min(end, size), all.first.value()), limit);
     const std::uint64_t listed = explanation_.chunks;
-    RETURN_IF_ERROR(Read({.first = Epoch(first), .limit = Epoch(limit)}));
-    limit = first;
-    if (explanation_.chunks - listed < kManyChunks) size *= 4;
+    const std::uint64_t most = std::clamp(listed, kLeastOfWindow, kMostOfWindow);
+    const bool may_halve = size > kFirstWindowSeconds;
+    ASSIGN_OR_RETURN(SecondsAnswer page, ListFor(order_, parts_, source_->bucket, window,
+                                                 may_halve ? static_cast<std::uint32_t>(most) : 0));
+    if (page.next_from && may_halve) {
+      crowded_from = window.first.value();
+      size = kFirstWindowSeconds;  // if the window has only seconds to come
+      continue;
+    }
+    RETURN_IF_ERROR(Read(window, std::move(page)));
+    limit = window.first.value();
+    if (explanation_.chunks - listed < most / 4) {
+      size *= 4;
+    } else {
+      crowded_from = kMaxEpoch;
+    }
   }
   return OkStatus();
+}
+
+// Blocks of counts, and the lists of the rest.
+Status QueryRun::ReadCounts(const EpochRange& all) {
+  // The watermark comes first: the blocks then have every second that it calls complete.
+  const std::uint64_t last = all.limit.value() - 1;
+  ASSIGN_OR_RETURN(const SecondsAnswer page,
+                   ListFor(order_, parts_, source_->bucket, EpochsFrom(last, last + 1)));
+  NoteCompleteness(page);
+  EpochRange whole = all;  // without the seconds that the range of time cuts
+  const auto start_of = [](Epoch epoch) {
+    return static_cast<std::int64_t>(epoch.value()) * kSecondUs;
+  };
+  if (start_of(all.first) < source_->times.first) whole.first = Epoch(all.first.value() + 1);
+  if (start_of(all.limit) > source_->times.limit) whole.limit = std::max(whole.first, Epoch(last));
+  BlockCounter counter(source_, partial_.get());
+  ASSIGN_OR_RETURN(EpochSet left, parts_.counts->Read(source_->bucket, whole, &counter, [this] {
+    if (progress_) progress_(answer_.progress);
+    return CheckCancelled();
+  }));
+  explanation_.summed = counter.events();
+  answer_.progress.listed_events += counter.events();
+  left.Add({.first = all.first, .limit = whole.first});
+  left.Add({.first = whole.limit, .limit = all.limit});
+  for (const EpochRange& range : left.ranges()) RETURN_IF_ERROR(Read(range));
+  return OkStatus();
+}
+
+// Of the first list: later ones may call a second complete that was read before it was.
+void QueryRun::NoteCompleteness(const SecondsAnswer& page) {
+  answer_.partial = answer_.partial || page.partial;
+  if (answer_.complete_to || page.watermarks.empty()) return;
+  answer_.complete_to = std::ranges::min_element(page.watermarks, {}, [](const auto& one) {
+                          return one.second;
+                        })->second;
 }
 
 // Hours and days that are kept, and the events of the rest.
@@ -174,6 +238,7 @@ auto QueryRun::UntilNothingIsRemoved(const Attempt& attempt) {
     answer_ = {};
     explanation_ = {};
     listed_ = {};
+    undecodable_ = 0;
     kept_.reset();
     auto result = attempt();
     if (result.ok() || !met_removal_ || attempts == kMaxAttempts) return result;
@@ -184,6 +249,8 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
   return UntilNothingIsRemoved([&]() -> StatusOr<Part> {
     RETURN_IF_ERROR(Plan());
     RETURN_IF_ERROR(Read(range));
+    // A stored part has no warnings.
+    if (undecodable_ > 0) return DataLoss("chunk {}", first_undecodable_);
     listed_.partial = answer_.partial;
     return Part{.partial = partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall)),
                 .listed = listed_};
@@ -215,23 +282,25 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
   }
   const sql::Finished finished = kept_ ? kept_->finished() : sql::Finished();
   ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, finished));
+  if (undecodable_ > 0) {
+    answer_.warnings.push_back(
+        fmt::format("skipped {} that cannot be decoded as events, such as {}",
+                    undecodable_ == 1 ? "1 chunk" : fmt::format("{} chunks", undecodable_),
+                    first_undecodable_));
+  }
   return std::move(answer_);
 }
 
-Status QueryRun::Read(const EpochRange& range) {
+Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> first_page) {
   const bool in_order = source_->order.empty();
   std::optional<Epoch> from = range.first;
   Chunks chunks;
   while (from) {
-    ASSIGN_OR_RETURN(const SecondsAnswer page, ListFor(order_, parts_, source_->bucket,
-                                                       {.first = *from, .limit = range.limit}));
-    answer_.partial = answer_.partial || page.partial;
-    if (!page.watermarks.empty()) {
-      const auto least =
-          std::min_element(page.watermarks.begin(), page.watermarks.end(),
-                           [](const auto& a, const auto& b) { return a.second < b.second; });
-      answer_.complete_to = least->second;
-    }
+    ASSIGN_OR_RETURN(const SecondsAnswer page,
+                     first_page ? *std::exchange(first_page, std::nullopt)
+                                : ListFor(order_, parts_, source_->bucket,
+                                          {.first = *from, .limit = range.limit}));
+    NoteCompleteness(page);
     RETURN_IF_ERROR(Count(page.seconds, &chunks));
     from = page.next_from;
     if (newest_first_) continue;
@@ -291,7 +360,7 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
       answer_.progress.listed_events += chunk.events;
       if (!sql::MayCount(*source_, chunk.key)) {
         ++explanation_.passed_over;
-      } else if (counts_only && is_whole) {
+      } else if (counts_only && is_whole && !LacksCount(chunk)) {
         ++explanation_.counted;
         RETURN_IF_ERROR(scan.AddCount(chunk.key, chunk.events));
       } else {
@@ -411,6 +480,12 @@ Status QueryRun::ComputeHere(const Chunks& chunks) {
       const StatusOr<Bytes> events = value.ok()
                                          ? opener_.Open(source_->bucket, chunk.key, value->view())
                                          : StatusOr<Bytes>(value.status());
+      // A dictionary may come back, so its chunks are missing rather than undecodable.
+      if (!events.ok() && value.ok() && DictionaryIdOf(value->view()) == 0) {
+        if (undecodable_++ == 0)
+          first_undecodable_ = fmt::format("{}: {}", ToString(chunk.key), Message(events.status()));
+        continue;
+      }
       if (!events.ok()) {
         met_removal_ = value.status().code() == StatusCode::kNotFound;  // not its dictionary
         if (!order_.allow_partial || met_removal_) {

@@ -41,7 +41,10 @@ class QueryRun {
   Status Plan();
   Status ReadAll();
   bool HasEnough() const;
-  Status Read(const EpochRange& range);
+  Status ReadNewest(const EpochRange& all);
+  Status ReadCounts(const EpochRange& all);
+  Status Read(const EpochRange& range, std::optional<SecondsAnswer> first_page = {});
+  void NoteCompleteness(const SecondsAnswer& page);
   Status ReadView(const EpochRange& range);
   Status Count(const std::vector<Second>& seconds, Chunks* to_read);
   Status ComputeInOrder(const Chunks& chunks);
@@ -72,6 +75,8 @@ class QueryRun {
   Explanation explanation_;
   bool met_removal_ = false;  // a chunk that was listed is gone
   ListedSeconds listed_;
+  std::uint64_t undecodable_ = 0;  // chunks that are whole, and hold no events
+  std::string first_undecodable_;
 };
 
 }  // namespace carillon

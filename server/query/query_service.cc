@@ -6,6 +6,7 @@
 #include "feed/documents.h"
 #include "query/field_survey.h"
 #include "server/query/column_keeper.h"
+#include "server/query/count_keeper.h"
 #include "server/query/query_run.h"
 #include "server/query/view_checker.h"
 
@@ -68,6 +69,7 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
       views_(std::make_unique<DefinitionCache>(&buckets_, kViewsBucket)),
       feed_(std::make_unique<SharedFeed>(&buckets_)),
       view_checker_(std::make_unique<ViewChecker>(&buckets_, feed_.get())),
+      counts_(std::make_unique<CountIndex>(&buckets_, feed_.get())),
       parts_({.node = node,
               .store = &buckets_,
               .computer = &computer_,
@@ -75,10 +77,14 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
               .views = views_.get(),
               .feed = feed_.get(),
               .view_checker = view_checker_.get(),
+              .counts = counts_.get(),
               .days = &days_,
               .self = self,
               .clock = clock,
-              .limits = options.limits}) {}
+              .limits = options.limits}),
+      count_keeper_(std::make_unique<CountKeeper>(
+          parts_, store,
+          options.column_directories.empty() ? "" : options.column_directories.front())) {}
 
 QueryService::~QueryService() {
   Stop();
@@ -165,6 +171,7 @@ void QueryService::Compute(const SharedBytes& order, std::function<void(StatusOr
 }
 
 void QueryService::KeepColumns() {
+  count_keeper_->Start();
   if (options_.column_percent == 0) {
     for (const auto& [hour, size] : columns_->List()) columns_->Remove(hour);
     return;
@@ -182,6 +189,7 @@ std::uint64_t QueryService::column_bytes() const {
 
 void QueryService::Stop() {
   if (column_keeper_) column_keeper_->Stop();
+  count_keeper_->Stop();
   std::deque<Waiting> left;
   std::vector<std::thread> threads;
   {

@@ -21,6 +21,8 @@ namespace carillon {
 
 class ColumnFiles;
 class ColumnKeeper;
+class CountIndex;
+class CountKeeper;
 class DefinitionCache;
 class SharedFeed;
 class ViewChecker;
@@ -78,6 +80,7 @@ struct NodeContext {
   DefinitionCache* views = nullptr;  // their definitions
   SharedFeed* feed = nullptr;
   ViewChecker* view_checker = nullptr;
+  CountIndex* counts = nullptr;
   PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
   NodeId self;
   const Clock* clock = nullptr;
@@ -110,12 +113,13 @@ class QueryService {
   // The share of this node in another one's question (ComputeRequest, ComputeReply).
   void Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done);
 
-  // Starts to make column files. Requires: the node has started.
+  // Starts to make column files and counts. Requires: the node has started.
   void KeepColumns();
 
   void Stop();
 
   const NodeContext& parts() const { return parts_; }
+  CountKeeper* counts() const { return count_keeper_.get(); }
   std::uint64_t column_bytes() const;  // of all column files
 
  private:
@@ -137,9 +141,11 @@ class QueryService {
   const std::unique_ptr<DefinitionCache> views_;
   const std::unique_ptr<SharedFeed> feed_;
   const std::unique_ptr<ViewChecker> view_checker_;
+  const std::unique_ptr<CountIndex> counts_;
   PartialCache days_{std::size_t{32} << 20};
   const NodeContext parts_;
   std::unique_ptr<ColumnKeeper> column_keeper_;
+  const std::unique_ptr<CountKeeper> count_keeper_;
 
   std::mutex mutex_;
   std::condition_variable wake_;

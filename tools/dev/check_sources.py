@@ -61,7 +61,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jo
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
-        "server/query/column_upkeep",
+        "server/query/column_upkeep", "server/query/count_block", "server/query/block_counter",
         "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/failed_logins",
         "client/retry.", "client/commit_ledger", "client/range_cursor",
         "client/second_batcher", "client/router.", "client/node_health.", "client/throttle.", "net/frames/frame.", "net/frames/call.",

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "server/http/tenants_route.h"
+#include "server/query/query_service.h"
 #include "tests/unit/server/http/http_fixture.h"
 
 namespace carillon {
@@ -12,7 +13,10 @@ using testing::HasSubstr;
 using testing::Not;
 
 TEST_F(HttpTest, SumsUpWhatEachBucketHolds) {
-  RawClient client(port());
+  QueryService queries(core_->node(), &core_->store(), &core_->clock(), core_->self());
+  auto server = HttpServer::Start({.address = "127.0.0.1:0"}, core_.get(), &queries, nullptr);
+  ASSERT_TRUE(server.ok()) << ToString(server.status());
+  RawClient client((*server)->port());
   const std::uint64_t epoch = now();
   Store(epoch - 1, 0, "{\"n\":1}\n{\"n\":2}\n");
   Store(epoch, 0, "{\"n\":3}\n");

@@ -1,0 +1,199 @@
+#include "server/query/count_keeper.h"
+
+#include <sys/resource.h>
+
+#include <utility>
+
+#include "base/checksum.h"
+#include "base/coding.h"
+#include "base/log.h"
+#include "storage/file_system.h"
+
+namespace carillon {
+namespace {
+
+constexpr int kCountNice = 10;
+constexpr auto kCountEvery = std::chrono::seconds(20);
+constexpr auto kCountIdleEvery = std::chrono::minutes(5);  // if the node stores nothing new
+constexpr auto kSizesWithin = std::chrono::seconds(5);
+constexpr std::string_view kCountMagic = "CRLNCNT1";
+
+Bytes EncodeCountFile(const std::string& bucket, const CountIndex::Hours& hours) {
+  Bytes out(kCountMagic);
+  PutString(&out, bucket);
+  for (const auto& [number, hour] : hours) {
+    PutVarint(&out, number);
+    PutFixed(&out, hour.token.low);
+    PutFixed(&out, hour.token.high);
+    PutVarint(&out, hour.ttl);
+    PutString(&out, *hour.block);
+  }
+  PutFixed(&out, Crc32c(out));
+  return out;
+}
+
+// The bucket, and its hours. DATA_LOSS: something else.
+StatusOr<std::pair<std::string, CountIndex::Hours>> DecodeCountFile(ByteSpan bytes) {
+  const ByteSpan content =
+      bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(std::uint32_t)));
+  if (!content.starts_with(kCountMagic) ||
+      Decoder(bytes.substr(content.size())).Fixed<std::uint32_t>() != Crc32c(content)) {
+    return DataLoss("the file is damaged, or of another version");
+  }
+  Decoder decoder(content.substr(kCountMagic.size()));
+  const std::string bucket(decoder.String());
+  CountIndex::Hours hours;
+  while (decoder.remaining() > 0) {
+    CountIndex::Hour& hour = hours[decoder.Varint()];
+    hour.token.low = decoder.Fixed<std::uint64_t>();
+    hour.token.high = decoder.Fixed<std::uint64_t>();
+    hour.ttl = decoder.Varint();
+    hour.block = std::make_shared<const Bytes>(decoder.String());
+    RETURN_IF_ERROR(CountBlock::Decode(*hour.block).status());
+  }
+  return std::pair(bucket, std::move(hours));
+}
+
+class BlockTotals final : public BlockReader {
+ public:
+  explicit BlockTotals(ChunkTotals* totals) : totals_(totals) {}
+
+  bool TakesMinute(std::uint64_t /*first*/) override { return true; }
+  Status Read(const CountBlock& block, const EpochRange& range, EpochSet* left) override {
+    for (std::size_t at = 0; at < kBlockSteps; ++at) {
+      const EpochRange step = block.RangeOf(at, at + 1);
+      if (step.first < range.first || range.limit < step.limit) continue;
+      totals_->Add(block.steps.at(at).totals);
+      left->Erase(step);
+    }
+    return OkStatus();
+  }
+
+ private:
+  ChunkTotals* const totals_;
+};
+
+}  // namespace
+
+CountKeeper::CountKeeper(const NodeContext& parts, const Store* store, const std::string& directory)
+    : parts_(parts), store_(store), folder_(directory.empty() ? "" : directory + "/counts") {
+  thread_.Start([this] { Loop(); });
+}
+
+CountKeeper::~CountKeeper() {
+  Stop();
+}
+
+void CountKeeper::Stop() {
+  stopping_ = true;
+  for (const SizesDone& done : thread_.Stop()) done({.buckets = {}, .partial = true});
+}
+
+void CountKeeper::AskSizes(SizesDone done) {
+  if (!thread_.Post(SizesDone(done))) done({.buckets = {}, .partial = true});
+}
+
+void CountKeeper::Loop() {
+  // Of this thread alone, on Linux.
+  (void)::setpriority(PRIO_PROCESS, 0, kCountNice);
+  Load();
+  kept_at_ = parts_.clock->Now();
+  bool has_more = false;
+  while (const auto asked = thread_.Wait(has_more ? Duration{} : kCountEvery)) {
+    if (!asked->empty()) {
+      const BucketSizes sizes = CountSizes();
+      for (const SizesDone& done : *asked) done(sizes);
+    }
+    if (has_more || IsDue()) has_more = KeepAll();
+  }
+}
+
+void CountKeeper::Load() {
+  if (folder_.empty()) return;
+  FileSystem* const files = MachineFileSystem();
+  for (const std::string& name : files->List(folder_).value_or(std::vector<std::string>())) {
+    const std::string path = fmt::format("{}/{}", folder_, name);
+    const StatusOr<Bytes> bytes = ReadWholeFile(files, path, 2 * CountIndex::kMaxBytes);
+    auto day = bytes.ok() ? DecodeCountFile(*bytes) : bytes.status();
+    if (day.ok() && !name.ends_with(".tmp")) {
+      buckets_.insert(day->first);
+      parts_.counts->Restore(day->first, std::move(day->second));
+    } else if (bytes.ok()) {
+      (void)files->Remove(path);  // best effort: it is made again in any case
+    }
+  }
+}
+
+bool CountKeeper::IsDue() {
+  const Instant now = parts_.clock->Now();
+  if (!is_started_ || now < kept_at_ + kCountEvery) return false;
+  const std::uint64_t written = store_->stats().appended_bytes;
+  if (std::exchange(written_, written) == written && now < kept_at_ + kCountIdleEvery) return false;
+  kept_at_ = now;
+  return true;
+}
+
+// One step for each bucket. False: nothing is left to do.
+bool CountKeeper::KeepAll() {
+  const CountIndex::Check check = [this] {
+    return stopping_ ? Cancelled("the node is shutting down") : OkStatus();
+  };
+  const SharedState state = parts_.node->state();
+  for (const auto& [name, properties] : state->buckets) buckets_.insert(name);
+  bool has_made = false;
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && !stopping_;) {
+    const bool exists = state->buckets.contains(*bucket);
+    if (!exists) parts_.counts->Forget(*bucket);
+    if (exists && parts_.counts->MakeSome(*bucket, check)) has_made = true;
+    Save(*bucket);
+    bucket = exists ? std::next(bucket) : buckets_.erase(bucket);
+  }
+  return has_made;
+}
+
+void CountKeeper::Save(const std::string& bucket) {
+  FileSystem* const files = MachineFileSystem();
+  for (const auto& [day, hours] : parts_.counts->TakeChangedDays(bucket)) {
+    if (folder_.empty()) continue;
+    const std::string name = fmt::format("{}-{}.counts", bucket, day);
+    if (hours.empty() || store_->stats().disk_full) {
+      (void)files->Remove(fmt::format("{}/{}", folder_, name));  // there may be none
+      continue;
+    }
+    Status saved = files->MakeDirectory(folder_);
+    if (saved.ok()) saved = ReplaceFile(files, folder_, name, EncodeCountFile(bucket, hours));
+    if (!saved.ok()) LogInfo("cannot save the counts {}: {}", name, Message(saved));
+  }
+}
+
+BucketSizes CountKeeper::CountSizes() {
+  const Instant deadline = parts_.clock->Now() + kSizesWithin;
+  const CountIndex::Check check = [&] {
+    const bool gives_up = stopping_ || parts_.clock->Now() > deadline;
+    return gives_up ? DeadlineExceeded("not all hours are counted") : OkStatus();
+  };
+  BucketSizes sizes;
+  const SharedState state = parts_.node->state();
+  for (const auto& [name, properties] : state->buckets) {
+    ChunkTotals* const totals = &sizes.buckets[name];
+    BlockTotals reader(totals);
+    const StatusOr<EpochSet> left = parts_.counts->Read(name, kEveryEpoch, &reader, check);
+    bool is_whole = left.ok();
+    const auto add = [&](const SecondsAnswer& page) {
+      for (const Second& second : page.seconds) {
+        for (const ChunkInfo& chunk : second.chunks) totals->Add(chunk);
+      }
+      is_whole = is_whole && !page.partial;
+      return page.next_from ? check() : OkStatus();
+    };
+    for (const EpochRange& range : left.value_or(EpochSet()).ranges()) {
+      if (ForEachPage(parts_.store, name, range, {.allow_partial = true}, add).ok()) continue;
+      is_whole = false;
+      break;
+    }
+    sizes.partial = sizes.partial || !is_whole;
+  }
+  return sizes;
+}
+
+}  // namespace carillon

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/mailbox_thread.h"
+#include "server/query/count_index.h"
+#include "server/query/query_service.h"
+
+namespace carillon {
+
+struct BucketSizes {
+  std::map<std::string, ChunkTotals> buckets;
+  bool partial = false;  // too few nodes respond, or not all hours are counted yet
+};
+
+// Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
+// bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
+// Threads: any, at once. It works on one of its own, at low priority.
+class CountKeeper {
+ public:
+  using SizesDone = std::function<void(const BucketSizes&)>;
+
+  // All outlive it. `directory`: the node's first; empty: nothing is saved.
+  CountKeeper(const NodeContext& parts, const Store* store, const std::string& directory);
+  ~CountKeeper();  // Stop
+  CountKeeper(const CountKeeper&) = delete;
+  CountKeeper& operator=(const CountKeeper&) = delete;
+
+  // Begins to make blocks. Requires: the node has started.
+  void Start() { is_started_ = true; }
+  // What the committed chunks of each bucket come to. `done` is called once, and must not block.
+  void AskSizes(SizesDone done);
+  void Stop();
+
+ private:
+  void Loop();
+  void Load();
+  bool IsDue();
+  bool KeepAll();
+  void Save(const std::string& bucket);
+  BucketSizes CountSizes();
+
+  const NodeContext& parts_;
+  const Store* const store_;
+  const std::string folder_;
+  std::set<std::string> buckets_;  // that have had blocks
+  std::optional<std::uint64_t> written_;
+  Instant kept_at_;
+  std::atomic<bool> is_started_{false};
+  std::atomic<bool> stopping_{false};
+  MailboxThread<SizesDone> thread_;
+};
+
+}  // namespace carillon

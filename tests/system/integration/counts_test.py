@@ -1,0 +1,132 @@
+"""Stored counts say what the events say, beside late events, deletions, expiry, and restarts."""
+
+import collections
+import glob
+import gzip
+import json
+import os
+import random
+import subprocess
+import time
+
+from harness import support
+
+HOUR = 3600
+BY_MINUTE = "SELECT epoch - epoch % 60, type, count(*) FROM shop GROUP BY 1, 2"
+
+
+class CountsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.now = int(time.time())
+        self.random = random.Random(1)
+        self.events = []
+        self.cli("bucket", "create", "shop", "--ttl", "30d")
+
+    def cli(self, *arguments, **options):
+        result = self.node.cli("--bucket", "shop", *arguments, **options)
+        return self.assert_done(result).stdout.decode()
+
+    def load(self, seconds):
+        events = [{"timestamp": second, "type": self.random.choice("ABC"),
+                   "n": self.random.randrange(10**9)} for second in seconds]
+        self.cli("load", "-", stdin="".join(json.dumps(one) + "\n" for one in events).encode())
+        self.events += events
+
+    def load_some(self, count):
+        self.load(self.now - self.random.randrange(5 * HOUR) for _ in range(count))
+
+    def ask(self, sql):
+        with self.node.client() as client:
+            answer = client.request("POST", "/v1/query", json.dumps({"sql": sql, "all": True}))
+        self.assertEqual(answer.status, 200, answer)
+        return answer.json()
+
+    def plan(self, sql):
+        return "\n".join(row[0] for row in self.ask("EXPLAIN " + sql)["rows"])
+
+    def assert_counts(self):
+        wanted = collections.Counter(
+            (one["timestamp"] // 60 * 60, one["type"]) for one in self.events)
+        self.assertEqual({(at, kind): n for at, kind, n in self.ask(BY_MINUTE)["rows"]}, wanted)
+        first = self.now - self.random.randrange(5 * HOUR)
+        self.assertEqual(self.ask(f"SELECT count(*) FROM shop WHERE epoch >= {first}")["rows"],
+                         [[sum(one["timestamp"] >= first for one in self.events)]])
+        with self.node.client() as client:
+            size = client.get("/v1/sizes").json()["shop"]
+        self.assertEqual((size["events"], size["first"]),
+                         (len(self.events), min(one["timestamp"] for one in self.events)))
+
+    def test_counts_follow_late_events_and_deletions(self):
+        self.load_some(600)
+        self.assert_counts()
+        self.assertIn("events come from stored counts", self.plan(BY_MINUTE))
+        for rest in range(3):
+            self.load_some(10)
+            self.assert_counts()
+            self.cli("delete", "--from", "-6h", "--to", self.now + 1, "--yes",
+                     "--where", f"n % 50 = {rest}")
+            self.events = [one for one in self.events if one["n"] % 50 != rest]
+            self.assert_counts()
+
+    def test_saved_counts_are_compared_with_the_events_after_a_start(self):
+        def files():
+            return glob.glob(os.path.join(self.root, "*", "counts", "shop-*.counts"))
+        self.load_some(600)
+        self.wait_until(files, "the counts are saved")
+        self.load_some(10)
+        self.node.kill()
+        self.node = self.start()
+        self.assert_counts()
+        self.stop(self.node)
+        with open(files()[0], "r+b") as file:
+            file.seek(60)
+            file.write(b"damaged")
+        self.node = self.start()
+        self.assert_counts()
+
+    def test_counts_end_where_a_shorter_ttl_does(self):
+        self.load([self.now - 4 * HOUR] * 5 + [self.now - 2 * HOUR] * 3)
+        self.assert_counts()
+        self.cli("bucket", "set", "shop", "--ttl", "3h")
+        self.events = self.events[5:]
+        self.assert_counts()
+
+    def test_the_newest_events_after_a_pause_list_only_the_last_seconds(self):
+        last = self.now - 24 * HOUR
+        self.load(range(last - 6000, last))
+        sql = "SELECT epoch FROM shop ORDER BY time DESC LIMIT 100"
+        self.assertEqual([row[0] for row in self.ask(sql)["rows"]],
+                         list(range(last - 1, last - 101, -1)))
+        listed = self.plan("ANALYZE " + sql).split(" chunks are listed")[0].split()[-1]
+        self.assertLess(int(listed), 2500)
+
+    def commit(self, value, events):
+        second = self.now - 2 * HOUR
+        path = f"/v1/chunks/{second}:1:cell0:B::chunk1?bucket=shop"
+        with self.node.client() as client:
+            self.assertEqual(client.request("PUT", path, value).status, 201)
+            crc = client.get(path).headers["x-carillon-crc32c"]
+            chunk = {"key": f"{second}:1:cell0:B::chunk1", "events": events, "raw_bytes": 0,
+                     "value_bytes": len(value), "value_crc32c": crc}
+            answer = client.request("POST", f"/v1/seconds/{second}-1?bucket=shop",
+                                    json.dumps({"chunks": [chunk]}))
+        self.assertLess(answer.status, 300, answer)
+
+    def test_a_chunk_that_its_commit_did_not_count_is_read(self):
+        self.commit(subprocess.run(["zstd", "-q", "--no-check"], input=b'{"n":1}\n' * 3,
+                                   capture_output=True, check=True).stdout, 0)
+        for _ in range(2):
+            self.assertEqual(self.ask("SELECT count(*) FROM shop")["rows"], [[3]])
+
+    def test_an_undecodable_chunk_is_skipped_and_named(self):
+        self.load([self.now - 2 * HOUR])
+        self.commit(gzip.compress(b'{"n":7}\n'), 1)
+        answer = self.ask("SELECT sum(n) FROM shop")
+        self.assertEqual((answer["rows"], answer["partial"]), ([[self.events[0]["n"]]], False))
+        self.assertIn("cell0:B::chunk1", answer["warnings"][0])
+
+
+if __name__ == "__main__":
+    support.main()
