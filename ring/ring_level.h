@@ -26,7 +26,7 @@ inline constexpr RingLevel kLevel2 = 2;
 
 // Version 0.3 switches on:
 // - ReplicaChanges and ReplicaHours between nodes, and the checkpoints of subscriptions
-// - stored jobs, and the marks of retired dictionaries
+// - stored jobs, the marks of retired dictionaries, and format 2 of partial results
 inline constexpr RingLevel kLevel3 = 3;
 
 // What this program knows. It works in a ring of any level up to it.
