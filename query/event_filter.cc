@@ -6,8 +6,8 @@
 
 namespace carillon {
 
-StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition,
-                                                         WallTime now) {
+StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition, WallTime now,
+                                                         Warn warn) {
   const auto now_us =
       std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
   ASSIGN_OR_RETURN(auto query,
@@ -16,7 +16,7 @@ StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& cond
     return InvalidArgument(
         "expected a condition only, without other SQL clauses; use carillon sql for queries");
   }
-  return std::unique_ptr<EventFilter>(new EventFilter(std::move(query)));
+  return std::unique_ptr<EventFilter>(new EventFilter(std::move(query), std::move(warn)));
 }
 
 StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const {
@@ -24,6 +24,11 @@ StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const 
   sql::Scan scan(query_.get(), &partial);
   RETURN_IF_ERROR(scan.Add(key, events));
   ASSIGN_OR_RETURN(const sql::Result result, partial.Finish());
+  if (warn_) {
+    const std::vector<std::string> warnings = sql::WarningsOf(result);
+    for (const std::string& one : warnings) warn_(fmt::format("in {}: {}", ToString(key), one));
+    if (!warnings.empty()) warn_ = nullptr;
+  }
   Bytes chosen;
   for (const std::vector<sql::Value>& row : result.rows) {
     chosen += row[0].text;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,15 +15,21 @@ namespace carillon {
 // A condition in SQL over events, as it stands behind WHERE. Threads: one caller at a time.
 class EventFilter {
  public:
+  using Warn = std::function<void(const std::string& warning)>;
+
   // INVALID_ARGUMENT: no condition; the message has the position. Relative times count from `now`.
-  static StatusOr<std::unique_ptr<EventFilter>> Make(const std::string& condition, WallTime now);
+  // `warn` gets the warnings of the first chunk that has any; it may be null.
+  static StatusOr<std::unique_ptr<EventFilter>> Make(const std::string& condition, WallTime now,
+                                                     Warn warn = {});
 
   // The lines of a chunk that meet it, in their order. INVALID_ARGUMENT: a name means two fields.
   StatusOr<Bytes> Choose(const ChunkKey& key, ByteSpan events) const;
 
  private:
-  explicit EventFilter(std::shared_ptr<const sql::Query> query) : query_(std::move(query)) {}
+  EventFilter(std::shared_ptr<const sql::Query> query, Warn warn)
+      : query_(std::move(query)), warn_(std::move(warn)) {}
   const std::shared_ptr<const sql::Query> query_;
+  mutable Warn warn_;  // null once it has been called
 };
 
 inline constexpr char kWhereHelp[] =

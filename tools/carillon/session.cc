@@ -184,6 +184,10 @@ StatusOr<NamedBucket> Session::FindBucket(const std::string& name) {
   return NotFound("no bucket '{0}' that you may use (make it: carillon bucket create {0})", name);
 }
 
+void PrintWarning(std::string_view message) {
+  PrintError(fmt::format("warning: {}", message));
+}
+
 void PrintError(std::string_view message) {
   std::string line = "carillon: ";
   for (const char c : message) {

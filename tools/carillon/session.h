@@ -82,6 +82,8 @@ class Session {
 
 // "carillon: `message`" on standard error, control characters made visible.
 void PrintError(std::string_view message);
+// The same, as "carillon: warning: `message`".
+void PrintWarning(std::string_view message);
 // The message and, for codes that tell more than it does, the code.
 std::string Explain(const Status& status);
 

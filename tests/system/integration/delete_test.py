@@ -28,6 +28,14 @@ class DeleteTest(support.NodeTest):
     def events(self, *options):
         return len(self.cli("read", *self.range, *options).stdout.splitlines())
 
+    def test_a_condition_warns_of_values_of_another_type(self):
+        events = "".join(json.dumps({"timestamp": self.first, "type": "WEB", "priority": value})
+                         + "\n" for value in (3, 6, "high"))
+        self.assert_done(self.node.cli("load", "-", stdin=events.encode()))
+        where = (*self.range, "--where", "priority > 4")
+        for command, code in ((["delete"], 1), (["read"], 0), (["read", "--newest", 5], 0)):
+            self.assertRegex(self.cli(*command, *where, code=code).stderr, b"warning: .*priority")
+
     def test_events_go_and_come_back_once(self):
         self.cli("load", self.path)
         before = self.cli("--format", "json", "seconds", *self.range).stdout

@@ -223,7 +223,8 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
   }
   EventLines lines{.with_key = options.with_key};
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(lines.where, EventFilter::Make(options.where, SystemClock().WallNow()));
+    ASSIGN_OR_USAGE(lines.where,
+                    EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
   }
   Instant end = Instant::max();
   if (!options.run_for.empty()) {

@@ -72,6 +72,7 @@ StatusOr<Content> LookAtEvents(Client* client, const RangeQuery& range, const st
   SqlQuestion question = AskEvents("type, count(*)", range, where);
   question.sql += " GROUP BY type";
   ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query(question));
+  for (const std::string& warning : answer.warnings) PrintWarning(warning);
   Content content;
   for (const std::vector<SqlValue>& row : answer.rows) {
     content[row[0].text].events = static_cast<std::uint64_t>(row[1].integer);

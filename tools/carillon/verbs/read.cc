@@ -123,6 +123,7 @@ Outcome PrintNewest(Session* session, Client* client, const ReadOptions& options
     RETURN_IF_ERROR(session->out().Write((*row)[0].text));
     RETURN_IF_ERROR(session->out().Write("\n"));
   }
+  for (const std::string& warning : answer.warnings) PrintWarning(warning);
   if (answer.rows.empty()) GiveRangeHint(session, range);
   return answer.partial ? ExitCode::kPartial : ExitCode::kDone;
 }
@@ -132,7 +133,7 @@ Outcome RunRead(Session* session, const ReadOptions& options) {
   ASSIGN_OR_USAGE(const Filter filter, options.range.MakeFilter());
   std::unique_ptr<EventFilter> where;
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(where, EventFilter::Make(options.where, SystemClock().WallNow()));
+    ASSIGN_OR_USAGE(where, EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   if (options.newest > 0) return PrintNewest(session, client, options, range, filter);

@@ -195,7 +195,7 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
     PrintError(
         fmt::format("skipped {}: not a JSON object", Counted(answer->read.unreadable, "line")));
   }
-  for (const std::string& warning : answer->warnings) PrintError("warning: " + warning);
+  for (const std::string& warning : answer->warnings) PrintWarning(warning);
   if (!answer->partial) return ExitCode::kDone;
   PrintError(
       "acknowledged events may be missing: nodes are unreachable (see carillon ring status)");

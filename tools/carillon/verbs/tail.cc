@@ -169,7 +169,8 @@ Outcome RunTail(Session* session, const TailOptions& options) {
                       Tail(from, now, {.look_back_seconds = options.look_back}));
   if (options.with_second) printer.AddSecond();
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(auto where, EventFilter::Make(options.where, SystemClock().WallNow()));
+    ASSIGN_OR_USAGE(auto where,
+                    EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
     printer.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
