@@ -9,6 +9,7 @@
 #include "query/compute.h"
 #include "query/sql.h"
 #include "server/feed/followers.h"
+#include "server/query/count_index.h"
 #include "server/query/view_checker.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
@@ -57,6 +58,7 @@ struct FeedWorld::Life {
   SharedFeed feed{&store};
   SimViewComputer computer{&store};
   ViewChecker checker;
+  CountIndex counts{&store, &feed};
   Followers followers;
   std::vector<GroupCall> calls;
   std::function<void(bool)> wake;
@@ -113,6 +115,7 @@ void FeedWorld::Start() {
   }
   fibers_.Spawn([this] { WatchNodes(); });
   fibers_.Spawn([this] { WatchView(); });
+  fibers_.Spawn([this] { WatchCounts(); });
   fibers_.Spawn([this] { CheckInTheEnd(); });
 }
 
@@ -207,6 +210,52 @@ StatusOr<FeedWorld::Rows> FeedWorld::AskView(Life* life, const EpochRange& range
 StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const EpochRange& range) {
   ASSIGN_OR_RETURN(const ViewComputer::Part part, SimViewComputer(&client_).Make(SimView(), range));
   return part.listed.partial ? Unavailable("partial") : RowsOfParts({part.partial});
+}
+
+// As QueryRun::ReadCounts. Null `counts`: by lists alone. UNAVAILABLE also if one is partial.
+StatusOr<std::string> FeedWorld::AskCounts(BucketStore* store, CountIndex* counts,
+                                           const EpochRange& range) {
+  ASSIGN_OR_RETURN(
+      const auto query,
+      sql::ParseSql("SELECT epoch / 60, count(*) FROM shop GROUP BY 1 ORDER BY 1", {}));
+  sql::Partial partial(query.get());
+  BlockCounter counter(query.get(), &partial);
+  EpochSet left;
+  left.Add(range);
+  if (counts != nullptr) {
+    ASSIGN_OR_RETURN(left, counts->Read(kSimBucketOfFeed, range, &counter, OkStatus));
+  }
+  sql::Scan scan(query.get(), &partial);
+  const auto add = [&](const SecondsAnswer& page) -> Status {
+    for (const Second& second : page.seconds) {
+      for (const ChunkInfo& one : second.chunks)
+        RETURN_IF_ERROR(scan.AddCount(one.key, one.events));
+    }
+    return page.partial ? Unavailable("partial") : OkStatus();
+  };
+  for (const EpochRange& one : left.ranges()) {
+    RETURN_IF_ERROR(ForEachPage(store, kSimBucketOfFeed, one, {}, add));
+  }
+  ASSIGN_OR_RETURN(const sql::Result result, sql::Finish(*query, partial));
+  std::string rows;
+  for (const auto& row : result.rows) rows += fmt::format(" {}:{}", row[0].integer, row[1].integer);
+  return rows;
+}
+
+// Blocks are also made while the hour changes.
+void FeedWorld::WatchCounts() {
+  const std::vector<std::uint64_t> hours = FeedLedger::OldHours();
+  while (fibers_.Sleep(400 * kMillisecond) && !ledger_.is_idle()) {
+    const std::uint64_t hour = hours[shared_->random.Below(hours.size())];
+    const std::uint64_t stamp = ledger_.StampOf(hour);
+    Life* const life = AnyLife();
+    if (life == nullptr) continue;
+    const auto of_blocks = AskCounts(&life->store, &life->counts, EpochsOfHour(hour));
+    if (!of_blocks.ok() || stamp % 2 == 1) continue;
+    const auto of_lists = AskCounts(&client_, nullptr, EpochsOfHour(hour));
+    if (!of_lists.ok() || ledger_.StampOf(hour) != stamp || *of_blocks == *of_lists) continue;
+    shared_->Complain(fmt::format("I30: the counts say{}; the lists say{}", *of_blocks, *of_lists));
+  }
 }
 
 // An hour in which nobody writes or deletes while both are asked.

@@ -13,6 +13,8 @@
 
 namespace carillon {
 
+class CountIndex;
+
 // Everything above the core at once: the writers and deleters of a FeedLedger, and a view, a hook,
 // three consumer groups, and an export that follow them. Each node runs the Followers that ship.
 //   I25 a deleted event never returns.
@@ -20,6 +22,7 @@ namespace carillon {
 //   I27 in the end every follower has what is stored: within 10 s while nobody is away.
 //   I28 no event comes to a consumer in two batches.
 //   I29 at any time a query on the view says what the events say, or is partial.
+//   I30 the same holds for a node's stored counts.
 class FeedWorld {
  public:
   FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes);
@@ -54,6 +57,9 @@ class FeedWorld {
   StatusOr<Rows> AskView(Life* life, const EpochRange& range);
   StatusOr<Rows> AskEvents(const EpochRange& range);
   void WatchView();
+  static StatusOr<std::string> AskCounts(BucketStore* store, CountIndex* counts,
+                                         const EpochRange& range);
+  void WatchCounts();
   StatusOr<std::string> CheckStoredView();
   StatusOr<std::string> CheckFollowers();
   void ReplaceFollowers();
