@@ -15,12 +15,18 @@ struct KnownPattern {
 
 inline constexpr std::string_view kPlainPattern = "plain";
 
+// The groups of the known patterns that hold numbers. A host or a key is text, even if it is 123.
+inline constexpr auto kNumberGroups = std::to_array<std::string_view>(
+    {"bytes", "client_port", "object_bytes", "pid", "priority", "received_bytes", "request_seconds",
+     "response_seconds", "status", "target_seconds", "target_status", "thread", "total_ms",
+     "turnaround_ms"});
+
 // Of two patterns that fit a file about equally well, the earlier one is chosen.
 inline constexpr auto kKnownPatterns = std::to_array<KnownPattern>({
     {"s3", "access",
      R"re((?P<owner>[0-9a-f]{64}) (?P<bucket>\S+) \[%{TIME}\] (?P<client>\S+) )re"
      R"re((?P<requester>\S+) (?P<request_id>\S+) (?P<operation>\S+) (?P<key>\S+) )re"
-     R"re("?(?P<request>[^"]*)"? (?P<status>\d+|-) (?P<error>\S+) (?P<bytes>\S+) )re"
+     R"re((?:-|"(?P<request>.*?)") (?P<status>\d+|-) (?P<error>\S+) (?P<bytes>\S+) )re"
      R"re((?P<object_bytes>\S+) (?P<total_ms>\S+) (?P<turnaround_ms>\S+) ?(?P<rest>.*))re"},
     {"access", "access", ""},
     {"alb", "access",
@@ -42,15 +48,20 @@ inline constexpr auto kKnownPatterns = std::to_array<KnownPattern>({
      R"re((?P<time>\d\d-\d\d \d\d:\d\d:\d\d\.\d+) +(?P<pid>\d+) +(?P<thread>\d+) )re"
      R"re((?P<level>[VDIWEFA]) (?P<tag>[^:]*?) *: ?(?P<message>.*))re"},
     {"logfmt", "log",
-     R"re((?P<pairs>(?:[^\s="]+=(?:"(?:[^"\\]|\\.)*"|[^\s"]*) +)*?(?:time|timestamp|ts|t)=)re"
+     R"re((?P<pairs>(?:[^\s="]+=(?:"(?:[^"\\]|\\.)*"|[^\s"]*) +(?:[^\s="]+ +)*)*?)re"
+     R"re((?:time|timestamp|ts|t)=)re"
      R"re((?:"(?P<time>[^"]{8,})"|(?P<time>[^\s"]{10,})).*))re"},
+    // The tag is optional. It has spaces only before a pid, and is no part of a URL or an address.
     {"syslog", "log",
-     R"re((?:<(?P<priority>\d+)>)?%{TIME} (?P<host>[^\s:]+) (?P<program>[^\s\[:][^\[:]*))re"
-     R"re((?:\[(?P<pid>\d+)\])?: ?(?P<message>.*))re"},
+     R"re((?:<(?P<priority>\d+)>)?%{TIME} )re"
+     R"re((?P<host>[^\s:]+|(?:[[:xdigit:]]*:){2,}[[:xdigit:].]*(?:%\S+)?)(?: +|$))re"
+     R"re((?:(?P<program>[^\s\[:][^\[:]*)\[(?P<pid>\d+)\]: ?|)re"
+     R"re((?P<program>[^\s\[:]+)(?:\[(?P<pid>[^\s\]]+)\])?:(?: |$|(?P<message>[^/\d].*)))?)re"
+     R"re((?P<message>.*))re"},
     {"syslog-5424", "log",
      R"re(<(?P<priority>\d+)>1 %{TIME} (?P<host>\S+) (?P<program>\S+) (?P<pid>\S+) )re"
-     R"re((?P<message_id>\S+) (?:- )?(?P<message>.*))re"},
-    {kPlainPattern, "log", R"re((?:\s|\x1b\[[\d;]*m)*[\[(<"]?%{TIME})re"},
+     R"re((?P<message_id>\S+) (?:- |-$)?(?P<message>.*))re"},
+    {kPlainPattern, "log", R"re((?:\s|\x1b\[[\d;]*m)*(?:<\d+>|[\[(<"])?%{TIME})re"},
     {"prefixed", "log", R"re((?:\S+\s+){0,3}(?:\S*[\[(|])?%{TIME})re", true},
     {"unix", "log",
      R"re((?:\S+\s+){0,4}?(?:\S*[\[(])?(?P<time>1\d{9}(?:\d{3}|\.\d+)?)(?:[\s\]):|,]|$))re", true},

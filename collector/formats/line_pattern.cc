@@ -42,8 +42,14 @@ void AddFieldName(std::string_view name, std::string* fields) {
   fields->push_back(':');
 }
 
-void AddValue(std::string_view name, std::string_view value, LogEntry* entry) {
-  if (!IsPlainNumber(value)) return entry->AddString(name, value);
+void AddValue(std::string_view name, std::string_view value, std::span<const std::string> strings,
+              LogEntry* entry) {
+  if (!IsPlainNumber(value) || std::ranges::count(strings, name) > 0) {
+    return entry->AddString(name, value);
+  }
+  if (value.ends_with('0') && value.find('.') != value.npos) {
+    entry->padded_numbers.emplace_back(name, value);
+  }
   AddFieldName(name, &entry->fields);
   entry->fields += value;
 }
@@ -68,14 +74,20 @@ bool TakeQuotedValue(std::string_view* text, std::string* value) {
   return false;
 }
 
-// False: a part of `text` is no pair.
-bool AddPairs(std::string_view text, LogEntry* entry) {
+// False: a part of `text` is no pair. Behind a stray quote, no pair can be trusted.
+bool AddPairs(std::string_view text, std::span<const std::string> strings, LogEntry* entry) {
   std::string value;
+  bool has_only_pairs = true;
   while (true) {
     text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-    if (text.empty()) return true;
+    if (text.empty()) return has_only_pairs;
     const std::size_t equals = text.find_first_of("= \"");
-    if (equals == 0 || equals == text.npos || text[equals] != '=') return false;
+    if (equals == text.npos || text[equals] == '"') return false;
+    if (equals == 0 || text[equals] == ' ') {
+      has_only_pairs = false;
+      text.remove_prefix(std::min(text.find_first_of(" \""), text.size()));
+      continue;
+    }
     const std::string_view key = text.substr(0, equals);
     text.remove_prefix(equals + 1);
     value.clear();
@@ -89,13 +101,20 @@ bool AddPairs(std::string_view text, LogEntry* entry) {
     if (key == "message") {
       entry->Continue(value);
     } else if (key == "time" && !entry->time.empty()) {
-      if (value != entry->time) AddValue("time_2", value, entry);
+      if (value != entry->time) AddValue("time_2", value, strings, entry);
     } else if (is_quoted) {
       entry->AddString(key, value);
     } else {
-      AddValue(key, value, entry);
+      AddValue(key, value, strings, entry);
     }
   }
+}
+
+// Any line has "TIME word text", and with a year, "TIME word word:" is often a level and a logger.
+bool ShowsSyslog(std::string_view line, const LogEntry& entry) {
+  return !IsDigit(line.front()) &&
+         (entry.Has("program") || entry.Has("priority") ||
+          entry.message.starts_with("last message repeated ") || entry.message == "-- MARK --");
 }
 
 // The part of a pattern on one side of %{TIME}, or all of it.
@@ -159,6 +178,8 @@ void LogEntry::Clear() {
   time.clear();
   fields.clear();
   message.clear();
+  has_stray_text = false;
+  padded_numbers.clear();
 }
 
 bool LogEntry::Has(std::string_view name) const {
@@ -208,7 +229,8 @@ class LinePattern::Compiled {
     return OkStatus();
   }
 
-  bool Match(std::string_view line, const TimeFormat& format, LogEntry* entry) const {
+  bool Match(std::string_view line, const TimeFormat& format, LogEntry* entry,
+             std::span<const std::string> strings = {}) const {
     entry->Clear();
     if (is_access_log_) return MatchAccessLog(line, entry);
     Values values;
@@ -222,17 +244,16 @@ class LinePattern::Compiled {
       }
     }
     if (!entry->time.empty()) entry->AddString("time", entry->time);
-    bool is_understood = is_whole_;
     for (const auto& [group, value] : values) {
       if (group == "message") {
-        entry->Continue(value);
+        if (!value.empty()) entry->Continue(value);
       } else if (group == "pairs") {
-        is_understood = AddPairs(value, entry) && is_understood;
+        if (!AddPairs(value, strings, entry)) entry->has_stray_text = true;
       } else if (group != "date" && group != "time" && !value.empty() && value != "-") {
-        AddValue(group, value, entry);
+        AddGroup(group, value, strings, entry);
       }
     }
-    if (!is_understood)
+    if (!is_whole_ || entry->has_stray_text)
       entry->message = line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
     return true;
   }
@@ -242,6 +263,14 @@ class LinePattern::Compiled {
 
  private:
   using Values = std::vector<std::pair<std::string_view, std::string_view>>;
+
+  void AddGroup(std::string_view group, std::string_view value,
+                std::span<const std::string> strings, LogEntry* entry) const {
+    if (name.empty()) return AddValue(group, value, strings, entry);
+    if (std::ranges::count(kNumberGroups, group) == 0) return entry->AddString(group, value);
+    AddValue(group, value, strings, entry);
+    entry->padded_numbers.clear();  // the format says that it is a number
+  }
 
   static bool MatchAccessLog(std::string_view line, LogEntry* entry) {
     std::string_view time;
@@ -324,9 +353,7 @@ std::optional<LinePattern> LinePattern::Choose(std::span<const std::string_view>
   for (std::size_t i = 0; i < counts.size(); ++i) {
     for (const std::string_view line : lines) {
       if (!Known()[i].compiled_->Match(line, format, &entry) || !times.IsTime(entry.time)) continue;
-      // With a year, "TIME word word:" is just as often a level and a logger.
-      const bool is_unsure = Known()[i].name() == "syslog" && IsDigit(line.front());
-      if (!is_unsure) ++counts[i];
+      if (Known()[i].name() != "syslog" || ShowsSyslog(line, entry)) ++counts[i];
     }
     // A loose pattern also matches the lines of stricter ones.
     if (kKnownPatterns[i].is_loose && (counts[i] * 2 <= unindented || counts[i] <= most * 2))
@@ -340,9 +367,10 @@ std::optional<LinePattern> LinePattern::Choose(std::span<const std::string_view>
   return std::nullopt;
 }
 
-LineFit LinePattern::Read(std::string_view line, const TimeFormat& format, LogEntry* entry) const {
+LineFit LinePattern::Read(std::string_view line, const TimeFormat& format, LogEntry* entry,
+                          std::span<const std::string> strings) const {
   static const LinePattern plain = *Parse(kPlainPattern);
-  if (compiled_->Match(line, format, entry)) return LineFit::kMatches;
+  if (compiled_->Match(line, format, entry, strings)) return LineFit::kMatches;
   const bool has_time = compiled_ != plain.compiled_ && plain.compiled_->Match(line, format, entry);
   return has_time ? LineFit::kHasOnlyTime : LineFit::kContinues;
 }

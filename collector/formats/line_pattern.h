@@ -22,6 +22,9 @@ struct LogEntry {
   std::string time;     // as written; empty: none
   std::string fields;   // members of a JSON object, separated by commas
   std::string message;  // any bytes
+  // Guesses that a reader may warn of.
+  bool has_stray_text = false;  // among its pairs; the message is then the whole line
+  std::vector<std::pair<std::string, std::string>> padded_numbers;  // names and values such as 1.10
 
   void Clear();
   bool Has(std::string_view name) const;
@@ -42,8 +45,8 @@ enum class LineFit : std::uint8_t {
 };
 
 // A regular expression (RE2) that matches from the start of a line. Each named group becomes a
-// field: a number if it is one as it stands, and left out if it is empty or "-". Some names have a
-// meaning:
+// field: a number if it is one as it stands (in a known pattern, only one of kNumberGroups), and
+// left out if it is empty or "-". Some names have a meaning:
 //
 //   time      the time; behind the group `date`, if there is one
 //   message   always a string
@@ -66,8 +69,10 @@ class LinePattern {
   // "access, alb, ...".
   static std::string KnownNames();
 
-  // Replaces `entry` with that of `line`. After kContinues, `entry` is unspecified.
-  LineFit Read(std::string_view line, const TimeFormat& format, LogEntry* entry) const;
+  // Replaces `entry` with that of `line`. After kContinues, `entry` is unspecified. The fields
+  // that `strings` names never become numbers, except those of an access log.
+  LineFit Read(std::string_view line, const TimeFormat& format, LogEntry* entry,
+               std::span<const std::string> strings = {}) const;
 
   // Empty for a user's expression.
   std::string_view name() const;

@@ -31,6 +31,8 @@ std::string_view FormOf(const TimeFormat& format) {
       return "in seconds since 1970";
     case TimeKind::kUnixMs:
       return "in milliseconds since 1970";
+    case TimeKind::kUnixUs:
+      return "in microseconds since 1970";
     case TimeKind::kRfc3339:
       return "as RFC 3339 has it (2015-04-07T13:57:23Z)";
     case TimeKind::kClf:
@@ -141,6 +143,7 @@ std::optional<WrittenTime> TimeReader::Scan(std::string_view text) const {
       break;
     case TimeKind::kUnix:
     case TimeKind::kUnixMs:
+    case TimeKind::kUnixUs:
     case TimeKind::kExcel:
       break;
   }
@@ -214,6 +217,8 @@ StatusOr<std::int64_t> TimeReader::ReadNumber(std::string_view text) {
     if (us >= kSecondsTo2000 * 1000 && us < kSecondsTo2100 * 1000) {
       return InvalidArgument("time {} is in January or February 1970; is it in seconds?", text);
     }
+  } else if (format_.kind == TimeKind::kUnixUs && is_decimal) {
+    us = TimeOfNumber(text, TimeUnit::kMicroseconds);
   } else if (format_.kind == TimeKind::kExcel && !text.empty() && IsDigit(text[0])) {
     // In billionths of a day, and then to the nearest second: a cell has few digits.
     constexpr std::int64_t kParts = 1'000'000'000;

@@ -13,7 +13,7 @@
 // The times of one file, as microseconds since 1970. Pure.
 namespace carillon {
 
-enum class TimeKind { kAuto, kUnix, kUnixMs, kRfc3339, kClf, kExcel, kStrptime };
+enum class TimeKind { kAuto, kUnix, kUnixMs, kUnixUs, kRfc3339, kClf, kExcel, kStrptime };
 
 // What the user has said about the times of a file.
 struct TimeFormat {

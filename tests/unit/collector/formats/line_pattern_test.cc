@@ -96,6 +96,42 @@ TEST(LinePatternTest, MakesFieldsOfTheGroupsOfAnExpression) {
   EXPECT_THAT(EventOf(split, "14:05 2026-12-24 a=1 stray"), HasSubstr("a=1 stray"));
 }
 
+TEST(LinePatternTest, TakesOnlyATagAsTheProgramOfSyslog) {
+  const std::array<std::array<std::string_view, 2>, 8> lines = {{
+      {"h from 10.0.0.1:22 closed", R"("h","message":"from 10.0.0.1:22 closed")"},
+      {"h http://x/y", R"("h","message":"http://x/y")"},
+      {"h Use the BFG!", R"("h","message":"Use the BFG!")"},
+      {"h app:text", R"("h","program":"app","message":"text")"},
+      {"h My App[7]: up", R"("h","program":"My App","pid":7,"message":"up")"},
+      {"fe80::1 a/b[12]: c: d", R"("fe80::1","program":"a/b","pid":12,"message":"c: d")"},
+      {"2001:db8:: app: hi", R"("2001:db8::","program":"app","message":"hi")"},
+      {"123 456:", R"("123","program":"456")"},
+  }};
+  for (const auto& [rest, fields] : lines) {
+    EXPECT_EQ(
+        Chosen(fmt::format("<13>Dec 24 10:00:01 {}", rest)),
+        fmt::format(R"(syslog {{"time":"Dec 24 10:00:01","priority":13,"host":{}}})", fields));
+  }
+  EXPECT_THAT(EventOf(LinePattern::Parse("syslog").value(), "<13>Dec 24 10:00:01 app: no host"),
+              HasSubstr(R"("time":"Dec 24 10:00:01")"));
+  EXPECT_THAT(Chosen("Dec 24 14:00:03 web1 last message repeated 3 times"),
+              HasSubstr(R"("host":"web1","message":"last message repeated 3 times")"));
+  EXPECT_EQ(Chosen("<191>1 2026-12-25T22:14:16Z - - - - -"),
+            R"(syslog-5424 {"time":"2026-12-25T22:14:16Z","priority":191})");
+}
+
+TEST(LinePatternTest, KeepsTheFieldsOfABucketsLogInPlaceWithoutARequest) {
+  EXPECT_THAT(Chosen(std::string(64, 'a') + " b [24/Dec/2026:14:05:01 +0000] 192.0.2.1 - 35 " +
+                     "REST.COPY.OBJECT_GET 1.10 - 200 - - 113 - - - - - s9= SigV4 A B c TLS - -"),
+              HasSubstr(R"("request_id":"35","operation":"REST.COPY.OBJECT_GET","key":"1.10",)"
+                        R"("status":200,"object_bytes":113,"rest")"));
+}
+
+TEST(LinePatternTest, ReadsThePairsBehindABareKey) {
+  EXPECT_THAT(Chosen("level=error retry time=2026-12-24T14:05:01Z again status=500"),
+              HasSubstr(R"("level":"error","status":500,"message":"level=error retry time=)"));
+}
+
 TEST(LinePatternTest, RefusesWhatIsNoPattern) {
   EXPECT_THAT(std::string(Message(LinePattern::Parse("sylog").status())), HasSubstr("syslog"));
   for (const char* text : {"", "(?P<time>", "(%{TIME})"}) {
