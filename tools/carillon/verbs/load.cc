@@ -105,7 +105,7 @@ class LoadRun {
     const Status loaded = LoadAll();
     const Status finished = writer_->Finish();  // also after an error: what was taken is kept
     EraseProgress();
-    PrintSummary(loaded.ok() ? finished : loaded);
+    PrintSummary(loaded.ok() ? finished : loaded, /*stopped=*/MustEnd() || !finished.ok());
     RETURN_IF_ERROR(finished);
     RETURN_IF_ERROR(loaded);
     return counts_.bad + counts_.expired == 0 && !files.lacks_some ? ExitCode::kDone
@@ -350,7 +350,7 @@ class LoadRun {
     if (terminal_) std::fputs("\r\033[K", stderr);
   }
 
-  void PrintSummary(const Status& status) const {
+  void PrintSummary(const Status& status, bool stopped) const {
     const SecondWriterStats stats = writer_->stats();
     const double seconds = Elapsed();
     if (session_->json()) {
@@ -375,7 +375,7 @@ class LoadRun {
     }
     std::string line =
         fmt::format("{} {} in {} ({}/s), {} as {} in {} of {}",
-                    status.ok() ? "loaded" : "stopped after", Counted(counts_.events, "event"),
+                    stopped ? "stopped after" : "loaded", Counted(counts_.events, "event"),
                     FormatSeconds(seconds), FormatCount(PerSecond(counts_.events, seconds)),
                     FormatBytes(counts_.bytes), FormatBytes(stats.value_bytes),
                     Counted(stats.chunks, "chunk"), Counted(stats.seconds, "second"));
@@ -390,6 +390,7 @@ class LoadRun {
                   ? fmt::format(", kept in {}", reject_path_)
                   : fmt::format(", kept in {} files named FILE.rejects", reject_files_);
     }
+    if (!status.ok() && !stopped) line += "; at least one file failed";
     PrintError(line);
     WarnOfLocalTimes(options_, counts_);
   }
