@@ -21,6 +21,8 @@ struct KnownList {
 constexpr auto kKnownLists = std::to_array<KnownList>(
     {{"Records", "record"}, {"records", "record"}, {"logEvents", "log"}, {"events", "event"}});
 
+constexpr char kJournalTime[] = "/__REALTIME_TIMESTAMP";
+
 class SampleSource final : public ByteSource {
  public:
   explicit SampleSource(std::string_view text) : text_(text) {}
@@ -149,6 +151,7 @@ class Planner {
       return plan_;
     }
     trial_ = TryPlan(sample_.text, plan_);
+    if (HasField(kJournalTime)) SetJournalRules();
     if (LacksTime() && !choices_.time_pointer.has_value()) GuessTime();
     if (LacksTime() && plan_.records.empty()) GuessList();
     plan_.rules.sample_times = trial_.unordered_times;
@@ -181,6 +184,10 @@ class Planner {
     }
     plan_.format = format;
     plan_.records = choices_.records;
+    if (!choices_.table.string_columns.empty() && format != InputFormat::kCsv &&
+        format != InputFormat::kLines) {
+      plan_.warnings.emplace_back("--strings does not apply to JSON and access logs");
+    }
     if (format == InputFormat::kNdjson || format == InputFormat::kJson) return;
     if (const std::size_t end = text.rfind('\n');
         sample_.end != SampleEnd::kEndOfFile && end != text.npos) {
@@ -197,7 +204,8 @@ class Planner {
                            .time_format = choices_.time_format,
                            .line_end = plan_.line_end,
                            .needs_time = !choices_.time && !choices_.time_pointer,
-                           .may_grow = age_.may_grow};
+                           .may_grow = age_.may_grow,
+                           .strings = choices_.table.string_columns};
     }
   }
 
@@ -212,6 +220,10 @@ class Planner {
     } else if (plan_.table.kind != TableKind::kPlain) {
       rules.type = plan_.table.kind == TableKind::kZeek ? "zeek" : "access";
       rules.subtype = ZeekPath();
+      if (plan_.table.kind == TableKind::kZeek &&
+          std::ranges::count(plan_.table.columns, "ts", &TableColumn::name) > 0) {
+        rules.time_pointer = "/ts";
+      }
     }
     for (const KnownList& known : kKnownLists) {
       if (known.name == plan_.records) rules.default_type = known.type;
@@ -232,6 +244,26 @@ class Planner {
     plan_.may_have_keys = plan_.format == InputFormat::kNdjson && !choices_.time &&
                           !choices_.time_pointer && !choices_.type && !choices_.type_pointer &&
                           !choices_.subtype && !choices_.subtype_pointer;
+  }
+
+  bool HasField(std::string_view pointer) const {
+    return std::ranges::count(trial_.fields, pointer, &FieldText::pointer) > 0;
+  }
+
+  // Any program may add TIMESTAMP or TYPE to its entry. Names in lower case are not the journal's:
+  // they show that the entry was made into an event.
+  void SetJournalRules() {
+    FieldRules& rules = plan_.rules;
+    if (!choices_.time_pointer && !HasField(kTimePointer)) rules.time_pointer = kJournalTime;
+    if (rules.time_pointer == kJournalTime && rules.time_format.kind == TimeKind::kAuto) {
+      rules.time_format.kind = TimeKind::kUnixUs;
+    }
+    if (!choices_.type && !choices_.type_pointer && !HasField("/type")) {
+      rules.type = "journal";
+      if (!choices_.subtype && !choices_.subtype_pointer && !HasField("/subtype"))
+        rules.subtype = "";
+    }
+    trial_ = TryPlan(sample_.text, plan_);
   }
 
   // "conn" for the line "#path<tab>conn"; empty: there is none.

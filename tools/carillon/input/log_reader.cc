@@ -1,5 +1,6 @@
 #include "tools/carillon/input/log_reader.h"
 
+#include <map>
 #include <utility>
 
 #include "collector/formats/access_log.h"
@@ -15,7 +16,8 @@ class LogReader final : public RecordReader {
  public:
   LogReader(std::unique_ptr<StreamBuffer> buffer, LogShape shape)
       : lines_(ReadLines(std::move(buffer), shape.line_end, /*keeps_indent=*/true)),
-        shape_(std::move(shape)) {}
+        shape_(std::move(shape)),
+        unseen_strings_(shape_.strings) {}
 
   StatusOr<std::optional<Record>> Next() override {
     if (!next_.has_value()) RETURN_IF_ERROR(ReadLine());
@@ -60,6 +62,19 @@ class LogReader final : public RecordReader {
           "{}",
           unmatched_.count, unmatched_.first));
     }
+    if (stray_.count > 0) {
+      warnings.push_back(fmt::format(
+          "lines with text that is no key=value, kept whole in message: {}, the first is line {}",
+          stray_.count, stray_.first));
+    }
+    for (const auto& [name, value] : padded_numbers_) {
+      warnings.push_back(fmt::format(
+          "field {0}: '{1}' is taken as a number; if its last zero matters, give --strings {0}",
+          name, value));
+    }
+    for (const std::string& name : unseen_strings_) {
+      warnings.push_back(fmt::format("--strings: no line has a field {}", name));
+    }
     return warnings;
   }
 
@@ -76,9 +91,19 @@ class LogReader final : public RecordReader {
     ASSIGN_OR_RETURN(next_, lines_->Next());
     if (!next_.has_value() || !next_->problem.ok()) return OkStatus();
     if (!next_->ended && shape_.may_grow) next_->problem = NotEnded();
-    next_fit_ = shape_.pattern.Read(next_->text, shape_.time_format, &next_entry_);
+    next_fit_ = shape_.pattern.Read(next_->text, shape_.time_format, &next_entry_, shape_.strings);
     if (next_fit_ == LineFit::kHasOnlyTime) unmatched_.Add(next_->line);
+    if (next_fit_ == LineFit::kMatches) NoteGuesses(next_entry_, next_->line);
     return OkStatus();
+  }
+
+  void NoteGuesses(const LogEntry& entry, std::uint64_t line) {
+    constexpr std::size_t kMaxNamedFields = 100;
+    if (entry.has_stray_text) stray_.Add(line);
+    for (const auto& [name, value] : entry.padded_numbers) {
+      if (padded_numbers_.size() < kMaxNamedFields) padded_numbers_.try_emplace(name, value);
+    }
+    std::erase_if(unseen_strings_, [&](const std::string& name) { return entry.Has(name); });
   }
 
   void Begin(std::string_view line) {
@@ -100,6 +125,9 @@ class LogReader final : public RecordReader {
   std::uint64_t joined_ = 0;  // lines, to the last record
   LineCount continuing_;
   LineCount unmatched_;
+  LineCount stray_;
+  std::map<std::string, std::string> padded_numbers_;  // the first of each field
+  std::vector<std::string> unseen_strings_;
 };
 
 class AccessLogReader final : public RecordReader {

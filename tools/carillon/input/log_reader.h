@@ -1,6 +1,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "collector/formats/line_pattern.h"
 #include "tools/carillon/input/record_reader.h"
@@ -12,8 +14,9 @@ struct LogShape {
   LinePattern pattern;
   TimeFormat time_format;
   char line_end = '\n';
-  bool needs_time = true;  // a line without one, with no line to continue, has a problem
-  bool may_grow = false;   // a last line without its end has a problem
+  bool needs_time = true;            // a line without one, with no line to continue, has a problem
+  bool may_grow = false;             // a last line without its end has a problem
+  std::vector<std::string> strings;  // fields that never become numbers
 };
 
 // A record for each line that begins an entry (LinePattern::Read). The lines that continue it, as

@@ -1,14 +1,36 @@
 #include "tools/carillon/input/table.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
 #include "base/json_writer.h"
+#include "base/utf8.h"
 
 namespace carillon {
 namespace {
+
+// Undoes Zeek's \xNN and \\, unless the result is no UTF-8.
+std::string UnescapeZeekCell(const std::string& cell) {
+  std::string text;
+  for (std::string_view rest = cell; !rest.empty();) {
+    auto byte = static_cast<unsigned char>(rest.front());
+    std::size_t size = rest.starts_with(R"(\\)") ? 2 : 1;
+    if (rest.starts_with(R"(\x)") && rest.size() >= 4) {
+      unsigned char escaped = 0;
+      const char* const end = rest.data() + 4;
+      if (std::from_chars(end - 2, end, escaped, 16).ptr == end) {
+        byte = escaped;
+        size = 4;
+      }
+    }
+    text += static_cast<char>(byte);
+    rest.remove_prefix(size);
+  }
+  return RepairUtf8(text) == text ? text : cell;
+}
 
 class TableReader final : public RecordReader {
  public:
@@ -40,6 +62,9 @@ class TableReader final : public RecordReader {
                                          columns_.size());
       } else if (row_.width() == 0) {
         continue;
+      } else if (shape_.kind != TableKind::kPlain && row_.cells().size() < columns_.size()) {
+        record.problem = InvalidArgument("row has fewer values than the {} columns of the header",
+                                         columns_.size());
       } else {
         record.text = RowAsJson();
       }
@@ -97,6 +122,7 @@ class TableReader final : public RecordReader {
       return text == header_;
     }
     if (!text.starts_with('#')) return false;
+    if (shape_.kind == TableKind::kZeek) TakeZeekDirective(text);
     std::vector<TableColumn> columns = ColumnsOfHeader(text, shape_);
     for (TableColumn& column : columns) {
       const auto known = std::ranges::find(shape_.columns, column.name, &TableColumn::name);
@@ -104,6 +130,12 @@ class TableReader final : public RecordReader {
     }
     if (!columns.empty()) SetColumns(std::move(columns));
     return true;
+  }
+
+  void TakeZeekDirective(std::string_view text) {
+    if (TakeZeekTypes(text, shape_, &columns_) || row_.cells().size() != 2) return;
+    if (row_.cells()[0] == "#unset_field") unset_field_ = row_.cells()[1];
+    if (row_.cells()[0] == "#empty_field") empty_field_ = row_.cells()[1];
   }
 
   void SetColumns(std::vector<TableColumn> columns) {
@@ -120,7 +152,7 @@ class TableReader final : public RecordReader {
     json_ = "{";
     for (std::size_t i = 0; i < std::min(row_.cells().size(), columns_.size()); ++i) {
       const std::string& cell = row_.cells()[i];
-      const bool is_unset = shape_.kind != TableKind::kPlain && (cell == "-" || cell == "(empty)");
+      const bool is_unset = shape_.kind != TableKind::kPlain && cell == unset_field_;
       if (cell.empty() || is_unset) continue;
       const CellKind kind = KindOf(columns_[i], cell);
       if (kind == CellKind::kMissing) continue;
@@ -130,7 +162,7 @@ class TableReader final : public RecordReader {
         json_ += number_;
       } else {
         json_ += '"';
-        AppendJsonEscaped(&json_, cell);
+        AppendText(columns_[i], cell);
         json_ += '"';
       }
     }
@@ -139,11 +171,23 @@ class TableReader final : public RecordReader {
     return {json_.data(), json_.size() - kTextPadding};
   }
 
+  void AppendText(const TableColumn& column, const std::string& cell) {
+    const bool is_zeek = shape_.kind == TableKind::kZeek;
+    if (is_zeek && cell == empty_field_) return;
+    // In a list, only its escape tells a comma in an element from one between two.
+    if (is_zeek && !column.is_list && cell.find('\\') != cell.npos) {
+      AppendJsonEscaped(&json_, UnescapeZeekCell(cell));
+    } else {
+      AppendJsonEscaped(&json_, cell);
+    }
+  }
+
   // kNumber, which sets `number_`, kMissing, or kString.
   CellKind KindOf(const TableColumn& column, const std::string& cell) {
     constexpr std::size_t kShownBytes = 40;
     if (!column.is_number) return CellKind::kString;
-    const CellKind kind = ReadCell(cell, column.mark, &number_);
+    const CellKind kind = shape_.kind == TableKind::kPlain ? ReadCell(cell, column.mark, &number_)
+                                                           : ReadLogCell(cell, &number_);
     if (kind == CellKind::kNumber || (kind == CellKind::kGroupedNumber && column.has_thousands)) {
       return CellKind::kNumber;
     }
@@ -157,6 +201,8 @@ class TableReader final : public RecordReader {
   std::vector<TableColumn> columns_;
   std::vector<std::string> keys_;  // their names as JSON has them, with the colon
   std::optional<std::string> header_;
+  std::string unset_field_ = "-";        // of a log
+  std::string empty_field_ = "(empty)";  // of Zeek
   TableRow row_;
   std::string number_;
   std::string json_;

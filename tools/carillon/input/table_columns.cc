@@ -77,22 +77,70 @@ std::string WarnOfMark(const TableColumn& column, const std::string& cell) {
                      column.mark == DecimalMark::kPoint ? "comma" : "point");
 }
 
+// What a client sent is text, even if it looks like a number.
+bool IsTextOfClient(std::string_view name) {
+  return name.starts_with("cs-uri") || name == "cs-username" || name.ends_with(')');
+}
+
+// Programs write these, without any of a spreadsheet's spellings.
+void ChooseTypesOfLog(std::string_view rows, TableShape* shape) {
+  std::vector<TableColumn>& columns = shape->columns;
+  std::vector<std::ptrdiff_t> leads(columns.size());  // numbers less other values
+  std::vector<bool> has_identifier(columns.size());
+  bool is_typed = false;
+  std::string json;
+  ForEachRow(rows, shape->syntax, [&](const TableRow& row, std::string_view line) {
+    if (line.starts_with('#')) {
+      is_typed = shape->kind == TableKind::kZeek && TakeZeekTypes(line, *shape, &columns);
+      const std::size_t named = ColumnsOfHeader(line, *shape).size();
+      return !is_typed && (named == 0 || named == columns.size());  // or other columns follow
+    }
+    if (row.width() > columns.size()) return true;
+    for (std::size_t i = 0; i < row.width(); ++i) {
+      const std::string& cell = row.cells()[i];
+      if (cell.empty() || cell == "-") continue;
+      const CellKind kind = ReadLogCell(cell, &json);
+      leads[i] += kind == CellKind::kNumber ? 1 : -1;
+      if (kind == CellKind::kIdentifier) has_identifier[i] = true;
+    }
+    return true;
+  });
+  for (std::size_t i = 0; i < columns.size() && !is_typed; ++i) {
+    columns[i].is_number = leads[i] >= 0 && !has_identifier[i] &&
+                           !IsTextOfClient(columns[i].name) &&
+                           std::ranges::count(shape->string_columns, columns[i].name) == 0;
+  }
+}
+
 }  // namespace
 
+bool TakeZeekTypes(std::string_view line, const TableShape& shape,
+                   std::vector<TableColumn>* columns) {
+  constexpr std::string_view kTypes = "#types\t";
+  constexpr auto kNumberTypes =
+      std::to_array<std::string_view>({"count", "int", "port", "double", "interval", "time"});
+  if (!line.starts_with(kTypes)) return false;
+  TableRow types;
+  types.Split(line.substr(kTypes.size()), shape.syntax, /*is_all=*/true);
+  for (std::size_t i = 0; i < std::min(columns->size(), types.cells().size()); ++i) {
+    TableColumn& column = (*columns)[i];
+    column.is_number = std::ranges::count(kNumberTypes, types.cells()[i]) > 0 &&
+                       std::ranges::count(shape.string_columns, column.name) == 0;
+    column.is_list = types.cells()[i].ends_with(']');
+  }
+  return true;
+}
+
 void ChooseColumnTypes(std::string_view rows, const TableChoices& choices, TableShape* shape) {
+  shape->string_columns = choices.string_columns;
+  if (shape->kind != TableKind::kPlain) return ChooseTypesOfLog(rows, shape);
   std::vector<ColumnSurvey> surveys(shape->columns.size());
-  ForEachRow(rows, shape->syntax, [&](const TableRow& row, std::string_view line) {
-    if (shape->kind != TableKind::kPlain && line.starts_with('#')) {
-      const std::size_t named = ColumnsOfHeader(line, *shape).size();
-      return named == 0 || named == surveys.size();  // or the rows below have other columns
-    }
+  ForEachRow(rows, shape->syntax, [&](const TableRow& row, std::string_view) {
     if (row.width() > surveys.size()) return true;
     for (std::size_t i = 0; i < row.width(); ++i) surveys[i].Add(row.cells()[i]);
     return true;
   });
-  // Programs write the logs, always with a point.
-  const std::optional<DecimalMark> given =
-      shape->kind == TableKind::kPlain ? choices.decimal : DecimalMark::kPoint;
+  const std::optional<DecimalMark> given = choices.decimal;
   const std::optional<DecimalMark> shown = MarkOfTable(surveys);
   for (std::size_t i = 0; i < surveys.size(); ++i) {
     const ColumnSurvey& survey = surveys[i];
@@ -106,9 +154,11 @@ void ChooseColumnTypes(std::string_view rows, const TableChoices& choices, Table
     const auto mark = static_cast<std::size_t>(column.mark);
     column.is_number = !survey.has_identifier && survey.numbers[mark] * 2 >= survey.values;
     column.has_thousands = survey.has_thousands[mark] || choices.decimal.has_value();
-    const bool is_guess = !given.has_value() && !survey.Mark().has_value() && !shown.has_value();
-    if (column.is_number && is_guess && !survey.two_meanings.empty() &&
-        (has_semicolons || survey.has_comma)) {
+    const bool is_guess = !given.has_value() && !survey.Mark().has_value();
+    // Other columns are only a hint: coordinates often have a point beside prices with a comma.
+    const bool is_doubtful = survey.has_comma || column.mark == DecimalMark::kComma ||
+                             (has_semicolons && !shown.has_value());
+    if (column.is_number && is_guess && is_doubtful && !survey.two_meanings.empty()) {
       shape->warnings.push_back(WarnOfMark(column, survey.two_meanings));
     } else if (!column.is_number && survey.amounts * 2 > survey.values) {
       shape->warnings.push_back(

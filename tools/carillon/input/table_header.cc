@@ -146,6 +146,7 @@ std::optional<TableShape> FindDirectives(std::string_view text) {
   shape.kind = fields.starts_with(kZeekFields) ? TableKind::kZeek : TableKind::kW3c;
   const bool has_tabs = shape.kind == TableKind::kZeek || FirstLineOf(text).find('\t') != text.npos;
   shape.syntax = has_tabs ? RowSyntax{'\t', Quoting::kNone} : RowSyntax{' ', Quoting::kDoubled};
+  shape.syntax.keeps_spaces = shape.kind == TableKind::kZeek;
   shape.columns = ColumnsOfHeader(fields, shape);
   return shape;
 }
@@ -205,7 +206,7 @@ std::vector<TableColumn> ColumnsOfHeader(std::string_view line, const TableShape
     const std::string_view directive = shape.kind == TableKind::kZeek ? kZeekFields : kW3cFields;
     if (!line.starts_with(directive)) return {};
     line.remove_prefix(std::min(line.find_first_not_of(" \t", directive.size()), line.size()));
-    syntax.separator = line.find('\t') == line.npos ? ' ' : '\t';
+    syntax.separator = shape.kind == TableKind::kZeek ? '\t' : ' ';
   }
   TableRow row;
   row.Split(line, syntax, /*is_all=*/true);

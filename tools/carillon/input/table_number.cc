@@ -98,4 +98,10 @@ CellKind ReadCell(std::string_view cell, DecimalMark mark, std::string* json) {
   return groups > 0 ? CellKind::kGroupedNumber : CellKind::kNumber;
 }
 
+CellKind ReadLogCell(std::string_view cell, std::string* json) {
+  const CellKind kind = ReadCell(cell, DecimalMark::kPoint, json);
+  const bool is_exact = kind == CellKind::kNumber && *json == cell;
+  return is_exact || kind == CellKind::kIdentifier ? kind : CellKind::kString;
+}
+
 }  // namespace carillon

@@ -22,4 +22,8 @@ enum class CellKind : std::uint8_t {
 // or 7-.
 CellKind ReadCell(std::string_view cell, DecimalMark mark, std::string* json);
 
+// The same for a cell that a program wrote to its log: a number only if it is one in JSON as it
+// stands, and never kMissing or kGroupedNumber.
+CellKind ReadLogCell(std::string_view cell, std::string* json);
+
 }  // namespace carillon

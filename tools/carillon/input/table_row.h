@@ -17,9 +17,10 @@ enum class Quoting : std::uint8_t {
 };
 
 struct RowSyntax {
-  char separator = ',';
+  char separator = ',';  // ' ': any run of spaces and tabs, and a row is always one line
   Quoting quoting = Quoting::kDoubled;
   char line_end = '\n';
+  bool keeps_spaces = false;  // around a cell
 };
 
 // Keeps its memory from one row to the next.
@@ -39,6 +40,9 @@ class TableRow {
   bool is_malformed() const { return is_malformed_; }
 
  private:
+  std::string& AddCell();
+  void SplitWords(std::string_view line);
+
   std::vector<std::string> cells_;
   std::size_t count_ = 0;
   std::size_t size_ = 0;

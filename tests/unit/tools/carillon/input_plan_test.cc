@@ -142,6 +142,61 @@ TEST_F(InputPlanTest, ReadsLogsThatNameTheirColumns) {
               ElementsAre(R"(1798121101 zeek {"ts":1798121101.5,"uid":"C1"})"));
 }
 
+TEST_F(InputPlanTest, WarnsOfAColumnThatTakesItsDecimalMarkFromAnother) {
+  EXPECT_THAT(Read("time,type,a,b\n1798121101,T,\"1,5\",1.250\n"), ElementsAre(HasSubstr("1.5")));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("column b: '1.250' is taken as 1250")));
+  EXPECT_THAT(Read("time,type,a,b\n1798121101,T,1.5,\"1,250\"\n"), ElementsAre(HasSubstr("1.5")));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("column b: '1,250' is taken as 1250")));
+  EXPECT_THAT(Read("time,type,a,b\n1798121101,T,1.5,1.250\n"), ElementsAre(HasSubstr("1.250")));
+  EXPECT_THAT(warnings_, ElementsAre());
+}
+
+TEST_F(InputPlanTest, ReadsEachLineOfAW3cLogAloneAndAsItStands) {
+  EXPECT_THAT(Read("#Fields: date time cs-uri-query n\n"
+                   "2026-12-24 14:05:01 \"a 1\n"
+                   "2026-12-24 14:05:01 17  1,200\n"
+                   "2026-12-24 14:05:01 c\"\t3\n"
+                   "2026-12-24 14:05:01 \"d e\" 4\n"
+                   "2026-12-24 14:05:01  5\n"),
+              ElementsAre(HasSubstr(R"(:"\"a","n":1})"), HasSubstr(R"(:"17","n":"1,200"})"),
+                          HasSubstr(R"(:"c\"","n":3})"), HasSubstr(R"(:"d e","n":4})"),
+                          HasSubstr("fewer values")));
+}
+
+TEST_F(InputPlanTest, ObeysTheDirectivesOfZeek) {
+  EXPECT_THAT(Read("#separator \\x09\n#empty_field\tEMP\n#unset_field\tNIL\n"
+                   "#fields\tts\ttime\ts\tp\n#types\ttime\ttime\tstring\tset[port]\n"
+                   "1798121101.5\t1700000000.0\t12\t80,443\n"
+                   "1798121101.5\tNIL\t-\tEMP\n"
+                   "1798121101.5\tNIL\ta\\x2d\\\\x41 \t1\\x2c2\n"
+                   "1798121101.5\tNIL\t\\xff\tNIL\n"
+                   "#fields\tts\ts\n#types\ttime\tcount\n1798121101.5\t12\n"),
+              ElementsAre(R"(1798121101 zeek {"ts":1798121101.5,"time":1700000000.0,"s":"12",)"
+                          R"("p":"80,443"})",
+                          HasSubstr(R"(.5,"s":"-","p":""})"),
+                          HasSubstr(R"(.5,"s":"a-\\x41 ","p":"1\\x2c2"})"),
+                          HasSubstr(R"(.5,"s":"\\xff"})"), HasSubstr(R"(.5,"s":12})")));
+}
+
+TEST_F(InputPlanTest, FilesAJournalByItsOwnTimeInMicroseconds) {
+  EXPECT_THAT(Read(R"({"__REALTIME_TIMESTAMP":"1798121101999999","TYPE":"a",)"
+                   R"("TIMESTAMP":"2026-12-20T00:00:00Z"})"
+                   "\n"
+                   R"({"__REALTIME_TIMESTAMP":"1700000000"})"),
+              ElementsAre(HasSubstr("1798121101 journal "), HasSubstr("1700 journal ")));
+  EXPECT_THAT(Read(R"({"__REALTIME_TIMESTAMP":"1","timestamp":1798121101,"type":"T"})"),
+              ElementsAre(HasSubstr("1798121101 T ")));
+}
+
+TEST_F(InputPlanTest, WarnsOfGuessesAboutPairs) {
+  const std::string text = "time=2026-12-24T14:05:01Z retry ver=1.10\n";
+  EXPECT_THAT(Read(text), ElementsAre(HasSubstr(R"("ver":1.10)")));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("no key=value"), HasSubstr("--strings ver")));
+  choices_.table.string_columns = {"ver", "vre"};
+  EXPECT_THAT(Read(text), ElementsAre(HasSubstr(R"("ver":"1.10")")));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("no key=value"), HasSubstr("a field vre")));
+}
+
 TEST_F(InputPlanTest, KeepsALogALogWhateverItsMessagesHave) {
   EXPECT_THAT(Read("Dec 24 14:05:01 h a: x\n{\"a\":1}\nDec 24 25:05:01 h a: y\n"),
               ElementsAre(HasSubstr(R"("message":"x\n{\"a\":1}")"), HasSubstr("does not exist")));
