@@ -17,6 +17,10 @@ struct Operand {
   const Value& value;
 
   bool is_literal() const { return value.kind == Kind::kText && of.is_constant(); }
+  // A literal that begins as '2026-11-01' does.
+  bool is_date_literal() const {
+    return is_literal() && of.as_time && value.text.size() >= 10 && value.text[4] == '-';
+  }
   // JSON has no type for times: a string in a field that spells a time is that time.
   bool may_be_time() const {
     return of.is_constant() ? of.as_time.has_value() : of.kind == Kind::kNull;
@@ -74,6 +78,14 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
     const std::optional<std::int64_t> first = a.time();
     const std::optional<std::int64_t> second = first ? b.time() : std::nullopt;
     if (second) return Compare(Value::Time(*first), Value::Time(*second));
+    if (!for_equality && are_texts && (a.is_date_literal() || b.is_date_literal())) {
+      CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
+                               .operand = a.is_literal() ? &b.of : &a.of,
+                               .operation = {},
+                               .has = Kind::kText,
+                               .wants = Kind::kTime});
+      return std::nullopt;
+    }
   }
   std::optional<int> order = Compare(a.value, b.value);
   if (order || a.value.is_null() || b.value.is_null()) return order;
