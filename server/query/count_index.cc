@@ -147,7 +147,8 @@ std::optional<CountIndex::Call> CountIndex::Begin(const std::string& bucket, Dur
             .now = store_->NowSeconds()};
   std::unique_lock lock(mutex_);
   const Bucket& known = buckets_[bucket];
-  if (!known.compared_at || *known.compared_at + max_age <= store_->clock().Now()) {
+  if (known.ttl != call.ttl || !known.compared_at ||
+      *known.compared_at + max_age <= store_->clock().Now()) {
     lock.unlock();
     if (!CompareTokens(call)) return std::nullopt;
     lock.lock();
@@ -164,6 +165,7 @@ bool CountIndex::CompareTokens(const Call& call) {
   if (!hours.ok() || hours->partial || watch->has_gap) return false;
   Bucket& bucket = buckets_[call.bucket];
   bucket.compared_at = began;
+  bucket.ttl = call.ttl;
   bucket.occupied = watch->changed;
   for (const auto& [hour, token] : hours->tokens) bucket.occupied.Add(EpochsOfHour(hour));
   for (auto hour = bucket.hours.begin(); hour != bucket.hours.end();) {
@@ -213,11 +215,18 @@ StatusOr<EpochSet> CountIndex::Read(const std::string& bucket, const EpochRange&
                                     BlockReader* reader, const Check& check) {
   EpochSet left;
   const std::optional<Call> call = Begin(bucket, kTokensLast, check);
-  if (!call) {
+  // Events keep the ttl with which they were written, so the oldest may expire before the bucket's
+  // ttl says. A list does not show them.
+  const StatusOr<SecondsAnswer> oldest =
+      call ? store_->ListSeconds(bucket, range, {.max_chunks = 1}) : Unavailable("no blocks");
+  if (!oldest.ok() || oldest->partial) {
     left.Add(range);
     return left;
   }
-  for (const EpochRange& one : RangesWithin(call->occupied, range)) left.Add(one);
+  const Epoch first = oldest->seconds.empty() ? oldest->next_from.value_or(range.limit)
+                                              : oldest->seconds.front().epoch;
+  for (const EpochRange& one : RangesWithin(call->occupied, {.first = first, .limit = range.limit}))
+    left.Add(one);
   EpochSet wanted;
   for (const EpochRange& one : RangesWithin(left, call->Over(kStepOfHours))) {
     const std::uint64_t middle = (one.first.value() + LengthOf(one) / 2) / kStepOfHours;

@@ -76,6 +76,7 @@ class CountIndex {
     Entries minutes;
     EpochSet occupied;  // all seconds that may have chunks
     std::optional<Instant> compared_at;
+    std::uint64_t ttl = 0;  // at that time: the tokens end there
     std::set<std::uint64_t> changed_days;
     std::list<std::weak_ptr<Watch>> watches;
   };

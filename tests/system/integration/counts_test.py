@@ -90,6 +90,19 @@ class CountsTest(support.NodeTest):
         self.load([self.now - 4 * HOUR] * 5 + [self.now - 2 * HOUR] * 3)
         self.assert_counts()
         self.cli("bucket", "set", "shop", "--ttl", "3h")
+        hidden, self.events = self.events[:5], self.events[5:]
+        self.assert_counts()
+        self.cli("bucket", "set", "shop", "--ttl", "30d")
+        self.events += hidden
+        self.assert_counts()
+
+    def test_counts_follow_a_ttl_that_is_raised(self):
+        self.cli("bucket", "set", "shop", "--ttl", "3h")
+        self.load([int(time.time()) - 3 * HOUR + 45] * 5 + [self.now - HOUR] * 3)
+        self.cli("bucket", "set", "shop", "--ttl", "30d")
+        self.ask(BY_MINUTE)
+        self.wait_until(lambda: self.ask("SELECT count(n) FROM shop")["rows"] == [[3]],
+                        "the first events expire", 180)
         self.events = self.events[5:]
         self.assert_counts()
 
