@@ -3,6 +3,7 @@
 import json
 import os
 import threading
+import time
 
 from harness import support
 
@@ -93,6 +94,24 @@ class RingHttpTest(support.NodeTest):
         loading.join()
         self.assertEqual([line["event"]["n"] for line in lines], [2, 3])
         self.assertTrue(all(line["key"].startswith(f"{line['epoch']}:") for line in lines))
+
+
+class PartialReadTest(support.NodeTest):
+    def test_it_passes_over_the_chunks_of_a_dead_node(self):
+        first, second = self.start_ring(2)
+        self.assert_done(first.cli("bucket", "create", "one", "--n-val", 1))
+        now = int(time.time())
+        lines = "".join(json.dumps({"timestamp": now - at, "type": "A"}) + "\n" for at in range(100))
+        self.assert_done(first.cli("--bucket", "one", "load", "--dictionaries", "off", "-",
+                                   stdin=lines.encode()))
+        second.kill()
+        self.wait_until(lambda: b"node2 is dead" in first.cli("ring", "status").stdout,
+                        "node2 is dead")
+        printed = first.cli("--bucket", "one", "read", "--from", "-10m", "--partial").stdout
+        self.assertIn(len(printed.splitlines()), range(1, 100))
+        with first.client() as client:
+            answer = client.get("/v1/events?bucket=one&from=-10m&partial=1")
+        self.assertEqual((answer.status, answer.body.splitlines()), (200, printed.splitlines()))
 
 
 if __name__ == "__main__":
