@@ -70,7 +70,8 @@ class FrameCallsTest : public testing::Test {
   }
 
   static ChunkKey Key(std::uint64_t number) {
-    return {.epoch = Epoch(WallSeconds(SystemClock().WallNow()) - 10),
+    static const Epoch kSecond(WallSeconds(SystemClock().WallNow()) - 10);
+    return {.epoch = kSecond,
             .dc = "1",
             .cell = "cell0",
             .type = "WEB",
