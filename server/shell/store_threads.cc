@@ -1,7 +1,9 @@
 #include "server/shell/store_threads.h"
 
+#include <algorithm>
 #include <chrono>
 
+#include "base/clock.h"
 #include "base/log.h"
 
 namespace carillon {
@@ -63,14 +65,27 @@ bool StoreThreads::Rest(Duration time) {
   return !wake_upkeep_.wait_for(lock, time, [this] { return stopping_; });
 }
 
+// Once some sizes are outdated, all partitions are tallied without a pause, so that the next plan
+// finds them. That takes a twentieth of the time at most.
 void StoreThreads::ExpiryLoop(std::size_t disk) {
-  constexpr int kIdleTallySeconds = 10;
-  int tally_in = 0;
-  while (Rest(std::chrono::seconds(1))) {
-    while (store_->Expire(disk)) {
-      if (!Rest(Duration::zero())) return;
+  constexpr int kStepsOfTally = 64;
+  constexpr int kRestsPerTally = 20;
+  constexpr Duration kLeastRest = std::chrono::seconds(10);
+  const auto expire = [&] {
+    while (store_->Expire(disk) && Rest(Duration::zero())) {
     }
-    if (--tally_in <= 0) tally_in = store_->TallyHours(disk) ? 1 : kIdleTallySeconds;
+    return Rest(Duration::zero());
+  };
+  Instant tally_at;
+  while (Rest(std::chrono::seconds(1)) && expire()) {
+    const Instant began = SystemClock().Now();
+    if (began < tally_at) continue;
+    const bool is_outdated = store_->TallyHours(disk);
+    for (int step = 1; is_outdated && step < kStepsOfTally && expire(); ++step) {
+      (void)store_->TallyHours(disk);
+    }
+    const Instant ended = SystemClock().Now();
+    tally_at = ended + std::max<Duration>(kLeastRest, (ended - began) * kRestsPerTally);
   }
 }
 
