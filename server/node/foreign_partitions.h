@@ -43,11 +43,18 @@ class ForeignPartitions {
 
   // Those asked for and the foreign ones, ascending, each once. Requires: `asked` is ascending.
   std::vector<PartitionId> With(const std::vector<PartitionId>& asked) const;
+  // A scan begins with the partitions of With. One that begins before the first look is shown no
+  // foreign partition, also if it ends after that look.
+  void BeginScan(OperationId scan) {
+    if (!has_looked_) last_blind_scan_ = scan;
+  }
+  bool WasBlind(OperationId scan) const { return scan <= last_blind_scan_; }
   // What a scan that ends now may not have been shown; `lost` is not filled in.
   ScanGaps GapsAt(Instant now) const;
 
  private:
   bool has_looked_ = false;
+  OperationId last_blind_scan_;
   std::set<PartitionId> held_;   // at the last look
   std::set<PartitionId> older_;  // taken before the look that is under way
   std::set<PartitionId> taken_;  // since

@@ -286,6 +286,7 @@ constexpr bool kGoesByNumbers =
 // What the store has lost, in what it says: as far as this node has not got it back.
 void Node::LookForLosses(ScanDone* done) {
   done->gaps = foreign_.GapsAt(scene_.time.now);
+  if (foreign_.WasBlind(done->operation)) done->gaps.hints_unknown = true;
   done->gaps.lost = losses_.StillLost(done->lost, *state_, options_.self);
 }
 

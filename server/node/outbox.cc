@@ -151,6 +151,7 @@ OperationId Outbox::Scan(MemberIndex member, ReplicaScan scan) {
   std::vector<PartitionId> partitions;
   std::set_union(scan.partitions.begin(), scan.partitions.end(), lent.begin(), lent.end(),
                  std::back_inserter(partitions));
+  scene_->foreign->BeginScan(operation);
   Do(ScanSeconds{.operation = operation,
                  .bucket = std::move(scan.bucket),
                  .partitions = scene_->foreign->With(partitions),

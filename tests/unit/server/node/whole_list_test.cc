@@ -171,6 +171,28 @@ TEST_F(WholeListTest, CountsANodeThatDoesNotKnowYetWhatItHoldsForOthersAsSilent)
   EXPECT_TRUE(list->partial);
 }
 
+TEST_F(WholeListTest, AScanThatBeganBeforeTheFirstLookSaysThatItMayLackForeignLines) {
+  Start({.state = Share(ClusterState(state_)), .acceptor = {}, .lives = {54, 55}});
+  Pass(milliseconds(2));
+  const std::vector<ListHeld> looks = Take<ListHeld>();
+  Step(PeerRequest{.request = RequestId(7),
+                   .sender = SenderOf(2),
+                   .message = ReplicaScan{.bucket = "events",
+                                          .partitions = {PartitionId(0)},
+                                          .range = {Epoch(kNow - 10), Epoch(kNow)},
+                                          .dc = {},
+                                          .max_chunks = 10}});
+  const std::vector<ScanSeconds> scans = Take<ScanSeconds>();
+  ASSERT_EQ(looks.size(), 1u);
+  ASSERT_EQ(scans.size(), 1u);
+  Step(HeldDone{
+      .operation = looks[0].operation, .status = OkStatus(), .partitions = {PartitionId(1)}});
+  Step(ScanDone{.operation = scans[0].operation, .status = OkStatus()});
+  const auto replies = Take<AnswerPeer>();
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_TRUE(std::get<ScanReply>(replies[0].reply.value).gaps.hints_unknown);
+}
+
 // The removed member and one home could have acknowledged a commit between them.
 TEST_F(WholeListTest, AsksEveryHomeAfterAMemberWasRemoved) {
   EXPECT_EQ(HomesAskedByList(), 2u);
