@@ -2,8 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <random>
-
+#include "base/random.h"
 #include "query/compute.h"
 #include "query/sql.h"
 
@@ -12,15 +11,16 @@ namespace {
 
 constexpr std::uint64_t kCountedHour = 1'700'002'800;
 
-std::vector<Second> RandomSeconds(std::mt19937* random, std::uint64_t length) {
+std::vector<Second> RandomSeconds(Random* random, std::uint64_t length) {
   std::vector<Second> seconds;
-  for (std::uint64_t at = (*random)() % 20; at < length; at += 1 + (*random)() % (length / 30)) {
+  for (std::uint64_t at = random->Next() % 20; at < length;
+       at += 1 + random->Next() % (length / 30)) {
     Second& second = seconds.emplace_back(Second{.epoch = Epoch(kCountedHour + at), .dc = "1"});
-    for (std::uint64_t number = (*random)() % 4; number > 0; --number) {
-      const std::string type(1, static_cast<char>('A' + (*random)() % 5));
+    for (std::uint64_t number = random->Next() % 4; number > 0; --number) {
+      const std::string type(1, static_cast<char>('A' + random->Next() % 5));
       second.chunks.push_back(
-          {.key = {second.epoch, "1", "c", type, (*random)() % 2 == 0 ? "" : "app", number},
-           .events = static_cast<std::uint32_t>((*random)() % 300),
+          {.key = {second.epoch, "1", "c", type, random->Next() % 2 == 0 ? "" : "app", number},
+           .events = static_cast<std::uint32_t>(random->Next() % 300),
            .value_bytes = 9});
     }
   }
@@ -76,11 +76,11 @@ TEST(BlockCounterTest, CountsAsTheChunksDo) {
       "min(epoch), max(epoch), sum(epoch) FROM events",
   };
   for (std::uint32_t seed = 0; seed < 40; ++seed) {
-    std::mt19937 random(seed);
+    Random random(seed);
     const std::uint64_t step = seed % 2 == 0 ? 1 : 60;
     const std::uint64_t length = step * kBlockSteps;
     const std::vector<Second> seconds = RandomSeconds(&random, length);
-    const std::uint64_t cut = seed % 4 < 2 ? 0 : random() % (length / 2);
+    const std::uint64_t cut = seed % 4 < 2 ? 0 : random.Next() % (length / 2);
     const EpochRange range = EpochsFrom(kCountedHour + cut, kCountedHour + length - cut / 2);
     for (const std::string& query : queries) {
       const std::string text = "SELECT " + query + " ORDER BY 1";
@@ -109,7 +109,7 @@ TEST(BlockCounterTest, LeavesOnlyWhatTheQueryTellsApartOrACommitDidNotCount) {
 }
 
 TEST(CountBlockTest, RefusesEveryShorterBlock) {
-  std::mt19937 random(1);
+  Random random(1);
   CountBlockBuilder builder(kCountedHour, 1);
   for (const Second& second : RandomSeconds(&random, kBlockSteps)) builder.Add(second);
   const Bytes bytes = builder.Finish();
