@@ -101,7 +101,8 @@ class PartialReadTest(support.NodeTest):
         first, second = self.start_ring(2)
         self.assert_done(first.cli("bucket", "create", "one", "--n-val", 1))
         now = int(time.time())
-        lines = "".join(json.dumps({"timestamp": now - at, "type": "A"}) + "\n" for at in range(100))
+        lines = "".join(json.dumps({"timestamp": now - at, "type": "A"}) + "\n"
+                        for at in range(100))
         self.assert_done(first.cli("--bucket", "one", "load", "--dictionaries", "off", "-",
                                    stdin=lines.encode()))
         second.kill()

@@ -71,11 +71,7 @@ class FrameCallsTest : public testing::Test {
 
   static ChunkKey Key(std::uint64_t number) {
     static const Epoch kSecond(WallSeconds(SystemClock().WallNow()) - 10);
-    return {.epoch = kSecond,
-            .dc = "1",
-            .cell = "cell0",
-            .type = "WEB",
-            .number = number};
+    return {.epoch = kSecond, .dc = "1", .cell = "cell0", .type = "WEB", .number = number};
   }
   std::string metrics() { return core_->metrics()->Render(); }
 
