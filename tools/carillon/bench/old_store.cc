@@ -152,8 +152,10 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   // One segment that has expired already shows how long the others take to write, and to remove.
   const std::uint64_t every = options.expire_every_seconds;
   const std::uint64_t segments = (options.seconds + every - 1) / every;
+  // The bucket's ttl follows from it, and must not hide the history before that is counted.
+  const std::uint64_t margin = options.seconds + 3600;
   const std::uint64_t oldest =
-      std::min(history.first, began - (std::uint64_t{3} * 3600)) - (segments * every);
+      std::min(history.first, began - (std::uint64_t{3} * 3600)) - (segments * every) - margin;
   PastSeconds expiring{.first = oldest - every,
                        .limit = oldest,
                        .segment_seconds = every,
