@@ -2,6 +2,7 @@
 carillon_library(simdjson::simdjson query)
 add_subdirectory(hooks)
 add_subdirectory(groups)
+add_subdirectory(destination)
 add_subdirectory(exports)
 add_subdirectory(jobs)
 add_subdirectory(graphite)

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
-#include "feed/exports/destination.h"
+#include "feed/destination/destination.h"
 #include "feed/exports/window_files.h"
 
 namespace carillon {

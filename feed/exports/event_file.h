@@ -38,8 +38,4 @@ class EventFile {
 // "zst" or "gz"
 std::string_view EndingOf(EventFile::Compression packing);
 
-// 32 bytes, and two ways to write them.
-std::string Sha256(ByteSpan bytes);
-std::string HexOf(std::string_view bytes);
-
 }  // namespace carillon

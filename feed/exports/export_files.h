@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "feed/exports/destination.h"
+#include "feed/destination/destination.h"
 #include "feed/exports/window_files.h"
 
 namespace carillon {

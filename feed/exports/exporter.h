@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "feed/exports/destination.h"
+#include "feed/destination/destination.h"
 #include "feed/exports/event_file.h"
 #include "feed/exports/export_files.h"
 #include "feed/exports/export_source.h"

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "feed/destination/sha256.h"
+
 namespace carillon {
 
 FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint64_t damaged,

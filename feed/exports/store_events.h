@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "feed/exports/destination.h"
+#include "feed/destination/destination.h"
 #include "feed/exports/event_file.h"
 #include "feed/exports/window_files.h"
 

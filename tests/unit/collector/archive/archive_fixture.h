@@ -41,13 +41,16 @@ class MemoryDestination final : public Destination {
                 const IsWanted& is_wanted) override {
     return files.contains(name) ? AlreadyExists("{}", name) : Put(name, content, is_wanted);
   }
-  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
     if (!files.contains(name)) return std::nullopt;
-    return files[name].substr(0, max_bytes);
+    return files[name].substr(range.offset, range.length);
   }
   StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
     if (!files.contains(name)) return std::nullopt;
     return files[name].size();
+  }
+  StatusOr<FilePage> List(const FileQuery& /*query*/) override {
+    return MakeStatus(StatusCode::kPermissionDenied, "a writer need not be allowed to list");
   }
   Status Remove(const std::string& name) override {
     files.erase(name);

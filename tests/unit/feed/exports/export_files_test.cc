@@ -26,17 +26,20 @@ class ExportFilesTest : public testing::Test, public Destination {
                 const IsWanted& is_wanted) override {
     return stored_.contains(name) ? AlreadyExists("{}", name) : Put(name, content, is_wanted);
   }
-  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
     if (!may_read_ || (!may_list_ && !stored_.contains(name))) {
       return MakeStatus(StatusCode::kPermissionDenied, "AccessDenied");
     }
     if (!stored_.contains(name)) return std::nullopt;
-    return stored_[name].substr(0, max_bytes);
+    return stored_[name].substr(range.offset, range.length);
   }
   StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
     ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, Read(name, Bytes::npos));
     if (!bytes) return std::nullopt;
     return bytes->size();
+  }
+  StatusOr<FilePage> List(const FileQuery& /*query*/) override {
+    return MakeStatus(StatusCode::kPermissionDenied, "a writer need not be allowed to list");
   }
   Status Remove(const std::string& name) override {
     stored_.erase(name);

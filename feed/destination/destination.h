@@ -2,10 +2,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/status.h"
@@ -13,6 +15,7 @@
 namespace carillon {
 
 // The bytes of a file with their SHA-256, which manifests and S3 both need. Cost: one pass.
+// Move the bytes in: no destination copies them.
 class FileContent {
  public:
   explicit FileContent(Bytes bytes);
@@ -25,7 +28,35 @@ class FileContent {
   const std::string sha256_;
 };
 
-// Where exported files go. A name is a path below it: "2026/12/24/10/x.ndjson.zst". Threads: any.
+// A part of a file. By default it is the whole file.
+struct FileRange {
+  std::uint64_t offset = 0;
+  std::uint64_t length = std::numeric_limits<std::uint64_t>::max();
+};
+
+struct ListedFile {
+  std::string name;  // the whole name, with the prefix
+  std::uint64_t size = 0;
+  friend bool operator==(const ListedFile&, const ListedFile&) = default;
+};
+
+struct FileQuery {
+  std::string prefix = {};  // of the names; it need not end with '/'
+  // Names with a '/' after the prefix are not listed. Their directories are.
+  bool is_shallow = false;
+  std::string token = {};          // FilePage::next of the page before
+  std::size_t max_entries = 1000;  // of one page; at least 1
+};
+
+// A page may be short, or even empty, although more pages follow.
+struct FilePage {
+  std::vector<ListedFile> files;
+  std::vector<std::string> directories;  // "events/2026/"; a directory may be empty
+  std::string next;                      // empty: this page is the last
+};
+
+// Stores files: exports, archives, and backups. A name is a path below the destination:
+// "2026/12/24/10/x.ndjson.zst". Threads: any, at once. Connections to S3 are kept and reused.
 class Destination {
  public:
   // "s3://BUCKET/PREFIX" or a folder, which need not be there. Looks at neither. INVALID_ARGUMENT:
@@ -51,15 +82,25 @@ class Destination {
   using IsWanted = std::function<bool()>;
   virtual Status Put(const std::string& name, const FileContent& content,
                      const IsWanted& is_wanted) = 0;
-  // The same, but ALREADY_EXISTS if a file is there. Some S3 servers replace it all the same.
+  // The same, but ALREADY_EXISTS if a file is there. After UNAVAILABLE that file can be the
+  // caller's own. An S3 server that ignores If-None-Match replaces the file.
   virtual Status Create(const std::string& name, const FileContent& content,
                         const IsWanted& is_wanted) = 0;
 
-  // At most the first `max_bytes` of a file, and its size. nullopt: there is none.
+  // The bytes of a range, which are fewer if the file ends first. nullopt: there is no such file.
   // PERMISSION_DENIED: reading is not allowed; S3 may also say so of a file that is not there.
   // Other errors as Put.
-  virtual StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) = 0;
+  virtual StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) = 0;
+  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) {
+    return Get(name, {.length = max_bytes});
+  }
   virtual StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) = 0;
+
+  // One page of the files whose names have a prefix. Files that are still being written are not
+  // listed. The order depends on the server. Errors as Get.
+  virtual StatusOr<FilePage> List(const FileQuery& query) = 0;
+  // All pages as one, sorted by name.
+  StatusOr<FilePage> ListAll(FileQuery query);
 
   // OK as well if there is none.
   virtual Status Remove(const std::string& name) = 0;

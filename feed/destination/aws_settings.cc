@@ -1,4 +1,4 @@
-#include "feed/exports/aws_settings.h"
+#include "feed/destination/aws_settings.h"
 
 #include <algorithm>
 #include <cstdio>

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "feed/exports/aws_settings.h"
-#include "feed/exports/destination.h"
+#include "feed/destination/aws_settings.h"
+#include "feed/destination/destination.h"
 
 namespace carillon {
 
@@ -15,6 +15,14 @@ StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place);
 // signature is of the URL as it stands. Buckets with dots, and those of other makers' servers, are
 // named in the path.
 std::string S3Url(const AwsSettings& settings, const std::string& bucket, const std::string& key);
+
+// The query of a ListObjectsV2 request. curl 7.88 signs a query as it is written, so this is the
+// canonical form: sorted by name, and with '/' escaped.
+std::string S3ListQuery(const FileQuery& query);
+
+// Reads its answer, and removes `root` from the start of each key. FAILED_PRECONDITION: the answer
+// is not a complete page.
+StatusOr<FilePage> ParseS3List(std::string_view xml, std::string_view root);
 
 // What S3 says in an error: "SlowDown: Please reduce your request rate". It says so if
 // there is nothing that we can read.

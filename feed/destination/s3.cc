@@ -1,4 +1,4 @@
-#include "feed/exports/s3.h"
+#include "feed/destination/s3.h"
 
 #include <algorithm>
 #include <atomic>
@@ -13,7 +13,8 @@
 #include "base/check.h"
 #include "base/chunk_key.h"
 #include "base/clock.h"
-#include "feed/exports/event_file.h"
+#include "feed/destination/sha256.h"
+#include "feed/destination/xml_text.h"
 #include "net/http/curl_request.h"
 
 namespace carillon {
@@ -23,12 +24,19 @@ constexpr std::size_t kMaxAnswer = 64 * 1024;
 constexpr auto kConnectWithin = std::chrono::seconds(10);
 constexpr auto kPatience = std::chrono::seconds(90);  // while nothing moves
 
-std::string Escape(std::string_view text) {
+constexpr std::size_t kMaxListBytes = 16 << 20;  // of a page; a key has at most 1,024
+constexpr std::size_t kMaxReserved = 128 << 20;  // for a range, before its bytes arrive
+constexpr std::size_t kMaxIdleConnections = 16;
+
+using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
+
+// In a path, '/' stays. In a query it must not.
+std::string Escape(std::string_view text, bool is_path = true) {
   std::string escaped;
   for (const char c : text) {
     const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
                           (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~' ||
-                          c == '/';
+                          (c == '/' && is_path);
     if (is_plain) {
       escaped += c;
     } else {
@@ -36,23 +44,6 @@ std::string Escape(std::string_view text) {
     }
   }
   return escaped;
-}
-
-std::string TextOf(const std::string& xml, const std::string& tag) {
-  const std::size_t open = xml.find("<" + tag + ">");
-  if (open == std::string::npos) return "";
-  const std::size_t begin = open + tag.size() + 2;
-  const std::size_t end = xml.find("</" + tag + ">", begin);
-  if (end == std::string::npos) return "";
-  std::string text = xml.substr(begin, end - begin);
-  for (const auto& [escaped, plain] :
-       {std::pair{"&quot;", "\""}, std::pair{"&apos;", "'"}, std::pair{"&lt;", "<"},
-        std::pair{"&gt;", ">"}, std::pair{"&amp;", "&"}}) {
-    for (std::size_t at = 0; (at = text.find(escaped, at)) != std::string::npos; ++at) {
-      text.replace(at, std::string_view(escaped).size(), plain);
-    }
-  }
-  return text;
 }
 
 // What the answer says; "" if nothing.
@@ -88,18 +79,31 @@ class S3 final : public Destination {
                 const IsWanted& is_wanted) override {
     if (!lacks_conditions_) {
       Status status =
-          Ask({.method = "PUT", .name = name, .header = kIfAbsent}, content, is_wanted).status();
+          Ask({.method = "PUT", .name = name, .header = std::string(kIfAbsent)}, content, is_wanted)
+              .status();
       if (status.code() != StatusCode::kUnimplemented) return status;
       lacks_conditions_ = true;
     }
+    const StatusOr<std::optional<std::uint64_t>> size = SizeOf(name);
+    if (size.status().code() != StatusCode::kPermissionDenied) RETURN_IF_ERROR(size.status());
+    if (size.ok() && size->has_value()) return AlreadyExists("{} exists", Describe(name));
     return Put(name, content, is_wanted);
   }
 
-  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
-    ASSIGN_OR_RETURN(std::optional<Object> object,
-                     Ask({.method = "GET", .name = name, .max_bytes = max_bytes}));
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
+    constexpr std::uint64_t kLargest = std::uint64_t{1} << 60;  // so that no sum overflows
+    const std::uint64_t first = std::min(range.offset, kLargest);
+    const std::uint64_t length = std::min(range.length, kLargest);
+    const std::uint64_t last = first + std::max<std::uint64_t>(length, 1) - 1;
+    Request request{.method = "GET", .name = name, .max_bytes = length};
+    if (first > 0 || length < kLargest)
+      request.header = fmt::format("Range: bytes={}-{}", first, last);
+    ASSIGN_OR_RETURN(std::optional<Object> object, Ask(request));
     if (!object) return std::nullopt;
-    object->body.resize(std::min(object->body.size(), max_bytes));
+    if (object->offset.value_or(first) != first) {
+      return FailedPrecondition("{}: the server ignores the Range header", Describe(name));
+    }
+    object->body.resize(std::min(object->body.size(), length));
     return std::move(object->body);
   }
   // Not by HEAD, whose errors have no body that says which they are.
@@ -108,6 +112,17 @@ class S3 final : public Destination {
                      Ask({.method = "GET", .name = name, .header = "Range: bytes=0-0"}));
     if (!object) return std::nullopt;
     return object->size;
+  }
+
+  StatusOr<FilePage> List(const FileQuery& query) override {
+    FileQuery of_keys = query;
+    of_keys.prefix = prefix_ + query.prefix;
+    ASSIGN_OR_RETURN(const std::optional<Object> object, Ask({.method = "GET",
+                                                              .name = query.prefix,
+                                                              .query = S3ListQuery(of_keys),
+                                                              .max_bytes = kMaxListBytes}));
+    if (!object) return FailedPrecondition("{}: 404 for a list", Describe(query.prefix));
+    return ParseS3List(object->body, prefix_);
   }
 
   Status Remove(const std::string& name) override {
@@ -122,13 +137,19 @@ class S3 final : public Destination {
   struct Request {
     std::string method;
     std::string name;
-    std::string_view header = {};  // one more
-    std::size_t max_bytes = 0;     // of the answer's body that are needed
+    std::string header = {};    // one more
+    std::string query = {};     // if there is one, the request goes to the bucket
+    std::size_t max_bytes = 0;  // of the answer's body that are needed
   };
   struct Object {
     Bytes body;
     std::uint64_t size = 0;
+    std::optional<std::uint64_t> offset = {};  // of the body; nullopt: the range is past the end
   };
+
+  std::string Describe(const std::string& name) const {
+    return fmt::format("s3://{}/{}{}", bucket_, prefix_, name);
+  }
 
   // A request without a body costs little, and its failure would make the caller build a file
   // again.
@@ -143,12 +164,29 @@ class S3 final : public Destination {
   // nullopt: there is no such object.
   StatusOr<std::optional<Object>> Ask(const Request& request, const FileContent& content,
                                       const IsWanted& is_wanted) {
+    RETURN_IF_ERROR(WaitForTurn());
+    CurlHandle easy = TakeHandle();
+    auto object = Send(easy.get(), request, content, is_wanted);
+    curl_easy_reset(easy.get());  // keeps the connection
+    const std::lock_guard lock(mutex_);
+    if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(easy));
+    return object;
+  }
+
+  CurlHandle TakeHandle() {
+    const std::lock_guard lock(mutex_);
+    if (idle_.empty()) idle_.emplace_back(curl_easy_init(), &curl_easy_cleanup);
+    CurlHandle easy = std::move(idle_.back());
+    idle_.pop_back();
+    CHECK(easy != nullptr);
+    return easy;
+  }
+
+  StatusOr<std::optional<Object>> Send(CURL* easy, const Request& request,
+                                       const FileContent& content, const IsWanted& is_wanted) {
     const std::string& method = request.method;
     const std::string& name = request.name;
-    RETURN_IF_ERROR(WaitForTurn());
     const AwsSettings settings = Settings();
-    std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(), &curl_easy_cleanup);
-    CHECK(easy != nullptr);
     std::vector<std::string> lines = {"x-amz-content-sha256: " + HexOf(content.sha256())};
     if (method == "PUT") {
       lines.emplace_back(name.ends_with(".json") ? "Content-Type: application/json"
@@ -162,32 +200,45 @@ class S3 final : public Destination {
     for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
     const CurlHeaders headers(list, &curl_slist_free_all);
     CurlAnswer answer{.body = {}, .limit = request.max_bytes + kMaxAnswer};
-    const std::string key = prefix_ + name;
-    SetCurlRequest(easy.get(), {.url = S3Url(settings, bucket_, key),
-                                .method = method,
-                                .body = content.bytes(),
-                                .headers = headers.get(),
-                                .answer = &answer,
-                                .connect_timeout = kConnectWithin,
-                                .patience = kPatience,
-                                .ca_file = settings.ca_file});
-    curl_easy_setopt(easy.get(), CURLOPT_PROXY, nullptr);  // the environment's
+    if (request.query.empty() && request.max_bytes <= kMaxReserved) {
+      answer.body.reserve(request.max_bytes);
+    }
+    const std::string url = request.query.empty()
+                                ? S3Url(settings, bucket_, prefix_ + name)
+                                : S3Url(settings, bucket_, "") + "?" + request.query;
+    SetCurlRequest(easy, {.url = url,
+                          .method = method,
+                          .body = content.bytes(),
+                          .headers = headers.get(),
+                          .answer = &answer,
+                          .connect_timeout = kConnectWithin,
+                          .patience = kPatience,
+                          .ca_file = settings.ca_file});
+    curl_easy_setopt(easy, CURLOPT_PROXY, nullptr);  // the environment's
     const std::string scope = fmt::format("aws:amz:{}:s3", settings.region);
-    curl_easy_setopt(easy.get(), CURLOPT_AWS_SIGV4, scope.c_str());
-    curl_easy_setopt(easy.get(), CURLOPT_USERNAME, settings.key_id.c_str());
-    curl_easy_setopt(easy.get(), CURLOPT_PASSWORD, settings.secret.c_str());
-    curl_easy_setopt(easy.get(), CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, scope.c_str());
+    curl_easy_setopt(easy, CURLOPT_USERNAME, settings.key_id.c_str());
+    curl_easy_setopt(easy, CURLOPT_PASSWORD, settings.secret.c_str());
+    curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
     if (!goes_on()) return Aborted("the write of {} was cancelled", name);
-    curl_easy_setopt(easy.get(), CURLOPT_XFERINFODATA, &goes_on);
-    curl_easy_setopt(easy.get(), CURLOPT_XFERINFOFUNCTION, &Look);
-    const CURLcode result = curl_easy_perform(easy.get());
+    curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &goes_on);
+    curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &Look);
+    int sends = 0;
+    if (request.header == kIfAbsent) {
+      curl_easy_setopt(easy, CURLOPT_PREREQDATA, &sends);
+      curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, &SendOnce);
+    }
+    const CURLcode result = curl_easy_perform(easy);
+    if (sends > 1) return Unavailable("{}: the server closed the connection", Describe(name));
     long code = 0;
-    curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &code);
-    const std::string what = fmt::format("s3://{}/{}", bucket_, key);
+    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &code);
+    const std::string what = Describe(name);
     const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
-    if (code / 100 == 2) return Object{.body = std::move(answer.body), .size = SizeIn(easy.get())};
+    if (code / 100 == 2) {
+      return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
+    }
     if (code == 416) return Object();  // an empty object has no first byte
     const std::string reason = S3ErrorText(answer.body);
     const bool is_gone = method != "PUT" && code == 404;  // Amazon says 204 to DELETE, others 404
@@ -200,7 +251,7 @@ class S3 final : public Destination {
       if (code == 412) return AlreadyExists("{} exists", what);
       if (code == 501 || reason.starts_with("NotImplemented")) return Unimplemented("{}", reason);
     }
-    return Judge(what, code, answer.body, easy.get(), settings);
+    return Judge(what, code, answer.body, easy, settings);
   }
 
   // Of the whole object, whether the server has sent the range or all of it.
@@ -209,6 +260,20 @@ class S3 final : public Destination {
     const std::string size =
         range.empty() ? HeaderOf(easy, "Content-Length") : range.substr(range.rfind('/') + 1);
     return ParseDecimal("size", size, kMaxChunkNumber).value_or(0);
+  }
+
+  static std::uint64_t OffsetIn(CURL* easy) {
+    const std::string range = HeaderOf(easy, "Content-Range");
+    const std::size_t begin = range.find(' ') + 1;
+    return ParseDecimal("offset", range.substr(begin, range.find('-') - begin), kMaxChunkNumber)
+        .value_or(0);
+  }
+
+  // curl repeats a request if a kept connection closes without an answer. A repeated Create could
+  // find its own file, and the caller would take it for another writer's.
+  static int SendOnce(void* sends, char* /*peer*/, char* /*own*/, int /*peer_port*/,
+                      int /*own_port*/) {
+    return ++*static_cast<int*>(sends) > 1 ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
   }
 
   // Called by curl at least once a second; 1 ends the request.
@@ -238,7 +303,7 @@ class S3 final : public Destination {
                                                    "ConditionalRequestConflict"};
     static const std::set<std::string> kOldCredentials = {
         "ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "TokenRefreshRequired"};
-    const std::string reason = TextOf(body, "Code");
+    const std::string reason = XmlText(body, "Code");
     std::string text = fmt::format("{}: {} {}", what, code, S3ErrorText(body));
     if (const std::string region = HeaderOf(easy, "x-amz-bucket-region");
         !region.empty() && region != used.region) {
@@ -295,6 +360,7 @@ class S3 final : public Destination {
   std::mutex mutex_;
   AwsSettings settings_;
   Instant rest_until_{};
+  std::vector<CurlHandle> idle_;  // each keeps its connection
 };
 
 }  // namespace
@@ -310,9 +376,41 @@ std::string S3Url(const AwsSettings& settings, const std::string& bucket, const 
   return fmt::format("{}/{}/{}", endpoint, bucket, Escape(key));
 }
 
+std::string S3ListQuery(const FileQuery& query) {
+  std::string text;
+  if (!query.token.empty()) text += "continuation-token=" + Escape(query.token, false) + "&";
+  if (query.is_shallow) text += "delimiter=%2F&";
+  text += fmt::format("list-type=2&max-keys={}", query.max_entries);
+  if (!query.prefix.empty()) text += "&prefix=" + Escape(query.prefix, false);
+  return text;
+}
+
+StatusOr<FilePage> ParseS3List(std::string_view xml, std::string_view root) {
+  const Status unreadable = FailedPrecondition("the server's answer is no list of S3 objects");
+  if (xml.find("</ListBucketResult>") == std::string_view::npos) return unreadable;
+  FilePage page;
+  for (const std::string_view entry : XmlElements(xml, "Contents")) {
+    const std::string key = XmlText(entry, "Key");
+    const auto size = ParseDecimal("size", XmlText(entry, "Size"), kMaxChunkNumber);
+    if (!key.starts_with(root) || !size.ok()) return unreadable;
+    // Consoles create such objects to show an empty directory.
+    if (!key.ends_with('/')) page.files.push_back({.name = key.substr(root.size()), .size = *size});
+  }
+  for (const std::string_view entry : XmlElements(xml, "CommonPrefixes")) {
+    const std::string prefix = XmlText(entry, "Prefix");
+    if (!prefix.starts_with(root)) return unreadable;
+    page.directories.push_back(prefix.substr(root.size()));
+  }
+  if (XmlText(xml, "IsTruncated") == "true") {
+    page.next = XmlText(xml, "NextContinuationToken");
+    if (page.next.empty()) return FailedPrecondition("the server does not support ListObjectsV2");
+  }
+  return page;
+}
+
 std::string S3ErrorText(const std::string& body) {
-  const std::string code = TextOf(body, "Code");
-  const std::string message = TextOf(body, "Message");
+  const std::string code = XmlText(body, "Code");
+  const std::string message = XmlText(body, "Message");
   if (code.empty() && message.empty()) return "no readable error message";
   if (code.empty() || message.empty()) return code + message;
   return code + ": " + message;

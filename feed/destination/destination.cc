@@ -1,4 +1,4 @@
-#include "feed/exports/destination.h"
+#include "feed/destination/destination.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -8,13 +8,14 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <iterator>
 #include <system_error>
 
 #include <simdjson.h>
 
 #include "base/random.h"
-#include "feed/exports/event_file.h"
-#include "feed/exports/s3.h"
+#include "feed/destination/s3.h"
+#include "feed/destination/sha256.h"
 
 namespace carillon {
 namespace {
@@ -55,6 +56,22 @@ Status WriteAndSync(const std::string& path, ByteSpan bytes) {
   return status;
 }
 
+StatusOr<Bytes> ReadRange(int file, const std::string& path, FileRange range) {
+  struct stat info {};
+  if (::fstat(file, &info) != 0) return ErrnoStatus("cannot examine", path);
+  const auto size = static_cast<std::uint64_t>(info.st_size);
+  Bytes bytes(std::min(range.length, size - std::min(size, range.offset)), '\0');
+  for (std::size_t done = 0; done < bytes.size();) {
+    const ssize_t got = ::pread(file, bytes.data() + done, bytes.size() - done,
+                                static_cast<off_t>(range.offset + done));
+    if (got < 0 && errno == EINTR) continue;
+    if (got < 0) return ErrnoStatus("cannot read", path);
+    if (got == 0) bytes.resize(done);
+    done += static_cast<std::size_t>(got);
+  }
+  return bytes;
+}
+
 // A link fails if its name is taken, also over NFS. Where there are no links, a look must do.
 Status MoveInto(const std::string& temporary, const std::string& path, bool replaces) {
   if (!replaces) {
@@ -68,6 +85,43 @@ Status MoveInto(const std::string& temporary, const std::string& path, bool repl
   return ErrnoStatus("cannot rename to", path);
 }
 
+// Creates the missing directories of a path so that they survive a crash.
+Status MakeFolders(const std::filesystem::path& path) {
+  std::error_code error;
+  if (std::filesystem::is_directory(path, error)) return OkStatus();
+  if (path.has_relative_path()) RETURN_IF_ERROR(MakeFolders(path.parent_path()));
+  std::filesystem::create_directory(path, error);
+  if (error) return FailureOf("cannot create", path, error.value());
+  return SyncFolder(path.parent_path());
+}
+
+// Hidden, so that patterns such as *.zst do not find it.
+std::string TemporaryName(const std::string& name) {
+  return fmt::format(".{}.{:016x}.tmp", name, RandomSeed());
+}
+bool IsTemporaryName(std::string_view name) {
+  return name.starts_with('.') && name.ends_with(".tmp");
+}
+
+// The entries of the directory `below`, by name. The name of a directory ends with '/', so that a
+// walk in this order yields sorted names.
+StatusOr<std::vector<std::string>> EntriesOf(const std::string& root, const std::string& below) {
+  const std::string path = root + "/" + below;
+  std::vector<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string name = at->path().filename();
+    std::error_code gone;
+    if (!IsTemporaryName(name)) names.push_back(below + name + (at->is_directory(gone) ? "/" : ""));
+  }
+  const bool is_absent =
+      error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory;
+  if (error && !is_absent) return FailureOf("cannot list", path, error.value());
+  std::ranges::sort(names);
+  return names;
+}
+
 class Folder final : public Destination {
  public:
   explicit Folder(std::string path) : path_(std::move(path)) {}
@@ -75,9 +129,7 @@ class Folder final : public Destination {
   const std::string& place() const override { return path_; }
 
   Status Check() override {
-    std::error_code error;
-    std::filesystem::create_directories(path_, error);
-    if (error) return FailureOf("cannot create", path_, error.value());
+    RETURN_IF_ERROR(MakeFolders(path_));
     if (::access(path_.c_str(), W_OK | X_OK) != 0) return ErrnoStatus("cannot write to", path_);
     return OkStatus();
   }
@@ -109,25 +161,15 @@ class Folder final : public Destination {
     return Write(name, content, is_wanted, /*replaces=*/false);
   }
 
-  StatusOr<std::optional<Bytes>> Read(const std::string& name, std::size_t max_bytes) override {
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
     const std::string path = std::filesystem::path(path_) / name;
     const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (file < 0 && errno == ENOENT) return std::nullopt;
     if (file < 0) return ErrnoStatus("cannot open", path);
-    constexpr std::size_t kBlock = 64 << 10;
-    Bytes bytes;
-    Status status;
-    while (status.ok() && bytes.size() < max_bytes) {
-      const std::size_t at = bytes.size();
-      bytes.resize(std::min(at + kBlock, max_bytes));
-      const ssize_t got = ::read(file, bytes.data() + at, bytes.size() - at);
-      if (got < 0) status = ErrnoStatus("cannot read", path);
-      bytes.resize(at + static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
-      if (got == 0) break;
-    }
+    StatusOr<Bytes> bytes = ReadRange(file, path, range);
     ::close(file);
-    RETURN_IF_ERROR(status);
-    return bytes;
+    RETURN_IF_ERROR(bytes.status());
+    return *std::move(bytes);
   }
 
   StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
@@ -138,6 +180,12 @@ class Folder final : public Destination {
     return ErrnoStatus("cannot examine", path);
   }
 
+  StatusOr<FilePage> List(const FileQuery& query) override {
+    FilePage page;
+    RETURN_IF_ERROR(Walk(query.prefix.substr(0, query.prefix.rfind('/') + 1), query, &page));
+    return page;
+  }
+
   Status Remove(const std::string& name) override {
     const std::string path = std::filesystem::path(path_) / name;
     if (::unlink(path.c_str()) == 0 || errno == ENOENT) return OkStatus();
@@ -145,17 +193,35 @@ class Folder final : public Destination {
   }
 
  private:
+  // Adds entries until the page is full. A token is the last name of a full page.
+  Status Walk(const std::string& below, const FileQuery& query, FilePage* page) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, EntriesOf(path_, below));
+    for (const std::string& name : names) {
+      if (!page->next.empty()) break;
+      if (!name.starts_with(query.prefix)) continue;
+      const bool is_directory = name.ends_with('/');
+      if (is_directory && !query.is_shallow) {
+        const bool is_listed = name < query.token && !query.token.starts_with(name);
+        if (!is_listed) RETURN_IF_ERROR(Walk(name, query, page));
+        continue;
+      }
+      if (name <= query.token) continue;
+      if (is_directory) {
+        page->directories.push_back(name);
+      } else {
+        ASSIGN_OR_RETURN(const std::optional<std::uint64_t> size, SizeOf(name));
+        if (size) page->files.push_back({.name = name, .size = *size});
+      }
+      if (page->files.size() + page->directories.size() >= query.max_entries) page->next = name;
+    }
+    return OkStatus();
+  }
+
   Status Write(const std::string& name, const FileContent& content, const IsWanted& is_wanted,
                bool replaces) {
     const std::filesystem::path path = std::filesystem::path(path_) / name;
-    std::error_code error;
-    std::filesystem::create_directories(path.parent_path(), error);
-    if (error) {
-      return FailureOf("cannot create", path.parent_path(), error.value());
-    }
-    // Hidden, so that patterns such as *.zst do not find it.
-    const std::string temporary =
-        path.parent_path() / fmt::format(".{}.{:08x}", path.filename().string(), RandomSeed());
+    RETURN_IF_ERROR(MakeFolders(path.parent_path()));
+    const std::string temporary = path.parent_path() / TemporaryName(path.filename());
     Status status = WriteAndSync(temporary, content.bytes());
     if (status.ok() && !is_wanted()) status = Aborted("the write of {} was cancelled", name);
     if (status.ok()) status = MoveInto(temporary, path, replaces);
@@ -170,6 +236,22 @@ class Folder final : public Destination {
 }  // namespace
 
 FileContent::FileContent(Bytes bytes) : bytes_(std::move(bytes)), sha256_(Sha256(bytes_)) {}
+
+StatusOr<FilePage> Destination::ListAll(FileQuery query) {
+  FilePage all;
+  do {
+    ASSIGN_OR_RETURN(FilePage page, List(query));
+    if (!page.next.empty() && page.next == query.token) {
+      return FailedPrecondition("{} returns the same page of a list again", place());
+    }
+    std::ranges::move(page.files, std::back_inserter(all.files));
+    std::ranges::move(page.directories, std::back_inserter(all.directories));
+    query.token = std::move(page.next);
+  } while (!query.token.empty());
+  std::ranges::sort(all.files, {}, &ListedFile::name);
+  std::ranges::sort(all.directories);
+  return all;
+}
 
 StatusOr<std::unique_ptr<Destination>> Destination::Open(const std::string& text) {
   constexpr std::string_view kS3 = "s3://";

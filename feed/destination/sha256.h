@@ -1,0 +1,15 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+
+namespace carillon {
+
+// 32 bytes.
+std::string Sha256(ByteSpan bytes);
+// Two lower-case digits for each byte.
+std::string HexOf(std::string_view bytes);
+
+}  // namespace carillon
