@@ -5,6 +5,7 @@ server. PostgreSQL, which judges answers to SQL, comes from `tools/setup test`.
 """
 
 import glob
+import html
 import json
 import os
 import pathlib
@@ -56,6 +57,7 @@ class SeaweedFs:
         test.spawn(
             WEED, "server", f"-dir={folder}", "-s3", f"-s3.config={config}", "-ip=127.0.0.1",
             "-ip.bind=127.0.0.1", "-volume.max=8", "-master.volumeSizeLimitMB=64",
+            "-master.telemetry=false", "-s3.port.iceberg=0",
             *(f"-{name}={port}" for name, port in ports.items()),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=test.root)
         self.url = f"http://127.0.0.1:{ports['s3.port']}"
@@ -74,10 +76,13 @@ class SeaweedFs:
 
     def files(self):
         """What the bucket has, by name."""
-        listed = self.ask(f"{self.url}/logs?list-type=2").stdout.decode()
-        names = [part.split("</Key>")[0] for part in listed.split("<Key>")[1:]]
         return {name: self.ask(f"{self.url}/logs/{urllib.parse.quote(name)}").stdout
-                for name in names}
+                for name in self.names()}
+
+    def names(self):
+        """The keys of the bucket, at most 1,000."""
+        listed = self.ask(f"{self.url}/logs?list-type=2").stdout.decode()
+        return [html.unescape(part.split("</Key>")[0]) for part in listed.split("<Key>")[1:]]
 
 
 class Postgres:
