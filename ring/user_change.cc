@@ -36,28 +36,23 @@ Status NoUser(const std::string& name) {
   return NotFound("no user '{}'", name);
 }
 
-// `change` is made to the users of the next version.
-template <typename Change>
-StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string note,
-                                        const Change& change) {
+Status CheckLevelOfUsers(const ClusterState& state) {
   if (state.level < kLevel2) {
     return FailedPrecondition(
         "users require a finished upgrade: run carillon ring upgrade --finish");
   }
+  return OkStatus();
+}
+
+// `change` is made to the users of the next version.
+template <typename Change>
+StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string note,
+                                        const Change& change) {
+  RETURN_IF_ERROR(CheckLevelOfUsers(state));
   ClusterState next = NextVersionOf(state, std::move(note));
   next.users.changed = next.version;
   RETURN_IF_ERROR(change(&next.users.users));
-  const auto& users = next.users.users;
-  if (std::none_of(users.begin(), users.end(),
-                   [](const auto& one) { return CanLeadOthers(one.second); })) {
-    return FailedPrecondition(
-        "the cluster would have no admin: one user with a password or a token must be admin of "
-        "every bucket");
-  }
-  if (users.size() > kMaxUsers || SectionBytes(next.users) > kMaxUserSectionBytes) {
-    return ResourceExhausted("too many users: the limit is {} users and {} bytes of user data",
-                             kMaxUsers, kMaxUserSectionBytes);
-  }
+  RETURN_IF_ERROR(CheckChangedUsers(next));
   return next;
 }
 
@@ -75,6 +70,22 @@ StatusOr<ClusterState> NextOf(const ClusterState& state, const std::string& name
 }
 
 }  // namespace
+
+Status CheckChangedUsers(const ClusterState& next) {
+  RETURN_IF_ERROR(CheckLevelOfUsers(next));
+  const auto& users = next.users.users;
+  if (std::none_of(users.begin(), users.end(),
+                   [](const auto& one) { return CanLeadOthers(one.second); })) {
+    return FailedPrecondition(
+        "the cluster would have no admin: one user with a password or a token must be admin of "
+        "every bucket");
+  }
+  if (users.size() > kMaxUsers || SectionBytes(next.users) > kMaxUserSectionBytes) {
+    return ResourceExhausted("too many users: the limit is {} users and {} bytes of user data",
+                             kMaxUsers, kMaxUserSectionBytes);
+  }
+  return OkStatus();
+}
 
 StatusOr<ClusterState> WithUserCreated(const ClusterState& state, const std::string& name,
                                        const User& user) {

@@ -13,6 +13,9 @@
 // field. RESOURCE_EXHAUSTED: beyond a limit of user_section.h.
 namespace carillon {
 
+// These rules, for a state whose users were changed in another way.
+Status CheckChangedUsers(const ClusterState& next);
+
 // ALREADY_EXISTS: there is one of this name.
 StatusOr<ClusterState> WithUserCreated(const ClusterState& state, const std::string& name,
                                        const User& user);

@@ -62,6 +62,10 @@ constexpr AccessRule kCalls[] = {
     {"CreateToken", Need::kSelf, kAudited},
     {"RevokeToken", Need::kSelf, kAudited},
 
+    // AccountService
+    {"ExportAccounts", Need::kAdminAll, kAudited},
+    {"ImportAccounts", Need::kFirstUser, kAudited},
+
     // Frames between nodes
     {"ComputeChunks", Need::kMember},
     {"DescribeMember", Need::kMember},

@@ -9,6 +9,7 @@
 #include "proto/transport.h"
 #include "proto/wire.h"
 #include "server/api/acceptor.h"
+#include "server/api/account_service.h"
 #include "server/api/catalog_grpc.h"
 #include "server/api/cluster_service.h"
 #include "server/api/events_service.h"
@@ -48,6 +49,7 @@ class AcceptingServer final : public GrpcServer {
         feed_(core->node(), core->metrics(), core->gate()),
         cluster_(core->node(), core->metrics(), core->gate(), members, catalog),
         users_(core->node(), core->metrics(), core->gate()),
+        accounts_(core->node(), core->metrics(), core->gate()),
         peers_(peers) {
     if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate());
     if (groups != nullptr) groups_.emplace(groups, core->metrics(), core->gate());
@@ -78,6 +80,7 @@ class AcceptingServer final : public GrpcServer {
     builder.RegisterService(&feed_);
     builder.RegisterService(&cluster_);
     builder.RegisterService(&users_);
+    builder.RegisterService(&accounts_);
     if (queries_) builder.RegisterService(&*queries_);
     if (groups_) builder.RegisterService(&*groups_);
     if (catalog_) builder.RegisterService(catalog_.get());
@@ -143,6 +146,7 @@ class AcceptingServer final : public GrpcServer {
   FeedGrpc feed_;
   ClusterService cluster_;
   UserService users_;
+  AccountService accounts_;
   std::optional<QueryGrpc> queries_;
   std::optional<GroupGrpc> groups_;
   std::unique_ptr<grpc::Service> catalog_;

@@ -14,6 +14,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
+#include "client/accounts.h"
 #include "client/catalog.h"
 #include "client/jobs.h"
 #include "net/tls/tls_door.h"
@@ -140,6 +141,11 @@ StatusOr<Jobs*> Session::jobs() {
   ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
   ASSIGN_OR_RETURN(jobs_, Jobs::Connect(std::move(client_options)));
   return jobs_.get();
+}
+
+StatusOr<std::unique_ptr<Accounts>> Session::ConnectAccounts() const {
+  ASSIGN_OR_RETURN(ClientOptions client_options, MakeClientOptions());
+  return Accounts::Connect(std::move(client_options));
 }
 
 StatusOr<std::unique_ptr<ClusterAdmin>> Session::AdminOf(const std::string& address) const {
