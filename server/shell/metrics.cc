@@ -23,12 +23,12 @@ class AskedNumbers final : public prometheus::Collectable {
   void Add(const std::string& name, const std::string& help, prometheus::MetricType type,
            std::function<double()> read) {
     const std::lock_guard lock(mutex_);
-    numbers_.push_back({name, help, type, std::move(read), "", {}});
+    numbers_.push_back({name, help, type, std::move(read), {}});
   }
-  void Add(const std::string& name, const std::string& help, const std::string& label,
-           std::function<Metrics::Numbers()> read) {
+  void Add(const std::string& name, const std::string& help,
+           std::function<std::vector<Metrics::Sample>()> read) {
     const std::lock_guard lock(mutex_);
-    numbers_.push_back({name, help, prometheus::MetricType::Gauge, {}, label, std::move(read)});
+    numbers_.push_back({name, help, prometheus::MetricType::Gauge, {}, std::move(read)});
   }
 
   std::vector<prometheus::MetricFamily> Collect() const override {
@@ -56,15 +56,14 @@ class AskedNumbers final : public prometheus::Collectable {
     std::string help;
     prometheus::MetricType type;
     std::function<double()> read;
-    std::string label;  // of read_all
-    std::function<Metrics::Numbers()> read_all;
+    std::function<std::vector<Metrics::Sample>()> read_all;
   };
   static std::vector<prometheus::ClientMetric> AllOf(const Number& number) {
     std::vector<prometheus::ClientMetric> metrics;
-    for (const auto& [value, count] : number.read_all()) {
+    for (const Metrics::Sample& sample : number.read_all()) {
       prometheus::ClientMetric& metric = metrics.emplace_back();
-      metric.label = {{number.label, value}};
-      metric.gauge.value = count;
+      for (const auto& [label, value] : sample.labels) metric.label.push_back({label, value});
+      metric.gauge.value = sample.value;
     }
     return metrics;
   }
@@ -184,7 +183,18 @@ void Metrics::AddCounter(const std::string& name, const std::string& help,
 
 void Metrics::AddGauges(const std::string& name, const std::string& help, const std::string& label,
                         std::function<Numbers()> read) {
-  families_->asked.Add("carillon_" + name, help, label, std::move(read));
+  AddSamples(name, help, [label, read = std::move(read)] {
+    std::vector<Sample> samples;
+    for (const auto& [value, number] : read()) {
+      samples.push_back({.labels = {{label, value}}, .value = number});
+    }
+    return samples;
+  });
+}
+
+void Metrics::AddSamples(const std::string& name, const std::string& help,
+                         std::function<std::vector<Sample>()> read) {
+  families_->asked.Add("carillon_" + name, help, std::move(read));
 }
 
 std::string Metrics::Render() const {

@@ -271,6 +271,23 @@ Status ServerCore::Readiness() const {
   return refusal.empty() ? OkStatus() : Unavailable("{}", refusal);
 }
 
+void ServerCore::AddProblemSource(ProblemSource source) {
+  const std::lock_guard lock(sources_mutex_);
+  problem_sources_.push_back(std::move(source));
+}
+
+ClusterProblems ServerCore::OwnProblems() const {
+  std::unique_lock lock(sources_mutex_);
+  const std::vector<ProblemSource> sources = problem_sources_;
+  lock.unlock();
+  const std::string name = NameOf(*node_->state(), self_);
+  ClusterProblems problems;
+  for (const ProblemSource& source : sources) {
+    for (ClusterProblem& problem : source(name)) problems.push_back(std::move(problem));
+  }
+  return problems;
+}
+
 bool ServerCore::ReachesMajority() const {
   std::vector<NodeId> alive;
   node_->Look([&alive](const Node& node) { alive = *PlanFactsOf(node).alive; });

@@ -2,11 +2,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "ring/problem.h"
 #include "server/access/access_gate.h"
 #include "server/node/node_options.h"
 #include "server/shell/metrics.h"
@@ -64,6 +66,12 @@ class ServerCore {
   // Otherwise the reason.
   Status Readiness() const;
 
+  // Adds a part's problems to those of this node. What `source` refers to must live until the
+  // node's APIs have stopped.
+  void AddProblemSource(ProblemSource source);
+  // What is wrong with this node itself: the problems of all sources.
+  ClusterProblems OwnProblems() const;
+
   // Whether this node hears enough of the voters to change the cluster state with them.
   bool ReachesMajority() const;
 
@@ -83,6 +91,8 @@ class ServerCore {
   std::unique_ptr<StoreThreads> threads_;
   std::unique_ptr<NodeLoop> node_;
   std::unique_ptr<AccessGate> gate_;
+  mutable std::mutex sources_mutex_;
+  std::vector<ProblemSource> problem_sources_;
   std::atomic<bool> stopping_{false};
 };
 
