@@ -40,28 +40,27 @@ grpc::ChannelArguments Arguments() {
 // Says with each call who asks.
 class Introduction final : public Interceptor {
  public:
-  explicit Introduction(const std::string* authorization) : authorization_(authorization) {}
+  explicit Introduction(const ClientSecurity* security) : security_(security) {}
   void Intercept(InterceptorBatchMethods* methods) override {
     if (methods->QueryInterceptionHookPoint(InterceptionHookPoints::PRE_SEND_INITIAL_METADATA)) {
-      methods->GetSendInitialMetadata()->emplace("authorization", *authorization_);
+      methods->GetSendInitialMetadata()->emplace("authorization", security_->authorization());
     }
     methods->Proceed();
   }
 
  private:
-  const std::string* const authorization_;
+  const ClientSecurity* const security_;
 };
 
 class IntroductionFactory final : public ClientInterceptorFactoryInterface {
  public:
-  explicit IntroductionFactory(std::string authorization)
-      : authorization_(std::move(authorization)) {}
+  explicit IntroductionFactory(ClientSecurity security) : security_(std::move(security)) {}
   Interceptor* CreateClientInterceptor(ClientRpcInfo* /*info*/) override {
-    return new Introduction(&authorization_);  // gRPC deletes it
+    return new Introduction(&security_);  // gRPC deletes it
   }
 
  private:
-  const std::string authorization_;
+  const ClientSecurity security_;
 };
 
 // gRPC reads the files by itself, again when they change.
@@ -94,7 +93,7 @@ std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {
   if (!channel) {
     std::vector<std::unique_ptr<ClientInterceptorFactoryInterface>> interceptors;
     if (!security_.authorization().empty() && security_.MayTell(endpoint)) {
-      interceptors.push_back(std::make_unique<IntroductionFactory>(security_.authorization()));
+      interceptors.push_back(std::make_unique<IntroductionFactory>(security_));
     }
     channel = grpc::experimental::CreateCustomChannelWithInterceptors(
         endpoint, credentials_, Arguments(), std::move(interceptors));

@@ -2,13 +2,16 @@
 
 #include <utility>
 
+#include "client/token_file.h"
+
 namespace carillon {
 
 StatusOr<ClientOptions> RingOptions(const CollectorConfig& config) {
   ClientOptions options{.endpoints = config.endpoint};
   options.login.certs = config.certs;
+  options.login.token_file = config.token_file;
   if (config.token_file.empty()) return options;
-  ASSIGN_OR_RETURN(options.login.token, ReadKeyFile(config.token_file, 1));
+  RETURN_IF_ERROR(TokenFile::Open(config.token_file, SystemClock().Now()).status());
   return options;
 }
 

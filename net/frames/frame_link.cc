@@ -78,6 +78,7 @@ void FrameLink::Ask(NodeMark wanted, FrameKind kind, Rope request, Instant now, 
     waiting_.push_back({.wanted = wanted, .kind = kind, .id = id, .request = std::move(request)});
     return;
   }
+  SendLoginIfNew();
   const auto connection = connection_;
   lock.unlock();
   if (connection->Send(kind, id, std::move(request))) return;
@@ -163,12 +164,9 @@ void FrameLink::HandleGreeted(std::uint64_t attempt,
   }
   connecting_ = false;
   rest_ = kFirstRest;
-  // Before anybody else can send, and not where others could read it.
-  const bool may_tell = connection->is_encrypted() || IsLoopback(address_);
-  if (security_ != nullptr && !security_->login.empty() && may_tell) {
-    connection->Send(FrameKind::kLogin, 0, Rope(Bytes(security_->login)));
-  }
   connection_ = connection;
+  login_.clear();
+  SendLoginIfNew();
   other_end_ = connection->other_end();
   auto waiting = std::exchange(waiting_, {});
   waiting_bytes_ = 0;
@@ -184,6 +182,16 @@ void FrameLink::HandleGreeted(std::uint64_t attempt,
   for (Waiting& one : waiting) {
     if (!connection->Send(one.kind, one.id, std::move(one.request))) break;
   }
+}
+
+// Requires: the lock is held, so that no later request overtakes the login; connected.
+void FrameLink::SendLoginIfNew() {
+  if (security_ == nullptr || !security_->login) return;
+  std::string login = security_->login();
+  if (login == login_) return;
+  const bool is_private = connection_->is_encrypted() || IsLoopback(address_);
+  if (is_private && !connection_->Send(FrameKind::kLogin, 0, Rope(Bytes(login)))) return;
+  login_ = std::move(login);
 }
 
 void FrameLink::Fail(std::uint64_t attempt, const Status& why) {

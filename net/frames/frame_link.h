@@ -80,6 +80,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   void HandleConnected(std::uint64_t attempt);
   std::unique_ptr<TlsStream> BeginTls();
   void HandleGreeted(std::uint64_t attempt, const std::shared_ptr<FrameConnection>& connection);
+  void SendLoginIfNew();
   void AbandonAttempt(std::uint64_t attempt);
   void Fail(std::uint64_t attempt, const Status& why);
   void HandleFrame(Frame frame);
@@ -103,6 +104,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   std::size_t waiting_bytes_ = 0;
   std::shared_ptr<FrameConnection> connection_;  // when up; of attempt_
   NodeMark other_end_ = NodeMark::kNone;         // of connection_
+  std::string login_;                            // last sent on connection_
   std::uint64_t attempt_ = 0;                    // to connect; the one under way when connecting_
   bool connecting_ = false;
   Instant connect_until_;

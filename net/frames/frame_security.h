@@ -14,9 +14,10 @@ struct FrameSecurity {
   std::function<std::shared_ptr<const TlsContext>()> tls = {};
   // Connect without TLS to a node that has none, while a cluster is being moved to TLS.
   bool falls_back = false;
-  // The first frame of every connection (FrameKind::kLogin). Empty: none is sent. Requires: the
-  // nodes know that frame, as all nodes with users do.
-  std::string login = {};
+  // Returns the login (FrameKind::kLogin). It is the first frame of every connection, and is sent
+  // again when it has changed. Empty: none is sent. Requires: the nodes know that frame, as all
+  // nodes with users do.
+  std::function<std::string()> login = {};
 };
 
 // How a node with these TLS settings connects to other nodes. `door.files` outlives the result.

@@ -5,15 +5,22 @@
 #include <string>
 #include <string_view>
 
+#include "base/status.h"
+
 // Tokens: what programs show instead of a password. A token is 256 random bits, so that its SHA-256
 // gives nothing away and nobody guesses one.
 namespace carillon {
 
 inline constexpr std::size_t kTokenBytes = 32;
 inline constexpr char kTokenPrefix[] = "ct_";
+inline constexpr std::size_t kMaxTokenTextBytes = 1024;
 
 // "ct_" and 43 characters of URL-safe base64. Requires: kTokenBytes of chance.
 std::string TokenText(std::string_view random);
+
+// The token in the text of a variable or a file: without white space and a byte order mark.
+// INVALID_ARGUMENT: no header can carry what remains. The message does not quote the text.
+StatusOr<std::string> TrimToken(std::string_view text);
 
 std::array<std::uint8_t, 32> HashOfToken(std::string_view token);
 

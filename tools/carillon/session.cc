@@ -56,6 +56,10 @@ StatusOr<Login> Session::MakeLogin() const {
   if (token != nullptr && options.user.empty()) {
     return Login{.certs = login.certs, .token = token};
   }
+  const char* token_file = std::getenv("CARILLON_TOKEN_FILE");
+  if (token_file != nullptr && *token_file != '\0' && options.user.empty()) {
+    return Login{.certs = login.certs, .token_file = token_file};
+  }
   if (options.user.empty() || options.user == login.user) return login;
   if (password_.empty()) {
     ASSIGN_OR_RETURN(password_, ReadPassword(fmt::format("password of {}: ", options.user)));

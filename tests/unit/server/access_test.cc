@@ -231,6 +231,10 @@ class DoorsTest : public testing::Test {
     return role.empty() ? "" : AuthorizationOf({.user = role, .secret = kPassword});
   }
 
+  static FrameSecurity SecurityOfRole(const std::string& role) {
+    return {.login = [role] { return AuthorizationOfRole(role); }};
+  }
+
   struct Answer {
     StatusCode code = StatusCode::kOk;
     std::string text;  // all that was said
@@ -342,8 +346,7 @@ TEST_F(DoorsTest, EveryMethodOfFramesForClientsAsEveryRole) {
     NameBucket(request.get());
   }
   for (const Role& role : kRoles) {
-    FrameLinks links(
-        {.max_reply_bytes = kMaxCallBytes, .security = {.login = AuthorizationOfRole(role.name)}});
+    FrameLinks links({.max_reply_bytes = kMaxCallBytes, .security = SecurityOfRole(role.name)});
     for (int number = 1; number < 256; ++number) {
       const std::string name = NameOfFrameMethod(static_cast<std::uint8_t>(number));
       const AccessRule* rule = FindAccessRule(name);
@@ -398,8 +401,7 @@ TEST_F(DoorsTest, TheAuditLogHasWhoRemovedEventsAndWhoMayNot) {
   for (const auto& [role, result] :
        {std::pair("collector", "PERMISSION_DENIED"), {"admin", "OK"}}) {
     AskGrpc(method, commit, role);
-    FrameLinks links(
-        {.max_reply_bytes = kMaxCallBytes, .security = {.login = AuthorizationOfRole(role)}});
+    FrameLinks links({.max_reply_bytes = kMaxCallBytes, .security = SecurityOfRole(role)});
     AskFrames(&links, CallMethod::kCommitSecond, commit);
     const std::string header = "Authorization: " + AuthorizationOfRole(role) + "\r\n";
     RawClient(node_->http_port())
