@@ -60,6 +60,7 @@ bool ChangesSomething(std::string_view call, Need need) {
     case Need::kNewHook:
     case Need::kAdminAll:
     case Need::kSelf:
+    case Need::kOwner:
     case Need::kFirstUser:
       return true;
     case Need::kNothing:

@@ -60,7 +60,7 @@ constexpr AccessRule kCalls[] = {
     {"RevokeRights", Need::kAdminAll, kAudited},
     {"SetPassword", Need::kSelf, kAudited},
     {"CreateToken", Need::kSelf, kAudited},
-    {"RevokeToken", Need::kSelf, kAudited},
+    {"RevokeToken", Need::kOwner, kAudited},  // a token revokes only itself
 
     // AccountService
     {"ExportAccounts", Need::kAdminAll, kAudited},

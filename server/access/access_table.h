@@ -27,6 +27,7 @@ enum class Need : std::uint8_t {
   kWriteAll,   //
   kAdminAll,   //
   kSelf,       // the user that the request names, logged in without a token; or an admin of all
+  kOwner,      // kSelf, also with a token: the call checks what a token may do
   kUsers,      // kLogin; while there is no user, also who is on this machine
   kFirstUser,  // an admin of all; while there is no user, who is on this machine
   kMember,     // a node of the ring

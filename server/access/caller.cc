@@ -52,6 +52,17 @@ Status CheckNewBucket(const User& user, const Caller& caller, const std::string&
   return Require(is_writers || user.May(Right::kAdmin, bucket), caller, "admin", bucket);
 }
 
+// A stolen token must not yield a password or further tokens, which would outlive its revocation.
+Status CheckOwner(const User& user, const Caller& caller, Need need, const std::string& owner) {
+  if (user.May(Right::kAdmin, kEveryBucket)) return OkStatus();
+  if (owner != caller.name) return Require(false, caller, "admin", kEveryBucket);
+  if (need == Need::kOwner || caller.kind != Caller::Kind::kToken) return OkStatus();
+  return Denied(caller,
+                fmt::format("a login with the password (carillon --user {} ...), not with a "
+                            "token",
+                            caller.name));
+}
+
 Status CheckUserNeed(const User& user, const Caller& caller, Need need, const std::string& object) {
   switch (need) {
     case Need::kNothing:
@@ -86,8 +97,8 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
     case Need::kWriteAll:
       return Require(user.May(Right::kWrite, kEveryBucket), caller, "write", kEveryBucket);
     case Need::kSelf:
-      if (object == caller.name && caller.kind != Caller::Kind::kToken) return OkStatus();
-      [[fallthrough]];
+    case Need::kOwner:
+      return CheckOwner(user, caller, need, object);
     case Need::kAdminAll:
     case Need::kFirstUser:
       return Require(user.May(Right::kAdmin, kEveryBucket), caller, "admin", kEveryBucket);

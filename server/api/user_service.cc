@@ -162,6 +162,13 @@ grpc::ServerUnaryReactor* UserService::RevokeToken(grpc::CallbackServerContext* 
                                                    v1::RevokeTokenResponse* response) {
   const UnaryCall call("RevokeToken", context, metrics_, gate_, request->name());
   if (call.is_refused()) return call.reactor();
+  // A prefix that matches another token too revokes neither (WithTokenRemoved).
+  const bool is_logout = call.caller().kind == Caller::Kind::kToken &&
+                         HexOf(call.caller().token).starts_with(request->id());
+  if (!is_logout) {
+    const Status may = gate_->CheckNeed(call.caller(), Need::kSelf, request->name());
+    if (!may.ok()) return call.Finish(may);
+  }
   return ChangeState(
       node_, call, std::nullopt,
       [name = request->name(), id = request->id()](const ClusterState& state) {

@@ -115,6 +115,7 @@ bool Expected(const std::string& role, Need need) {
       {Need::kWriteAll, {"collector", "admin"}},
       {Need::kAdminAll, {"admin"}},
       {Need::kSelf, {"admin"}},
+      {Need::kOwner, {"admin"}},
       {Need::kFirstUser, {"admin"}},
       {Need::kMember, {}}};
   if (need == Need::kNothing) return true;
