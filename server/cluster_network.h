@@ -31,6 +31,8 @@ class ClusterNetwork {
 
   // What it returns lives until this is destroyed. Errors: the key, or the port.
   StatusOr<PeerTransport*> Open(const Uuid& cluster);
+  // What Open has returned.
+  PeerTransport* peers() { return client_.get(); }
   // Who hears what comes in; before it, gossip is dropped.
   void SetSink(PeerSink* sink) { sink_ = sink; }
   // Looks the members' names up, where their addresses are names; again when the state is another

@@ -99,9 +99,10 @@ AccessGate::AccessGate(Options options)
 
 StatusOr<Visit> AccessGate::Enter(const Shown& shown, std::string_view call, std::string object) {
   Visit visit{.call = call, .object = std::move(object), .address = std::string(shown.address)};
-  auto caller = Identify(shown);
   const AccessRule* rule = FindAccessRule(call);
   const bool is_open = rule != nullptr && rule->need == Need::kNothing;
+  if (!is_open) RETURN_IF_ERROR(CheckStateIsTrusted());
+  auto caller = Identify(shown);
   if (!caller.ok() && is_open) caller = Nobody(false, false);
   if (!caller.ok()) return Noted(visit, visit.object, caller.status());
   visit.caller = *std::move(caller);
@@ -313,6 +314,12 @@ bool AccessGate::MaySee(const Caller& caller, const std::string& bucket) const {
 
 void AccessGate::HearMajority(bool is_reached) {
   if (is_reached) majority_ = options_.clock->Now();
+}
+
+Status AccessGate::CheckStateIsTrusted() const {
+  const Instant limit = trusted_until_;
+  if (limit == Instant::max() || options_.clock->Now() < limit) return OkStatus();
+  return Unavailable("this node is fetching the current users and rights: retry in a moment");
 }
 
 // Whoever was removed meanwhile is still a user here.

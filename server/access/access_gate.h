@@ -83,6 +83,12 @@ class AccessGate {
   // Whether this node hears a majority of the voters, every few seconds.
   void HearMajority(bool is_reached);
 
+  // From `limit` on, the cluster state may lack changes of users, and Enter refuses clients with
+  // UNAVAILABLE (server/shell/rights_watch.h). By default there is no limit.
+  void TrustStateUntil(Instant limit) { trusted_until_ = limit; }
+  // That refusal, or OK.
+  Status CheckStateIsTrusted() const;
+
   // Writes down how a call ended that changes something. Any other call: nothing.
   // `note`: what it changed.
   void Report(const Visit& visit, const Status& status, const std::string& note = {}) const;
@@ -101,8 +107,9 @@ class AccessGate {
 
   const Options options_;
   std::atomic<Instant> majority_;  // when it was last reached
-  std::mutex checking_;            // one password at a time: guesses never take more than one core
-  std::mutex mutex_;               // of what follows
+  std::atomic<Instant> trusted_until_{Instant::max()};
+  std::mutex checking_;  // one password at a time: guesses never take more than one core
+  std::mutex mutex_;     // of what follows
   KnownLogins known_;
   FailedLogins wrong_;
 };

@@ -264,6 +264,7 @@ ServerCore::~ServerCore() {
 
 Status ServerCore::Readiness() const {
   if (stopping_) return Unavailable("stopping");
+  RETURN_IF_ERROR(gate_->CheckStateIsTrusted());
   const StoreStats stats = store_->stats();
   if (!stats.trouble.empty()) return Unavailable("{}", stats.trouble);
   std::string refusal;

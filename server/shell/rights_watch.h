@@ -1,0 +1,58 @@
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "server/access/access_gate.h"
+#include "server/shell/node_loop.h"
+#include "server/shell/peer_transport.h"
+
+namespace carillon {
+
+// Keeps a node from serving clients by users and rights that have changed while it did not run:
+// before its start, or while its process was suspended. The gate refuses clients until the node has
+// compared its cluster state with the other voters' (StateCheck).
+//
+// A node that reaches no majority serves the users that it knows, so that writes continue.
+// Threads: one caller; a thread of its own notices suspensions.
+class RightsWatch {
+ public:
+  static constexpr Duration kRenewEvery = std::chrono::seconds(1);
+  // A process whose thread has not run for so long was suspended.
+  static constexpr Duration kTrustFor = std::chrono::seconds(4);
+  static constexpr Duration kAskTimeout = std::chrono::seconds(3);
+  // For a newer state that a voter has reported. A node that force-recover left out never gets it.
+  static constexpr Duration kCatchUpTimeout = std::chrono::seconds(5);
+
+  // Closes the gate: create the watch before the node's ports serve. All outlive it.
+  RightsWatch(const NodeId& self, const NodeLoop* node, PeerTransport* peers, AccessGate* gate);
+  ~RightsWatch();
+  RightsWatch(const RightsWatch&) = delete;
+  RightsWatch& operator=(const RightsWatch&) = delete;
+
+  // Returns when the gate is open, after both timeouts at most. Requires: the node has started, and
+  // other nodes can reach it.
+  void Start();
+
+ private:
+  void CatchUp();
+  // Returns until when the gate trusts the state.
+  Instant Renew(Instant now);
+  void Loop(Instant trusted_until);
+  // False: the watch is stopping.
+  bool Sleep(Duration time);
+
+  const NodeId self_;
+  const NodeLoop* const node_;
+  PeerTransport* const peers_;
+  AccessGate* const gate_;
+  std::mutex mutex_;  // of stopping_
+  std::condition_variable stop_;
+  bool stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace carillon
