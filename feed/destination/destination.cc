@@ -192,6 +192,22 @@ class Folder final : public Destination {
     return ErrnoStatus("cannot remove", path);
   }
 
+  Status RemoveLeftovers(WallTime time) override {
+    std::error_code error;
+    constexpr auto kOptions = std::filesystem::directory_options::skip_permission_denied;
+    for (std::filesystem::recursive_directory_iterator at(path_, kOptions, error), end;
+         !error && at != end; at.increment(error)) {
+      struct stat info {};
+      if (!IsTemporaryName(at->path().filename().native()) ||
+          ::stat(at->path().c_str(), &info) != 0) {
+        continue;
+      }
+      const WallTime written(std::chrono::seconds(info.st_mtim.tv_sec));
+      if (written < time) RETURN_IF_ERROR(Remove(at->path()));
+    }
+    return error ? FailureOf("cannot list", path_, error.value()) : OkStatus();
+  }
+
  private:
   // Adds entries until the page is full. A token is the last name of a full page.
   Status Walk(const std::string& below, const FileQuery& query, FilePage* page) {
@@ -235,7 +251,10 @@ class Folder final : public Destination {
 
 }  // namespace
 
-FileContent::FileContent(Bytes bytes) : bytes_(std::move(bytes)), sha256_(Sha256(bytes_)) {}
+const std::string& FileContent::sha256() const {
+  std::call_once(is_hashed_, [this] { sha256_ = Sha256(bytes()); });
+  return sha256_;
+}
 
 StatusOr<FilePage> Destination::ListAll(FileQuery query) {
   FilePage all;

@@ -4,28 +4,33 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "base/status.h"
 
 namespace carillon {
 
-// The bytes of a file with their SHA-256, which manifests and S3 both need. Cost: one pass.
-// Move the bytes in: no destination copies them.
+// The bytes of a file with their SHA-256, which manifests and S3 both need.
+// Move the bytes in: no destination copies them. Threads: any.
 class FileContent {
  public:
-  explicit FileContent(Bytes bytes);
+  explicit FileContent(Bytes bytes) : bytes_(std::move(bytes)) {}
+  explicit FileContent(SharedBytes bytes) : bytes_(std::move(bytes)) {}
 
-  ByteSpan bytes() const { return bytes_; }
-  const std::string& sha256() const { return sha256_; }  // 32 bytes
+  ByteSpan bytes() const { return bytes_.view(); }
+  // 32 bytes. Cost of the first call: one pass.
+  const std::string& sha256() const;
 
  private:
-  const Bytes bytes_;
-  const std::string sha256_;
+  const SharedBytes bytes_;
+  mutable std::once_flag is_hashed_;
+  mutable std::string sha256_;
 };
 
 // A part of a file. By default it is the whole file.
@@ -104,6 +109,9 @@ class Destination {
 
   // OK as well if there is none.
   virtual Status Remove(const std::string& name) = 0;
+  // Removes the unlisted files that killed writers have left, if they were last written before
+  // `time`. Cost: may visit every file.
+  virtual Status RemoveLeftovers(WallTime /*time*/) { return OkStatus(); }
   // Gives up what is under way, and all that comes: ABORTED.
   virtual void Stop() {}
 };
