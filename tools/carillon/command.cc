@@ -206,6 +206,11 @@ void CommandParser::SetVersion(const std::string& text) {
   app_->set_version_flag("-V,--version", text, "Print the version and exit");
 }
 
+bool CommandParser::IsGiven(const std::string& name) const {
+  const CLI::Option* const option = app_->get_option_no_throw(name);
+  return option != nullptr && option->count() > 0;
+}
+
 CommandNode CommandParser::Describe() const {
   return DescribeApp(*app_, shared_->values);
 }

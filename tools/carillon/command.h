@@ -109,6 +109,8 @@ class CommandParser {
     Outcome outcome = ExitCode::kDone;
   };
   Parsed Parse(std::vector<std::string> arguments);
+  // After Parse: whether the command line has this general option, such as "--bucket".
+  bool IsGiven(const std::string& name) const;
 
  private:
   std::unique_ptr<CLI::App> app_;
