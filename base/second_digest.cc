@@ -14,4 +14,12 @@ std::uint64_t DigestWith(std::uint64_t digest, const Second& second) {
   return Hash64(bytes);
 }
 
+std::uint64_t DigestOfListed(const std::vector<ChunkInfo>& chunks,
+                             std::span<const ChunkKey> removed) {
+  std::vector<ChunkInfo> removals;
+  removals.reserve(removed.size());
+  for (const ChunkKey& key : removed) removals.push_back(RemovalLine(key));
+  return (RevisionOf(chunks) + RevisionOf(removals)) | 1;
+}
+
 }  // namespace carillon

@@ -187,11 +187,13 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
       page.removed.push_back(*std::move(key));
     }
     page.seconds.push_back(std::move(second));
+    page.digests.push_back(listed.digest());
   }
   if (message.next_from() != 0) page.next_from = Epoch(message.next_from());
   page.partial = message.partial();
   for (const v1::Watermark& mark : message.watermarks()) {
     page.watermarks.emplace_back(mark.dc(), Epoch(mark.epoch()));
+    if (mark.idle()) page.idle_dcs.push_back(mark.dc());
   }
   return page;
 }

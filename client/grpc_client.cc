@@ -53,6 +53,11 @@ StatusOr<BucketChanges> Client::ListChanges(const std::string& /*bucket*/,
   return Unimplemented("this client lists no changes");
 }
 
+Status Client::ReadChunks(const std::string& /*bucket*/, const std::vector<ChunkInfo>& /*chunks*/,
+                          const EachValue& /*each*/) {
+  return Unimplemented("this client reads no listed chunks");
+}
+
 StatusOr<Uuid> Client::GetClusterId() {
   return Unimplemented("this client has no cluster");
 }
@@ -301,6 +306,21 @@ Status GrpcClient::GetChunks(const std::string& bucket, const std::vector<ChunkK
   for (std::size_t i = 0; i < keys.size(); ++i) {
     ASSIGN_OR_RETURN(ChunkAnswer answer, feed.Next());
     each(keys[i], std::move(answer.value));
+  }
+  return OkStatus();
+}
+
+Status GrpcClient::ReadChunks(const std::string& bucket, const std::vector<ChunkInfo>& chunks,
+                              const EachValue& each) {
+  for (const ChunkInfo& chunk : chunks) RETURN_IF_ERROR(Validate(chunk.key));
+  view_.WaitUntilReady();
+  ChunkFeed feed(&view_, options_, bucket);
+  for (const ChunkInfo& chunk : chunks) {
+    feed.Add({.key = chunk.key, .listed_crc = chunk.value_crc}, chunk.value_bytes);
+  }
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    ASSIGN_OR_RETURN(ChunkAnswer answer, feed.Next());
+    if (!each(i, std::move(answer.value))) break;
   }
   return OkStatus();
 }

@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "base/checksum.h"
+#include "base/contains.h"
 #include "base/event_name.h"
+#include "base/second_digest.h"
 
 namespace carillon {
 namespace {
@@ -114,11 +116,15 @@ void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsRespo
     one->set_dc(second.dc);
     one->set_complete(second.complete);
     one->set_revision(second.revision);
-    if (omit_chunks) continue;
-    for (const ChunkInfo& chunk : second.chunks) ToProto(chunk, one->add_chunks());
-    for (; removed != answer.removed.end() && IsOfSecond(*removed, second); ++removed) {
-      one->add_removed(ToString(*removed));
+    const auto first = removed;
+    while (removed != answer.removed.end() && IsOfSecond(*removed, second)) ++removed;
+    const std::span<const ChunkKey> keys(first, removed);
+    if (omit_chunks) {
+      one->set_digest(DigestOfListed(second.chunks, keys));
+      continue;
     }
+    for (const ChunkInfo& chunk : second.chunks) ToProto(chunk, one->add_chunks());
+    for (const ChunkKey& key : keys) one->add_removed(ToString(key));
   }
   if (answer.next_from) message->set_next_from(answer.next_from->value());
   message->set_partial(answer.partial);
@@ -126,6 +132,7 @@ void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsRespo
     v1::Watermark* mark = message->add_watermarks();
     mark->set_dc(dc);
     mark->set_epoch(epoch.value());
+    mark->set_idle(Contains(answer.idle_dcs, dc));
   }
 }
 
