@@ -16,6 +16,9 @@ inline constexpr char kJobsBucket[] = "jobs";
 // Users of 0.2.0 could have a bucket `jobs` without a ttl, and write to it without being its admin.
 // This unusual max_chunk_bytes tells the system's bucket from theirs.
 inline constexpr std::uint32_t kJobsMaxChunkBytes = 1'048'573;
+// The reports of replications and backups. Only nodes write it.
+inline constexpr char kCopyStatusBucket[] = "copy-status";
+inline constexpr std::uint64_t kCopyStatusTtlSeconds = std::uint64_t{15} * 86'400;
 // "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
 inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
 
@@ -25,15 +28,22 @@ constexpr bool HasDefinitions(std::string_view bucket) {
          bucket == kJobsBucket;
 }
 
+// Whether nodes act on what the bucket holds, so that writing to it needs the right `admin`.
+constexpr bool SteersNodes(std::string_view bucket) {
+  return HasDefinitions(bucket) || bucket == kCopyStatusBucket;
+}
+
 // Whether the name is reserved.
 constexpr bool IsSystemBucket(std::string_view name) {
-  return HasDefinitions(name) || name == "dictionaries" || name.starts_with(kClaimsBucketPrefix);
+  return HasDefinitions(name) || name == "dictionaries" || name == kCopyStatusBucket ||
+         name.starts_with(kClaimsBucketPrefix);
 }
 
 // Whether the system would create the bucket `name` with this ttl.
 inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
   if (HasDefinitions(name)) return ttl_seconds == 0;
   if (name == "dictionaries") return ttl_seconds == 0 || ttl_seconds == kMaxTtlSeconds;
+  if (name == kCopyStatusBucket) return ttl_seconds == kCopyStatusTtlSeconds;
   return name == fmt::format("{}{}s", kClaimsBucketPrefix, ttl_seconds);
 }
 

@@ -212,4 +212,31 @@ StatusOr<v1::RemoveDictionariesResponse> Catalog::RemoveDictionaries(
                                              request);
 }
 
+Status Catalog::ReportCopy(const v1::Copy& copy) {
+  v1::ReportCopyRequest request;
+  *request.mutable_copy() = copy;
+  return Ask<v1::ReportCopyResponse>("/carillon.v1.CatalogService/ReportCopy", request).status();
+}
+
+StatusOr<std::vector<v1::Copy>> Catalog::ListCopies(const std::string& bucket) {
+  v1::ListCopiesRequest request;
+  request.set_bucket(bucket);
+  ASSIGN_OR_RETURN(const auto response,
+                   Ask<v1::ListCopiesResponse>("/carillon.v1.CatalogService/ListCopies", request));
+  return std::vector(response.copies().begin(), response.copies().end());
+}
+
+Status Catalog::RemoveCopy(const std::string& name) {
+  return Ask<v1::RemoveCopyResponse>("/carillon.v1.CatalogService/RemoveCopy",
+                                     RequestFor<v1::RemoveCopyRequest>(name))
+      .status();
+}
+
+StatusOr<std::uint64_t> Catalog::GetBucketRemovalTime(const std::string& bucket) {
+  ASSIGN_OR_RETURN(const auto response, Ask<v1::GetBucketRemovalResponse>(
+                                            "/carillon.v1.CatalogService/GetBucketRemoval",
+                                            RequestFor<v1::GetBucketRemovalRequest>(bucket)));
+  return response.removed_at();
+}
+
 }  // namespace carillon

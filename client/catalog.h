@@ -63,6 +63,13 @@ class Catalog {
   StatusOr<v1::RemoveDictionariesResponse> RemoveDictionaries(
       const v1::RemoveDictionariesRequest& request);
 
+  // Replications and backups. A service reports more often than its `max_lag_seconds`.
+  Status ReportCopy(const v1::Copy& copy);
+  // `bucket`: empty for all copies.
+  StatusOr<std::vector<v1::Copy>> ListCopies(const std::string& bucket = {});
+  Status RemoveCopy(const std::string& name);
+  StatusOr<std::uint64_t> GetBucketRemovalTime(const std::string& bucket);
+
  private:
   Catalog(ClientOptions options, std::unique_ptr<AdminCalls> calls);
 

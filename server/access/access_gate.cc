@@ -87,7 +87,7 @@ bool NamesBucket(Need need) {
 
 // Nodes act on nothing in a user's bucket, whatever its name.
 bool WritesOwnBucket(const ClusterState& state, Need need, const std::string& bucket) {
-  if (need != Need::kWrite || !HasDefinitions(bucket)) return false;
+  if (need != Need::kWrite || !SteersNodes(bucket)) return false;
   const BucketProperties* const properties = state.FindBucket(bucket);
   return properties != nullptr && !IsSystemBucket(bucket, *properties);
 }
@@ -233,7 +233,7 @@ StatusOr<CallerRef> AccessGate::CheckPassword(const UserSection& users, const st
 Status AccessGate::Check(const Caller& caller, std::string_view call,
                          const std::string& object) const {
   const auto state = options_.state();
-  if (HasDefinitions(object)) {
+  if (SteersNodes(object)) {
     const AccessRule* const rule = FindAccessRule(call);
     if (rule != nullptr && rule->need == Need::kWrite) return CheckNeed(caller, rule->need, object);
   }

@@ -39,7 +39,7 @@ Status Require(bool may, const Caller& caller, std::string_view right, const std
 
 // A definition acts with the node's rights: a view reads any bucket, and a hook sends any.
 Status CheckWrite(const User& user, const Caller& caller, const std::string& bucket) {
-  if (!HasDefinitions(bucket)) {
+  if (!SteersNodes(bucket)) {
     return Require(user.May(Right::kWrite, bucket), caller, "write", bucket);
   }
   return Require(user.May(Right::kAdmin, bucket), caller, "admin", bucket);

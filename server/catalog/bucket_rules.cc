@@ -22,6 +22,7 @@ constexpr const DefinitionKind* kAllKinds[] = {&kViewKind, &kHookKind, &kGroupKi
 
 std::string PurposeOfSystemBucket(const std::string& bucket) {
   if (bucket == kDictionaryBucket) return "events of other buckets cannot be read without it";
+  if (bucket == kCopyStatusBucket) return "it holds the status of replications and backups";
   if (HasDefinitions(bucket)) return fmt::format("it holds the cluster's {}", bucket);
   return "collectors need it to detect duplicate events";
 }
