@@ -58,6 +58,7 @@ LAYERS = {
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "server/node/",
+        "feed/copy/", "feed/replication/",
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",

@@ -1,0 +1,2 @@
+# feed/copy: the copier behind replication, backup, and restore. Pure.
+carillon_library(base_chunk)

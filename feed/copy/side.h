@@ -1,0 +1,117 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/bucket.h"
+#include "base/bucket_changes.h"
+#include "base/bytes.h"
+#include "base/chunk_info.h"
+#include "base/status.h"
+
+// One end of a copy: a bucket of a cluster, or of a backup. Design: docs/design/0022-copier.md.
+namespace carillon {
+
+// An empty field means any.
+struct CopyFilter {
+  std::string dc = {};
+  std::string type = {};  // or several, separated by commas
+};
+
+// The lines of one second and dc that match a filter. There is at least one.
+struct SideSecond {
+  Epoch epoch = {};
+  std::string dc = {};
+  std::uint64_t digest = 0;            // DigestOfListed(chunks, removed)
+  std::vector<ChunkInfo> chunks = {};  // in any order; none of them is in `removed`
+  std::vector<ChunkKey> removed = {};  // without kRemovalBit
+};
+
+struct SidePage {
+  std::vector<SideSecond> seconds = {};  // by epoch, then dc
+  // The page has every second before it. nullopt: it has the rest of the range.
+  std::optional<Epoch> next_from = {};
+  // Of a cluster, as of SecondsAnswer.
+  std::map<std::string, Epoch> watermarks = {};
+  std::vector<std::string> idle_dcs = {};
+};
+
+// By hours since 1970. A token changes with every commit to its hour. An empty hour has none.
+using SideTokens = std::map<std::uint64_t, Bytes>;
+
+struct SideHours {
+  SideTokens tokens = {};
+  // Of a target that stores them: the source's token that FinishHour last got for each hour. The
+  // copier skips an hour for which the source still has this token, also after a restart.
+  SideTokens copied_from = {};
+};
+
+// A call returns when it has its answer. A list is whole, or fails with UNAVAILABLE.
+// Threads: one caller at a time.
+class CopySide {
+ public:
+  enum class Detail : std::uint8_t {
+    kDigests,  // `chunks` and `removed` may be left out
+    kLines,
+  };
+  // Gets the index of a chunk, and its value or why there is none. An error ends the read.
+  using TakeValue = std::function<Status(std::size_t, StatusOr<SharedBytes>)>;
+
+  virtual ~CopySide() = default;
+
+  // Both ends.
+
+  // The two ends may have different names.
+  virtual const std::string& bucket() const = 0;
+  // The copier reads the ttl and max_chunk_bytes, which is 0 while the bucket is being removed.
+  // NOT_FOUND: no such bucket.
+  virtual StatusOr<BucketProperties> GetProperties() = 0;
+  // All hours that overlap `range`.
+  virtual StatusOr<SideHours> ListHours(const EpochRange& range) = 0;
+  // One page, which should end with the second in which it reaches about 10,000 lines.
+  virtual StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
+                                         Detail detail) = 0;
+
+  // The source.
+
+  // Calls `take` for each chunk in order, and reads ahead in bounded memory. A value has the CRC of
+  // its line. The error of a single chunk, such as NOT_FOUND or DATA_LOSS, goes to `take`.
+  virtual Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) = 0;
+  // `key`: DictionaryKeyOf(chunk, bucket(), id).
+  virtual StatusOr<Bytes> ReadDictionary(const ChunkKey& key) = 0;
+  // When a bucket of this name was last removed, in seconds since 1970; 0: never, or long ago. A
+  // new bucket lists the removals of the old one, and they look like deletions.
+  virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
+  // As Client::ListChanges. It only makes late events arrive sooner.
+  virtual StatusOr<BucketChanges> ListChanges(const std::string& /*cursor*/) {
+    return Unimplemented("this source lists no changes");
+  }
+
+  // The target. Its lists must show a commit once CommitAll has returned. It may postpone making
+  // the commit durable until FinishHour.
+
+  // The keys of the dictionaries that it has for bucket().
+  virtual StatusOr<std::set<ChunkKey>> ListDictionaries() = 0;
+  virtual Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) = 0;
+  // Begins to store a value. It waits while too many bytes are under way, which bounds the memory.
+  virtual void StartPut(const ChunkInfo& chunk, SharedBytes value) = 0;
+  // Waits for the puts since the last call, and returns their results in order, with the errors of
+  // Client::PutChunk.
+  virtual std::vector<Status> FinishPuts() = 0;
+  // Makes commits of stored values and of RemovalLines, in any order or at once. Returns one result
+  // for each, with the errors of Client::CommitSecond.
+  virtual std::vector<Status> CommitAll(const std::vector<Commit>& commits) = 0;
+  // A pass has copied what it could of an hour. `source_token`: the target now has all that the
+  // source had under this token; nullopt: a chunk was left out.
+  virtual Status FinishHour(std::uint64_t /*hour*/, const std::optional<Bytes>& /*source_token*/) {
+    return OkStatus();
+  }
+};
+
+}  // namespace carillon

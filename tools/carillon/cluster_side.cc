@@ -1,0 +1,154 @@
+#include "tools/carillon/cluster_side.h"
+
+#include <algorithm>
+
+#include "base/backoff.h"
+#include "base/epoch_set.h"
+#include "base/listings.h"
+#include "base/second_digest.h"
+#include "client/catalog.h"
+#include "client/dictionary_store.h"
+
+namespace carillon {
+namespace {
+
+Status ListIsPartial() {
+  return Unavailable("too few nodes answer to list all events");
+}
+
+}  // namespace
+
+Status ClusterSide::Labelled(const Status& status) const {
+  return label_.empty() ? status : Annotate(status, label_);
+}
+
+StatusOr<BucketProperties> ClusterSide::GetProperties() {
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, Labelled(client_->ListBuckets()));
+  const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
+  if (found != buckets.end()) return found->properties;
+  // The list leaves out the buckets on which the user has no right. Another call names the right.
+  const Status refusal = client_->ListHours(bucket_, EpochsFrom(0, 1)).status();
+  return Labelled(refusal.ok() ? Unavailable("bucket '{}' is being created", bucket_) : refusal);
+}
+
+StatusOr<SideHours> ClusterSide::ListHours(const EpochRange& range) {
+  SideHours hours;
+  for (EpochRange rest = range; rest.first < rest.limit;) {
+    ASSIGN_OR_RETURN(HoursPage page, Labelled(client_->ListHours(bucket_, rest)));
+    if (page.partial) return Labelled(ListIsPartial());
+    for (auto& [first, token] : page.tokens) {
+      hours.tokens[first.value() / kHourSeconds] = std::move(token);
+    }
+    rest.first = page.next_from.value_or(rest.limit);
+  }
+  return hours;
+}
+
+StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyFilter& filter,
+                                            Detail detail) {
+  const ListQuery query{.bucket = bucket_,
+                        .range = range,
+                        .filter = {.dc = filter.dc, .type = filter.type},
+                        .omit_chunks = detail == Detail::kDigests};
+  ASSIGN_OR_RETURN(SecondsPage listed, Labelled(client_->ListSeconds(query)));
+  if (listed.partial) return Labelled(ListIsPartial());
+  if (query.omit_chunks && std::ranges::count(listed.digests, 0) != 0) {
+    return Labelled(Unimplemented("a node is older than 0.3.0, and cannot be copied"));
+  }
+  SidePage page{.next_from = listed.next_from,
+                .watermarks = {listed.watermarks.begin(), listed.watermarks.end()},
+                .idle_dcs = std::move(listed.idle_dcs)};
+  auto removed = listed.removed.begin();
+  for (std::size_t i = 0; i < listed.seconds.size(); ++i) {
+    Second& second = listed.seconds[i];
+    SideSecond one{.epoch = second.epoch, .dc = second.dc, .chunks = std::move(second.chunks)};
+    for (; removed != listed.removed.end() && IsOfSecond(*removed, second); ++removed) {
+      one.removed.push_back(std::move(*removed));
+    }
+    one.digest = query.omit_chunks ? listed.digests[i] : DigestOfListed(one.chunks, one.removed);
+    page.seconds.push_back(std::move(one));
+  }
+  return page;
+}
+
+Status ClusterSide::ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) {
+  Status taken;
+  const Status read =
+      client_->ReadChunks(bucket_, chunks, [&](std::size_t i, StatusOr<Bytes> value) {
+        taken = value.ok() ? take(i, SharedBytes(*std::move(value)))
+                           : take(i, Labelled(value.status()));
+        return taken.ok();
+      });
+  return taken.ok() ? Labelled(read) : taken;
+}
+
+StatusOr<Bytes> ClusterSide::ReadDictionary(const ChunkKey& key) {
+  return Labelled(client_->GetChunk(kDictionaryBucket, key));
+}
+
+StatusOr<std::uint64_t> ClusterSide::GetRemovalTime() {
+  if (catalog_ == nullptr) return 0;
+  return Labelled(catalog_->GetBucketRemovalTime(bucket_));
+}
+
+StatusOr<BucketChanges> ClusterSide::ListChanges(const std::string& cursor) {
+  return Labelled(client_->ListChanges(bucket_, cursor));
+}
+
+StatusOr<std::set<ChunkKey>> ClusterSide::ListDictionaries() {
+  std::set<ChunkKey> keys;
+  const StatusOr<SecondsPage> page = client_->ListSeconds(
+      {.bucket = kDictionaryBucket, .range = kDictionarySecond, .filter = {.subtype = bucket_}});
+  if (page.status().code() == StatusCode::kNotFound) return keys;  // no such bucket yet
+  RETURN_IF_ERROR(Labelled(page.status()));
+  for (const StoredDictionary& one : DictionariesOf(page->seconds)) keys.insert(one.chunk.key);
+  return keys;
+}
+
+Status ClusterSide::StoreDictionary(const ChunkKey& key, const Bytes& bytes) {
+  return Labelled(carillon::StoreDictionary(client_, key, bytes));
+}
+
+std::function<void(Status)> ClusterSide::Admit(std::size_t bytes, std::size_t max_requests) {
+  std::unique_lock lock(mutex_);
+  answered_.wait(lock, [&] {
+    return requests_under_way_ == 0 ||
+           (requests_under_way_ < max_requests && bytes_under_way_ + bytes <= kMaxBytesUnderWay);
+  });
+  results_.push_back(outage_);
+  if (!outage_.ok()) return nullptr;
+  ++requests_under_way_;
+  bytes_under_way_ += bytes;
+  return [this, bytes, index = results_.size() - 1](const Status& status) {
+    const std::lock_guard done(mutex_);
+    results_[index] = Labelled(status);
+    if (outage_.ok() && IsAway(status)) outage_ = results_[index];
+    --requests_under_way_;
+    bytes_under_way_ -= bytes;
+    answered_.notify_one();
+  };
+}
+
+std::vector<Status> ClusterSide::Drain() {
+  std::unique_lock lock(mutex_);
+  answered_.wait(lock, [&] { return requests_under_way_ == 0; });
+  outage_ = OkStatus();
+  return std::exchange(results_, {});
+}
+
+void ClusterSide::StartPut(const ChunkInfo& chunk, SharedBytes value) {
+  auto done = Admit(value.size(), kMaxPutsUnderWay);
+  if (!done) return;
+  client_->PutChunkAsync(
+      bucket_, chunk.key, std::move(value),
+      [done = std::move(done)](const StatusOr<PutReply>& reply) { done(reply.status()); });
+}
+
+std::vector<Status> ClusterSide::CommitAll(const std::vector<Commit>& commits) {
+  for (const Commit& commit : commits) {
+    if (auto done = Admit(0, kMaxCommitsUnderWay)) client_->CommitSecondAsync(commit, done);
+  }
+  return Drain();
+}
+
+}  // namespace carillon

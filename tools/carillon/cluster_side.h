@@ -1,0 +1,75 @@
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/client.h"
+#include "feed/copy/side.h"
+
+namespace carillon {
+
+class Catalog;
+
+// A bucket of a cluster as the source or the target of a Copier. A source needs the right `read` on
+// the bucket, and a target `admin`. Errors are the client's, after `label`.
+// Threads: one caller at a time. Memory: kMaxBytesUnderWay as a target, and 16 MiB as a source.
+class ClusterSide final : public CopySide {
+ public:
+  static constexpr std::size_t kMaxBytesUnderWay = std::size_t{16} << 20;
+  static constexpr std::size_t kMaxPutsUnderWay = 1024;
+  static constexpr std::size_t kMaxCommitsUnderWay = 128;
+
+  // `client` and `catalog` outlive it. Only GetRemovalTime needs `catalog`, which may be null.
+  // `label`: such as "source"; may be empty.
+  ClusterSide(Client* client, Catalog* catalog, std::string bucket, std::string label = {})
+      : client_(client), catalog_(catalog), bucket_(std::move(bucket)), label_(std::move(label)) {}
+  ~ClusterSide() override { (void)Drain(); }
+  ClusterSide(const ClusterSide&) = delete;
+  ClusterSide& operator=(const ClusterSide&) = delete;
+
+  const std::string& bucket() const override { return bucket_; }
+  StatusOr<BucketProperties> GetProperties() override;
+  StatusOr<SideHours> ListHours(const EpochRange& range) override;
+  StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
+                                 Detail detail) override;
+
+  Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override;
+  StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override;
+  StatusOr<std::uint64_t> GetRemovalTime() override;
+  StatusOr<BucketChanges> ListChanges(const std::string& cursor) override;
+
+  StatusOr<std::set<ChunkKey>> ListDictionaries() override;
+  Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) override;
+  void StartPut(const ChunkInfo& chunk, SharedBytes value) override;
+  std::vector<Status> FinishPuts() override { return Drain(); }
+  std::vector<Status> CommitAll(const std::vector<Commit>& commits) override;
+
+ private:
+  Status Labelled(const Status& status) const;
+  template <typename T>
+  StatusOr<T> Labelled(StatusOr<T> result) const {
+    return result.ok() ? std::move(result) : StatusOr<T>(Labelled(result.status()));
+  }
+  // Waits for room, and returns what to call with the result. Empty: the cluster does not answer,
+  // so the request has failed without being sent.
+  std::function<void(Status)> Admit(std::size_t bytes, std::size_t max_requests);
+  // Waits for all admitted requests, and returns their results.
+  std::vector<Status> Drain();
+
+  Client* const client_;
+  Catalog* const catalog_;
+  const std::string bucket_;
+  const std::string label_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable answered_;
+  std::vector<Status> results_;
+  Status outage_;  // the first of `results_` that says so
+  std::size_t requests_under_way_ = 0;
+  std::size_t bytes_under_way_ = 0;
+};
+
+}  // namespace carillon
