@@ -286,7 +286,8 @@ Status CountIndex::ReadLevel(const Call& call, std::uint64_t step, const EpochSe
   return OkStatus();
 }
 
-// Of whole blocks. What it returns is right as of the call's beginning.
+// Of whole blocks. What it returns is right as of the call's beginning. Each block is kept as soon
+// as it is finished, so a caller that gives up has shortened the work of the next.
 StatusOr<CountIndex::Entries> CountIndex::Make(const Call& call, std::uint64_t step,
                                                const EpochRange& range) {
   const std::shared_ptr<Watch> watch = StartWatch(call.bucket);
@@ -298,16 +299,20 @@ StatusOr<CountIndex::Entries> CountIndex::Make(const Call& call, std::uint64_t s
   std::uint64_t first = range.first.value();
   CountBlockBuilder builder(first, step);
   const auto finish_until = [&](std::uint64_t second) {
+    Entries finished;
     for (; first + step * kBlockSteps <= second; first += step * kBlockSteps) {
       const CountBlockBuilder full =
           std::exchange(builder, CountBlockBuilder(first + step * kBlockSteps, step));
       if (step == kStepOfHours && !hours.tokens.contains(first / kHourSeconds)) continue;
-      Entry& entry = made[first];
+      Entry& entry = finished[first];
       entry.block = std::make_shared<const Bytes>(full.Finish());
       entry.token = hours.tokens[first / kHourSeconds];
       entry.ttl = call.ttl;
       entry.made_at = store_->clock().Now();
     }
+    if (finished.empty()) return;
+    Keep(call, step, *watch, &finished);
+    made.merge(finished);
   };
   RETURN_IF_ERROR(ForEachPage(store_, call.bucket, range, {}, [&](SecondsAnswer& page) -> Status {
     if (page.partial || hours.partial) return Unavailable("too few nodes respond");
@@ -318,7 +323,6 @@ StatusOr<CountIndex::Entries> CountIndex::Make(const Call& call, std::uint64_t s
     return call.check();
   }));
   finish_until(range.limit.value());
-  Keep(call, step, *watch, &made);
   return made;
 }
 

@@ -2,6 +2,7 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/checksum.h"
@@ -13,6 +14,9 @@ namespace carillon {
 namespace {
 
 constexpr int kCountNice = 10;
+// The threads that serve do most of a list's work, so a low priority here does not spare them.
+constexpr int kRestPerWork = 9;
+constexpr auto kLongestRest = std::chrono::seconds(5);
 constexpr auto kCountEvery = std::chrono::seconds(20);
 constexpr auto kCountIdleEvery = std::chrono::minutes(5);  // if the node stores nothing new
 constexpr auto kSizesWithin = std::chrono::seconds(5);
@@ -99,13 +103,21 @@ void CountKeeper::Loop() {
   Load();
   kept_at_ = parts_.clock->Now();
   bool has_more = false;
-  while (const auto asked = thread_.Wait(has_more ? Duration{} : kCountEvery)) {
-    if (!asked->empty()) {
-      const BucketSizes sizes = CountSizes();
-      for (const SizesDone& done : *asked) done(sizes);
-    }
+  while (Rest(has_more ? Duration{} : kCountEvery)) {
     if (has_more || IsDue()) has_more = KeepAll();
   }
+}
+
+// Answers the requests for sizes meanwhile. False: the keeper has stopped.
+bool CountKeeper::Rest(Duration time) {
+  const Instant until = parts_.clock->Now() + time;
+  while (const auto asked = thread_.Wait(until - parts_.clock->Now())) {
+    if (asked->empty()) return true;
+    const BucketSizes sizes = CountSizes();
+    for (const SizesDone& done : *asked) done(sizes);
+    if (parts_.clock->Now() >= until) return true;
+  }
+  return false;
 }
 
 void CountKeeper::Load() {
@@ -135,8 +147,12 @@ bool CountKeeper::IsDue() {
 
 // One step for each bucket. False: nothing is left to do.
 bool CountKeeper::KeepAll() {
-  const CountIndex::Check check = [this] {
-    return stopping_ ? Cancelled("the node is shutting down") : OkStatus();
+  Instant resumed = parts_.clock->Now();
+  const CountIndex::Check check = [&] {
+    const Duration worked = parts_.clock->Now() - resumed;
+    const bool goes_on = Rest(std::min<Duration>(worked * kRestPerWork, kLongestRest));
+    resumed = parts_.clock->Now();
+    return goes_on ? OkStatus() : Cancelled("the node is shutting down");
   };
   const SharedState state = parts_.node->state();
   for (const auto& [name, properties] : state->buckets) buckets_.insert(name);

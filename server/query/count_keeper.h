@@ -20,7 +20,7 @@ struct BucketSizes {
 
 // Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
 // bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
-// Threads: any, at once. It works on one of its own, at low priority.
+// Threads: any, at once. It works on one of its own, for a tenth of the time at most.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;
@@ -39,6 +39,7 @@ class CountKeeper {
 
  private:
   void Loop();
+  bool Rest(Duration time);
   void Load();
   bool IsDue();
   bool KeepAll();
