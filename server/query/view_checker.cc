@@ -66,6 +66,7 @@ Status ViewChecker::Check(const MaintainedView& view, const HourTokens& tokens, 
 
 StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, EpochRange range,
                                                   bool may_add_hours, bool allow_partial) {
+  const Epoch first_minute(range.first.value() / 60 * 60);  // results are cached by the minute
   range.first = WholeHoursOf(range).first;
   const std::uint64_t day = range.first.value() / kDaySeconds * kDaySeconds;
   const EpochRange first_day = EpochsFrom(day, day + kDaySeconds);
@@ -100,7 +101,10 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
   const std::optional<BucketProperties> bucket = store_->FindBucket(view.bucket);
   const std::uint64_t ttl = bucket ? bucket->ttl_seconds : 0;
   if (ttl != 0) empty.Add(EpochsFrom(0, now - std::min(now, ttl + kHourSeconds)));
-  std::erase_if(cover.missing, [&](const EpochRange& one) { return empty.FirstIn(one) == one; });
+  for (EpochRange& one : cover.missing) one.first = std::max(one.first, first_minute);
+  std::erase_if(cover.missing, [&](const EpochRange& one) {
+    return one.first >= one.limit || empty.FirstIn(one) == one;
+  });
   return cover;
 }
 

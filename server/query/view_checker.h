@@ -27,7 +27,8 @@ class ViewChecker {
     bool partial = false;  // too few nodes answer: it may be outdated
   };
   // All of `range`, once: stored pieces, and the ranges whose events must be read. It begins with a
-  // whole hour; with a whole day, if `may_add_hours` and that day is stored.
+  // whole minute; with a whole hour, if that is stored; with a whole day, if that is stored and
+  // `may_add_hours`.
   // Cost: a list of the view's bucket, and of each hour that has changed in the last seconds.
   StatusOr<Cover> CoverOf(const MaintainedView& view, EpochRange range, bool may_add_hours,
                           bool allow_partial);
