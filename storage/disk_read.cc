@@ -222,8 +222,14 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
   std::size_t chunks = 0;
   std::size_t looked_at = 0;
   std::optional<Epoch> last;
-  while (!queue.empty()) {
-    PartitionLines* const first = queue.top();
+  // The lines of a second follow each other in one partition, which stays out of the queue.
+  PartitionLines* first = nullptr;
+  while (first != nullptr || !queue.empty()) {
+    if (first == nullptr || (!queue.empty() && first->IsAfter(*queue.top()))) {
+      if (first != nullptr) queue.push(first);
+      first = queue.top();
+      queue.pop();
+    }
     ManifestEntry* const entry = first->entry();
     const ChunkKey& key = entry->info.key;
     const bool enough = chunks >= scan.max_chunks || looked_at >= kMaxLookedAt;
@@ -231,7 +237,6 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
       page.next_from = key.epoch;
       break;
     }
-    queue.pop();
     ++looked_at;
     last = key.epoch;
     const bool live = entry->expire_at == 0 || entry->expire_at > now;
@@ -240,7 +245,7 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
       ++chunks;
     }
     ASSIGN_OR_RETURN(const bool more, first->Next(cursor.get(), ahead));
-    if (more) queue.push(first);
+    if (!more) first = nullptr;
   }
   return page;
 }

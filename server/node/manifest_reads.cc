@@ -293,9 +293,13 @@ void ManifestReads::Merge(ScanDone done) {
     std::vector<ChunkInfo>& chunks = found_[{second.epoch, second.dc}];
     if (chunks.empty()) {
       chunks = std::move(second.chunks);
-    } else {
-      std::move(second.chunks.begin(), second.chunks.end(), std::back_inserter(chunks));
+      continue;
     }
+    // Replicas mostly agree, which saves a sort. Only the copies of removals are counted.
+    if (std::ranges::equal(chunks, second.chunks, {}, &ChunkInfo::key, &ChunkInfo::key)) {
+      std::erase_if(second.chunks, [](const ChunkInfo& line) { return !IsRemoval(line.key); });
+    }
+    std::move(second.chunks.begin(), second.chunks.end(), std::back_inserter(chunks));
   }
   seals_.insert(seals_.end(), std::make_move_iterator(done.seals.begin()),
                 std::make_move_iterator(done.seals.end()));

@@ -267,8 +267,8 @@ Second TakeSecond(FieldReader* reader, std::size_t* lines_left) {
     info.key.cell = reader->Span(kMaxNameBytes);
     info.key.type = reader->Span(kMaxNameBytes);
     info.key.subtype = reader->Span(kMaxNameBytes);
+    if (reader->ok() && !Validate(info.key).ok()) reader->Refuse("a chunk of a second");
     info.key.number = reader->Number(kRemovalBit | kMaxChunkNumber);
-    if (reader->ok() && !Validate(RemovedBy(info.key)).ok()) reader->Refuse("a chunk of a second");
     TakeChunkLine(reader, &info);
     return info;
   });
