@@ -210,6 +210,7 @@ class Disk {
   Status DropIndexed(PartitionId partition);
   Status DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
                      std::vector<RecordLocation>* chunks);
+  bool PunchSome();
   void PunchOut(std::vector<RecordLocation> chunks);
   void ForgetDamageOf(const PartitionDrop& drop);
 
@@ -291,6 +292,9 @@ class Disk {
   // whose entries are still in the index.
   std::vector<SegmentEntry> fileless_;
   std::uint32_t tally_at_ = 0;  // the partition that was tallied last
+
+  std::mutex unpunched_mutex_;
+  std::deque<RecordLocation> unpunched_;  // chunks of dropped partitions
 
   std::mutex scrub_mutex_;
   ScrubPosition scrub_at_;

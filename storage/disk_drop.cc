@@ -8,6 +8,7 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kPunchBlock = 4096;
+constexpr std::size_t kMaxUnpunched = 1'000'000;  // before a drop
 
 // The whole blocks inside [first, limit).
 std::uint64_t BytesOfBlocks(std::uint64_t first, std::uint64_t limit) {
@@ -24,6 +25,8 @@ Status Disk::DropPartition(PartitionId partition) {
 }
 
 StatusOr<bool> Disk::DropPartitionIf(PartitionId partition, const Digest& total) {
+  if (const std::scoped_lock lock(unpunched_mutex_); unpunched_.size() > kMaxUnpunched)
+    return false;
   const std::lock_guard writing(write_mutex_);
   ASSIGN_OR_RETURN(const auto digests, ListDigests(partition));
   if (TotalOf(digests) != total) return false;
@@ -64,7 +67,12 @@ Status Disk::DropIndexed(PartitionId partition) {
     dropped = DropOfClass(drop, ttl_class, &chunks);
     if (!dropped.ok()) break;
   }
-  PunchOut(std::move(chunks));
+  std::sort(chunks.begin(), chunks.end());
+  {
+    const std::scoped_lock lock(unpunched_mutex_);
+    unpunched_.insert(unpunched_.end(), chunks.begin(), chunks.end());
+  }
+  PunchSome();
   RETURN_IF_ERROR(dropped);
   ForgetDamageOf(drop);
   return index_->RemoveEmptyDigests(PartitionPrefix(partition));
@@ -105,6 +113,19 @@ Status Disk::DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
   RETURN_IF_ERROR(indexed);
   chunks->insert(chunks->end(), removed->begin(), removed->end());
   return OkStatus();
+}
+
+// Requires: index_mutex_. False: there was nothing to punch.
+bool Disk::PunchSome() {
+  std::unique_lock lock(unpunched_mutex_);
+  const auto limit = unpunched_.begin() + static_cast<std::ptrdiff_t>(std::min(
+                                              unpunched_.size(), options_.expiry_step_entries));
+  std::vector<RecordLocation> some(unpunched_.begin(), limit);
+  unpunched_.erase(unpunched_.begin(), limit);
+  lock.unlock();
+  if (some.empty()) return false;
+  PunchOut(std::move(some));
+  return true;
 }
 
 // Values go, heads stay: a scan still steps from record to record. What cannot be punched comes

@@ -47,6 +47,10 @@ Status Disk::ChangeIndex(const IndexVersion& version, const std::function<Status
 // that is made at once would remove too much.
 bool Disk::Expire() {
   if (expiry_.waiting.empty() && expiry_.emptied.empty()) {
+    if (const std::shared_lock lock = LockIndex();
+        CheckVersion(index_version()).ok() && PunchSome()) {
+      return true;
+    }
     PlanExpiry();
     return !expiry_.waiting.empty();
   }

@@ -230,6 +230,8 @@ Status Disk::Close() {
   const std::shared_lock lock(index_mutex_);
   if (index_ == nullptr || !renumbering_) RETURN_IF_ERROR(closed_);
   if (!failed_) RETURN_IF_ERROR(Writable());
+  while (!failed_ && PunchSome()) {
+  }
   IndexUpdate update(index_.get());
   Status result = OkStatus();
   for (const auto& [ttl_class, stream] : streams_) {

@@ -309,11 +309,13 @@ class Store {
                                                           std::size_t most) = 0;
 
   // Forgets a partition and gives its space back by punching holes; neighbours are not rewritten.
+  // It punches expiry_step_entries holes itself, and leaves the rest to Expire and Close.
   // Waits for a Write on its disk to end and keeps the next one waiting: call it through
   // GroupCommit::Run. After an error it may be forgotten in part; drop it again. It may come back:
   // what is written after a drop is not touched by it.
   virtual Status DropPartition(PartitionId partition) = 0;
-  // DropPartition, if its ListDigests still sum up to `total`. False: they do not, nothing is done.
+  // DropPartition, if its ListDigests still sum up to `total`. False: they do not, or many holes of
+  // earlier drops are still to be punched; nothing is done.
   virtual StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total) = 0;
 
   // Reads and verifies about `bytes` more of the sealed segments of a disk, going round; damage is

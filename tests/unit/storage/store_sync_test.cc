@@ -405,5 +405,21 @@ TEST_P(StoreSyncTest, PunchedBytesAreCountedAndGivenBack) {
   EXPECT_LE(blocks() + punched, before + (64 << 10)) << "but for the segment that holds the drop";
 }
 
+TEST_P(StoreSyncTest, ALargeDropLeavesItsHolesToExpiryAndClose) {
+  ASSERT_TRUE(store_->Close().ok());
+  options_.expiry_step_entries = 2;
+  Open();
+  constexpr std::uint64_t kBytes = 40'000;
+  constexpr std::uint64_t kLeastHole = 28'672;
+  PutAll(OfOnePartition(12, kBytes));
+  ASSERT_TRUE(store_->DropPartition(Home()).ok());
+  EXPECT_LE(store_->stats().punched_bytes, 2 * kBytes);
+  EXPECT_TRUE(store_->Expire(store_->DiskOf(Home())));
+  EXPECT_GE(store_->stats().punched_bytes, 4 * kLeastHole);
+  EXPECT_LE(store_->stats().punched_bytes, 4 * kBytes);
+  ASSERT_TRUE(store_->Close().ok());
+  EXPECT_GE(store_->stats().punched_bytes, 12 * kLeastHole);
+}
+
 }  // namespace
 }  // namespace carillon
