@@ -180,13 +180,17 @@ void HoursCoordinator::HandleTime(Outbox* out) {
   Conclude(out);
 }
 
-// By the rule of ManifestReads: fewer than w of those that may hold a line are missing.
+// By the rule of ManifestReads: fewer than w of those that may hold a line are missing. A member
+// that is gone may have been one of the w, so it is missing too, unless all others have answered.
 HoursCoordinator::Coverage HoursCoordinator::CoverageOf(const Scene& scene) const {
   std::size_t silent = 0;
+  std::size_t gone = scene.lately_removed;
   for (std::size_t m = 0; m < scene.state->members.size(); ++m) {
     const auto member = static_cast<MemberIndex>(m);
     if (MayHoldForOthers(scene, member) && !replies_.contains(member)) ++silent;
+    if (IsGoneForGood(scene.state->members[m]) && !scene.IsUp(member)) ++gone;
   }
+  if (silent > 0) silent += gone;
   const BucketRules rules = scene.RulesOf(input_.bucket);
   Coverage coverage = Coverage::kWhole;
   for (const PartitionHomes& homes : scene.state->placement) {

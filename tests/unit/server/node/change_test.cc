@@ -75,15 +75,34 @@ class ChangesTest : public ThreeNodesFixture {
     }
     Answer answer = Take<Answer>().at(0);
     RETURN_IF_ERROR(answer.status);
+    was_partial_ = std::get<HoursAnswer>(answer.value).partial;
     return std::get<HoursAnswer>(answer.value).tokens[kOldHour];
   }
 
   std::uint64_t requests_ = 0;
+  bool was_partial_ = false;
 };
 
 TEST_F(ChangesTest, ATokenDoesNotDependOnWhichOfTheEqualReplicasAnswer) {
   EXPECT_EQ(*TokenOf({7, 7, 7}), *TokenOf({7, -1, 7}));
   EXPECT_EQ(TokenOf({7, -1, -1}).status().code(), StatusCode::kUnavailable);
+}
+
+// The removed member and the silent one could have acknowledged a commit between them.
+TEST_F(ChangesTest, TokensArePartialWithoutAReplicaAfterAMemberWasRemoved) {
+  ASSERT_TRUE(TokenOf({7, -1, 7}).ok());
+  EXPECT_FALSE(was_partial_);
+  ClusterState before = node_->state();
+  Member& gone = before.members.emplace_back(MemberOf(4));
+  gone.role = MemberRole::kLeaving;
+  gone.weight = 0;
+  Start({.state = Share(ClusterState(before)), .acceptor = {}, .lives = {54, 55}});
+  HearState(Share(*WithMemberForgotten(before, NodeOf(4))));
+  effects_.clear();
+  ASSERT_TRUE(TokenOf({7, -1, 7}).ok());
+  EXPECT_TRUE(was_partial_);
+  ASSERT_TRUE(TokenOf({7, 7, 7}).ok());
+  EXPECT_FALSE(was_partial_);
 }
 
 TEST_F(ChangesTest, ATokenChangesAsAWriteReachesEachReplica) {
