@@ -5,11 +5,12 @@ import glob
 import gzip
 import json
 import os
+import pathlib
 import random
 import subprocess
 import time
 
-from harness import support
+from harness import node, support
 
 HOUR = 3600
 BY_MINUTE = "SELECT epoch - epoch % 60, type, count(*) FROM shop GROUP BY 1, 2"
@@ -85,6 +86,32 @@ class CountsTest(support.NodeTest):
             file.write(b"damaged")
         self.node = self.start()
         self.assert_counts()
+
+    def test_a_killed_member_does_not_trust_counts_that_are_outdated_or_torn(self):
+        nodes = [self.node]
+        self.add_member(nodes)
+        self.add_member(nodes)
+        node.commit_ring(nodes)
+        directory = os.path.join(self.root, "node3")
+
+        def saved():
+            paths = glob.glob(os.path.join(directory, "counts", "shop-*.counts"))
+            return {pathlib.Path(path): pathlib.Path(path).read_bytes() for path in paths}
+        self.load_some(600)
+        old = support.poll(saved)
+        self.assertTrue(old, "the counts are saved")
+        for rest in range(3):
+            nodes[2].kill()
+            self.node = nodes[0]
+            self.load_some(10)
+            self.cli("delete", "--from", "-6h", "--to", self.now + 1, "--yes",
+                     "--where", f"n % 200 = {rest}")
+            self.events = [one for one in self.events if one["n"] % 200 != rest]
+            for path, content in old.items():
+                path.write_bytes(content[:self.random.randrange(len(content)) if rest == 2 else None])
+            self.node = nodes[2] = self.start(directory, arguments=["--name", "node3"])
+            self.wait_until(lambda: not self.ask(BY_MINUTE)["partial"], "all nodes answer")
+            self.assert_counts()
 
     def test_counts_end_where_a_shorter_ttl_does(self):
         self.load([self.now - 4 * HOUR] * 5 + [self.now - 2 * HOUR] * 3)
