@@ -155,8 +155,9 @@ A foreign data wrapper, and the private server that carillon psql opens. Nodes
 compute filters, groups, and aggregates.")
   set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "carillon, postgresql-15")
 endif()
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS adduser)
-set(CPACK_DEBIAN_COLLECTOR_PACKAGE_DEPENDS adduser)
+# libcurl only recommends ca-certificates, which S3 needs. Any tenant can ask for uap-core's rules.
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "adduser, ca-certificates")
+set(CPACK_DEBIAN_COLLECTOR_PACKAGE_DEPENDS "adduser, ca-certificates, uap-core")
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgrpc++-dev, libprotobuf-dev, libssl-dev, libzstd-dev, libsimdjson-dev,\
  libspdlog-dev, libfmt-dev, libabsl-dev, libxxhash-dev, libisal-dev, pkg-config,\
  protobuf-compiler-grpc")  # CMake's package gRPC wants its plugin
