@@ -352,6 +352,20 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await reads('#who-is-hurt', /^Nobody$/);
 });
 
+test('Data shows a user without all rights the parts that the user may see', async () => {
+  const limited = await browser.newPage();
+  limited.setDefaultTimeout(patienceMs);
+  // As a node answers a user who may read one bucket (docs/operating/RIGHTS.md).
+  await limited.route(/v1\/(tenants|collectors|sizes)/, (route) =>
+    route.fulfill({ status: 403, json: { detail: 'may not do this' } }),
+  );
+  await limited.goto(`${home}#/data`);
+  await limited.waitForSelector('text=Sizes need the right read on all buckets');
+  assert.match(await limited.innerText('#buckets tbody'), /^events\s+[\d.]+\s+–\s+–\s+–/);
+  assert.match(await limited.innerText('.data-body'), /Tenants\s+This part needs the right admin/);
+  await limited.close();
+});
+
 test('the browser complained of nothing', () => {
   // A browser also reports the wrong question of a test above, and the connections that another one cut.
   const isCut = ({ text, url }) => text.includes('net::ERR_') && proxies.some((one) => url.startsWith(one));
