@@ -68,6 +68,7 @@ BEGIN
     CONTINUE WHEN carillon_table(server, schema_name, ARRAY['view=' || wanted.view]) IS NOT NULL;
     SELECT string_agg(format('%I %s OPTIONS (field %L)', column_name, column_type, field), ', ')
     INTO columns FROM carillon_survey_view(server, wanted.view);
+    CONTINUE WHEN columns IS NULL;  -- the user may see its definition, and not its rows
     SELECT carillon_free_name(wanted.table_name, array_agg(relname::text)) INTO name
     FROM pg_class WHERE relnamespace = schema_name::regnamespace;
     EXECUTE format('CREATE FOREIGN TABLE %I.%I (%s) SERVER %I OPTIONS (view %L)', schema_name, name,

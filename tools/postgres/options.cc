@@ -12,10 +12,13 @@ struct Option {
   Oid catalog;  // where it may stand
 };
 constexpr Option kOptions[] = {
-    {"certs", ForeignServerRelationId}, {"token", UserMappingRelationId},
     {"nodes", ForeignServerRelationId}, {"bucket", ForeignServerRelationId},
-    {"bucket", ForeignTableRelationId}, {"type", ForeignTableRelationId},
-    {"view", ForeignTableRelationId},   {"field", AttributeRelationId},
+    {"certs", ForeignServerRelationId}, {"session_mapping", ForeignServerRelationId},
+    {"token", UserMappingRelationId},   {"token_file", UserMappingRelationId},
+    {"user", UserMappingRelationId},    {"password_file", UserMappingRelationId},
+    {"certs", UserMappingRelationId},   {"bucket", ForeignTableRelationId},
+    {"type", ForeignTableRelationId},   {"view", ForeignTableRelationId},
+    {"field", AttributeRelationId},
 };
 
 const char* Find(List* options, std::string_view name) {
@@ -43,13 +46,43 @@ void Check(const DefElem* option, Oid catalog) {
   if (!is_known) {
     ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
             errmsg("invalid option \"%s\"", option->defname),
-            errhint("Valid options are nodes, bucket, and certs for a server; token for a user "
-                    "mapping; bucket, type, and view for a table; and field for a column."));
+            errhint("Valid options are nodes, bucket, certs, and session_mapping for a server; "
+                    "token, token_file, user, password_file, and certs for a user mapping; "
+                    "bucket, type, and view for a table; and field for a column."));
   }
+  // A role may define its own mapping, and must not use the server's files or another role's.
+  const bool names_file = name == "certs" || name.ends_with("_file");
+  if (catalog == UserMappingRelationId && names_file && !superuser()) {
+    ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+            errmsg("only a superuser may set \"%s\" in a user mapping", option->defname));
+  }
+  if (name == "session_mapping") defGetBoolean(const_cast<DefElem*>(option));  // or an error
   if (name == "nodes" && !AreNodes(defGetString(const_cast<DefElem*>(option)))) {
     ereport(ERROR, errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
             errmsg("option \"nodes\" must be a comma-separated list of HOST:PORT"));
   }
+}
+
+bool HasMapping(Oid server, Oid user) {
+  const Datum of_server = ObjectIdGetDatum(server);
+  return SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(user), of_server) ||
+         SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(InvalidOid), of_server);
+}
+
+bool UsesSessionMapping(Oid server) {
+  ListCell* cell = nullptr;
+  foreach (cell, GetForeignServer(server)->options) {
+    auto* option = static_cast<DefElem*>(lfirst(cell));
+    if (std::string_view(option->defname) == "session_mapping") return defGetBoolean(option);
+  }
+  return false;
+}
+
+// NIL: there is no mapping.
+List* MappingOptions(Oid server, Oid view_owner) {
+  Oid user = OidIsValid(view_owner) && HasMapping(server, view_owner) ? view_owner : GetUserId();
+  if (UsesSessionMapping(server)) user = GetSessionUserId();
+  return HasMapping(server, user) ? GetUserMapping(user, server)->options : NIL;
 }
 
 }  // namespace
@@ -63,18 +96,18 @@ TableOptions OptionsOfTable(Oid table) {
   return options;
 }
 
-NodeEndpoint DoorOfServer(Oid server) {
+NodeEndpoint DoorOfServer(Oid server, Oid view_owner) {
   List* options = GetForeignServer(server)->options;
   const auto text = [](const char* option) { return option == nullptr ? "" : option; };
   const char* nodes = Find(options, "nodes");
-  NodeEndpoint door{.nodes = nodes == nullptr ? kDefaultNodes : nodes,
-                    .certs = text(Find(options, "certs"))};
-  const Datum of_server = ObjectIdGetDatum(server);
-  const bool has_mapping =
-      SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(GetUserId()), of_server) ||
-      SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(InvalidOid), of_server);
-  if (has_mapping) door.token = text(Find(GetUserMapping(GetUserId(), server)->options, "token"));
-  return door;
+  List* login = MappingOptions(server, view_owner);
+  const char* certs = Find(login, "certs");
+  const char* user = Find(login, "user");
+  return {.nodes = nodes == nullptr ? kDefaultNodes : nodes,
+          .certs = text(certs == nullptr ? Find(options, "certs") : certs),
+          .token = text(Find(login, "token")),
+          .user = text(user),
+          .secret_file = text(Find(login, user == nullptr ? "token_file" : "password_file"))};
 }
 
 const char* BucketOfServer(Oid server) {

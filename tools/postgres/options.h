@@ -14,8 +14,9 @@ struct TableOptions {
 };
 
 TableOptions OptionsOfTable(Oid table);
-// With the token of CREATE USER MAPPING, if whoever asks has one.
-NodeEndpoint DoorOfServer(Oid server);
+// With the login of a user mapping, if there is one: that of `view_owner`, or else of the current
+// user. A server with `session_mapping` uses only that of the session's user.
+NodeEndpoint DoorOfServer(Oid server, Oid view_owner = InvalidOid);
 const char* BucketOfServer(Oid server);
 // Where in an event a column's value stands, as SQL writes it: "tuning"."wallclock". nullptr: the
 // column is one that every event has, or a field of its name.

@@ -1,6 +1,7 @@
--- What a private server has besides the extension (private-server).
+-- What a private server has besides the extension (private-server). Each `carillon psql` has a role
+-- and a user mapping of its own, which also count in views and in carillon_refresh.
 CREATE SERVER carillon FOREIGN DATA WRAPPER carillon
-  OPTIONS (nodes '127.0.0.1:7481', bucket 'events', certs '');
+  OPTIONS (nodes '127.0.0.1:7481', bucket 'events', certs '', session_mapping 'true');
 
 CREATE USER MAPPING FOR PUBLIC SERVER carillon OPTIONS (token '');
 

@@ -124,6 +124,13 @@ NodeRows::State TryNext(ForeignScanState* node) {
   return state;
 }
 
+// InvalidOid: the table is not read through a view. A grouped scan has one table, too.
+Oid ViewOwnerOf(const ForeignScanState* node) {
+  const auto* plan = reinterpret_cast<const ForeignScan*>(node->ss.ps.plan);
+  const auto table = static_cast<Index>(bms_next_member(plan->fs_relids, -1));
+  return exec_rt_fetch(table, node->ss.ps.state)->checkAsUser;
+}
+
 }  // namespace
 
 void BeginScan(ForeignScanState* node, int flags) {
@@ -132,7 +139,7 @@ void BeginScan(ForeignScanState* node, int flags) {
   node->fdw_state = scan;
   scan->plan = Unpack(plan->fdw_private);
   if ((flags & EXEC_FLAG_EXPLAIN_ONLY) != 0) return;
-  const NodeEndpoint door = DoorOfServer(plan->fs_server);
+  const NodeEndpoint door = DoorOfServer(plan->fs_server, ViewOwnerOf(node));
   scan->source = NewIn(node->ss.ps.state->es_query_cxt, [&] { return new Source(door); });
   scan->parameters = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
   scan->row = AllocSetContextCreate(node->ss.ps.state->es_query_cxt, "carillon row",
@@ -152,7 +159,7 @@ void BeginScan(ForeignScanState* node, int flags) {
 TupleTableSlot* NextRow(ForeignScanState* node) {
   // One of several that run at once leaves the waiting to AddWait.
   while (TryNext(node) == NodeRows::State::kWaiting && !node->ss.ps.async_capable) {
-    WaitFor(ScanOf(node)->source->rows);
+    WaitFor(ScanOf(node)->source->rows.descriptor());
   }
   return node->ss.ss_ScanTupleSlot;
 }

@@ -114,9 +114,10 @@ Datum carillon_survey(PG_FUNCTION_ARGS) {
   std::string_view row;
   Protected([&] { survey->Ask(bucket, "epoch", " ORDER BY time DESC LIMIT 1", "[]"); });
   const int64 seconds = PG_GETARG_INT64(1);
-  while (AwaitRow(&survey->rows, &row)) {
+  while (TryAwaitRow(&survey->rows, &row)) {
     survey->from = std::max(FirstNumberOf(row) - static_cast<long long>(seconds), 0LL);
   }
+  if (WarnIfDenied(survey->rows)) return 0;
   List* types = NIL;
   Protected([&] { survey->Ask(bucket, "type", " GROUP BY type ORDER BY type", "[]"); });
   while (AwaitRow(&survey->rows, &row)) {

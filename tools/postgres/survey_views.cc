@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/json_writer.h"
+#include "tools/postgres/rows/answer_text.h"
 #include "tools/postgres/rows/cells.h"
 #include "tools/postgres/rows/node_rows.h"
 #include "tools/postgres/rows/table_column.h"
@@ -16,7 +17,12 @@
 namespace carillon::postgres {
 namespace {
 
-constexpr int kNotFound = 404;
+struct ViewList {
+  explicit ViewList(const NodeEndpoint& door) : exchange(door) {}
+  HttpExchange exchange;
+  std::vector<std::string> names;
+  std::string error;
+};
 
 struct Views {
   explicit Views(const NodeEndpoint& door) : rows(door) {}
@@ -25,11 +31,30 @@ struct Views {
   FieldSurvey fields;
 };
 
-Views* NewViews(FunctionCallInfo fcinfo) {
+template <typename Reader>
+Reader* NewOfServer(FunctionCallInfo fcinfo) {
   ForeignServer* server = GetForeignServerByName(text_to_cstring(PG_GETARG_TEXT_PP(0)), false);
   InitMaterializedSRF(fcinfo, 0);
   const NodeEndpoint door = DoorOfServer(server->serverid);
-  return NewIn(CurrentMemoryContext, [&] { return new Views(door); });
+  return NewIn(CurrentMemoryContext, [&] { return new Reader(door); });
+}
+
+// The node lists the views that the user may see.
+void AwaitViewList(ViewList* list) {
+  constexpr long kOk = 200;
+  HttpExchange& exchange = list->exchange;
+  Protected([&] { exchange.Get("/v1/views"); });
+  while (exchange.state() == HttpExchange::State::kUnderWay) {
+    WaitFor(exchange.descriptor());
+    Protected([&] { exchange.Work(); });
+  }
+  const bool has_failed = exchange.state() == HttpExchange::State::kFailed;
+  Protected([&] {
+    list->error = has_failed ? exchange.error() : DetailOf(*exchange.received());
+    list->names = ViewNamesOf(*exchange.received());
+  });
+  if (!has_failed && exchange.status() == kOk) return;
+  ereport(ERROR, errcode(ERRCODE_FDW_ERROR), errmsg("cannot list views: %s", list->error.c_str()));
 }
 
 void AddRow(FunctionCallInfo fcinfo, const char* first, const char* second,
@@ -81,29 +106,19 @@ std::string NameOf(std::string_view path) {
 extern "C" {
 PG_FUNCTION_INFO_V1(carillon_views);
 Datum carillon_views(PG_FUNCTION_ARGS) {
-  Views* views = NewViews(fcinfo);
-  Protected([&] {
-    views->rows.Ask({.sql = R"(SELECT "event"."name"::text FROM views WHERE epoch = 0)",
-                     .has_conditions = true,
-                     .parameters = "[]"});
-  });
-  std::string_view row;
-  while (TryAwaitRow(&views->rows, &row)) {
-    const std::vector<Cell>* cells = Protected([&] { return views->cells.Read(row); });
-    if (cells == nullptr || cells->at(0).kind != Cell::Kind::kText) continue;
-    const char* view = pnstrdup(cells->at(0).text.data(), cells->at(0).text.size());
+  ViewList* list = NewOfServer<ViewList>(fcinfo);
+  AwaitViewList(list);
+  for (const std::string& view : list->names) {
     char table[NAMEDATALEN];
     Protected([&] { strlcpy(table, PlainName(view).c_str(), sizeof(table)); });
-    AddRow(fcinfo, view, table);
+    AddRow(fcinfo, view.c_str(), table);
   }
-  // The first view makes the bucket of views.
-  if (!views->rows.error().empty() && views->rows.http_status() != kNotFound) Report(views->rows);
   return 0;
 }
 
 PG_FUNCTION_INFO_V1(carillon_survey_view);
 Datum carillon_survey_view(PG_FUNCTION_ARGS) {
-  Views* views = NewViews(fcinfo);
+  Views* views = NewOfServer<Views>(fcinfo);
   const char* name = quote_identifier(text_to_cstring(PG_GETARG_TEXT_PP(1)));
   Protected([&] {
     views->rows.Ask({.sql = "SELECT * FROM " + std::string(name) + " LIMIT 1000",
@@ -111,12 +126,13 @@ Datum carillon_survey_view(PG_FUNCTION_ARGS) {
                      .parameters = "[]"});
   });
   std::string_view row;
-  while (AwaitRow(&views->rows, &row)) {
+  while (TryAwaitRow(&views->rows, &row)) {
     Protected([&] {
       const std::vector<Cell>* cells = views->cells.Read(row);
       if (cells != nullptr) views->fields.Add(EventOf(views->rows.columns(), *cells));
     });
   }
+  if (WarnIfDenied(views->rows)) return 0;
   for (const std::string& column : views->rows.columns()) {
     char plain[NAMEDATALEN];
     const char* type = Protected([&] {

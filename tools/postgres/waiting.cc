@@ -4,9 +4,9 @@
 
 namespace carillon::postgres {
 
-void WaitFor(const NodeRows& rows) {
-  WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_SOCKET_READABLE | WL_EXIT_ON_PM_DEATH,
-                    rows.descriptor(), 0, PG_WAIT_EXTENSION);
+void WaitFor(int descriptor) {
+  WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_SOCKET_READABLE | WL_EXIT_ON_PM_DEATH, descriptor, 0,
+                    PG_WAIT_EXTENSION);
   ResetLatch(MyLatch);
   CHECK_FOR_INTERRUPTS();  // an error closes the connection, and the node gives up
 }
@@ -22,7 +22,7 @@ bool TryAwaitRow(NodeRows* rows, std::string_view* row) {
   while (true) {
     const NodeRows::State state = Protected([&] { return rows->Next(row); });
     if (state != NodeRows::State::kWaiting) return state == NodeRows::State::kRow;
-    WaitFor(*rows);
+    WaitFor(rows->descriptor());
   }
 }
 
@@ -30,6 +30,15 @@ bool AwaitRow(NodeRows* rows, std::string_view* row) {
   const bool has_row = TryAwaitRow(rows, row);
   if (!has_row && !rows->error().empty()) Report(*rows);
   return has_row;
+}
+
+bool WarnIfDenied(const NodeRows& rows) {
+  constexpr int kForbidden = 403;
+  if (rows.error().empty()) return false;
+  if (rows.http_status() != kForbidden) Report(rows);
+  ereport(WARNING, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+          errmsg("some tables are missing: %s", rows.error().c_str()));
+  return true;
 }
 
 }  // namespace carillon::postgres

@@ -9,7 +9,7 @@
 namespace carillon::postgres {
 
 // Until the node has something to say, or the statement is cancelled.
-void WaitFor(const NodeRows& rows);
+void WaitFor(int descriptor);
 
 // Raises the error with which a question has failed.
 [[noreturn]] void Report(const NodeRows& rows);
@@ -18,5 +18,9 @@ void WaitFor(const NodeRows& rows);
 bool TryAwaitRow(NodeRows* rows, std::string_view* row);
 // The same; raises the error.
 bool AwaitRow(NodeRows* rows, std::string_view* row);
+
+// Whether the query has failed only because the user may not read its bucket or view. Raises any
+// other error. For surveys, which must still find the tables that the user may read.
+bool WarnIfDenied(const NodeRows& rows);
 
 }  // namespace carillon::postgres

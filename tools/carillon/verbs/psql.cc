@@ -9,6 +9,8 @@
 
 #include <fmt/ranges.h>
 
+#include "client/security.h"
+#include "net/login/token.h"
 #include "tools/carillon/bench/child_node.h"
 #include "tools/carillon/verbs/verbs.h"
 
@@ -72,6 +74,22 @@ std::string FindServer() {
   return "";
 }
 
+void SetVariable(const char* name, const std::string& value) {
+  (void)::setenv(name, value.c_str(), 1);  // fails only without memory
+}
+
+// The script gets the login that any other command would use.
+Status PassLogin(const Session& session) {
+  ASSIGN_OR_RETURN(const Login login, session.MakeLogin());
+  RETURN_IF_ERROR(ClientSecurity::Open(login).status());
+  SetVariable("CARILLON_PSQL_CERTS", login.certs);
+  SetVariable("CARILLON_PSQL_USER", login.user);
+  SetVariable("CARILLON_PSQL_SECRET",
+              login.user.empty() ? TrimToken(login.token).value_or("") : login.password);
+  SetVariable("CARILLON_PSQL_TOKEN_FILE", login.token_file);
+  return OkStatus();
+}
+
 // Becomes the script that starts the server and PostgreSQL's psql.
 Outcome RunPsql(const Session& session, PsqlOptions options) {
   const std::string server = FindServer();
@@ -87,15 +105,12 @@ Outcome RunPsql(const Session& session, PsqlOptions options) {
   if (options.data.empty()) options.data = DefaultFolder(options.http, bucket);
   std::error_code error;
   options.data = std::filesystem::absolute(options.data, error).lexically_normal().string();
-  const auto set = [](const char* name, const std::string& value) {
-    (void)::setenv(name, value.c_str(), 1);  // fails only without memory
-  };
-  set("CARILLON_PSQL_FOLDER", options.data);
-  set("CARILLON_PSQL_NODES", options.http);
-  set("CARILLON_PSQL_BUCKET", bucket);
-  set("CARILLON_PSQL_ROLE", options.owner ? "postgres" : "reader");
-  set("CARILLON_PSQL_LISTEN", options.listen);
-  set("CARILLON_CERTS", session.options.certs);
+  RETURN_IF_ERROR(PassLogin(session));
+  SetVariable("CARILLON_PSQL_FOLDER", options.data);
+  SetVariable("CARILLON_PSQL_NODES", options.http);
+  SetVariable("CARILLON_PSQL_BUCKET", bucket);
+  SetVariable("CARILLON_PSQL_ROLE", options.owner ? "postgres" : "reader");
+  SetVariable("CARILLON_PSQL_LISTEN", options.listen);
   std::vector<std::string> arguments = {server, "run"};
   arguments.insert(arguments.end(), options.arguments.begin(), options.arguments.end());
   std::vector<char*> pointers;

@@ -102,6 +102,20 @@ std::string DetailOf(std::string_view body) {
   return std::string(body.substr(0, kMaxShown));
 }
 
+std::vector<std::string> ViewNamesOf(std::string_view body) {
+  std::vector<std::string> names;
+  simdjson::dom::parser parser;
+  simdjson::dom::array views;
+  if (parser.parse(simdjson::padded_string(body))["views"].get(views) != simdjson::SUCCESS) {
+    return names;
+  }
+  for (const simdjson::dom::element view : views) {
+    std::string_view name;
+    if (view["name"].get(name) == simdjson::SUCCESS) names.emplace_back(name);
+  }
+  return names;
+}
+
 std::string_view CleanJson(std::string_view json, std::string* scratch) {
   if (json.find("\\u") == std::string_view::npos) return json;
   scratch->clear();

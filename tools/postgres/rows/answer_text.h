@@ -26,6 +26,9 @@ long long FirstNumberOf(std::string_view row);
 // What the body of a refusal says: its "detail", or as much of it as a message can hold.
 std::string DetailOf(std::string_view body);
 
+// The names in the response to GET /v1/views.
+std::vector<std::string> ViewNamesOf(std::string_view body);
+
 // `json` as PostgreSQL's jsonb takes it: it has no room for \u0000 and halves of surrogate pairs,
 // which become U+FFFD. Returns `json` itself, or `*scratch`.
 std::string_view CleanJson(std::string_view json, std::string* scratch);

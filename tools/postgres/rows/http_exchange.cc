@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <fstream>
 #include <utility>
 
 #include "base/loopback.h"
@@ -79,9 +80,26 @@ void HttpExchange::SetDoor(const NodeEndpoint& door) {
     }
   }
   const bool may_tell = has_tls_ || std::all_of(nodes_.begin(), nodes_.end(), IsLoopback);
-  if (door.token.empty() || !may_tell) return;
-  const std::string header = "Authorization: Bearer " + std::string(door.token);
-  headers_ = curl_slist_append(headers_, header.c_str());
+  if (may_tell) SetLogin(door);
+}
+
+void HttpExchange::SetLogin(const NodeEndpoint& door) {
+  std::string secret(door.token);
+  if (!door.secret_file.empty()) {
+    const std::string path(door.secret_file);
+    std::ifstream file(path);
+    if (!std::getline(file, secret)) return Fail("cannot read the login in " + path);
+  }
+  if (!door.user.empty()) {
+    if (secret.ends_with('\r')) secret.pop_back();
+    curl_easy_setopt(request_, CURLOPT_USERNAME, std::string(door.user).c_str());
+    curl_easy_setopt(request_, CURLOPT_PASSWORD, secret.c_str());
+    return;
+  }
+  // No token has white space, and a line end would end the header.
+  std::erase_if(secret, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
+  if (secret.empty()) return;
+  headers_ = curl_slist_append(headers_, ("Authorization: Bearer " + secret).c_str());
 }
 
 HttpExchange::~HttpExchange() {
@@ -129,7 +147,16 @@ std::size_t HttpExchange::Receive(const char* bytes, std::size_t /*size*/, std::
 
 void HttpExchange::Ask(std::string body) {
   if (state_ == State::kFailed) return;
+  path_ = "/v1/query";
   body_ = std::move(body);
+  tried_ = 0;
+  Start();
+}
+
+void HttpExchange::Get(std::string path) {
+  if (state_ == State::kFailed) return;
+  path_ = std::move(path);
+  body_.clear();
   tried_ = 0;
   Start();
 }
@@ -149,10 +176,11 @@ void HttpExchange::Stop() {
 }
 
 void HttpExchange::Start() {
-  const std::string url = (has_tls_ ? "https://" : "http://") + nodes_[node_] + "/v1/query";
+  const std::string url = (has_tls_ ? "https://" : "http://") + nodes_[node_] + path_;
   curl_easy_setopt(request_, CURLOPT_URL, url.c_str());
   curl_easy_setopt(request_, CURLOPT_POSTFIELDS, body_.data());
   curl_easy_setopt(request_, CURLOPT_POSTFIELDSIZE, static_cast<long>(body_.size()));
+  if (body_.empty()) curl_easy_setopt(request_, CURLOPT_HTTPGET, 1L);
   state_ = State::kUnderWay;
   is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
   if (!is_added_) return Fail("libcurl refused the request");

@@ -25,6 +25,8 @@ class HttpExchange {
 
   // POST /v1/query. Requires: nothing is under way.
   void Ask(std::string body);
+  // GET, likewise.
+  void Get(std::string path);
   // The same again, in a moment. Requires: it has ended.
   void AskAgain();
   void Stop();  // closes the connection if the answer is not whole
@@ -47,6 +49,7 @@ class HttpExchange {
   static std::size_t Receive(const char* bytes, std::size_t size, std::size_t count, void* self);
   void SetTimer(long milliseconds);
   void SetDoor(const NodeEndpoint& door);
+  void SetLogin(const NodeEndpoint& door);
   void Start();
   void Fail(const std::string& why);
   void TakeResult();
@@ -64,7 +67,8 @@ class HttpExchange {
   bool is_added_ = false;
   bool waits_ = false;  // to ask again
   bool is_paused_ = false;
-  std::string body_;
+  std::string path_;
+  std::string body_;  // empty: GET
   std::string received_;
   std::string error_;
 };

@@ -9,8 +9,11 @@ struct NodeEndpoint {
   // HOST:PORT each, with commas between them; the first that answers is asked.
   std::string_view nodes;
   std::string_view certs;  // a folder with ca.crt, and maybe user.crt and user.key; empty: no TLS
-  // Who asks. Without TLS it is said to this machine only.
-  std::string_view token;
+  // The login. Without TLS it is sent to this machine only.
+  std::string_view token = {};
+  std::string_view user = {};
+  // Its first line is the password of `user`, or else replaces `token`. Each query reads it.
+  std::string_view secret_file = {};
 };
 
 }  // namespace carillon::postgres
