@@ -156,6 +156,17 @@ StatusOr<ExportGroup> DecideExport(const Definitions& all, Group wanted, std::ui
   return ExportGroup{.group = wanted, .is_changed = is_changed};
 }
 
+// An export of ranges gives a reader nothing that `read` does not, and costs the nodes nothing once
+// it is done. Readers must leave room for the admins' groups, since they cannot remove any.
+Status CheckMayDefineExport(const CatalogCall& call, const Definitions& all, const Group& group) {
+  const Status is_admin = RequireAdmin(call, kGroupKind, group.bucket);
+  if (is_admin.ok() || group.since != Group::kNever) return is_admin;
+  if (all.by_name.size() < kMaxGroups / 2) return OkStatus();
+  return Annotate(is_admin, fmt::format("the cluster has {} groups and exports, and reserves the "
+                                        "other {} for admins",
+                                        all.by_name.size(), kMaxGroups - all.by_name.size()));
+}
+
 }  // namespace
 
 const DefinitionKind kGroupKind = {.type = kGroupType,
@@ -259,7 +270,7 @@ Status OpenExport(const CatalogCall& call, const v1::OpenExportRequest& request,
     WriteGroupMessage(decided.group, response->mutable_group());
     response->set_created(decided.is_new);
     if (!decided.is_changed) return std::nullopt;
-    RETURN_IF_ERROR(RequireAdmin(call, kGroupKind, wanted.bucket));
+    RETURN_IF_ERROR(CheckMayDefineExport(call, all, decided.group));
     return EncodeGroup(decided.group);
   };
   RETURN_IF_ERROR(StoreDefinition(call, kGroupKind, wanted.name, decide));

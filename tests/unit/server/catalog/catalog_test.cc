@@ -336,6 +336,21 @@ TEST_F(CatalogTest, RightsFollowFromTheBucket) {
   EXPECT_THAT(Listed(), IsEmpty());
 }
 
+TEST_F(CatalogTest, AReaderExportsRangesWhileAdminsHaveRoomLeft) {
+  LogInWith(Right::kRead, "shop");
+  EXPECT_THAT(Export("service", "API", false).status(), Fails(kDenied, "shop"));
+  EXPECT_TRUE(Export("web", "WEB", true).value().created());
+  LogInWith(Right::kAdmin, "shop");
+  for (std::size_t i = 1; i < kMaxGroups / 2; ++i) {
+    ASSERT_THAT(AddGroup(fmt::format("group{}", i)), IsOk());
+  }
+  LogInWith(Right::kRead, "shop");
+  EXPECT_THAT(Export("web", "WEB", true).status(), IsOk());
+  EXPECT_THAT(Export("api", "API", true).status(), Fails(kDenied, "the other 128 for admins"));
+  LogInWith(Right::kAdmin, "shop");
+  EXPECT_THAT(Export("api", "API", true).status(), IsOk());
+}
+
 TEST_F(CatalogTest, RemovingAViewRemovesNobodyElsesEvents) {
   LogInWith(Right::kAdmin, "shop");
   for (const char* name : {"pages", "taken"}) {
