@@ -90,6 +90,9 @@ StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::strin
   }
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} removed", name));
   next.buckets.erase(name);
+  for (auto& [user_name, user] : next.users.users) {
+    if (user.grants.erase(name) > 0) next.users.changed = next.version;
+  }
   return next;
 }
 

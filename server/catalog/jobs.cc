@@ -190,7 +190,11 @@ Status ListJobs(const CatalogCall& call, const v1::ListJobsRequest& request,
 Status GetJob(const CatalogCall& call, const v1::GetJobRequest& request,
               v1::GetJobResponse* response) {
   ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Find(request.name()));
-  if (!call.May(Right::kAdmin, job.request.bucket)) return NotFound("no job '{}'", request.name());
+  // A removal ends the rights of whoever waits for it. The job's name has 64 random bits, and only
+  // the admins of the bucket have seen it.
+  const bool may_see =
+      job.kind == Job::Kind::kRemoveBucket || call.May(Right::kAdmin, job.request.bucket);
+  if (!may_see) return NotFound("no job '{}'", request.name());
   FillJob(job, response->mutable_job());
   return OkStatus();
 }

@@ -3,6 +3,7 @@
 
 #include "ring/bucket_change.h"
 #include "ring/ring_upgrade.h"
+#include "ring/user_change.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {
@@ -48,6 +49,18 @@ TEST_F(BucketRemovalTest, OneWhoseRuleSettlesWaits) {
   Step(WithBucketChanged(state_, "events", {.n_val = 2}));
   Step(WithBucketClosed(state_, "events"));
   EXPECT_EQ(WithoutBucket(state_, "events").status().code(), StatusCode::kFailedPrecondition);
+}
+
+TEST_F(BucketRemovalTest, GrantsEndWithTheirBucket) {
+  const Grants others = {{kEveryBucket, kAllRights}, {"planned", kAllRights}};
+  Step(WithUserCreated(state_, "ann", {.password = "x", .grants = others}));
+  Step(WithUserCreated(state_, "bob", {.grants = {{"events", kAllRights}}}));
+  Step(WithRightsGranted(state_, "ann", {{"events", RightsOf(Right::kRead)}}));
+  Step(WithBucketClosed(state_, "events"));
+  EXPECT_TRUE(state_.users.users["bob"].May(Right::kAdmin, "events"));  // to repeat the removal
+  Step(WithoutBucket(state_, "events"));
+  EXPECT_EQ(state_.users.users["ann"].grants, others);
+  EXPECT_EQ(state_.users.users["bob"].grants, Grants());
 }
 
 }  // namespace
