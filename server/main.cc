@@ -30,6 +30,7 @@
 #include "server/http/http_server.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
+#include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -309,6 +310,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   RETURN_IF_ERROR(CheckStart(config, core_options.address, core.get(), &network));
   network.Register(metrics.get());
   network.SetSink(core->node());
+  RightsWatch rights(core->self(), core->node(), network.peers(), core->gate());
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
                        QueryOptionsOf(config, core_options, SecurityOf(door)));
   Register(queries, metrics.get());
@@ -325,9 +327,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
                             FrameThreads(), door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
                                                       &queries, &groups, &members, door, &catalog));
-  SayReady(config, core.get(), *grpc, http.get());
   network.LearnAddresses(*core->node()->state());
   core->node()->Start();
+  rights.Start();
+  SayReady(config, core.get(), *grpc, http.get());
   queries.KeepColumns();
   followers.Start();
   const auto look = [&] {

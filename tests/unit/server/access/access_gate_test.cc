@@ -157,5 +157,19 @@ TEST_F(AccessGateTest, WhoeverRemovesEventsOrSealsForOthersNeedsMore) {
   EXPECT_EQ(check(), StatusCode::kPermissionDenied);
 }
 
+TEST_F(AccessGateTest, LetsNoClientInByAStateThatMayBeOutdated) {
+  const std::string header = Basic("ann", "correct");
+  const auto enter = [&](std::string_view call) {
+    return gate_.Enter({.authorization = header}, call, "events").status().code();
+  };
+  gate_.TrustStateUntil(clock_.Now() + std::chrono::seconds(1));
+  EXPECT_EQ(enter("ReadRange"), StatusCode::kOk);
+  clock_.passed += std::chrono::seconds(1);
+  EXPECT_EQ(enter("ReadRange"), StatusCode::kUnavailable);
+  EXPECT_EQ(enter("livez"), StatusCode::kOk);
+  state_->users.users.clear();  // the first user may be what it has missed
+  EXPECT_EQ(enter("ReadRange"), StatusCode::kUnavailable);
+}
+
 }  // namespace
 }  // namespace carillon

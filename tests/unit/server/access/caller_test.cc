@@ -104,6 +104,8 @@ TEST_F(CallerTest, UsersChangeTheirOwnLoginButNotByAToken) {
   Caller by_token{.kind = Caller::Kind::kToken, .name = "reader", .token = hash};
   EXPECT_EQ(Ask(by_token, Need::kRead, "shop"), kOk);
   EXPECT_EQ(Ask(by_token, Need::kSelf, "reader"), kNo);
+  EXPECT_EQ(Ask(by_token, Need::kOwner, "reader"), kOk);
+  EXPECT_EQ(Ask(by_token, Need::kOwner, "writer"), kNo);
   section_.users["reader"].tokens[hash].expires = kNow;
   EXPECT_EQ(Ask(by_token, Need::kRead, "shop"), kWho);
 }
