@@ -28,7 +28,9 @@ const Key kKeys[] = {
      "ca.crt,\n"
      "# user.crt, user.key. Empty: no TLS.",
      &CollectorConfig::certs},
-    {"token_file", "File with the token by which the ring knows this collector; empty: none.",
+    {"token_file",
+     "File with the token with which this collector logs in to the cluster; read again when it "
+     "changes. Empty: none.",
      &CollectorConfig::token_file},
     {"http", "IP:PORT that clients send events to; port 0 picks one and prints it.",
      &CollectorConfig::http},

@@ -29,8 +29,10 @@ void AddGeneralOptions(Command root, GeneralOptions* options) {
   root.Choice("--format", &options->format, {"table", "json"}, "for people or for programs");
   root.ValueOrEnvironment("--certs", "CARILLON_CERTS", &options->certs,
                           "speak TLS, with the certificates in this folder (carillon certs)");
-  root.ValueOrEnvironment("--user", "CARILLON_USER", &options->user,
-                          "who asks; a program gives CARILLON_TOKEN or CARILLON_PASSWORD_FILE");
+  root.ValueOrEnvironment(
+      "--user", "CARILLON_USER", &options->user,
+      "log in as this user; programs set CARILLON_TOKEN, CARILLON_TOKEN_FILE, or "
+      "CARILLON_PASSWORD_FILE");
   root.Value("--timeout", &options->timeout, "seconds a call may take, retries included");
 }
 

@@ -1,18 +1,22 @@
 """Users of real nodes: the first one closes the ring, and logins open it again."""
 
 import base64
+import concurrent.futures
+import http.client
 import json
 import os
+import signal
 import socket
 import stat
 import time
 import unittest
 
-from harness import collector, support
+from harness import collector, http_client, support
 
 PASSWORD = "correct horse"
 KEY = f"{int(time.time())}:1:cell0:WEB:app:chunk1"
 IN_FORCE_SECONDS = 2
+TRUST_SECONDS = 4  # RightsWatch::kTrustFor
 NOBODY = 65534
 CALL, REFUSAL = 4, 3  # kinds of frames
 DESCRIBE_MEMBER = b"\x06"
@@ -40,6 +44,14 @@ class UsersTest(support.NodeTest):
         with open(file, "w", encoding="utf-8") as out:
             out.write(PASSWORD + "\n")
         return {"CARILLON_USER": "ann", "CARILLON_PASSWORD_FILE": file}
+
+    def token_of_new_user(self, node, name, *rights):
+        ann = self.environment()
+        node.output("user", "create", name, "--no-password", *rights, environment=ann)
+        return self.new_token(node, name)
+
+    def new_token(self, node, name):
+        return node.output("user", "token", name, environment=self.environment()).decode().strip()
 
     def audit(self, node):
         path = os.path.join(node.directory, "audit.log")
@@ -168,6 +180,82 @@ class UsersTest(support.NodeTest):
         self.assertEqual(node.cli("user", "list", environment=old).returncode, 1)
         self.assertEqual(node.cli("logout", environment=kept).returncode, 1)
 
+    def test_a_reader_logs_out_and_its_token_can_do_no_more_than_that(self):
+        node = self.start()
+        self.assert_done(self.create(node, "ann"))
+        ann = self.environment()
+        node.output("user", "create", "bob", "--read", "events", "--password-file",
+                    ann["CARILLON_PASSWORD_FILE"], environment=ann)
+        other = self.new_token(node, "bob")
+        kept = {"CARILLON_PROFILE": os.path.join(self.root, "profile.json")}
+        node.output("login", "bob", environment={**ann, **kept})
+        with open(kept["CARILLON_PROFILE"], encoding="utf-8") as file:
+            token = json.load(file)["token"]
+        for words in (("token", "bob"), ("token", "bob", "--revoke", other),
+                      ("password", "bob", "--no-password")):
+            refused = self.assert_done(node.cli("user", *words, environment=kept), 1)
+            self.assertIn(b"carillon --user bob", refused.stderr)
+        node.output("logout", environment=kept)
+        self.assert_done(node.cli("read", environment=self.environment(token)), 1)
+        self.assert_done(node.cli("read", environment=self.environment(other)))
+
+    def test_a_token_is_trimmed_or_refused(self):
+        node = self.start()
+        self.assert_done(self.create(node, "ann"))
+        token = self.token_of_new_user(node, "bob", "--read", "events")
+        for text in (token + "\n", token + "\r", f" {token}\r\n"):
+            self.assert_done(node.cli("read", environment=self.environment(text)))
+        for text in (f"{token}\n{token}", token + "\x01", token + "ü", "\n"):
+            refused = node.cli("read", environment=self.environment(text))
+            self.assertIn(refused.returncode, (1, 2), refused)
+            self.assertIn(b"token", refused.stderr)
+            self.assertNotIn(token.encode(), refused.stderr)
+
+    def test_running_programs_follow_their_token_file(self):
+        node = self.start()
+        self.assert_done(self.create(node, "ann"))
+        ann = self.environment()
+        old = self.token_of_new_user(node, "edge", "--write", "*", "--read", "events")
+        path, config = (os.path.join(self.root, name) for name in ("token", "edge.toml"))
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(old)
+        with open(config, "w", encoding="utf-8") as file:
+            file.write(f'open = "acme"\ntoken_file = "{path}"\n')
+        edge = collector.Collector(os.path.join(self.root, "spool"), node.grpc, "--config", config)
+        self.addCleanup(edge.kill)
+
+        def stores(number):
+            self.assertEqual(edge.post({"type": "WEB", "n": number}).status, 200)
+            self.wait_until(lambda: b'"n":%d' % number in node.output(
+                "read", "--from", "-1h", environment={"CARILLON_TOKEN_FILE": path}), edge.log)
+
+        stores(1)
+        with open(path, "wb") as file:  # as `carillon user token edge > token`
+            file.write(node.output("user", "token", "edge", environment=ann))
+        node.output("user", "token", "edge", "--revoke", old, environment=ann)
+        stores(2)
+
+    def test_rights_end_with_their_bucket_or_view(self):
+        node = self.start()
+        self.assert_done(self.create(node, "ann"))
+        ann = self.environment()
+        owner = self.environment(self.token_of_new_user(node, "owner", "--admin", "shop"))
+        viewer = self.environment(self.token_of_new_user(node, "viewer", "--read", "pages"))
+        create = ("view", "create", "pages", "SELECT date_trunc('hour', time) AS t, count(*) AS n "
+                  "FROM shop GROUP BY t", "--since", "now")
+        query = ("sql", "SELECT n FROM pages WHERE t > '-1h'")
+        node.output("bucket", "create", "shop", environment=owner)
+        node.output(*create, environment=owner)
+        node.output(*query, environment=viewer)
+        node.output("view", "remove", "pages", "--yes", environment=owner)
+        node.output("bucket", "remove", "shop", "--yes", environment=owner)
+
+        node.output("bucket", "create", "shop", environment=ann)
+        node.output(*create, environment=ann)
+        for who, words in ((owner, ("read", "--bucket", "shop")), (viewer, query)):
+            refused = self.assert_done(node.cli(*words, environment=who), 1)
+            self.assertRegex(refused.stderr, b"PERMISSION_DENIED|that you may use")
+
     def test_a_collector_says_that_the_ring_does_not_know_it(self):
         node = self.start()
         self.assert_done(self.create(node, "ann"))
@@ -237,6 +325,50 @@ class UsersTest(support.NodeTest):
                         "every node asks for a login", support.promised(IN_FORCE_SECONDS))
         for node in nodes:
             self.assertEqual(self.ask(node, "/v1/buckets", basic("ann")).status, 200)
+
+    def first_verdict(self, address, token):
+        """Asks without a pause until the node at `address` has decided about the token."""
+        deadline = time.monotonic() + support.START_SECONDS
+        while time.monotonic() < deadline:
+            try:
+                with support.HttpClient(http_client.connect(address)) as client:
+                    status = client.request("GET", "/v1/buckets",
+                                            headers={"Authorization": f"Bearer {token}"}).status
+                if status != 503:
+                    return status
+            except (OSError, http.client.HTTPException):
+                time.sleep(0.002)
+        return None
+
+    def test_a_node_does_not_serve_a_user_that_was_removed_while_it_did_not_run(self):
+        nodes = self.start_ring(3)
+        first, last = nodes[0], nodes[2]
+        self.assert_done(self.create(first, "ann"))
+        tokens = [self.token_of_new_user(first, name, "--read", "events") for name in ("a", "b")]
+        self.wait_until(lambda: self.first_verdict(last.http, tokens[1]) == 200, "it knows both")
+        address = support.free_address()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            self.stop(last)
+            first.output("user", "remove", "a", environment=self.environment())
+            self.wait_until(lambda: self.first_verdict(nodes[1].http, tokens[0]) == 401, "removed")
+            verdict = pool.submit(self.first_verdict, address, tokens[0])
+            last = self.start(last.directory, http_listen=address)
+            self.assertEqual(verdict.result(), 401)
+
+            last.process.send_signal(signal.SIGSTOP)
+            self.addCleanup(last.process.send_signal, signal.SIGCONT)
+            first.output("user", "remove", "b", environment=self.environment())
+            self.wait_until(lambda: self.first_verdict(nodes[1].http, tokens[1]) == 401, "removed")
+            verdict = pool.submit(self.first_verdict, address, tokens[1])
+            time.sleep(TRUST_SECONDS + 0.5)
+            last.process.send_signal(signal.SIGCONT)
+            self.assertEqual(verdict.result(), 401)
+
+        # Without a majority, a node serves the users that it knows.
+        for node in (first, nodes[1], last):
+            self.stop(node)
+        self.assertEqual(self.ask(self.start(last.directory), "/v1/buckets", basic("ann")).status,
+                         200)
 
 
 if __name__ == "__main__":

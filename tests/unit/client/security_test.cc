@@ -48,14 +48,36 @@ TEST_F(SecurityTest, NewConnectionsHaveTheCertificatesOfNow) {
 }
 
 TEST_F(SecurityTest, ALoginIsAPasswordOrAToken) {
-  EXPECT_EQ(ClientSecurity::Open({.token = "ct_x"})->authorization(), "Bearer ct_x");
+  EXPECT_EQ(ClientSecurity::Open({.token = "ct_x\r\n"})->authorization(), "Bearer ct_x");
   EXPECT_EQ(ClientSecurity::Open({.user = "Aladdin", .password = "open sesame"})->authorization(),
             "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
   EXPECT_EQ(ClientSecurity::Open({})->authorization(), "");
-  for (const Login& wrong : {Login{.user = "ann"}, Login{.password = "x"},
-                             Login{.user = "ann", .password = "x", .token = "ct_x"}}) {
+  for (const Login& wrong :
+       {Login{.user = "ann"}, Login{.password = "x"},
+        Login{.user = "ann", .password = "x", .token = "ct_x"}, Login{.token = "ct_x\ny"},
+        Login{.token = "ct_x", .token_file = "file"}, Login{.token_file = folder_ / "missing"}}) {
     EXPECT_EQ(ClientSecurity::Open(wrong).status().code(), StatusCode::kInvalidArgument);
   }
+}
+
+TEST_F(SecurityTest, ATokenFileIsReadAgainAndOnlyATokenReplacesItsToken) {
+  const std::filesystem::path path = folder_ / "token";
+  std::ofstream(path) << "ct_one\r\nissued on Monday\n";
+  Instant now;
+  const auto file = TokenFile::Open(path, now).value();
+  const auto later = [&] { return file->Token(now += TokenFile::kRereadAfter); };
+  std::ofstream(path) << "ct_two";
+  EXPECT_EQ(file->Token(now), "ct_one");
+  EXPECT_EQ(later(), "ct_two");
+  for (const char* text : {"", "\n", "no token"}) {
+    std::ofstream(path) << text;
+    EXPECT_EQ(later(), "ct_two") << text;
+    EXPECT_EQ(TokenFile::Open(path, now).status().code(), StatusCode::kInvalidArgument);
+  }
+  std::filesystem::remove(path);
+  EXPECT_EQ(later(), "ct_two");
+  std::ofstream(path) << "\nct_three\n";
+  EXPECT_EQ(later(), "ct_three");
 }
 
 }  // namespace

@@ -149,10 +149,12 @@ Outcome RunToken(Session* session, const TokenOptions& options) {
     return session->out().Write(json.Field("version", made.version.value()).EndObject().Take() +
                                 "\n");
   }
-  return session->out().Write(fmt::format(
-      "token {}\n"
-      "The token is shown only once. To revoke it: carillon user token {} --revoke {}\n",
-      made.token, options.name, made.id));
+  RETURN_IF_ERROR(session->out().Write(made.token + "\n"));
+  RETURN_IF_ERROR(session->out().Flush());
+  fmt::print(stderr,
+             "The token is shown only once. To revoke it: carillon user token {} --revoke {}\n",
+             options.name, made.id);
+  return OkStatus();
 }
 
 std::string BucketsWith(const User& user, Right right) {
@@ -258,19 +260,23 @@ void AddGrantAndRevoke(Command* user, Session* session) {
 
 void AddPasswordAndToken(Command* user, Session* session) {
   auto password = std::make_shared<UserOptions>();
-  Command change = user->AddVerb({"password", "", "Change a user's password",
-                                  "Every user may change their own password.\n\n"
-                                  "  carillon user password ann"});
+  Command change =
+      user->AddVerb({"password", "", "Change a user's password",
+                     "Users may change their own password, but not with a token, such as\n"
+                     "that of carillon login: --user asks for the current password.\n\n"
+                     "  carillon --user ann user password ann"});
   change.Positional("NAME", &password->name, "the user");
   AddPassword(&change, password.get());
   change.OnRun([=] { return RunPassword(session, *password); });
 
   auto options = std::make_shared<TokenOptions>();
-  Command token =
-      user->AddVerb({"token", "", "Create a token for a program, and show it once",
-                     "A token has all rights of its user. Only its SHA-256 hash is stored.\n\n"
-                     "  carillon user token shop-logger --note 'web servers' --expires 90d\n"
-                     "  carillon user token shop-logger --revoke 9f86d081884c"});
+  Command token = user->AddVerb(
+      {"token", "", "Create a token for a program, and show it once",
+       "A token has all rights of its user. Only its SHA-256 hash is stored. Standard\n"
+       "output has the token alone.\n\n"
+       "  carillon user token collector > token\n"
+       "  carillon user token shop-logger --note 'web servers' --expires 90d\n"
+       "  carillon user token shop-logger --revoke 9f86d081884c"});
   token.Positional("NAME", &options->name, "the user who owns the token");
   token.Value("--note", &options->note, "a comment, such as where the token is used");
   token.Value("--expires", &options->expires, "lifetime of the token: 90d, 36h, forever");

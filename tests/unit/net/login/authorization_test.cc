@@ -50,5 +50,24 @@ TEST(TokenTest, IsTextForUrlsAndKnownByItsHash) {
   EXPECT_EQ(HashOfToken("abc")[31], 0xad);
 }
 
+TEST(TokenTest, IsTakenWithoutWhatSurroundsItInFilesAndVariables) {
+  for (const char* text : {"ct_a-b", "ct_a-b\n", "ct_a-b\r", " \tct_a-b \r\n",
+                           "\xef\xbb\xbf"
+                           "ct_a-b"}) {
+    EXPECT_EQ(TrimToken(text).value_or("refused"), "ct_a-b") << text;
+  }
+}
+
+TEST(TokenTest, IsRefusedIfNoHeaderCanCarryIt) {
+  for (const std::string& text :
+       {std::string(" \n"), std::string("ct_a\nb"), std::string("ct_a b"),
+        std::string("ct_a\0b", 6), std::string("ct_aü"), std::string("ct_a\x7f"),
+        "ct_a" + std::string(kMaxTokenTextBytes, 'b')}) {
+    const Status status = TrimToken(text).status();
+    EXPECT_EQ(status.code(), StatusCode::kInvalidArgument) << text;
+    EXPECT_EQ(Message(status).find("ct_a"), std::string_view::npos);
+  }
+}
+
 }  // namespace
 }  // namespace carillon
