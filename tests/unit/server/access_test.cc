@@ -122,7 +122,7 @@ bool Expected(const std::string& role, Need need) {
   return allowed.at(need).contains(role);
 }
 
-// docs/operating/RIGHTS.md: who may do what, as the gate decides it.
+// The last section of docs/operating/RIGHTS.md: who may do what, as the gate decides it.
 std::string RightsPage() {
   UserSection section;
   for (const Role& role : kRoles) {
@@ -143,7 +143,7 @@ std::string RightsPage() {
       "|\n"
       "|---|---|---|---|---|---|---|---|---|\n";
   std::string page =
-      "# Rights\n\n"
+      "## Calls\n\n"
       "These tables show who may make each call in a cluster that has users. A call that names a "
       "bucket\n"
       "acts on the bucket B. \"yes\" means that the call is allowed; an empty cell, that it is "
@@ -161,7 +161,7 @@ std::string RightsPage() {
       "  definition reads. [The catalog](CATALOG.md#rights) lists these rights.\n"
       "* Users may also change their own password and tokens.\n"
       "* Only nodes may make the calls in the last table.\n\n"
-      "A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/access_test`.\n\n";
+      "A test generates this section: `CARILLON_WRITE_GOLDEN=1 build/release/bin/access_test`.\n\n";
   page += "| gRPC " + head;
   for (const MethodDescriptor* method : AllMethods()) {
     page += row(fmt::format("`{}.{}`", method->service()->name(), method->name()), method->name());
@@ -183,11 +183,14 @@ std::string RightsPage() {
 
 TEST(AccessTableTest, IsDocumented) {
   constexpr char kPage[] = "docs/operating/RIGHTS.md";
-  const std::string page = RightsPage();
+  const auto read = [&] {
+    std::ifstream file(kPage);
+    return std::string(std::istreambuf_iterator<char>(file), {});
+  };
+  const std::string before = read();
+  const std::string page = before.substr(0, before.find("## Calls\n")) + RightsPage();
   if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(kPage) << page;
-  std::ifstream file(kPage);
-  const std::string text((std::istreambuf_iterator<char>(file)), {});
-  EXPECT_EQ(text, page) << "CARILLON_WRITE_GOLDEN=1 writes it anew";
+  EXPECT_EQ(read(), page) << "CARILLON_WRITE_GOLDEN=1 writes it anew";
 }
 
 // What is asked names kBucket wherever a request names a bucket; other names are nobody's.
