@@ -63,18 +63,13 @@ class IntroductionFactory final : public ClientInterceptorFactoryInterface {
   const ClientSecurity security_;
 };
 
-// gRPC reads the files by itself, again when they change.
-std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const ClientSecurity& security) {
-  constexpr unsigned kLookEverySeconds = 60;
-  if (security.files() == nullptr) return grpc::InsecureChannelCredentials();
-  const TlsPaths& paths = security.files()->paths();
-  grpc::experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(
-      std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-          paths.key, paths.certificate, paths.authority, kLookEverySeconds));
-  options.watch_root_certs();
-  if (!paths.certificate.empty()) options.watch_identity_key_cert_pairs();
-  return grpc::experimental::TlsCredentials(options);
+// `tls` is null without TLS.
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const TlsContext* tls) {
+  if (tls == nullptr) return grpc::InsecureChannelCredentials();
+  const PemFiles& files = tls->files();
+  return grpc::SslCredentials({.pem_root_certs = files.authority,
+                               .pem_private_key = files.key,
+                               .pem_cert_chain = files.certificate});
 }
 
 }  // namespace
@@ -82,13 +77,27 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const ClientSecurity& se
 // gRPC is held for the life of the process: when the last that uses it goes, its shutdown may wait
 // 10 s for a thread of its own that polls (seen with 1.51, after large writes).
 ChannelPool::ChannelPool(const ClientSecurity& security)
-    : security_(security), credentials_(CredentialsOf(security)) {
+    : security_(security), tls_(security.CurrentTls()), credentials_(CredentialsOf(tls_.get())) {
   static const bool held = (grpc_init(), true);
   (void)held;  // never given back
 }
 
+// A channel keeps its credentials, so new certificates need new channels. Requires: the lock.
+void ChannelPool::FollowCertificates() {
+  constexpr auto kReadEvery = std::chrono::seconds(2);
+  const Instant now = SystemClock().Now();
+  if (now < next_read_) return;
+  next_read_ = now + kReadEvery;
+  std::shared_ptr<const TlsContext> current = security_.CurrentTls();
+  if (current == tls_) return;
+  tls_ = std::move(current);
+  credentials_ = CredentialsOf(tls_.get());
+  replaced_ = std::exchange(channels_, {});
+}
+
 std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {
   const std::lock_guard lock(mutex_);
+  if (tls_ != nullptr) FollowCertificates();
   std::shared_ptr<grpc::Channel>& channel = channels_[endpoint];
   if (!channel) {
     std::vector<std::unique_ptr<ClientInterceptorFactoryInterface>> interceptors;

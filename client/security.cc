@@ -28,7 +28,7 @@ StatusOr<ClientSecurity> ClientSecurity::Open(const Login& login) {
   }
   if (login.certs.empty()) return security;
   ASSIGN_OR_RETURN(TlsPaths paths, TlsPathsIn(login.certs, "user"));
-  ASSIGN_OR_RETURN(security.files_, TlsFiles::Open(std::move(paths)));
+  ASSIGN_OR_RETURN(security.files_, TlsFiles::Open(std::move(paths), {.is_client = true}));
   return security;
 }
 
@@ -41,15 +41,16 @@ bool ClientSecurity::MayTell(const std::string& endpoint) const {
   return files_ != nullptr || IsLoopback(endpoint);
 }
 
+std::shared_ptr<const TlsContext> ClientSecurity::CurrentTls() const {
+  if (files_ == nullptr) return nullptr;
+  (void)files_->ReloadIfChanged();  // with what is wrong now, the old ones may still do
+  return files_->Current();
+}
+
 FrameSecurity ClientSecurity::ForFrames() const {
   FrameSecurity frames;
   if (!authorization().empty()) frames.login = [self = *this] { return self.authorization(); };
-  if (files_ != nullptr) {
-    frames.tls = [files = files_] {
-      (void)files->ReloadIfChanged();  // with what is wrong now, the old ones may still do
-      return files->Current();
-    };
-  }
+  if (files_ != nullptr) frames.tls = [self = *this] { return self.CurrentTls(); };
   return frames;
 }
 

@@ -56,6 +56,9 @@ const Key kKeys[] = {
      "TLS\n"
      "# goes there by \"accept\", which takes both, on all nodes first.",
      &ServerConfig::tls},
+    {"certs_warning_days",
+     "Warn this many days before the node's certificate or its CA expires; 0: never.",
+     Number{&ServerConfig::certs_warning_days, 0, 3650}},
     {"insecure_listen_anywhere", "Allow listening on other than loopback without TLS.",
      &ServerConfig::insecure_listen_anywhere},
     {"log_level", "debug, info, warning, or error. SIGHUP reads it again from the file.",

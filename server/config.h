@@ -23,6 +23,7 @@ struct ServerConfig {
   std::string gossip_key;       // 64 hexadecimal digits, or a file with them; empty: loopback only
   std::string certs;            // a folder with ca.crt, node.crt, node.key; empty: no TLS
   std::string tls = "require";  // of who connects, when there are certificates (net/tls/tls_door.h)
+  std::uint64_t certs_warning_days = 28;
   bool insecure_listen_anywhere = false;
   std::string log_level = "info";
   bool log_json = false;

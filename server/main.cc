@@ -28,6 +28,7 @@
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
+#include "server/node_certificates.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
 #include "server/shell/rights_watch.h"
@@ -157,28 +158,6 @@ int Fail(const Status& status) {
   return status.code() == StatusCode::kInvalidArgument ? kExitUsage : kExitFailed;
 }
 
-// The door that the configuration wants. `files` outlives it. A folder of certificates may have the
-// key of the gossip as well.
-StatusOr<TlsDoor> OpenDoor(ServerConfig* config, std::unique_ptr<TlsFiles>* files) {
-  if (config->certs.empty()) return TlsDoor{};
-  ASSIGN_OR_RETURN(const TlsMode mode, ParseTlsMode(config->tls));
-  ASSIGN_OR_RETURN(TlsPaths paths, TlsPathsIn(config->certs, "node"));
-  if (paths.certificate.empty()) {
-    return FailedPrecondition("{}/node.crt is missing: `carillon certs node` makes it",
-                              config->certs);
-  }
-  ASSIGN_OR_RETURN(*files, TlsFiles::Open(std::move(paths)));
-  const std::filesystem::path key = std::filesystem::path(config->certs) / "gossip.key";
-  if (config->gossip_key.empty() && std::filesystem::exists(key)) config->gossip_key = key;
-  return TlsDoor{.files = files->get(), .mode = mode};
-}
-
-void ReadAgain(TlsFiles* certificates) {
-  const StatusOr<bool> changed = certificates->ReloadIfChanged();
-  if (!changed.ok()) LogError("the certificates stay as they were: {}", Message(changed.status()));
-  if (changed.ok() && *changed) LogInfo("the certificates were read again");
-}
-
 // Asks the member at `seed` to let this node in, once, unless a signal wants it to stop.
 StatusOr<SharedState> Join(const std::string& seed, const Member& self, const sigset_t& signals,
                            const TlsDoor& door) {
@@ -288,14 +267,14 @@ CatalogService::Parts CatalogPartsOf(ServerCore* core, QueryService* queries,
 // Opens, serves until SIGTERM or SIGINT, stops in order: sockets, node, disk.
 Status Serve(ServerConfig config, const ReadConfig& read_again) {
   const sigset_t signals = BlockSignals();
-  std::unique_ptr<TlsFiles> certificates;
-  ASSIGN_OR_RETURN(const TlsDoor door, OpenDoor(&config, &certificates));
+  ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
+  const TlsDoor& door = certificates->door();
   const std::shared_ptr<Metrics> metrics = MakeMetrics();
   const Acceptor::Options port{
       .address = config.listen, .max_connections = config.max_connections, .tls = door.mode};
   // The port first: other nodes are told of it before there is a node.
   ASSIGN_OR_RETURN(auto acceptor, Acceptor::Listen(port, metrics.get()));
-  ClusterNetwork network(acceptor->address(), config.gossip_key, door);
+  ClusterNetwork network(acceptor->address(), GossipKeyOf(config), door);
   ServerCoreOptions core_options = CoreOptions(config);
   CheckDescriptors(config, core_options.store);
   core_options.metrics = metrics;
@@ -309,6 +288,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   ASSIGN_OR_RETURN(const auto core, ServerCore::Open(core_options));
   RETURN_IF_ERROR(CheckStart(config, core_options.address, core.get(), &network));
   network.Register(metrics.get());
+  certificates->Register(core.get());
   network.SetSink(core->node());
   RightsWatch rights(core->self(), core->node(), network.peers(), core->gate());
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
@@ -335,7 +315,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   followers.Start();
   const auto look = [&] {
     network.LearnAddresses(*core->node()->state());
-    if (certificates != nullptr) ReadAgain(certificates.get());
+    certificates->Poll();
     core->gate()->HearMajority(core->ReachesMajority());
     dictionaries.Poll();
   };
@@ -396,6 +376,7 @@ int Do(const ReadConfig& read, const std::string& file, const Purpose& what) {
     for (const auto& [key, name] : {std::pair("name", config.name), {"rack", config.rack}}) {
       if (const Status status = CheckName(key, name); !status.ok()) return Fail(status);
     }
+    if (const Status status = NodeCertificates::Check(config); !status.ok()) return Fail(status);
     std::puts("the configuration is good");
     return 0;
   }

@@ -118,7 +118,8 @@ void FrameConnection::ReadDecrypted() {
   }
   if (total > 0) return HandleRead({}, total);  // the end, if it is there, comes again
   if (got < 0 && errno == EAGAIN) return Read();
-  End(Unavailable("the other end has closed it"));
+  const Status refusal = tls_->refusal();
+  End(Unavailable("{}", refusal.ok() ? "the other end has closed it" : Message(refusal)));
 }
 
 void FrameConnection::HandleRead(const boost::system::error_code& error, std::size_t bytes) {

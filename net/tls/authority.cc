@@ -13,19 +13,16 @@
 
 #include <fmt/ranges.h>
 
+#include "net/tls/x509.h"
+
 namespace carillon {
 namespace {
 
-template <auto Free>
-struct Freer {
-  template <typename T>
-  void operator()(T* one) const {
-    Free(one);
-  }
-};
-using Bio = std::unique_ptr<BIO, Freer<::BIO_free>>;
-using PrivateKey = std::unique_ptr<EVP_PKEY, Freer<::EVP_PKEY_free>>;
-using Certificate = std::unique_ptr<X509, Freer<::X509_free>>;
+using x509::Bio;
+using x509::Certificate;
+using x509::Freer;
+using x509::PrivateKey;
+using x509::Reader;
 
 constexpr long kDaySeconds = 86'400;
 constexpr long kClockSlackSeconds = 3600;  // other machines' clocks may be behind
@@ -40,10 +37,6 @@ std::string TextOf(BIO* bio) {
   char* bytes = nullptr;
   const long size = BIO_get_mem_data(bio, &bytes);
   return {bytes, static_cast<std::size_t>(size)};
-}
-
-Bio Reader(const std::string& text) {
-  return Bio(::BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
 Certificate Parse(const std::string& certificate) {
@@ -86,16 +79,33 @@ Status Name(X509* certificate, const std::string& name) {
   return OkStatus();
 }
 
-// Everything but who signs it.
-StatusOr<Certificate> Draft(const CertificateRequest& order, EVP_PKEY* key) {
-  Certificate made(::X509_new());
+Status SetRandomSerial(X509* certificate) {
   std::array<unsigned char, 16> serial{};
-  if (made == nullptr || ::RAND_bytes(serial.data(), serial.size()) != 1)
-    return Failed("cannot create the certificate");
+  if (::RAND_bytes(serial.data(), serial.size()) != 1) return Failed("cannot make a serial number");
   serial.front() &= 0x7f;  // it is a positive number
   const std::unique_ptr<BIGNUM, Freer<::BN_free>> number(
       ::BN_bin2bn(serial.data(), serial.size(), nullptr));
-  ::BN_to_ASN1_INTEGER(number.get(), ::X509_get_serialNumber(made.get()));
+  ::BN_to_ASN1_INTEGER(number.get(), ::X509_get_serialNumber(certificate));
+  return OkStatus();
+}
+
+// OpenSSL asks at the terminal for the passphrase of an encrypted key.
+StatusOr<PrivateKey> SigningKey(const KeyPair& authority, X509* certificate) {
+  PrivateKey key(::PEM_read_bio_PrivateKey(Reader(authority.key).get(), nullptr, nullptr, nullptr));
+  if (certificate == nullptr || key == nullptr) {
+    return Failed("cannot read the CA certificate or key");
+  }
+  if (::X509_check_private_key(certificate, key.get()) != 1) {
+    return Failed("the CA certificate and key do not match");
+  }
+  return key;
+}
+
+// Everything but who signs it.
+StatusOr<Certificate> Draft(const CertificateRequest& order, EVP_PKEY* key) {
+  Certificate made(::X509_new());
+  if (made == nullptr) return Failed("cannot create the certificate");
+  RETURN_IF_ERROR(SetRandomSerial(made.get()));
   ::X509_set_version(made.get(), X509_VERSION_3);
   ::X509_gmtime_adj(::X509_getm_notBefore(made.get()), -kClockSlackSeconds);
   ::X509_gmtime_adj(::X509_getm_notAfter(made.get()), order.days * kDaySeconds);
@@ -131,15 +141,21 @@ StatusOr<KeyPair> MakeAuthority(const CertificateRequest& order) {
   return Finish(made.get(), key.get(), key.get());
 }
 
+StatusOr<KeyPair> RenewAuthority(const KeyPair& authority, int days) {
+  ASSIGN_OR_RETURN(const auto all, x509::ReadCertificates(authority.certificate, "ca.crt"));
+  X509* root = all.front().get();
+  if (all.size() > 1 || ::X509_self_signed(root, 1) != 1) {
+    return InvalidArgument("ca.crt is not a single root certificate: its issuer must renew it");
+  }
+  ASSIGN_OR_RETURN(const PrivateKey key, SigningKey(authority, root));
+  RETURN_IF_ERROR(SetRandomSerial(root));
+  ::X509_gmtime_adj(::X509_getm_notAfter(root), days * kDaySeconds);
+  return Finish(root, key.get(), key.get());
+}
+
 StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateRequest& order) {
   const Certificate issuer = Parse(authority.certificate);
-  const PrivateKey signer(
-      ::PEM_read_bio_PrivateKey(Reader(authority.key).get(), nullptr, nullptr, nullptr));
-  if (issuer == nullptr || signer == nullptr)
-    return Failed("cannot read the CA certificate or key");
-  if (::X509_check_private_key(issuer.get(), signer.get()) != 1) {
-    return Failed("the CA certificate and key do not match");
-  }
+  ASSIGN_OR_RETURN(const PrivateKey signer, SigningKey(authority, issuer.get()));
   const PrivateKey key(::EVP_EC_gen("P-256"));
   if (key == nullptr) return Failed("cannot generate a key");
   ASSIGN_OR_RETURN(const Certificate made, Draft(order, key.get()));
@@ -167,10 +183,7 @@ StatusOr<CertificateFacts> Describe(const std::string& certificate) {
   const Certificate one = Parse(certificate);
   if (one == nullptr) return Failed("not a PEM certificate");
   CertificateFacts facts;
-  std::array<char, 256> name{};
-  ::X509_NAME_get_text_by_NID(::X509_get_subject_name(one.get()), NID_commonName, name.data(),
-                              name.size());
-  facts.name = name.data();
+  facts.name = x509::CommonName(one.get());
   const int place = ::X509_get_ext_by_NID(one.get(), NID_subject_alt_name, -1);
   if (place >= 0) {
     const Bio text(::BIO_new(::BIO_s_mem()));

@@ -22,6 +22,9 @@ struct CertificateRequest {
 
 // An authority that signs what this cluster's ends show.
 StatusOr<KeyPair> MakeAuthority(const CertificateRequest& order);
+// The same authority with the same key, valid for `days` from now: all that it has signed stays
+// valid. INVALID_ARGUMENT: `authority` is no key pair, or not a single root certificate.
+StatusOr<KeyPair> RenewAuthority(const KeyPair& authority, int days);
 // INVALID_ARGUMENT: `authority` is no key pair; or a host is neither a name nor an IP.
 StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateRequest& order);
 

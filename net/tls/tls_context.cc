@@ -3,11 +3,11 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <sys/stat.h>
 
 #include <array>
 
 #include "net/tls/quiet_socket.h"
+#include "net/tls/x509.h"
 
 namespace carillon {
 namespace {
@@ -22,46 +22,60 @@ std::string LastError() {
 }  // namespace
 
 StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsPaths& paths) {
+  ASSIGN_OR_RETURN(PemFiles files, ReadPemFiles(paths));
+  return Parse(std::move(files));
+}
+
+StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Parse(PemFiles files) {
   ::ERR_clear_error();
   SSL_CTX* context = ::SSL_CTX_new(::TLS_method());
   if (context == nullptr) return Unavailable("TLS: {}", LastError());
-  const std::shared_ptr<TlsContext> loaded(new TlsContext(context));
+  const std::shared_ptr<TlsContext> loaded(new TlsContext(context, std::move(files)));
   ::SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   ::SSL_CTX_set_options(
       context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   ::SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  if (!paths.certificate.empty()) RETURN_IF_ERROR(loaded->Show(paths));
-  RETURN_IF_ERROR(loaded->Believe(paths));
+  if (!loaded->files_.paths.certificate.empty()) RETURN_IF_ERROR(loaded->Show());
+  RETURN_IF_ERROR(loaded->Believe());
   return std::shared_ptr<const TlsContext>(loaded);
 }
 
-Status TlsContext::Show(const TlsPaths& paths) {
-  if (::SSL_CTX_use_certificate_chain_file(context_, paths.certificate.c_str()) != 1) {
-    return InvalidArgument("certificate {}: {}", paths.certificate, LastError());
+Status TlsContext::Show() {
+  const TlsPaths& paths = files_.paths;
+  ASSIGN_OR_RETURN(const auto chain, x509::ReadCertificates(files_.certificate, paths.certificate));
+  ASSIGN_OR_RETURN(const x509::PrivateKey key, x509::ReadKey(files_.key, paths.key));
+  if (::X509_check_private_key(chain.front().get(), key.get()) != 1) {
+    ::ERR_clear_error();
+    return InvalidArgument("the key {} does not belong to the certificate {}", paths.key,
+                           paths.certificate);
   }
-  if (::SSL_CTX_use_PrivateKey_file(context_, paths.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      ::SSL_CTX_check_private_key(context_) != 1) {
-    return InvalidArgument("key {} of certificate {}: {}", paths.key, paths.certificate,
-                           LastError());
+  bool is_taken = ::SSL_CTX_use_certificate(context_, chain.front().get()) == 1 &&
+                  ::SSL_CTX_use_PrivateKey(context_, key.get()) == 1;
+  for (std::size_t i = 1; is_taken && i < chain.size(); ++i) {
+    is_taken = SSL_CTX_add1_chain_cert(context_, chain[i].get()) == 1;
   }
+  if (!is_taken) return InvalidArgument("certificate {}: {}", paths.certificate, LastError());
   return OkStatus();
 }
 
-Status TlsContext::Believe(const TlsPaths& paths) {
+Status TlsContext::Believe() {
+  const TlsPaths& paths = files_.paths;
   if (paths.authority.empty()) {
     ::SSL_CTX_set_default_verify_paths(context_);
     ::ERR_clear_error();  // a system may have none
     return OkStatus();
   }
-  STACK_OF(X509_NAME)* names = ::SSL_load_client_CA_file(paths.authority.c_str());
-  if (names == nullptr ||
-      ::SSL_CTX_load_verify_locations(context_, paths.authority.c_str(), nullptr) != 1) {
-    ::sk_X509_NAME_pop_free(names, ::X509_NAME_free);
-    ::ERR_clear_error();
-    return InvalidArgument("authority {}: no certificates in PEM", paths.authority);
+  ASSIGN_OR_RETURN(const auto trusted, x509::ReadCertificates(files_.authority, paths.authority));
+  X509_STORE* store = ::SSL_CTX_get_cert_store(context_);
+  for (const x509::Certificate& one : trusted) {
+    if (::X509_STORE_add_cert(store, one.get()) != 1 ||
+        ::SSL_CTX_add_client_CA(context_, one.get()) != 1) {
+      return InvalidArgument("authority {}: {}", paths.authority, LastError());
+    }
   }
-  ::SSL_CTX_set_client_CA_list(context_, names);  // takes them over
+  // An issuing authority is trusted without its root, as gRPC and curl do it.
+  ::X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   ::SSL_CTX_set_verify(context_, SSL_VERIFY_PEER, nullptr);
   // What a session that is resumed belongs to: without it, clients with a certificate are refused.
   constexpr std::array<unsigned char, 8> kSessions = {'c', 'a', 'r', 'i', 'l', 'l', 'o', 'n'};
@@ -110,20 +124,12 @@ ssl_st* TlsContext::Connect(int descriptor, const std::string& host) const {
 std::string PeerNameOf(const ssl_st* ssl) {
   X509* certificate = ::SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr || ::SSL_get_verify_result(ssl) != X509_V_OK) return {};
-  X509_NAME* subject = ::X509_get_subject_name(certificate);
-  const int place = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (place < 0) return {};
-  unsigned char* text = nullptr;
-  const int size = ::ASN1_STRING_to_UTF8(
-      &text, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, place)));
-  if (size < 0) return {};
-  std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
-  ::OPENSSL_free(text);
-  return name;
+  return x509::CommonName(certificate);
 }
 
-StatusOr<std::unique_ptr<TlsFiles>> TlsFiles::Open(TlsPaths paths) {
-  auto files = std::unique_ptr<TlsFiles>(new TlsFiles(std::move(paths)));
+StatusOr<std::unique_ptr<TlsFiles>> TlsFiles::Open(TlsPaths paths, CertificateRole role,
+                                                   const Clock* clock) {
+  auto files = std::unique_ptr<TlsFiles>(new TlsFiles(std::move(paths), std::move(role), clock));
   RETURN_IF_ERROR(files->ReloadIfChanged().status());
   return files;
 }
@@ -133,23 +139,23 @@ std::shared_ptr<const TlsContext> TlsFiles::Current() const {
   return current_;
 }
 
-std::string TlsFiles::StampNow() const {
-  std::string stamp;
-  for (const std::string& path : {paths_.certificate, paths_.key, paths_.authority}) {
-    struct stat found {};
-    if (::stat(path.c_str(), &found) != 0) found = {};
-    stamp += fmt::format("{}.{} {} {} ", found.st_mtim.tv_sec, found.st_mtim.tv_nsec, found.st_size,
-                         found.st_ino);
-  }
-  return stamp;
+CertificateReport TlsFiles::report() const {
+  const std::lock_guard lock(mutex_);
+  return report_;
 }
 
 StatusOr<bool> TlsFiles::ReloadIfChanged() {
+  const std::lock_guard reloading(reload_mutex_);
+  const std::shared_ptr<const TlsContext> old = Current();
+  ASSIGN_OR_RETURN(PemFiles files, ReadPemFiles(paths_));
+  if (old != nullptr && files == old->files()) return false;
+  const WallTime now = clock_->WallNow();
+  ASSIGN_OR_RETURN(auto context, TlsContext::Parse(std::move(files)));
+  ASSIGN_OR_RETURN(CertificateReport fresh, InspectCertificates(context->files(), role_, now));
+  if (old != nullptr) RETURN_IF_ERROR(CheckRenewal(report(), fresh, now));
   const std::lock_guard lock(mutex_);
-  std::string stamp = StampNow();
-  if (stamp == stamp_) return false;
-  stamp_ = std::move(stamp);  // what is wrong is said once
-  ASSIGN_OR_RETURN(current_, TlsContext::Load(paths_));
+  current_ = std::move(context);
+  report_ = std::move(fresh);
   return true;
 }
 

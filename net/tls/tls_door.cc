@@ -16,12 +16,13 @@ StatusOr<TlsPaths> TlsPathsIn(const std::string& folder, const std::string& name
   TlsPaths paths{.certificate = path / (name + ".crt"),
                  .key = path / (name + ".key"),
                  .authority = path / "ca.crt"};
-  std::error_code ignored;  // what cannot be looked at is not there
-  if (!std::filesystem::exists(paths.authority, ignored)) {
+  std::error_code error;
+  if (!std::filesystem::exists(paths.authority, error)) {
+    if (error) return FailedPrecondition("cannot read {}: {}", paths.authority, error.message());
     return FailedPrecondition("the cluster's CA certificate {} is missing", paths.authority);
   }
-  const bool has_certificate = std::filesystem::exists(paths.certificate, ignored);
-  if (has_certificate != std::filesystem::exists(paths.key, ignored)) {
+  const bool has_certificate = std::filesystem::exists(paths.certificate, error);
+  if (has_certificate != std::filesystem::exists(paths.key, error)) {
     return FailedPrecondition("{} is missing", has_certificate ? paths.key : paths.certificate);
   }
   if (has_certificate) return paths;

@@ -135,6 +135,9 @@ ssize_t TlsStream::Result(int result) {
   if (result > 0) return result;
   const int error = ::SSL_get_error(ssl_, result);
   if (error == SSL_ERROR_ZERO_RETURN) return 0;
+  if (error == SSL_ERROR_SSL && ERR_GET_REASON(::ERR_peek_error()) >= SSL_AD_REASON_OFFSET) {
+    refusal_ = Failure(error);
+  }
   errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
   return -1;
 }
@@ -173,6 +176,11 @@ ssize_t TlsStream::Send(const iovec* pieces, std::size_t count) {
   if (BIO_flush(buffers) > 0) return static_cast<ssize_t>(std::exchange(encrypted_, 0));
   errno = BIO_should_retry(buffers) ? EAGAIN : ECONNRESET;
   return -1;
+}
+
+Status TlsStream::refusal() const {
+  const std::lock_guard lock(mutex_);
+  return refusal_;
 }
 
 bool TlsStream::HasPending() const {

@@ -41,6 +41,9 @@ class TlsStream {
   // with nothing else before it.
   ssize_t Receive(char* into, std::size_t size);
   ssize_t Send(const iovec* pieces, std::size_t count);
+  // Why Receive has failed. With TLS 1.3, a client learns only there that its certificate was
+  // refused: UNAUTHENTICATED. OK: the peer gave no reason.
+  Status refusal() const;
   // There are bytes to receive that the descriptor does not know of.
   bool HasPending() const;
 
@@ -56,6 +59,7 @@ class TlsStream {
   ssl_st* const ssl_;  // nullptr: there was no memory
   // Plain bytes whose records wait in the buffer. Send reports them once the socket has them all.
   std::size_t encrypted_ = 0;
+  Status refusal_;
 };
 
 }  // namespace carillon

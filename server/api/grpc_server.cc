@@ -15,6 +15,7 @@
 #include "server/api/events_service.h"
 #include "server/api/feed_grpc.h"
 #include "server/api/group_grpc.h"
+#include "server/api/grpc_credentials.h"
 #include "server/api/query_grpc.h"
 #include "server/api/user_service.h"
 
@@ -23,20 +24,6 @@ namespace {
 
 // A client may ping as often as this, also while nothing is under way, and is no nuisance.
 constexpr int kMinPingIntervalMs = 5000;
-
-// gRPC reads the files by itself, again when they change.
-std::shared_ptr<grpc::ServerCredentials> CredentialsOf(const TlsPaths& paths) {
-  constexpr unsigned kLookEverySeconds = 2;
-  grpc::experimental::TlsServerCredentialsOptions options(
-      std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-          paths.key, paths.certificate, paths.authority, kLookEverySeconds));
-  options.watch_identity_key_cert_pairs();
-  if (!paths.authority.empty()) {
-    options.watch_root_certs();
-    options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY);
-  }
-  return grpc::experimental::TlsServerCredentials(options);
-}
 
 class AcceptingServer final : public GrpcServer {
  public:
@@ -91,7 +78,7 @@ class AcceptingServer final : public GrpcServer {
         kFromDescriptors, grpc::InsecureServerCredentials());
     if (door_.takes_tls()) {
       encrypted_ = builder.experimental().AddExternalConnectionAcceptor(
-          kFromDescriptors, CredentialsOf(door_.files->paths()));
+          kFromDescriptors, GrpcCredentialsOf(door_.files));
     }
     server_ = builder.BuildAndStart();
     if (server_ == nullptr) return Internal("gRPC does not start");

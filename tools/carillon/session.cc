@@ -1,6 +1,7 @@
 #include "tools/carillon/session.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -21,12 +22,19 @@
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/password_input.h"
+#include "tools/carillon/tls_diagnosis.h"
 
 namespace carillon {
 namespace {
 
 constexpr Duration kMemberTimeout = std::chrono::seconds(3);
 constexpr Duration kLookTimeout = std::chrono::seconds(1);
+
+void WarnOnceOfExpiry(const std::string& certs) {
+  static std::atomic<bool> has_looked = false;
+  if (certs.empty() || has_looked.exchange(true)) return;
+  if (const auto warning = UserCertificateWarning(certs)) PrintWarning(*warning);
+}
 
 }  // namespace
 
@@ -82,6 +90,7 @@ StatusOr<ClientOptions> Session::MakeClientOptions() const {
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
   client_options.attempt_timeout = std::min(client_options.attempt_timeout, client_options.timeout);
   ASSIGN_OR_RETURN(client_options.login, MakeLogin());
+  WarnOnceOfExpiry(client_options.login.certs);
   if (patient_) {
     client_options.retry.max_attempts = std::numeric_limits<int>::max();
     client_options.retry.max_delay = std::chrono::seconds(1);
@@ -168,6 +177,9 @@ std::string Session::ExplainFailure(const Status& status) const {
   if (!IsAway(status) || !has_asked || !endpoints.ok()) return Explain(status);
   for (const std::string& endpoint : *endpoints) {
     if (!IsAnybodyAt(endpoint, kLookTimeout)) continue;
+    if (const StatusOr<Login> login = MakeLogin(); login.ok() && !login->certs.empty()) {
+      if (auto cause = ExplainTlsFailure(login->certs, endpoint, kLookTimeout)) return *cause;
+    }
     if (options.certs.empty() && WantsTls(endpoint, kLookTimeout)) {
       return fmt::format("{}: {}", endpoint, kTlsIsWanted);
     }

@@ -110,7 +110,9 @@ class TlsTest(cluster.ClusterTest):
                        os.path.join(folder, f"node.{end}"))
         self.issue("user", "admin", "--again")
         stranger = cluster.Member(self.root, "node9", self.config, arguments=["--certs", folder])
-        self.assert_kept_out(stranger, first, "only nodes may ask this")
+        with self.assertRaises(support.NodeDidNotStart) as refused:
+            stranger.start(join=first)
+        self.assertIn("has the name 'user:admin'", refused.exception.log)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <utility>
 
 #include "base/random.h"
 #include "net/tls/authority.h"
@@ -20,7 +21,10 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kAuthorityDays = 3650;
-constexpr int kDays = 825;
+// Apple's systems refuse a server's certificate that is valid for more than 825 days, and ours
+// begin an hour in the past.
+constexpr int kDays = 824;
+constexpr int kMaxDays = 36'500;
 constexpr std::size_t kMaxPemBytes = std::size_t{1} << 20;
 constexpr char kGossipKey[] = "gossip.key";
 
@@ -105,6 +109,12 @@ Status Issue(const CertsOptions& options, const fs::path& folder, const std::str
   ASSIGN_OR_RETURN(const KeyPair authority, ReadAuthority(directory));
   const fs::path certificate = folder / (owner + ".crt");
   if (options.days == 0) return InvalidArgument("--days must be at least 1");
+  if (options.days > kMaxDays) return InvalidArgument("--days must be at most {}", kMaxDays);
+  ASSIGN_OR_RETURN(const CertificateFacts signer, Describe(authority.certificate));
+  if (signer.days_left < 0) {
+    return FailedPrecondition("the CA certificate expired on {}: run carillon certs renew-ca",
+                              signer.expires);
+  }
   std::error_code ignored;  // as above
   if (fs::exists(certificate, ignored) && !options.again) {
     return MakeStatus(
@@ -115,6 +125,13 @@ Status Issue(const CertsOptions& options, const fs::path& folder, const std::str
                    MakeCertificate(authority, {.name = owner + ":" + options.name,
                                                .hosts = options.hosts,
                                                .days = static_cast<int>(options.days)}));
+  if (std::cmp_less(signer.days_left, options.days)) {
+    PrintWarning(
+        fmt::format("the CA expires first, on {}: see carillon certs renew-ca", signer.expires));
+  }
+  if (!options.hosts.empty() && options.days > kDays) {
+    PrintWarning(fmt::format("Apple's systems refuse certificates of more than {} days", kDays));
+  }
   RETURN_IF_ERROR(MakeFolder(folder));
   RETURN_IF_ERROR(Write(folder / "ca.crt", authority.certificate, false));
   RETURN_IF_ERROR(Write(folder / (owner + ".key"), made.key, true));
@@ -144,6 +161,24 @@ Outcome RunCertsInit(Session* session, const CertsOptions& options) {
                   "for you:   export CARILLON_CERTS={1}\n"
                   "a node:    carillon certs node n1 --host HOST\n",
                   directory.string(), admin.string()));
+}
+
+Outcome RunRenewAuthority(Session* session, const CertsOptions& options) {
+  const fs::path directory(options.directory);
+  ASSIGN_OR_RETURN(const KeyPair old, ReadAuthority(directory));
+  ASSIGN_OR_RETURN(const KeyPair renewed, RenewAuthority(old, kAuthorityDays));
+  std::error_code error;
+  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
+    const fs::path copy = at->path() / "ca.crt";
+    if (Read(copy).value_or("") != old.certificate) continue;
+    RETURN_IF_ERROR(Write(copy, renewed.certificate, false));
+  }
+  if (error) return Unavailable("{}: {}", options.directory, error.message());
+  RETURN_IF_ERROR(Write(directory / "ca.crt", renewed.certificate, false));
+  ASSIGN_OR_RETURN(const CertificateFacts facts, Describe(renewed.certificate));
+  return session->out().Write(
+      fmt::format("renewed {0}/ca.crt until {1}: copy it to every node and every user\n",
+                  directory.string(), facts.expires));
 }
 
 Outcome RunNode(Session* session, CertsOptions options) {
@@ -231,6 +266,10 @@ void AddCerts(CommandParser* parser, Session* session) {
                       "  carillon certs user admin"});
   add_owner(&user);
   user.OnRun([=] { return RunUser(session, *options); });
+  add({"renew-ca", "", "Extend the certificate authority by ten years",
+       "The authority keeps its key, so the certificates of nodes and users stay valid.\n\n"
+       "  carillon certs renew-ca"})
+      .OnRun([=] { return RunRenewAuthority(session, *options); });
   add({"list", "", "List the certificates in a directory, and when they expire",
        "  carillon certs list --dir /etc/carillon/certs"})
       .OnRun([=] { return RunCertsList(session, *options); });

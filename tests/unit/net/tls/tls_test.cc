@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -9,11 +10,14 @@
 
 #include "base/random.h"
 #include "net/tls/authority.h"
+#include "net/tls/certificate_watch.h"
 #include "net/tls/tls_door.h"
 #include "net/tls/tls_stream.h"
 
 namespace carillon {
 namespace {
+
+using testing::HasSubstr;
 
 using Context = std::shared_ptr<const TlsContext>;
 
@@ -200,6 +204,120 @@ TEST_F(TlsTest, CertificatesAreReadAgainWhenTheyChange) {
   EXPECT_TRUE(*(*files)->ReloadIfChanged());
   Connect((*files)->Current(), ContextOf("nobody"), "n1");
   EXPECT_EQ(client_->peer(), "node:n2");
+}
+
+class MovedClock final : public Clock {
+ public:
+  Instant Now() const override { return SystemClock().Now(); }
+  WallTime WallNow() const override { return SystemClock().WallNow() + ahead; }
+  Duration ahead{0};
+};
+
+class CertificateWatchTest : public TlsTest {
+ protected:
+  CertificateWatchTest() {
+    authority_ = *RenewAuthority(authority_, 100);
+    Write("ca.crt", authority_.certificate);
+  }
+  void Open() {
+    const CertificateRole role{.is_server = true, .is_client = true, .is_node = true, .host = "n1"};
+    files_ = TlsFiles::Open(*TlsPathsIn(folder_, "node"), role, &clock_).value();
+    watch_.emplace(files_.get(), 28, &clock_);
+  }
+  // "KIND: TEXT" of each finding, without the directory.
+  std::string Poll() {
+    watch_->Poll();
+    std::string text;
+    for (const auto& one : watch_->Findings()) text += one.kind + ": " + one.text + "\n";
+    const std::string directory = folder_.string() + "/";
+    for (std::size_t at = 0; (at = text.find(directory)) != std::string::npos;) {
+      text.erase(at, directory.size());
+    }
+    return text;
+  }
+
+  MovedClock clock_;
+  std::unique_ptr<TlsFiles> files_;
+  std::optional<CertificateWatch> watch_;
+};
+
+TEST_F(CertificateWatchTest, WarnsWeeksAheadAndThenNamesTheEnd) {
+  Issue(authority_, "node", "node:n1", {"n1"}, 40);
+  Open();
+  EXPECT_EQ(Poll(), "");
+  clock_.ahead = std::chrono::days(12) + std::chrono::hours(1);
+  EXPECT_THAT(Poll(),
+              HasSubstr("certificate_expires: the certificate node.crt expires in 27 days"));
+  clock_.ahead = std::chrono::days(40);
+  EXPECT_THAT(Poll(), HasSubstr("certificate_expired: the certificate node.crt expired at 2"));
+  Issue(authority_, "node", "node:n1", {"n1"}, 200);
+  EXPECT_EQ(Poll(), "");
+  clock_.ahead = std::chrono::days(90) + std::chrono::hours(1);
+  EXPECT_THAT(Poll(), HasSubstr("the CA certificate 'test' in ca.crt expires in 9 days"));
+  Write("ca.crt", RenewAuthority(authority_, 300)->certificate);
+  EXPECT_EQ(Poll(), "");
+}
+
+TEST_F(CertificateWatchTest, AuthoritiesOutsideOurChainMayExpire) {
+  Issue(authority_, "node", "node:n1", {"n1"}, 40);
+  Write("ca.crt", MakeAuthority({.name = "test", .days = 0})->certificate + authority_.certificate);
+  Open();
+  EXPECT_EQ(Poll(), "");
+}
+
+TEST_F(CertificateWatchTest, RefusesEachRenewalThatIsWorseAndTriesAgain) {
+  Issue(authority_, "node", "node:n1", {"n1"}, 40);
+  Open();
+  const Context before = files_->Current();
+  const auto expect_refusal = [&](const char* cause) {
+    const std::string findings = Poll();
+    EXPECT_THAT(findings, testing::StartsWith("certificate_not_reloaded: "));
+    EXPECT_THAT(findings, HasSubstr(cause));
+    EXPECT_EQ(files_->Current(), before) << cause;
+  };
+  Issue(authority_, "node", "node:n1", {"n2"}, 40);
+  expect_refusal("node.crt is not valid for the host n1");
+  Issue(authority_, "node", "user:n1", {"n1"}, 40);
+  expect_refusal("has the name 'user:n1'");
+  Issue(authority_, "node", "node:n1", {}, 40);
+  expect_refusal("(serverAuth)");
+  Issue(authority_, "node", "node:n1", {"n1"}, 0);
+  expect_refusal("node.crt expired");
+  Issue(*MakeAuthority({.name = "other", .days = 99}), "node", "node:n1", {"n1"}, 40);
+  expect_refusal("is not signed by an authority in ca.crt");
+  const KeyPair good =
+      *MakeCertificate(authority_, {.name = "node:n1", .hosts = {"n1"}, .days = 40});
+  Write("node.crt", good.certificate + good.certificate.substr(0, 200));
+  expect_refusal("incomplete or damaged");
+  Write("node.crt", good.certificate);
+  expect_refusal("does not belong to the certificate");
+  std::filesystem::remove(folder_ / "node.key");
+  expect_refusal("cannot read node.key");
+  Write("node.key", good.key);
+  clock_.ahead = -std::chrono::days(1);
+  EXPECT_THAT(Poll(), HasSubstr("is not valid before"));
+  EXPECT_EQ(files_->Current(), before);
+  clock_.ahead = Duration(0);  // the files stay the same
+  EXPECT_EQ(Poll(), "");
+  EXPECT_EQ(files_->Current()->files().key, good.key);
+}
+
+TEST_F(CertificateWatchTest, ACertificateWithAFaultCanBeRenewedWithTheSameFault) {
+  Issue(authority_, "node", "n1", {"n1"}, 40);
+  Open();
+  Issue(authority_, "node", "n1", {"n1"}, 50);
+  EXPECT_TRUE(files_->ReloadIfChanged().value());
+  EXPECT_EQ(Poll(),
+            "certificate_unfit: node.crt has the name 'n1', and a node needs 'node:NAME'\n");
+}
+
+TEST_F(TlsTest, AClientLearnsWhyItsCertificateIsRefused) {
+  Issue(authority_, "node", "node:n1", {"n1"});
+  Issue(authority_, "user", "user:ann", {}, 0);
+  Connect(ContextOf("node"), ContextOf("user"), "n1");
+  char byte = 0;
+  EXPECT_EQ(client_->Receive(&byte, 1), -1);
+  EXPECT_THAT(std::string(Message(client_->refusal())), HasSubstr("certificate expired"));
 }
 
 TEST(AuthorityTest, HostsAreNamesAndAddressesAndNothingElse) {

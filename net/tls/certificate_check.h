@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/status.h"
+#include "net/tls/pem_files.h"
+
+// Whether peers will accept our own certificate, and for how long. Pure.
+namespace carillon {
+
+// Renewal tools replace a certificate of 90 days when 30 are left, so they cause no warning.
+inline constexpr std::uint64_t kCertificateWarningDays = 28;
+
+// What a certificate must be good for. By default only its dates count.
+struct CertificateRole {
+  bool is_server = false;
+  bool is_client = false;
+  // A node: it has a "node:" name, and the authority that it trusts has signed it.
+  bool is_node = false;
+  std::string host = {};  // a name or an IP that peers connect to; empty: not known
+};
+
+// When a certificate is valid, in seconds since 1970.
+struct Validity {
+  std::string subject;  // for messages: "the certificate certs/node.crt"
+  std::int64_t begin = 0;
+  std::int64_t end = 0;
+};
+
+struct CertificateReport {
+  std::optional<Validity> own;
+  // Of the authorities in our certificate's chain, the one that expires first. Without such a
+  // chain, the trusted authority that expires last. Other trusted authorities may expire.
+  std::optional<Validity> authority;
+  // Why the certificate does not fit its role, whatever the date. Each names the file.
+  std::vector<std::string> faults;
+};
+
+// `now` only chooses between an authority and its renewal. INVALID_ARGUMENT: a file is not PEM.
+StatusOr<CertificateReport> InspectCertificates(const PemFiles& files, const CertificateRole& role,
+                                                WallTime now);
+
+// FAILED_PRECONDITION: a certificate has expired, or is not valid yet.
+Status CheckDates(const Validity& validity, WallTime now);
+Status CheckDates(const CertificateReport& report, WallTime now);
+// FAILED_PRECONDITION: the same, or the report has faults.
+Status CheckCertificates(const CertificateReport& report, WallTime now);
+
+// Whether new files may replace those in use: they must add no fault. Errors as CheckCertificates.
+Status CheckRenewal(const CertificateReport& current, const CertificateReport& renewed,
+                    WallTime now);
+
+// "the certificate certs/node.crt expires in 12 days, at 2027-01-07 16:40 UTC". nullopt: it has
+// expired, or has more than `days` left.
+std::optional<std::string> ExpiryWarning(const Validity& validity, WallTime now,
+                                         std::uint64_t days);
+
+}  // namespace carillon

@@ -1,0 +1,88 @@
+#include "server/node_certificates.h"
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "server/shell/server_core.h"
+
+namespace carillon {
+namespace {
+
+// The host by which other nodes reach this one; empty if it listens on all addresses.
+std::string AdvertisedHost(const ServerConfig& config) {
+  const std::string& address = config.advertise.empty() ? config.listen : config.advertise;
+  std::string host = address.substr(0, address.rfind(':'));
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  return host == "0.0.0.0" || host == "::" ? "" : host;
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<NodeCertificates>> NodeCertificates::Open(const ServerConfig& config) {
+  auto opened = std::make_unique<NodeCertificates>();
+  if (config.certs.empty()) return opened;
+  ASSIGN_OR_RETURN(const TlsMode mode, ParseTlsMode(config.tls));
+  ASSIGN_OR_RETURN(TlsPaths paths, TlsPathsIn(config.certs, "node"));
+  if (paths.certificate.empty()) {
+    return FailedPrecondition("{}/node.crt is missing: `carillon certs node` makes it",
+                              config.certs);
+  }
+  const CertificateRole role{
+      .is_server = true, .is_client = true, .is_node = true, .host = AdvertisedHost(config)};
+  ASSIGN_OR_RETURN(opened->files_, TlsFiles::Open(std::move(paths), role));
+  opened->door_ = {.files = opened->files_.get(), .mode = mode};
+  if (!opened->door_.takes_tls()) return opened;
+  const CertificateReport report = opened->files_->report();
+  const WallTime now = SystemClock().WallNow();
+  RETURN_IF_ERROR(config.join.empty() ? CheckDates(report, now) : CheckCertificates(report, now));
+  opened->watch_.emplace(opened->files_.get(), config.certs_warning_days);
+  opened->Poll();  // logs the warnings
+  return opened;
+}
+
+Status NodeCertificates::Check(const ServerConfig& config) {
+  ASSIGN_OR_RETURN(const auto opened, Open(config));
+  if (opened->files_ == nullptr) return OkStatus();
+  return CheckCertificates(opened->files_->report(), SystemClock().WallNow());
+}
+
+void NodeCertificates::Register(ServerCore* core) const {
+  core->AddProblemSource([this](const std::string& node) { return Problems(node); });
+  core->metrics()->AddGauges(
+      "certificate_expiry_timestamp_seconds",
+      "With TLS: when the node's certificate and its CA expire, in Unix time.", "certificate",
+      [this]() -> Metrics::Numbers {
+        if (!watch_) return {};
+        const CertificateReport report = files_->report();
+        return {{"node", static_cast<double>(report.own->end)},
+                {"ca", static_cast<double>(report.authority->end)}};
+      });
+}
+
+void NodeCertificates::Poll() {
+  if (watch_) watch_->Poll();
+}
+
+ClusterProblems NodeCertificates::Problems(const std::string& node) const {
+  ClusterProblems problems;
+  if (!watch_) return problems;
+  for (const CertificateFinding& finding : watch_->Findings()) {
+    problems.push_back({.kind = finding.kind,
+                        .severity = finding.is_fatal ? Severity::kCritical : Severity::kWarning,
+                        .node = node,
+                        .text = fmt::format("on {}, {}", node, finding.text),
+                        .next = finding.next,
+                        .stops_node = finding.is_fatal && !door_.takes_plain()});
+  }
+  return problems;
+}
+
+std::string GossipKeyOf(const ServerConfig& config) {
+  if (!config.gossip_key.empty() || config.certs.empty()) return config.gossip_key;
+  const std::filesystem::path key = std::filesystem::path(config.certs) / "gossip.key";
+  std::error_code ignored;  // the certificates beside it were read
+  return std::filesystem::exists(key, ignored) ? key.string() : "";
+}
+
+}  // namespace carillon

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "net/tls/certificate_watch.h"
+#include "net/tls/tls_door.h"
+#include "ring/problem.h"
+#include "server/config.h"
+
+namespace carillon {
+
+class ServerCore;
+
+// The certificates of a node: checked at the start, reloaded, and reported. Without `certs` in the
+// configuration there are none, and every call does nothing.
+class NodeCertificates {
+ public:
+  // FAILED_PRECONDITION, INVALID_ARGUMENT: a file is missing or unusable, or a certificate has
+  // expired; or the node is to join a cluster, and other nodes would refuse its certificate.
+  // Without `join` it starts with such a certificate, since that may serve a single node's clients.
+  static StatusOr<std::unique_ptr<NodeCertificates>> Open(const ServerConfig& config);
+  // --check-config: the same, but every fault is an error.
+  static Status Check(const ServerConfig& config);
+
+  const TlsDoor& door() const { return door_; }
+
+  // Adds the metric and the problems. This outlives `core`.
+  void Register(ServerCore* core) const;
+  // As CertificateWatch::Poll.
+  void Poll();
+
+ private:
+  ClusterProblems Problems(const std::string& node) const;
+
+  std::unique_ptr<TlsFiles> files_;
+  std::optional<CertificateWatch> watch_;
+  TlsDoor door_;
+};
+
+// `gossip_key`, or else the file gossip.key among the certificates, if there is one.
+std::string GossipKeyOf(const ServerConfig& config);
+
+}  // namespace carillon
