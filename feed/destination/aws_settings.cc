@@ -1,192 +1,268 @@
 #include "feed/destination/aws_settings.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <cstdlib>
-#include <fstream>
-#include <map>
-#include <sstream>
+#include <functional>
+#include <utility>
+#include <vector>
 
-#include <simdjson.h>
+#include "base/contains.h"
+#include "feed/destination/aws_profiles.h"
+#include "feed/destination/aws_providers.h"
+#include "feed/destination/aws_request.h"
 
 namespace carillon {
 namespace {
 
-using Section = std::map<std::string, std::string>;
+// Asks a source that has been chosen.
+using Provider = std::function<StatusOr<AwsCredentials>()>;
 
-std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r";
-  const std::size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return "";
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
-}
-
-std::string LowerCase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
-// "x" of [x], [profile x], and [profile "x"].
-std::string ProfileOf(std::string_view section) {
-  section = Trim(section.substr(1, section.find(']') - 1));
-  constexpr std::string_view kProfile = "profile";
-  const bool has_word = section.starts_with(kProfile) && section.size() > kProfile.size() &&
-                        (section[kProfile.size()] == ' ' || section[kProfile.size()] == '\t');
-  if (has_word) section = Trim(section.substr(kProfile.size()));
-  const bool is_quoted = section.size() >= 2 && section.front() == '"' && section.back() == '"';
-  return std::string(is_quoted ? section.substr(1, section.size() - 2) : section);
-}
-
-// The keys of a profile in a file of Amazon's. Indented lines belong to the key before them.
-Section ReadProfile(const std::string& file, const std::string& name) {
-  Section section;
-  std::istringstream lines(file);
-  bool is_ours = false;
-  for (std::string line; std::getline(lines, line);) {
-    const std::string_view text = Trim(line);
-    if (text.empty() || text[0] == '#' || text[0] == ';') continue;
-    if (text[0] == '[') {
-      is_ours = ProfileOf(text) == name;
-      continue;
-    }
-    const std::size_t equals = text.find('=');
-    if (!is_ours || equals == std::string_view::npos || line[0] == ' ' || line[0] == '\t') continue;
-    section[LowerCase(Trim(text.substr(0, equals)))] = Trim(text.substr(equals + 1));
-  }
-  return section;
-}
-
-Status AskProcess(const AwsEnvironment& around, const std::string& command, AwsSettings* settings) {
-  ASSIGN_OR_RETURN(const std::string answer, around.run(command));
-  simdjson::dom::parser parser;
-  const auto object = parser.parse(answer);
-  std::string_view key_id;
-  std::string_view secret;
-  std::string_view token;
-  if (object["AccessKeyId"].get(key_id) != simdjson::SUCCESS ||
-      object["SecretAccessKey"].get(secret) != simdjson::SUCCESS) {
-    return FailedPrecondition("credential_process '{}' returned no credentials", command);
-  }
-  if (object["SessionToken"].get(token) != simdjson::SUCCESS) token = "";  // only sessions have one
-  settings->key_id = key_id;
-  settings->secret = secret;
-  settings->token = token;
-  return OkStatus();
-}
-
-StatusOr<std::string> RunCommand(const std::string& command) {
-  std::FILE* const from = ::popen(command.c_str(), "r");
-  if (from == nullptr) return FailedPrecondition("cannot start '{}'", command);
-  std::string output;
-  char piece[4096];
-  while (const std::size_t size = std::fread(piece, 1, sizeof piece, from)) {
-    output.append(piece, size);
-  }
-  if (::pclose(from) != 0) return FailedPrecondition("'{}' failed", command);
-  return output;
+bool IsTrue(const std::string& text) {
+  return text == "true" || text == "True" || text == "TRUE" || text == "1";
 }
 
 // What does not belong in a header, or leads to another place than was meant.
-Status Check(const AwsSettings& settings) {
-  for (const std::string* text : {&settings.key_id, &settings.secret, &settings.token,
-                                  &settings.region, &settings.endpoint}) {
-    const bool is_plain = std::all_of(text->begin(), text->end(),
-                                      [](unsigned char c) { return c > ' ' && c < 0x7f; });
-    if (!is_plain) {
-      return FailedPrecondition("the S3 settings contain a space or a control character");
-    }
-  }
-  const std::string& endpoint = settings.endpoint;
-  if (endpoint.empty() || endpoint.starts_with("http://") || endpoint.starts_with("https://")) {
+Status CheckPlain(const std::string& text) {
+  if (std::ranges::all_of(text, [](unsigned char c) { return c > ' ' && c < 0x7f; })) {
     return OkStatus();
   }
+  return FailedPrecondition("the S3 settings contain a space or a control character");
+}
+
+Status CheckPlain(const AwsCredentials& credentials) {
+  return CheckPlain(credentials.key_id + credentials.secret + credentials.token);
+}
+
+Status CheckEndpoint(const std::string& endpoint) {
+  RETURN_IF_ERROR(CheckPlain(endpoint));
+  if (endpoint.starts_with("http://") || endpoint.starts_with("https://")) return OkStatus();
   return FailedPrecondition("the endpoint '{}' must begin with https:// or http://", endpoint);
 }
 
-// The credentials of a profile. NOT_FOUND: it has none.
-Status FindCredentials(const AwsEnvironment& around, Section* found, AwsSettings* settings) {
-  settings->key_id = (*found)["aws_access_key_id"];
-  settings->secret = (*found)["aws_secret_access_key"];
-  settings->token = (*found)["aws_session_token"];
-  if (!settings->key_id.empty() && !settings->secret.empty()) return OkStatus();
-  if (const std::string& command = (*found)["credential_process"]; !command.empty()) {
-    return AskProcess(around, command, settings);
+// Chooses the source of credentials. It reads variables and files, and asks nobody.
+class ProviderChain {
+ public:
+  // The arguments outlive this and its providers.
+  ProviderChain(const AwsEnvironment* around, const AwsProfiles* profiles,
+                const AwsSettings* settings)
+      : around_(around), profiles_(profiles), settings_(settings) {}
+
+  StatusOr<Provider> Choose() {
+    ASSIGN_OR_RETURN(Provider provider, OfEnvironment());
+    if (provider) return provider;
+    const std::string& name = profiles_->current();
+    const AwsSection profile = profiles_->Profile(name);
+    const std::string token_file = profiles_->Setting({"AWS_WEB_IDENTITY_TOKEN_FILE"});
+    if (!token_file.empty() && !HasRoleSource(profile)) {
+      AwsSection role = profile;
+      role.keys["role_arn"] = profiles_->Setting({"AWS_ROLE_ARN"}, "role_arn");
+      if (!role["role_arn"].empty()) return OfWebIdentity(role, token_file);
+      return FailedPrecondition("AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not");
+    }
+    ASSIGN_OR_RETURN(provider, OfProfile(name));
+    if (provider) return provider;
+    // A misspelled profile must not become another identity.
+    if (name == "default" || !profile.keys.empty()) {
+      ASSIGN_OR_RETURN(provider, OfContainer());
+      if (provider) return provider;
+      if (IsTrue(profiles_->Setting({"CARILLON_AWS_INSTANCE_ROLE"}))) return OfInstance();
+    }
+    return FailedPrecondition(
+        "no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; or put keys, "
+        "role_arn, or credential_process into {} under [{}]; or, for the role of an EC2 instance, "
+        "set CARILLON_AWS_INSTANCE_ROLE=true",
+        profiles_->credentials_file(), name);
   }
-  return NotFound("{}",
-                  found->contains("role_arn") ? " (to use a role, set credential_process)" : "");
+
+ private:
+  // Each of the following returns an empty Provider if its source is not configured.
+
+  static StatusOr<Provider> OfKeys(const AwsCredentials& keys, const char* names) {
+    if (keys.key_id.empty() && keys.secret.empty()) return Provider();
+    if (keys.key_id.empty() || keys.secret.empty()) {
+      return FailedPrecondition("only one of {} is set: set both, or neither", names);
+    }
+    RETURN_IF_ERROR(CheckPlain(keys));
+    return Provider([keys] { return keys; });
+  }
+
+  StatusOr<Provider> OfEnvironment() const {
+    return OfKeys({.key_id = profiles_->Setting({"AWS_ACCESS_KEY_ID"}),
+                   .secret = profiles_->Setting({"AWS_SECRET_ACCESS_KEY"}),
+                   .token = profiles_->Setting({"AWS_SESSION_TOKEN"})},
+                  "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+
+  static bool HasRoleSource(const AwsSection& profile) {
+    return !profile["role_arn"].empty() &&
+           !(profile["source_profile"].empty() && profile["credential_source"].empty());
+  }
+
+  StatusOr<Provider> OfProfile(const std::string& name) {
+    const AwsSection profile = profiles_->Profile(name);
+    const bool is_source = !visited_.empty();
+    const std::string command = profile["credential_process"];
+    const bool has_keys = !profile["aws_access_key_id"].empty();
+    // A source's own keys win over its role, so a profile can be its own source. A program wins
+    // too: it is the way to assume a role that needs MFA or SSO.
+    if (!profile["role_arn"].empty() && command.empty() && !(is_source && has_keys)) {
+      return OfRole(name, profile);
+    }
+    if (has_keys || command.empty()) {
+      ASSIGN_OR_RETURN(Provider keys, OfKeys({.key_id = profile["aws_access_key_id"],
+                                              .secret = profile["aws_secret_access_key"],
+                                              .token = profile["aws_session_token"]},
+                                             "aws_access_key_id and aws_secret_access_key"));
+      if (keys) return keys;
+    }
+    if (!command.empty()) {
+      return Provider([around = around_, command] { return AskProcess(*around, command); });
+    }
+    if (!profile["sso_session"].empty() || !profile["sso_start_url"].empty()) {
+      return Unsupported(name, "SSO");
+    }
+    return profile["credential_source"].empty() ? Provider() : OfCredentialSource(name, profile);
+  }
+
+  StatusOr<Provider> OfRole(const std::string& name, const AwsSection& profile) {
+    if (Contains(visited_, name)) {
+      return FailedPrecondition(
+          "the AWS profile '{}' has no keys, and source_profile leads back to it", name);
+    }
+    visited_.push_back(name);
+    if (!profile["mfa_serial"].empty()) return Unsupported(name, "mfa_serial");
+    const std::string source_name = profile["source_profile"];
+    if (!profile["web_identity_token_file"].empty()) {
+      return OfWebIdentity(profile, profile["web_identity_token_file"]);
+    }
+    if (source_name.empty() == profile["credential_source"].empty()) {
+      return FailedPrecondition(
+          "the AWS profile '{}' has role_arn, and needs exactly one of source_profile, "
+          "credential_source, and web_identity_token_file",
+          name);
+    }
+    ASSIGN_OR_RETURN(const Provider source, source_name.empty() ? OfCredentialSource(name, profile)
+                                                                : OfProfile(source_name));
+    if (!source) {
+      return FailedPrecondition("the AWS profile '{}' has no credentials for the role of '{}'",
+                                source_name, name);
+    }
+    ASSIGN_OR_RETURN(const StsRole role, RoleOf(profile));
+    return Provider([around = around_, role, source]() -> StatusOr<AwsCredentials> {
+      ASSIGN_OR_RETURN(const AwsCredentials signer, source());
+      RETURN_IF_ERROR(CheckPlain(signer));
+      return AssumeRole(*around, role, signer);
+    });
+  }
+
+  StatusOr<Provider> OfWebIdentity(const AwsSection& profile, const std::string& file) const {
+    ASSIGN_OR_RETURN(const StsRole role, RoleOf(profile));
+    return Provider(
+        [around = around_, role, file] { return AssumeRoleWithWebIdentity(*around, role, file); });
+  }
+
+  // Never empty.
+  StatusOr<Provider> OfCredentialSource(const std::string& name, const AwsSection& profile) const {
+    const std::string source = profile["credential_source"];
+    if (source == "Ec2InstanceMetadata") return OfInstance();
+    StatusOr<Provider> provider = Provider();
+    if (source == "Environment") provider = OfEnvironment();
+    if (source == "EcsContainer") provider = OfContainer();
+    if (!provider.ok() || *provider) return provider;
+    return FailedPrecondition("the AWS profile '{}': credential_source = {} has no credentials",
+                              name, source);
+  }
+
+  StatusOr<Provider> OfContainer() const {
+    ASSIGN_OR_RETURN(const std::string url, FindContainerUrl(*around_));
+    if (url.empty()) return Provider();
+    return Provider([around = around_, url] { return AskContainer(*around, url); });
+  }
+
+  StatusOr<Provider> OfInstance() const {
+    if (IsTrue(profiles_->Setting({"AWS_EC2_METADATA_DISABLED"}))) {
+      return FailedPrecondition(
+          "the instance's role is wanted, but AWS_EC2_METADATA_DISABLED is set");
+    }
+    std::string endpoint =
+        profiles_->Setting({"AWS_EC2_METADATA_SERVICE_ENDPOINT"}, "ec2_metadata_service_endpoint");
+    if (endpoint.empty()) {
+      const std::string mode = profiles_->Setting({"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"},
+                                                  "ec2_metadata_service_endpoint_mode");
+      endpoint =
+          mode == "IPv6" || mode == "ipv6" ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
+    }
+    RETURN_IF_ERROR(CheckEndpoint(endpoint));
+    return Provider([around = around_, endpoint] { return AskInstance(*around, endpoint); });
+  }
+
+  StatusOr<StsRole> RoleOf(const AwsSection& profile) const {
+    StsRole role{.endpoint = profiles_->Endpoint("sts", "AWS_ENDPOINT_URL_STS"),
+                 .region = settings_->region,
+                 .ca_file = settings_->ca_file,
+                 .arn = profile["role_arn"],
+                 .session_name = profile["role_session_name"],
+                 .external_id = profile["external_id"],
+                 .duration_seconds = profile["duration_seconds"]};
+    if (role.endpoint.empty()) role.endpoint = "https://sts." + AwsDomain(role.region);
+    RETURN_IF_ERROR(CheckEndpoint(role.endpoint));
+    if (role.session_name.empty())
+      role.session_name = profiles_->Setting({"AWS_ROLE_SESSION_NAME"});
+    if (role.session_name.empty()) role.session_name = "carillon";
+    return role;
+  }
+
+  static Status Unsupported(const std::string& profile, const char* what) {
+    return FailedPrecondition(
+        "the AWS profile '{0}' uses {1}, which is not supported: use a profile with "
+        "credential_process = aws configure export-credentials --profile {0} --format process",
+        profile, what);
+  }
+
+  const AwsEnvironment* const around_;
+  const AwsProfiles* const profiles_;
+  const AwsSettings* const settings_;
+  std::vector<std::string> visited_;  // profiles whose roles are being assumed
+};
+
+// All but the credentials.
+StatusOr<AwsSettings> ReadSettings(const AwsProfiles& profiles) {
+  const std::string checksums =
+      profiles.Setting({"AWS_REQUEST_CHECKSUM_CALCULATION"}, "request_checksum_calculation");
+  AwsSettings settings{
+      .region = profiles.Setting({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region"),
+      .endpoint = profiles.Endpoint("s3", "AWS_ENDPOINT_URL_S3"),
+      .ca_file = profiles.Setting({"AWS_CA_BUNDLE"}, "ca_bundle"),
+      .sends_checksum = checksums != "when_required" && checksums != "WHEN_REQUIRED"};
+  if (settings.region.empty()) settings.region = "us-east-1";
+  RETURN_IF_ERROR(CheckPlain(settings.region));
+  if (!settings.endpoint.empty()) {
+    RETURN_IF_ERROR(CheckEndpoint(settings.endpoint));
+  } else if (const std::string services = profiles.Setting({}, "services");
+             !services.empty() && profiles.Profile("services " + services).keys.empty()) {
+    return FailedPrecondition("{} has no section [services {}]", profiles.config_file(), services);
+  }
+  return settings;
 }
 
 }  // namespace
 
 StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around) {
-  const auto first_of = [&](std::initializer_list<const char*> names) {
-    for (const char* name : names) {
-      if (std::string value = around.environment(name); !value.empty()) return value;
-    }
-    return std::string();
-  };
-  const std::string home = around.environment("HOME");
-  const auto path_of = [&](const char* name, const char* usual) {
-    const std::string path = first_of({name});
-    if (path.starts_with("~/")) return home + path.substr(1);
-    return path.empty() ? home + usual : path;
-  };
-  const std::string credentials_file = path_of("AWS_SHARED_CREDENTIALS_FILE", "/.aws/credentials");
-  const std::string config_file = path_of("AWS_CONFIG_FILE", "/.aws/config");
-  std::string profile = first_of({"AWS_PROFILE", "AWS_DEFAULT_PROFILE"});
-  if (profile.empty()) profile = "default";
-  Section found = ReadProfile(around.read_file(config_file), profile);
-  for (auto& [key, value] : ReadProfile(around.read_file(credentials_file), profile)) {
-    found[key] = value;
-  }
-
-  AwsSettings settings{.key_id = first_of({"AWS_ACCESS_KEY_ID"}),
-                       .secret = first_of({"AWS_SECRET_ACCESS_KEY"}),
-                       .token = first_of({"AWS_SESSION_TOKEN"}),
-                       .region = first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}),
-                       .endpoint = first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}),
-                       .ca_file = first_of({"AWS_CA_BUNDLE"})};
-  if (settings.region.empty()) settings.region = found["region"];
-  if (settings.region.empty()) settings.region = "us-east-1";
-  if (settings.endpoint.empty()) settings.endpoint = found["endpoint_url"];
-  if (settings.ca_file.empty()) settings.ca_file = found["ca_bundle"];
-  if (settings.endpoint.empty() && found.contains("services")) {
-    return FailedPrecondition("{}: the services setting is not supported: set AWS_ENDPOINT_URL_S3",
-                              config_file);
-  }
-  if (settings.key_id.empty() != settings.secret.empty()) {
-    return FailedPrecondition(
-        "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both, or neither");
-  }
-  if (settings.key_id.empty()) {
-    const Status status = FindCredentials(around, &found, &settings);
-    if (status.code() == StatusCode::kNotFound) {
-      return FailedPrecondition(
-          "no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them "
-          "to {} under [{}]{}",
-          credentials_file, profile, Message(status));
-    }
-    RETURN_IF_ERROR(status);
-  }
-  RETURN_IF_ERROR(Check(settings));
+  const AwsProfiles profiles(&around);
+  ASSIGN_OR_RETURN(AwsSettings settings, ReadSettings(profiles));
+  ASSIGN_OR_RETURN(const Provider provider, ProviderChain(&around, &profiles, &settings).Choose());
+  ASSIGN_OR_RETURN(settings.credentials, provider());
+  RETURN_IF_ERROR(CheckPlain(settings.credentials));
   return settings;
 }
 
-StatusOr<AwsSettings> FindAwsSettings() {
-  return FindAwsSettings({.environment =
-                              [](const char* name) {
-                                const char* const value = std::getenv(name);
-                                return std::string(value == nullptr ? "" : value);
-                              },
-                          .read_file =
-                              [](const std::string& path) {
-                                std::ifstream file(path);
-                                std::stringstream text;
-                                text << file.rdbuf();
-                                return text.str();
-                              },
-                          .run = &RunCommand});
+Status CheckAwsSettings(const AwsEnvironment& around) {
+  const AwsProfiles profiles(&around);
+  ASSIGN_OR_RETURN(const AwsSettings settings, ReadSettings(profiles));
+  return ProviderChain(&around, &profiles, &settings).Choose().status();
+}
+
+std::string FindS3Endpoint(const AwsEnvironment& around) {
+  return AwsProfiles(&around).Endpoint("s3", "AWS_ENDPOINT_URL_S3");
 }
 
 }  // namespace carillon

@@ -273,6 +273,15 @@ StatusOr<FilePage> Destination::ListAll(FileQuery query) {
 }
 
 StatusOr<std::unique_ptr<Destination>> Destination::Open(const std::string& text) {
+  ASSIGN_OR_RETURN(std::unique_ptr<Destination> destination, OpenWithoutCredentials(text));
+  if (const Status found = destination->FindCredentials(); !found.ok()) {
+    return FailedPrecondition("{}", Message(found));
+  }
+  return destination;
+}
+
+StatusOr<std::unique_ptr<Destination>> Destination::OpenWithoutCredentials(
+    const std::string& text) {
   constexpr std::string_view kS3 = "s3://";
   if (!simdjson::validate_utf8(text)) return InvalidArgument("the destination is not UTF-8");
   if (text.starts_with(kS3)) return OpenS3(text.substr(kS3.size()));

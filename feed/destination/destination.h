@@ -65,8 +65,10 @@ struct FilePage {
 class Destination {
  public:
   // "s3://BUCKET/PREFIX" or a folder, which need not be there. Looks at neither. INVALID_ARGUMENT:
-  // it is neither. FAILED_PRECONDITION: no credentials.
+  // it is neither. FAILED_PRECONDITION: no credentials. They are renewed before they expire.
   static StatusOr<std::unique_ptr<Destination>> Open(const std::string& text);
+  // The same, but the first request looks for credentials, and is UNAVAILABLE without them.
+  static StatusOr<std::unique_ptr<Destination>> OpenWithoutCredentials(const std::string& text);
   virtual ~Destination() = default;
 
   // Whether files can be put there, as far as that can be told without one. Errors as Put.
@@ -114,6 +116,9 @@ class Destination {
   virtual Status RemoveLeftovers(WallTime /*time*/) { return OkStatus(); }
   // Gives up what is under way, and all that comes: ABORTED.
   virtual void Stop() {}
+
+ protected:
+  virtual Status FindCredentials() { return OkStatus(); }
 };
 
 }  // namespace carillon

@@ -13,6 +13,8 @@
 #include "base/check.h"
 #include "base/chunk_key.h"
 #include "base/clock.h"
+#include "feed/destination/aws_request.h"
+#include "feed/destination/aws_session.h"
 #include "feed/destination/sha256.h"
 #include "feed/destination/xml_text.h"
 #include "net/http/curl_request.h"
@@ -28,24 +30,6 @@ constexpr std::size_t kMaxListBytes = 16 << 20;  // of a page; a key has at most
 constexpr std::size_t kMaxReserved = 128 << 20;  // for a range, before its bytes arrive
 constexpr std::size_t kMaxIdleConnections = 16;
 
-using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
-
-// In a path, '/' stays. In a query it must not.
-std::string Escape(std::string_view text, bool is_path = true) {
-  std::string escaped;
-  for (const char c : text) {
-    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                          (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~' ||
-                          (c == '/' && is_path);
-    if (is_plain) {
-      escaped += c;
-    } else {
-      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return escaped;
-}
-
 // What the answer says; "" if nothing.
 std::string HeaderOf(CURL* easy, const char* name) {
   curl_header* header = nullptr;
@@ -53,14 +37,21 @@ std::string HeaderOf(CURL* easy, const char* name) {
                                                                                  : "";
 }
 
+// 0: there was no answer.
+long CodeOf(CURL* easy) {
+  long code = 0;
+  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &code);
+  return code;
+}
+
 class S3 final : public Destination {
  public:
-  S3(std::string bucket, std::string prefix, AwsSettings settings)
+  S3(std::string bucket, std::string prefix, const std::string& endpoint)
       : bucket_(std::move(bucket)),
         prefix_(std::move(prefix)),
-        place_(fmt::format("s3://{}/{}{}{}", bucket_, prefix_,
-                           settings.endpoint.empty() ? "" : " at ", settings.endpoint)),
-        settings_(std::move(settings)) {}
+        place_(fmt::format("s3://{}/{}{}{}", bucket_, prefix_, endpoint.empty() ? "" : " at ",
+                           endpoint)),
+        session_([this] { return FindAwsSettings(MachineAwsEnvironment(&is_stopping_)); }) {}
 
   const std::string& place() const override { return place_; }
 
@@ -132,6 +123,8 @@ class S3 final : public Destination {
   void Stop() override { is_stopping_ = true; }
 
  private:
+  Status FindCredentials() override { return session_.Get().status(); }
+
   static constexpr std::string_view kIfAbsent = "If-None-Match: *";
 
   struct Request {
@@ -165,8 +158,21 @@ class S3 final : public Destination {
   StatusOr<std::optional<Object>> Ask(const Request& request, const FileContent& content,
                                       const IsWanted& is_wanted) {
     RETURN_IF_ERROR(WaitForTurn());
+    const StatusOr<AwsSettings> settings = session_.Get();
+    if (is_stopping_) return Aborted("stopped");
+    RETURN_IF_ERROR(settings.status());
     CurlHandle easy = TakeHandle();
-    auto object = Send(easy.get(), request, content, is_wanted);
+    auto object = Send(easy.get(), *settings, request, content, is_wanted);
+    // Servers differ in how they name an expired key: Ceph says AccessDenied.
+    if (const long code = CodeOf(easy.get()); code == 400 || code == 401 || code == 403) {
+      const bool is_denied_read = object.status().code() == StatusCode::kPermissionDenied;
+      if (const auto renewed = session_.RenewRefused(*settings, is_denied_read)) {
+        curl_easy_reset(easy.get());
+        object = Send(easy.get(), *renewed, request, content, is_wanted);
+      } else if (const Status lacking = session_.Get().status(); !lacking.ok()) {
+        object = lacking;
+      }
+    }
     curl_easy_reset(easy.get());  // keeps the connection
     const std::lock_guard lock(mutex_);
     if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(easy));
@@ -182,23 +188,21 @@ class S3 final : public Destination {
     return easy;
   }
 
-  StatusOr<std::optional<Object>> Send(CURL* easy, const Request& request,
-                                       const FileContent& content, const IsWanted& is_wanted) {
+  StatusOr<std::optional<Object>> Send(CURL* easy, const AwsSettings& settings,
+                                       const Request& request, const FileContent& content,
+                                       const IsWanted& is_wanted) {
     const std::string& method = request.method;
     const std::string& name = request.name;
-    const AwsSettings settings = Settings();
     std::vector<std::string> lines = {"x-amz-content-sha256: " + HexOf(content.sha256())};
     if (method == "PUT") {
       lines.emplace_back(name.ends_with(".json") ? "Content-Type: application/json"
                                                  : "Content-Type: application/octet-stream");
       // Buckets that lock their objects want a checksum of their own.
-      lines.push_back("x-amz-checksum-sha256: " + ToBase64(content.sha256()));
+      if (settings.sends_checksum)
+        lines.push_back("x-amz-checksum-sha256: " + ToBase64(content.sha256()));
     }
     if (!request.header.empty()) lines.emplace_back(request.header);
-    if (!settings.token.empty()) lines.push_back("x-amz-security-token: " + settings.token);
-    curl_slist* list = nullptr;  // no "Expect:" of ours: curl would sign it
-    for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
-    const CurlHeaders headers(list, &curl_slist_free_all);
+    const CurlHeaders headers = SignedHeaders(lines, settings.credentials);
     CurlAnswer answer{.body = {}, .limit = request.max_bytes + kMaxAnswer};
     if (request.query.empty() && request.max_bytes <= kMaxReserved) {
       answer.body.reserve(request.max_bytes);
@@ -215,10 +219,7 @@ class S3 final : public Destination {
                           .patience = kPatience,
                           .ca_file = settings.ca_file});
     curl_easy_setopt(easy, CURLOPT_PROXY, nullptr);  // the environment's
-    const std::string scope = fmt::format("aws:amz:{}:s3", settings.region);
-    curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, scope.c_str());
-    curl_easy_setopt(easy, CURLOPT_USERNAME, settings.key_id.c_str());
-    curl_easy_setopt(easy, CURLOPT_PASSWORD, settings.secret.c_str());
+    SetSignature(easy, settings.credentials, settings.region, "s3");
     curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
     if (!goes_on()) return Aborted("the write of {} was cancelled", name);
@@ -231,8 +232,7 @@ class S3 final : public Destination {
     }
     const CURLcode result = curl_easy_perform(easy);
     if (sends > 1) return Unavailable("{}: the server closed the connection", Describe(name));
-    long code = 0;
-    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &code);
+    const long code = CodeOf(easy);
     const std::string what = Describe(name);
     const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
@@ -301,25 +301,20 @@ class S3 final : public Destination {
                                                    "InternalError",
                                                    "XAmzContentSHA256Mismatch",
                                                    "ConditionalRequestConflict"};
-    static const std::set<std::string> kOldCredentials = {
-        "ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "TokenRefreshRequired"};
     const std::string reason = XmlText(body, "Code");
     std::string text = fmt::format("{}: {} {}", what, code, S3ErrorText(body));
     if (const std::string region = HeaderOf(easy, "x-amz-bucket-region");
         !region.empty() && region != used.region) {
       text += fmt::format(" (the bucket is in {}: set AWS_REGION)", region);
     }
+    if (used.sends_checksum && (code == 400 || code == 501) &&
+        body.find("checksum") != std::string::npos) {
+      text += " (try AWS_REQUEST_CHECKSUM_CALCULATION=when_required)";
+    }
     if (reason == "RequestTimeTooSkewed") text += " (this host's clock is wrong)";
     if (code == 503 || code == 429) Rest(easy);
     if (code / 100 == 5 || code == 429 || code == 408 || code == 307 || kPassing.contains(reason)) {
       return Unavailable("{}", text);
-    }
-    if (kOldCredentials.contains(reason)) {  // whoever made them may have newer ones
-      const StatusOr<AwsSettings> found = FindAwsSettings();
-      if (!found.ok()) return found.status();
-      const std::lock_guard lock(mutex_);
-      settings_ = *found;
-      if (settings_ != used) return Unavailable("{}", text);
     }
     return FailedPrecondition("{}", text);
   }
@@ -347,18 +342,13 @@ class S3 final : public Destination {
     return Aborted("stopped");
   }
 
-  AwsSettings Settings() {
-    const std::lock_guard lock(mutex_);
-    return settings_;
-  }
-
   const std::string bucket_;
   const std::string prefix_;  // empty, or with a '/' at its end
   const std::string place_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> lacks_conditions_{false};  // the server refuses kIfAbsent
-  std::mutex mutex_;
-  AwsSettings settings_;
+  AwsSession session_;
+  std::mutex mutex_;  // guards what follows
   Instant rest_until_{};
   std::vector<CurlHandle> idle_;  // each keeps its connection
 };
@@ -368,20 +358,20 @@ class S3 final : public Destination {
 std::string S3Url(const AwsSettings& settings, const std::string& bucket, const std::string& key) {
   const bool has_host = settings.endpoint.empty() && bucket.find('.') == std::string::npos;
   if (has_host) {
-    return fmt::format("https://{}.s3.{}.amazonaws.com/{}", bucket, settings.region, Escape(key));
+    return fmt::format("https://{}.s3.{}/{}", bucket, AwsDomain(settings.region), EscapePath(key));
   }
   std::string endpoint = settings.endpoint;
-  if (endpoint.empty()) endpoint = fmt::format("https://s3.{}.amazonaws.com", settings.region);
+  if (endpoint.empty()) endpoint = "https://s3." + AwsDomain(settings.region);
   while (endpoint.ends_with('/')) endpoint.pop_back();
-  return fmt::format("{}/{}/{}", endpoint, bucket, Escape(key));
+  return fmt::format("{}/{}/{}", endpoint, bucket, EscapePath(key));
 }
 
 std::string S3ListQuery(const FileQuery& query) {
   std::string text;
-  if (!query.token.empty()) text += "continuation-token=" + Escape(query.token, false) + "&";
+  if (!query.token.empty()) text += "continuation-token=" + EscapeValue(query.token) + "&";
   if (query.is_shallow) text += "delimiter=%2F&";
   text += fmt::format("list-type=2&max-keys={}", query.max_entries);
-  if (!query.prefix.empty()) text += "&prefix=" + Escape(query.prefix, false);
+  if (!query.prefix.empty()) text += "&prefix=" + EscapeValue(query.prefix);
   return text;
 }
 
@@ -425,8 +415,7 @@ StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place) {
   RETURN_IF_ERROR(CheckName("S3 bucket", bucket));
   while (prefix.ends_with('/')) prefix.pop_back();
   if (!prefix.empty()) prefix += '/';
-  ASSIGN_OR_RETURN(AwsSettings settings, FindAwsSettings());
-  return std::make_unique<S3>(bucket, prefix, std::move(settings));
+  return std::make_unique<S3>(bucket, prefix, FindS3Endpoint(MachineAwsEnvironment()));
 }
 
 }  // namespace carillon

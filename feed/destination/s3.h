@@ -8,7 +8,7 @@
 
 namespace carillon {
 
-// `place`: "BUCKET/PREFIX". Asks S3 nothing yet. Errors as Destination::Open.
+// `place`: "BUCKET/PREFIX". As Destination::OpenWithoutCredentials.
 StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place);
 
 // The URL of an object. Every byte that S3 would write in another way is escaped, since the

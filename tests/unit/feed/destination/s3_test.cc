@@ -12,6 +12,10 @@ TEST(S3Test, UrlsAreEscapedAsTheyAreSigned) {
             "https://logs.s3.eu-west-1.amazonaws.com/a%20b/dt%3D1/%C3%BC~x.zst");
   EXPECT_EQ(S3Url(amazon, "logs.example.com", "x"),
             "https://s3.eu-west-1.amazonaws.com/logs.example.com/x");
+  EXPECT_EQ(S3Url({.region = "cn-north-1"}, "logs", "x"),
+            "https://logs.s3.cn-north-1.amazonaws.com.cn/x");
+  EXPECT_EQ(S3Url({.region = "eusc-de-east-1"}, "a.b", "x"),
+            "https://s3.eusc-de-east-1.amazonaws.eu/a.b/x");
   const AwsSettings other{.region = "x", .endpoint = "http://127.0.0.1:9000/"};
   EXPECT_EQ(S3Url(other, "logs", "x"), "http://127.0.0.1:9000/logs/x");
 }
