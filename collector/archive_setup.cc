@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/log.h"
 #include "base/units.h"
 #include "client/chunk_decoder.h"
 #include "collector/agent.h"
+#include "feed/destination/aws_settings.h"
 
 namespace carillon {
 namespace {
@@ -51,10 +53,20 @@ void AddArchiveNumbers(const Archiver* archiver, CollectorMetrics* metrics) {
 
 }  // namespace
 
+Status CheckArchive(const CollectorConfig& config) {
+  RETURN_IF_ERROR(Destination::OpenWithoutCredentials(config.archive).status());
+  if (!config.archive.starts_with("s3://")) return OkStatus();
+  // Asks no program and no server, which could delay the start.
+  if (const Status found = CheckAwsSettings(MachineAwsEnvironment()); !found.ok()) {
+    LogWarning("archive: {}; no files are written until that is fixed", Message(found));
+  }
+  return OkStatus();
+}
+
 StatusOr<std::unique_ptr<Archiver>> OpenArchive(const CollectorConfig& config,
                                                 const std::string& spool, Client* ring,
                                                 CollectorMetrics* metrics) {
-  ASSIGN_OR_RETURN(auto destination, Destination::Open(config.archive));
+  ASSIGN_OR_RETURN(auto destination, Destination::OpenWithoutCredentials(config.archive));
   ArchiverOptions options{
       .directory = spool + "/archive",
       .host = MachineName(),

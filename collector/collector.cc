@@ -18,6 +18,7 @@
 #include "client/dictionary_store.h"
 #include "collector/agent.h"
 #include "collector/archive_setup.h"
+#include "collector/certificates.h"
 #include "collector/dialects/forward_session.h"
 #include "collector/dialects/relp_session.h"
 #include "collector/dialects/syslog_session.h"
@@ -118,15 +119,14 @@ const std::string& TenantsFile(const CollectorConfig& config, const std::string&
   return config.tenants_file.empty() ? file : config.tenants_file;
 }
 
-TlsPaths CertificateOf(const CollectorConfig& config) {
-  return {.certificate = config.tls_certificate, .key = config.tls_key};
-}
-
 // Everything that runs, in the order in which it starts.
 class Collector {
  public:
   Collector(const CollectorConfig& config, std::string file)
-      : config_(config), file_(std::move(file)), metrics_(DialectNames()) {}
+      : config_(config),
+        file_(std::move(file)),
+        metrics_(DialectNames()),
+        user_agents_(config.user_agent_rules) {}
 
   ~Collector() {
     if (agent_ != nullptr) agent_->Stop();
@@ -135,12 +135,13 @@ class Collector {
   Status Start() {
     ASSIGN_OR_RETURN(tenants_,
                      TenantDirectory::Open(TenantsFile(config_, file_), config_.open, &metrics_));
-    if (!config_.tls_certificate.empty()) {
-      ASSIGN_OR_RETURN(tls_, TlsFiles::Open(CertificateOf(config_)));
-    }
+    ASSIGN_OR_RETURN(certificates_, CollectorCertificates::Open(config_));
+    certificates_->Register(&metrics_);
+    certificates_->Poll();
+    tls_ = certificates_->of_ports();
     RETURN_IF_ERROR(Connect());
     ASSIGN_OR_RETURN(replica_,
-                     Replica::Open(config_.peers.replica, SpoolOf(config_), tls_.get(), &metrics_));
+                     Replica::Open(config_.peers.replica, SpoolOf(config_), tls_, &metrics_));
     RETURN_IF_ERROR(replica_->Restore());
     ASSIGN_OR_RETURN(agent_,
                      Agent::Open(AgentOf(config_), DefaultTenant(config_), SpoolOf(config_)));
@@ -159,7 +160,7 @@ class Collector {
     reception_->SetAck({.level = *ParseAckLevel(config_.ack),
                         .timeout = std::chrono::milliseconds(config_.ack_timeout_ms)});
     if (others_ != nullptr) reception_->LeaveIdsToOthers();
-    RETURN_IF_ERROR(LoadUserAgents());
+    PollUserAgents();
     agent_->Start(reception_.get(), &metrics_);
     ASSIGN_OR_RETURN(TrustedProxies proxies, TrustedProxies::Parse(config_.trusted_proxies));
     reception_->SetChunkIntake(pipeline_.get());
@@ -170,7 +171,7 @@ class Collector {
     host_ = std::make_unique<EdgeHost>(EdgeHostOptions{
         .limits = LimitsOf(config_),
         .proxies = std::move(proxies),
-        .tls = tls_.get(),
+        .tls = tls_,
         .reception = reception_.get(),
         .serve_metrics = config_.admin.empty() && IsLoopback(config_.http),
         .mirror = mirror_.get(),
@@ -234,8 +235,8 @@ class Collector {
       } else if (*read) {
         LogInfo("tenants read again: {}", tenants_->Current()->table->size());
       }
-      LookAtUserAgents();
-      LookAtTls();
+      PollUserAgents();
+      certificates_->Poll();
       page_->Sample(SystemClock().Now());
       follower_->SetStatus(page_->Render(SystemClock().Now()));
       if (quotas_->IsDue(SystemClock().Now())) KeepQuotas();
@@ -303,7 +304,7 @@ class Collector {
     }
     Stream stream{.name = name};
     stream.host = std::make_unique<EdgeHost>(EdgeHostOptions{.limits = LimitsOf(config_),
-                                                             .tls = tls_.get(),
+                                                             .tls = tls_,
                                                              .reception = reception_.get(),
                                                              .metrics = &metrics_});
     ASSIGN_OR_RETURN(stream.server,
@@ -344,33 +345,17 @@ class Collector {
     add("mirror_dropped_total", "Copies that were not sent: it was behind.", counts.dropped);
   }
 
-  // Once, when the first tenant asks for it.
-  Status LoadUserAgents() {
-    if (user_agents_ != nullptr || !WantsUserAgents(*tenants_->Current()->table)) {
-      return OkStatus();
-    }
-    ASSIGN_OR_RETURN(user_agents_, ReadUserAgentRules(config_.user_agent_rules));
-    reception_->SetUserAgents(user_agents_.get());
-    return OkStatus();
-  }
-
   // A tenant that wants them may have come, from the file or from the ring.
-  void LookAtUserAgents() {
-    const auto seen = tenants_->Current();
-    if (std::exchange(seen_tenants_, seen) == seen) return;
-    if (const Status loaded = LoadUserAgents(); !loaded.ok()) {
-      LogError("user agents are not parsed: {}", Message(loaded));
+  void PollUserAgents() {
+    if (user_agents_.Poll(WantsUserAgents(*tenants_->Current()->table), SystemClock().Now())) {
+      reception_->SetUserAgents(user_agents_.parser());
     }
   }
 
-  void LookAtTls() {
-    if (tls_ == nullptr) return;
-    const auto read = tls_->ReloadIfChanged();
-    if (!read.ok()) {
-      LogError("the certificate stays as it was: {}", Message(read.status()));
-    } else if (*read) {
-      LogInfo("certificate read again");
-    }
+  ClusterProblems Problems() const {
+    ClusterProblems problems = certificates_->Problems();
+    if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
+    return problems;
   }
 
   StatusOr<bool> ReloadNow() {
@@ -406,6 +391,7 @@ class Collector {
                             .not_ready = [this] { return NotReady(); },
                             .name = [this] { return Name(); },
                             .today = [this] { return UsedToday(); },
+                            .problems = [this] { return Problems(); },
                             .spool_limit_bytes = config_.spool_mib * kMiB,
                             .version = CARILLON_VERSION},
         SystemClock().Now());
@@ -462,8 +448,10 @@ class Collector {
   const std::string file_;
   std::atomic<bool> stopping_{false};
   CollectorMetrics metrics_;
+  UserAgentRules user_agents_;
   std::unique_ptr<TenantDirectory> tenants_;
-  std::unique_ptr<TlsFiles> tls_;
+  std::unique_ptr<CollectorCertificates> certificates_;
+  const TlsFiles* tls_ = nullptr;  // of certificates_; null: the ports have no TLS
   std::unique_ptr<ChunkStore> store_;
   std::optional<DictionaryStore> dictionaries_;  // of the ring
   Client* ring_ = nullptr;                       // of store_, if that is the ring
@@ -476,8 +464,6 @@ class Collector {
   std::unique_ptr<StatusPage> page_;
   std::unique_ptr<Pipeline> pipeline_;
   std::unique_ptr<PipelineNumbers> numbers_;
-  std::shared_ptr<const UserAgentParser> user_agents_;
-  std::shared_ptr<const TenantSnapshot> seen_tenants_;  // when user agents were looked at
   std::unique_ptr<Reception> reception_;
   std::unique_ptr<Mirror> mirror_;
   std::unique_ptr<EdgeHost> host_;
@@ -497,15 +483,15 @@ Status CheckCollector(const CollectorConfig& config, const std::string& file) {
     RETURN_IF_ERROR(ConnectToOthers(config).status());
   }
   RETURN_IF_ERROR(RingOptions(config).status());
-  if (!config.archive.empty()) RETURN_IF_ERROR(Destination::Open(config.archive).status());
-  if (!config.tls_certificate.empty()) {
-    RETURN_IF_ERROR(TlsContext::Load(CertificateOf(config)).status());
-  }
+  // systemd runs this check before each start, so what a collector survives is only a warning.
+  if (!config.archive.empty()) RETURN_IF_ERROR(CheckArchive(config));
+  RETURN_IF_ERROR(CollectorCertificates::Check(config));
   CollectorMetrics metrics({});
   ASSIGN_OR_RETURN(const auto tenants,
                    TenantDirectory::Open(TenantsFile(config, file), config.open, &metrics));
-  if (!WantsUserAgents(*tenants->Current()->table)) return OkStatus();
-  return ReadUserAgentRules(config.user_agent_rules).status();
+  UserAgentRules(config.user_agent_rules)
+      .Poll(WantsUserAgents(*tenants->Current()->table), SystemClock().Now());
+  return OkStatus();
 }
 
 Status CreateKey(const std::string& tenant) {

@@ -7,7 +7,7 @@
 namespace carillon {
 
 // What is wrong with the configuration and the tenants that it names; OK: nothing. `file`: as of
-// CollectorCommand.
+// CollectorCommand. An optional part that does not work yet is only logged as a warning.
 Status CheckCollector(const CollectorConfig& config, const std::string& file);
 
 // Makes a write key and says, on standard output, what it is and which lines make it the tenant's.

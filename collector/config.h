@@ -30,6 +30,7 @@ struct CollectorConfig {
   std::vector<std::string> trusted_proxies;
   std::string tls_certificate;  // PEM files; empty: no TLS
   std::string tls_key;
+  std::uint64_t certs_warning_days = 28;
   bool insecure_listen = false;
   std::string log_level = "info";
   bool log_json = false;

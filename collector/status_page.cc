@@ -82,6 +82,20 @@ std::string ArchiveJson(const ArchiveState& archive) {
   });
 }
 
+std::string ProblemsJson(const ClusterProblems& problems) {
+  std::string text = "[";
+  for (const ClusterProblem& problem : problems) {
+    if (text.size() > 1) text += ',';
+    text += Object([&](JsonObjectWriter* object) {
+      object->AddText("kind", problem.kind);
+      object->AddText("severity", ToString(problem.severity));
+      object->AddText("text", problem.text);
+      object->AddText("next", problem.next);
+    });
+  }
+  return text + "]";
+}
+
 std::string TotalsJson(const CollectorTotals& totals) {
   return Object([&](JsonObjectWriter* object) {
     AddCount(object, "requests", totals.requests);
@@ -147,6 +161,7 @@ std::string StatusPage::Render(Instant now) const {
   object.AddText("name", sources_.name());
   AddNumber(&object, "uptime_seconds", Seconds(now - began_));
   object.AddText("not_ready", not_ready);
+  if (sources_.problems) object.Add("problems", ProblemsJson(sources_.problems()));
   object.Add("ring", RingJson(sources_.ring()));
   object.Add("tenants", TenantsJson(*sources_.tenants()));
   object.Add("today", TodayJson(sources_.today()));

@@ -10,6 +10,7 @@
 #include "collector/edge/collector_metrics.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/pipeline/pipeline.h"
+#include "ring/problem.h"
 
 namespace carillon {
 
@@ -47,8 +48,9 @@ class StatusPage {
     std::function<RingContact()> ring;
     std::function<ArchiveState()> archive;  // may be empty
     std::function<std::string()> not_ready;
-    std::function<std::string()> name;  // no other collector has it
-    std::function<DayUses()> today;     // of tenants with a quota per day
+    std::function<std::string()> name;          // no other collector has it
+    std::function<DayUses()> today;             // of tenants with a quota per day
+    std::function<ClusterProblems()> problems;  // may be empty
     std::uint64_t spool_limit_bytes = 0;
     std::string version;
   };

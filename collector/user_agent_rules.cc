@@ -1,5 +1,7 @@
 #include "collector/user_agent_rules.h"
 
+#include "base/backoff.h"
+#include "base/log.h"
 #include "collector/edge/tenant_directory.h"
 
 namespace carillon {
@@ -11,15 +13,32 @@ bool WantsUserAgents(const TenantTable& table) {
   return false;
 }
 
-StatusOr<std::shared_ptr<const UserAgentParser>> ReadUserAgentRules(const std::string& path) {
-  const auto text = ReadTextFile(path);
-  auto parser = text.ok() ? UserAgentParser::Make(*text) : text.status();
-  if (!parser.ok()) {
-    return Annotate(
-        parser.status(),
-        fmt::format("user_agent_rules = '{}' (a tenant wants user agents parsed)", path));
+bool UserAgentRules::Poll(bool is_wanted, Instant now) {
+  if (parser_ != nullptr || (is_wanted && now < next_attempt_)) return false;
+  std::optional<ClusterProblem> problem;
+  if (is_wanted) {
+    const auto text = ReadTextFile(path_);
+    auto parser = text.ok() ? UserAgentParser::Make(*text) : text.status();
+    if (parser.ok()) {
+      parser_ = *std::move(parser);
+    } else {
+      next_attempt_ =
+          now + BackoffAfter(++failures_, std::chrono::seconds(1), std::chrono::seconds(16));
+      problem = {.kind = "user_agent_rules",
+                 .text = fmt::format("user agents are not parsed: user_agent_rules = '{}': {}",
+                                     path_, Message(parser.status())),
+                 .next = "install the package uap-core, or set user_agent_rules"};
+    }
   }
-  return parser;
+  const std::lock_guard lock(mutex_);
+  if (problem && problem != problem_) LogWarning("{}; {}", problem->text, problem->next);
+  problem_ = std::move(problem);
+  return parser_ != nullptr;
+}
+
+std::optional<ClusterProblem> UserAgentRules::Problem() const {
+  const std::lock_guard lock(mutex_);
+  return problem_;
 }
 
 }  // namespace carillon

@@ -1,19 +1,43 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <utility>
 
-#include "base/status.h"
+#include "base/clock.h"
 #include "collector/tenant/tenant_table.h"
 #include "collector/user_agent/user_agent_parser.h"
+#include "ring/problem.h"
 
 namespace carillon {
 
 // Whether a tenant has asked for parsed user agents. Cost: a look at each.
 bool WantsUserAgents(const TenantTable& table);
 
-// A parser by the rules in the file `path` (uap-core's regexes.yaml). NOT_FOUND, INVALID_ARGUMENT:
-// names the file and what wants it. Cost: about a second.
-StatusOr<std::shared_ptr<const UserAgentParser>> ReadUserAgentRules(const std::string& path);
+// uap-core's regexes.yaml, read when the first tenant wants it. While the file is missing or
+// invalid, events are stored without the parsed fields, and the file is tried again.
+class UserAgentRules {
+ public:
+  explicit UserAgentRules(std::string path) : path_(std::move(path)) {}
+
+  // Whether parser() is there since this call. Logs each new failure. Cost: about a second when
+  // it reads the rules. Threads: one.
+  bool Poll(bool is_wanted, Instant now);
+  const UserAgentParser* parser() const { return parser_.get(); }
+
+  // Why a tenant does not get what it wants. Threads: any.
+  std::optional<ClusterProblem> Problem() const;
+
+ private:
+  const std::string path_;
+  std::shared_ptr<const UserAgentParser> parser_;
+  std::uint64_t failures_ = 0;
+  Instant next_attempt_{};
+  mutable std::mutex mutex_;
+  std::optional<ClusterProblem> problem_;  // guarded
+};
 
 }  // namespace carillon

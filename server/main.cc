@@ -299,6 +299,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   DictionaryKeeper dictionaries(core->node(), queries.parts().store);
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
+  core->AddProblemSource(
+      [&](auto&) { return members.collectors()->Problems(SystemClock().Now()); });
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,

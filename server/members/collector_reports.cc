@@ -16,7 +16,27 @@ constexpr std::size_t kMaxNameBytes = 300;
 struct Parsed {
   std::string name;
   std::string json;  // in one line
+  ClusterProblems problems;
 };
+
+ClusterProblems ProblemsIn(simdjson::dom::object report, std::string_view collector) {
+  constexpr std::size_t kMaxProblems = 8;
+  ClusterProblems problems;
+  simdjson::dom::array entries;
+  if (report["problems"].get(entries) != simdjson::SUCCESS) return problems;
+  for (const simdjson::dom::element entry : entries) {
+    const auto field = [&entry](const char* key) {
+      std::string_view text;
+      return entry[key].get(text) == simdjson::SUCCESS ? std::string(text) : "";
+    };
+    if (field("text").empty() || problems.size() == kMaxProblems) continue;
+    problems.push_back({.kind = "collector",
+                        .severity = SeverityNamed(field("severity")),
+                        .text = fmt::format("on the collector {}, {}", collector, field("text")),
+                        .next = field("next")});
+  }
+  return problems;
+}
 
 StatusOr<Parsed> Parse(std::string_view report) {
   simdjson::dom::parser parser;
@@ -27,7 +47,9 @@ StatusOr<Parsed> Parse(std::string_view report) {
       name.size() > kMaxNameBytes) {
     return InvalidArgument("a collector's report must be a JSON object with a name");
   }
-  return Parsed{.name = std::string(name), .json = simdjson::minify(object)};
+  return Parsed{.name = std::string(name),
+                .json = simdjson::minify(object),
+                .problems = ProblemsIn(object, name)};
 }
 
 }  // namespace
@@ -43,7 +65,8 @@ Status CollectorReports::Hear(std::string_view report, Instant now) {
   if (by_name_.size() >= kMaxCollectors && !by_name_.contains(parsed.name)) {
     return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
   }
-  by_name_[parsed.name] = {.json = std::move(parsed.json), .heard = now};
+  by_name_[parsed.name] = {
+      .json = std::move(parsed.json), .problems = std::move(parsed.problems), .heard = now};
   return OkStatus();
 }
 
@@ -62,6 +85,18 @@ std::string CollectorReports::Encode(Instant now, std::size_t max_bytes) const {
     if (lines.size() + line.size() <= max_bytes) lines += line;
   }
   return lines;
+}
+
+ClusterProblems CollectorReports::Problems(Instant now) const {
+  // A collector reports every second. After a longer silence it has stopped, or asks another node.
+  constexpr Duration kCurrent = std::chrono::seconds(30);
+  const std::lock_guard lock(mutex_);
+  ClusterProblems problems;
+  for (const auto& [name, report] : by_name_) {
+    if (now - report.heard > kCurrent) continue;
+    problems.insert(problems.end(), report.problems.begin(), report.problems.end());
+  }
+  return problems;
 }
 
 std::string CollectorsJson(const std::vector<StatusOr<std::string>>& members) {

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "ring/problem.h"
 
 namespace carillon {
 
@@ -29,9 +30,13 @@ class CollectorReports {
   // together, the newest first.
   std::string Encode(Instant now, std::size_t max_bytes) const;
 
+  // The `problems` of the collectors that have reported lately, each of the kind "collector".
+  ClusterProblems Problems(Instant now) const;
+
  private:
   struct Report {
     std::string json;
+    ClusterProblems problems;
     Instant heard;
   };
   mutable std::mutex mutex_;

@@ -10,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from harness import collector, support
+from harness import collector, programs, support
 from collector_test import WithCollector
 
 KILLS = int(os.environ.get("CARILLON_KILLS", "3"))
@@ -266,15 +266,19 @@ class UserAgentTest(WithCollector):
                                             "os": "Windows", "os_version": "10"})
         self.assertEqual(events[2]["_ua"]["browser"], "curl")
 
-    def test_rules_that_are_not_there_are_told_at_the_start(self):
-        path = os.path.join(self.root, "ua.toml")
+    def test_rules_that_are_not_there_are_reported_and_tried_again(self):
+        path, rules = os.path.join(self.root, "ua.toml"), os.path.join(self.root, "regexes.yaml")
         with open(path, "w", encoding="utf-8") as file:
-            file.write("user_agent_rules = '/nowhere/regexes.yaml'\n"
-                       "[tenants.acme]\nuser_agent = true\n")
-        with self.assertRaises(collector.CollectorDidNotStart) as refused:
-            self.start_collector("--config", path)
-        self.assertEqual(refused.exception.code, USAGE)
-        self.assertIn("/nowhere/regexes.yaml", refused.exception.log)
+            file.write(f"user_agent_rules = '{rules}'\n[tenants.acme]\nuser_agent = true\n")
+        checked = subprocess.run([programs.COLLECTOR, "config", "check", "--config", path],
+                                 capture_output=True, text=True, check=True)
+        self.assertIn(rules, checked.stderr)
+        running = self.start_collector("--config", path)
+        self.assertIn(rules, running.log())
+        self.wait_until(lambda: rules.encode() in self.node.cli("ring", "status").stdout,
+                        "ring status names the file")
+        os.symlink("/usr/share/uap-core/regexes.yaml", rules)
+        self.assertEqual(running.await_status(lambda now: not now["problems"])["problems"], [])
 
 
 class ChunkTest(WithCollector):

@@ -77,6 +77,7 @@ void AppendTroubles(const AskedCollector& asked, std::string* out) {
   if (!of.archive_trouble.empty()) {
     say(fmt::format("writes no files of its archive: {}", of.archive_trouble));
   }
+  for (const std::string& problem : of.problems) say(problem);
   if (of.tenants_refused > 0) {
     const std::string count = of.tenants_refused == 1
                                   ? "1 tenant or key"
@@ -121,6 +122,12 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
   status.ring_reachable = FlagAt(root, "/ring/reachable", false);
   status.ring_trouble = TextAt(root, "/ring/trouble");
   status.archive_trouble = TextAt(root, "/archive/trouble");
+  simdjson::dom::array problems;
+  if (root["problems"].get(problems) == simdjson::SUCCESS) {
+    for (const simdjson::dom::element problem : problems) {
+      status.problems.push_back(TextAt(problem, "/text"));
+    }
+  }
   simdjson::dom::object refused;
   if (root["refused"].get(refused) == simdjson::SUCCESS) {
     for (const auto& [reason, value] : refused) {
@@ -136,7 +143,7 @@ bool AllWell(const std::vector<AskedCollector>& collectors) {
     if (!asked.status.ok()) return false;
     const CollectorStatus& of = *asked.status;
     const bool is_heard = !of.ring_expected || (of.ring_reachable && of.ring_trouble.empty());
-    return is_heard && of.not_ready.empty() && of.archive_trouble.empty();
+    return is_heard && of.not_ready.empty() && of.archive_trouble.empty() && of.problems.empty();
   });
 }
 

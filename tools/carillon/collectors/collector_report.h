@@ -21,8 +21,9 @@ struct CollectorStatus {
   std::string not_ready;      // empty: it takes events
   bool ring_expected = true;  // false: its events go to its archive alone
   bool ring_reachable = false;
-  std::string ring_trouble;     // why the ring does not take its events; empty: it does
-  std::string archive_trouble;  // why its last file was not written; empty: it was
+  std::string ring_trouble;           // why the ring does not take its events; empty: it does
+  std::string archive_trouble;        // why its last file was not written; empty: it was
+  std::vector<std::string> problems;  // such as a certificate that expires soon
   std::uint64_t tenants = 0;
   std::uint64_t tenants_refused = 0;
   double requests_per_second = 0;

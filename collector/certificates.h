@@ -1,0 +1,41 @@
+#pragma once
+
+#include <list>
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "collector/config.h"
+#include "collector/edge/collector_metrics.h"
+#include "net/tls/certificate_watch.h"
+#include "ring/problem.h"
+
+namespace carillon {
+
+// The certificates of a collector: `tls_certificate` for its ports, and `certs` for the cluster.
+// Both are optional. A collector starts with an expired one and reports it, since it can still
+// deliver its spool, or fill it.
+class CollectorCertificates {
+ public:
+  // INVALID_ARGUMENT, FAILED_PRECONDITION: a file is missing or unusable.
+  static StatusOr<std::unique_ptr<CollectorCertificates>> Open(const CollectorConfig& config);
+  // `config check`: the same; or clients would refuse `tls_certificate`. Logs the warnings.
+  static Status Check(const CollectorConfig& config);
+
+  // nullptr: the ports have no TLS.
+  const TlsFiles* of_ports() const { return of_ports_.get(); }
+
+  // This outlives the last reading of `metrics`.
+  void Register(CollectorMetrics* metrics) const;
+  // As CertificateWatch::Poll.
+  void Poll();
+  // Threads: any.
+  ClusterProblems Problems() const;
+
+ private:
+  std::unique_ptr<TlsFiles> of_ports_;
+  std::unique_ptr<TlsFiles> of_login_;  // each client of the cluster has its own, by the same rules
+  std::list<CertificateWatch> watches_;
+};
+
+}  // namespace carillon
