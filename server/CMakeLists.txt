@@ -10,6 +10,6 @@ add_subdirectory(query)
 add_subdirectory(feed)
 add_subdirectory(api)
 add_subdirectory(http)
-carillon_program(carillond SOURCES main.cc config.cc cluster_network.cc node_certificates.cc
+carillon_program(carillond SOURCES main.cc config.cc cluster_network.cc copy_monitor.cc node_certificates.cc
   LINK server_api server_http CLI11::CLI11)
 carillon_compile_quickly(carillond)

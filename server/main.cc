@@ -25,6 +25,7 @@
 #include "server/catalog/catalog_service.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
+#include "server/copy_monitor.h"
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
@@ -298,6 +299,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   GroupService groups(queries.parts(), &followers);
   DictionaryKeeper dictionaries(core->node(), queries.parts().store);
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
+  CopyMonitor copies(core.get(), queries.parts().store, catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   core->AddProblemSource(
       [&](auto&) { return members.collectors()->Problems(SystemClock().Now()); });
@@ -320,12 +322,14 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
     certificates->Poll();
     core->gate()->HearMajority(core->ReachesMajority());
     dictionaries.Poll();
+    copies.Poll();
   };
   const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
   catalog.Stop();
   followers.Stop();
   dictionaries.Stop();
+  copies.Stop();
   queries.Stop();
   members.Stop();
   if (http != nullptr) http->Stop();

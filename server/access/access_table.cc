@@ -135,6 +135,10 @@ constexpr AccessRule kCatalog[] = {
     {"ListDictionaries", Need::kLogin},
     {"ReplaceDictionaries", Need::kAdmin, kAudited},
     {"RemoveDictionaries", Need::kAdmin, kAudited},
+    {"ReportCopy", Need::kReadSome},
+    {"ListCopies", Need::kLogin},
+    {"RemoveCopy", Need::kAdminSome, kAudited},
+    {"GetBucketRemoval", Need::kRead},
 
     {"start_deletion", Need::kAdmin, kAudited},
     {"start_bucket_removal", Need::kAdmin, kAudited},
@@ -157,6 +161,8 @@ constexpr AccessRule kCatalog[] = {
     {"dictionaries", Need::kLogin},
     {"replace_dictionaries", Need::kAdmin, kAudited},
     {"remove_dictionaries", Need::kAdmin, kAudited},
+    {"copies", Need::kLogin},
+    {"delete_copy", Need::kAdminSome, kAudited},
 };
 
 }  // namespace

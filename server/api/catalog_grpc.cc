@@ -3,6 +3,7 @@
 #include "carillon/v1/catalog.grpc.pb.h"
 #include "carillon/v1/jobs.grpc.pb.h"
 #include "server/api/unary_call.h"
+#include "server/catalog/copies.h"
 #include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
@@ -75,6 +76,10 @@ class CatalogGrpc final : public CatalogRpcs<v1::CatalogService> {
   CARILLON_CATALOG_RPC(ListDictionaries)
   CARILLON_CATALOG_RPC(ReplaceDictionaries)
   CARILLON_CATALOG_RPC(RemoveDictionaries)
+  CARILLON_CATALOG_RPC(ReportCopy)
+  CARILLON_CATALOG_RPC(ListCopies)
+  CARILLON_CATALOG_RPC(RemoveCopy)
+  CARILLON_CATALOG_RPC(GetBucketRemoval)
 };
 
 class JobGrpc final : public CatalogRpcs<v1::JobService> {

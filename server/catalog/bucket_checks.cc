@@ -4,6 +4,7 @@
 
 #include "base/system_buckets.h"
 #include "server/catalog/catalog_host.h"
+#include "server/catalog/copies.h"
 #include "server/catalog/jobs.h"
 
 namespace carillon {
@@ -12,6 +13,7 @@ void IfBucketIsUnused(CatalogService* catalog, CallerRef caller, const std::stri
                       ViewRemoval view, std::function<void(const Status&)> then) {
   if (catalog == nullptr) return then(OkStatus());
   const auto check = [bucket, view](const CatalogCall& call) {
+    RETURN_IF_ERROR(CheckNoReplication(call.host, bucket));
     return CheckBucketUnused(call.store(), call.host->state()->tenants, bucket, view);
   };
   catalog->Run(std::move(caller), check, std::move(then));

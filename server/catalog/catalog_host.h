@@ -11,6 +11,7 @@
 
 namespace carillon {
 
+class CopyReports;
 class JobRunner;
 
 // What the catalog needs of its node. Calls return when they have their answer.
@@ -30,6 +31,7 @@ class CatalogHost {
   // With its chunks, whoever uses it. Errors: as of RemoveBucketAndWait.
   virtual Status RemoveBucket(const std::string& name) = 0;
   virtual JobRunner* jobs() = 0;
+  virtual CopyReports* copies() = 0;
 
   // One for each name, within a few seconds.
   virtual std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(

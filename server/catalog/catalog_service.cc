@@ -8,6 +8,7 @@
 #include "ring/bucket_change.h"
 #include "server/access/access_gate.h"
 #include "server/catalog/catalog_host.h"
+#include "server/catalog/copy_reports.h"
 #include "server/catalog/job_runner.h"
 #include "server/catalog/jobs.h"
 #include "server/shell/node_loop.h"
@@ -41,6 +42,7 @@ class CatalogService::Host final : public CatalogHost {
   }
   Status RemoveBucket(const std::string& name) override { return RemoveBucketAndWait(this, name); }
   JobRunner* jobs() override { return &jobs_; }
+  CopyReports* copies() override { return service_->copies_.get(); }
 
   // A group is not found, or unavailable, for a moment after its creation or a failover.
   std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(
@@ -110,7 +112,9 @@ class CatalogService::Host final : public CatalogHost {
 };
 
 CatalogService::CatalogService(Parts parts)
-    : parts_(std::move(parts)), host_(std::make_unique<Host>(this)) {}
+    : parts_(std::move(parts)),
+      copies_(std::make_shared<CopyReports>(parts_.store)),
+      host_(std::make_unique<Host>(this)) {}
 
 CatalogService::~CatalogService() {
   Stop();

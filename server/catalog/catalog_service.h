@@ -22,6 +22,7 @@ class TakeBatchesResponse;
 class AccessGate;
 class BucketStore;
 class CatalogHost;
+class CopyReports;
 class NodeLoop;
 struct CatalogCall;
 
@@ -49,6 +50,9 @@ class CatalogService {
   // once, and must not block. RESOURCE_EXHAUSTED: too many calls wait. UNAVAILABLE: after Stop.
   void Run(CallerRef caller, Work work, std::function<void(const Status&)> done);
 
+  // Its calls need the store.
+  const std::shared_ptr<CopyReports>& copies() const { return copies_; }
+
   // Waits for the calls under way, and refuses the others. Requires: the node still runs.
   void Stop();
 
@@ -62,6 +66,7 @@ class CatalogService {
   void Drain(std::list<std::thread>::iterator self);
 
   const Parts parts_;
+  const std::shared_ptr<CopyReports> copies_;
   const std::unique_ptr<CatalogHost> host_;
   std::mutex mutex_;  // guards what follows
   std::condition_variable changed_;

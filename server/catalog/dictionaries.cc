@@ -2,6 +2,7 @@
 
 #include "feed/dictionaries.h"
 #include "feed/jobs/recompression.h"
+#include "server/catalog/copies.h"
 
 namespace carillon {
 namespace {
@@ -65,6 +66,7 @@ Status RemoveDictionaries(const CatalogCall& call, const v1::RemoveDictionariesR
   ASSIGN_OR_RETURN(const DictionaryFilter filter, DictionariesToChange(call, request));
   if (request.from() > kMaxEpoch) return InvalidArgument("from {} is no second", request.from());
   if (request.recompress()) {
+    RETURN_IF_ERROR(CheckNotReplicated(call.host, filter.bucket, filter.dc, kEveryEpoch));
     ASSIGN_OR_RETURN(const DictionaryStatuses retired, RetireDictionaries(call.store(), filter));
     ASSIGN_OR_RETURN(const Recompressed done,
                      Recompress(call.store(), retired, Epoch(request.from()), kRecompressFor));

@@ -12,6 +12,7 @@
 #include "feed/jobs/deletion_check.h"
 #include "ring/bucket_change.h"
 #include "server/catalog/bucket_rules.h"
+#include "server/catalog/copies.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/job_runner.h"
@@ -141,6 +142,7 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   RETURN_IF_ERROR(CheckCanRemove(call, "delete events"));
   RETURN_IF_ERROR(CheckBucketOpen(call, deletion.bucket));
   RETURN_IF_ERROR(CheckNoSystemData(store, deletion));
+  RETURN_IF_ERROR(CheckNotReplicated(call.host, deletion.bucket, request.dc(), deletion.range));
   ASSIGN_OR_RETURN(const Definitions views, ReadDefinitions(store, kViewKind));
   if (deletion.where && views.by_name.contains(deletion.bucket)) {
     return FailedPrecondition(
@@ -162,6 +164,7 @@ Status StartBucketRemoval(const CatalogCall& call, const v1::StartBucketRemovalR
   if (!call.store()->FindBucket(bucket)) return NotFound("no bucket '{}'", bucket);
   RETURN_IF_ERROR(CheckCanRemove(call, "remove a bucket"));
   RETURN_IF_ERROR(CheckBucketUnused(call.store(), call.host->state()->tenants, bucket));
+  RETURN_IF_ERROR(CheckNoReplication(call.host, bucket));
   ASSIGN_OR_RETURN(
       const std::string dictionaries,
       DescribeKeptDictionaries(call.store(), {.bucket = bucket}, /*removes_bucket=*/true));

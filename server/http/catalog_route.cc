@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/catalog/catalog_service.h"
+#include "server/catalog/copies.h"
 #include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
@@ -128,6 +129,8 @@ std::vector<HttpRoute> CatalogRoutes() {
                         HandleCatalog<ReplaceDictionaries>, "/replace"),
       RouteOfDefinition("POST", "/v1/dictionaries/", "remove_dictionaries",
                         HandleCatalog<RemoveDictionaries>, "/remove"),
+      {"GET", "/v1/copies", "copies", 0, HandleCatalog<ListCopies>},
+      RouteOfDefinition("DELETE", "/v1/copies/", "delete_copy", HandleCatalog<RemoveCopy>),
   };
 }
 

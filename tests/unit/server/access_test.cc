@@ -196,8 +196,8 @@ TEST(AccessTableTest, IsDocumented) {
 // What is asked names kBucket wherever a request names a bucket; other names are nobody's.
 void NameBucket(Message* message) {
   const std::set<std::string> named_like_their_bucket = {
-      "RemoveBucketRequest", "StartDeletionRequest", "StartBucketRemovalRequest",
-      "ReplaceDictionariesRequest", "RemoveDictionariesRequest"};
+      "RemoveBucketRequest",        "StartDeletionRequest",      "StartBucketRemovalRequest",
+      "ReplaceDictionariesRequest", "RemoveDictionariesRequest", "GetBucketRemovalRequest"};
   const auto* type = message->GetDescriptor();
   for (int i = 0; i < type->field_count(); ++i) {
     const FieldDescriptor* field = type->field(i);

@@ -8,11 +8,12 @@
 
 #include "ring/bucket_change.h"
 #include "server/catalog/catalog_host.h"
+#include "server/catalog/copy_reports.h"
 
 namespace carillon {
 
 // A cluster in memory for the catalog: a key takes one value, a commit makes chunks visible, and a
-// removal wins. Its clock stands still. Threads: one.
+// removal wins. Only a test moves its clock. Threads: one.
 class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
  public:
   static constexpr std::uint64_t kNow = 1'800'000'000;
@@ -24,6 +25,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   }
 
   ClusterState cluster;
+  std::uint64_t now = kNow;
   std::map<std::string, Status> failing_groups;
   Status refusal_of_puts;
   // Each runs once, in place of another node that acts at that moment.
@@ -31,7 +33,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   std::function<void()> before_commit;
 
   Instant Now() const override { return {}; }
-  WallTime WallNow() const override { return WallTime(std::chrono::seconds(kNow)); }
+  WallTime WallNow() const override { return WallTime(std::chrono::seconds(now)); }
 
   BucketStore* store() override { return this; }
   std::shared_ptr<const ClusterState> state() const override {
@@ -47,6 +49,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   }
   Status ForgetBucket(const std::string& name) override { return RemoveBucket(name); }
   JobRunner* jobs() override { return nullptr; }
+  CopyReports* copies() override { return &copies_; }
   Status RemoveBucket(const std::string& name) override {
     stored_.erase(name);
     return cluster.buckets.erase(name) == 1 ? OkStatus() : NotFound("no bucket");
@@ -70,7 +73,9 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
     return bucket == nullptr ? std::nullopt : std::optional(*bucket);
   }
   bool IsUpgraded() const override { return false; }
-  IsOwner Ownership() const override { return {}; }
+  IsOwner Ownership() const override {
+    return [](const std::string&, const ChunkKey&) { return true; };
+  }
   StatusOr<HoursAnswer> ListHours(const std::string&, const EpochRange&) override {
     return Unimplemented("the catalog lists no hours");
   }
@@ -132,6 +137,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   }
 
   std::map<std::string, Stored> stored_;
+  CopyReports copies_{this};
 };
 
 }  // namespace carillon

@@ -1,0 +1,152 @@
+#include "server/catalog/copies.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/system_buckets.h"
+#include "feed/jobs/job.h"
+#include "server/catalog/copy_reports.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::size_t kMaxReportBytes = 8192;
+
+Status CheckReport(const v1::Copy& copy) {
+  RETURN_IF_ERROR(CheckName("name", copy.name()));
+  const bool is_replication = copy.kind() == kReplicationKind;
+  if (!is_replication && copy.kind() != kBackupKind) {
+    return InvalidArgument("kind must be {} or {}", kReplicationKind, kBackupKind);
+  }
+  if (is_replication || !copy.bucket().empty()) RETURN_IF_ERROR(CheckName("bucket", copy.bucket()));
+  if (is_replication || !copy.dc().empty()) RETURN_IF_ERROR(CheckName("dc", copy.dc()));
+  if (copy.max_lag_seconds() == 0 || copy.max_lag_seconds() > kMaxTtlSeconds) {
+    return InvalidArgument("max_lag_seconds must be 1 to {}", kMaxTtlSeconds);
+  }
+  if (copy.ByteSizeLong() > kMaxReportBytes) {
+    return InvalidArgument("a report can have at most {} bytes", kMaxReportBytes);
+  }
+  return OkStatus();
+}
+
+Status RequireOnCopy(const CatalogCall& call, Right right, const v1::Copy& copy) {
+  return call.require(right, copy.bucket().empty() ? kEveryBucket : copy.bucket());
+}
+
+// The right that its service needs anyway.
+Status RequireToReport(const CatalogCall& call, const v1::Copy& copy) {
+  return RequireOnCopy(call, copy.kind() == kBackupKind ? Right::kRead : Right::kAdmin, copy);
+}
+
+Status PrepareCopyStatusBucket(CatalogHost* host) {
+  if (host->state()->level < kLevel3) {
+    return FailedPrecondition(
+        "cannot copy events before the ring's upgrade is finished: carillon ring upgrade --finish");
+  }
+  if (!host->store()->FindBucket(kCopyStatusBucket)) {
+    const Status created =
+        host->CreateBucket(kCopyStatusBucket, {.ttl_seconds = kCopyStatusTtlSeconds});
+    if (created.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(created);
+  }
+  const std::optional<BucketProperties> bucket = host->store()->FindBucket(kCopyStatusBucket);
+  if (!bucket) return Unavailable("bucket '{}' is being created", kCopyStatusBucket);
+  if (IsSystemBucket(kCopyStatusBucket, *bucket)) return OkStatus();
+  return FailedPrecondition("a user's bucket has the name of the system bucket '{}': remove it",
+                            kCopyStatusBucket);
+}
+
+const v1::Copy* FindCopy(const std::vector<v1::Copy>& copies, const std::string& name) {
+  const auto found = std::ranges::find(copies, name, &v1::Copy::name);
+  return found == copies.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+Status ReportCopy(const CatalogCall& call, const v1::ReportCopyRequest& request,
+                  v1::ReportCopyResponse* /*response*/) {
+  v1::Copy copy = request.copy();
+  RETURN_IF_ERROR(CheckReport(copy));
+  RETURN_IF_ERROR(RequireToReport(call, copy));
+  RETURN_IF_ERROR(PrepareCopyStatusBucket(call.host));
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, call.host->copies()->Read());
+  const v1::Copy* const last = FindCopy(all, copy.name());
+  if (last != nullptr) RETURN_IF_ERROR(RequireToReport(call, *last));
+  if (last == nullptr && all.size() >= CopyReports::kMaxCopies) {
+    return FailedPrecondition("there are {} replications and backups, the most there can be",
+                              all.size());
+  }
+  copy.set_reported_at(call.store()->NowSeconds());
+  copy.set_created_at(last == nullptr ? copy.reported_at() : last->created_at());
+  return call.host->copies()->Store(copy);
+}
+
+Status ListCopies(const CatalogCall& call, const v1::ListCopiesRequest& request,
+                  v1::ListCopiesResponse* response) {
+  if (!request.bucket().empty()) RETURN_IF_ERROR(CheckName("bucket", request.bucket()));
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, call.host->copies()->Read());
+  for (const v1::Copy& copy : all) {
+    const bool is_wanted =
+        request.bucket().empty() || copy.bucket().empty() || copy.bucket() == request.bucket();
+    if (is_wanted && RequireOnCopy(call, Right::kRead, copy).ok()) *response->add_copies() = copy;
+  }
+  return OkStatus();
+}
+
+Status RemoveCopy(const CatalogCall& call, const v1::RemoveCopyRequest& request,
+                  v1::RemoveCopyResponse* /*response*/) {
+  RETURN_IF_ERROR(CheckName("name", request.name()));
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, call.host->copies()->Read());
+  const v1::Copy* const copy = FindCopy(all, request.name());
+  if (copy == nullptr || !RequireOnCopy(call, Right::kRead, *copy).ok()) {
+    return NotFound("no replication or backup '{}'", request.name());
+  }
+  RETURN_IF_ERROR(RequireOnCopy(call, Right::kAdmin, *copy));
+  v1::Copy removal;
+  removal.set_name(request.name());
+  return call.host->copies()->Store(removal);
+}
+
+Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalRequest& request,
+                        v1::GetBucketRemovalResponse* response) {
+  RETURN_IF_ERROR(CheckName("bucket", request.name()));
+  RETURN_IF_ERROR(call.require(Right::kRead, request.name()));
+  ASSIGN_OR_RETURN(const std::vector<Job> jobs, ReadJobs(call.store()));
+  for (const Job& job : jobs) {
+    if (job.kind != Job::Kind::kRemoveBucket || job.request.bucket != request.name()) continue;
+    response->set_removed_at(JobKeyOf(job.name).value_or(ChunkKey()).epoch.value());
+  }
+  return OkStatus();
+}
+
+Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
+                          const EpochRange& range) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
+  const std::uint64_t now = host->store()->NowSeconds();
+  for (const v1::Copy& copy : all) {
+    if (copy.kind() != kReplicationKind || copy.bucket() != bucket) continue;
+    if (!dc.empty() && dc != copy.dc()) continue;
+    const v1::Replication& link = copy.replication();
+    const std::uint64_t ttl = link.source_ttl_seconds();
+    const std::uint64_t first = std::max(link.since(), ttl == 0 ? 0 : now - std::min(now, ttl));
+    if (range.limit.value() <= first) continue;
+    return FailedPrecondition(
+        "dc {} of bucket {} is replicated from {}: change it there, and this cluster follows{}. If "
+        "that replication has ended, run carillon replicate remove {}",
+        copy.dc(), bucket, copy.peer(), dc.empty() ? ". Here, select another dc with --dc" : "",
+        copy.name());
+  }
+  return OkStatus();
+}
+
+Status CheckNoReplication(CatalogHost* host, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
+  for (const v1::Copy& copy : all) {
+    if (copy.kind() != kReplicationKind || copy.bucket() != bucket) continue;
+    return FailedPrecondition(
+        "bucket {} is replicated from {}: stop that service, and run carillon replicate remove {}",
+        bucket, copy.peer(), copy.name());
+  }
+  return OkStatus();
+}
+
+}  // namespace carillon

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <string>
+
+#include "carillon/v1/catalog.pb.h"
+#include "server/catalog/catalog_host.h"
+
+// The calls about replications and backups, as catalog.proto describes them.
+// Threads: any that may wait for the cluster.
+namespace carillon {
+
+Status ReportCopy(const CatalogCall& call, const v1::ReportCopyRequest& request,
+                  v1::ReportCopyResponse* response);
+Status ListCopies(const CatalogCall& call, const v1::ListCopiesRequest& request,
+                  v1::ListCopiesResponse* response);
+Status RemoveCopy(const CatalogCall& call, const v1::RemoveCopyRequest& request,
+                  v1::RemoveCopyResponse* response);
+Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalRequest& request,
+                        v1::GetBucketRemovalResponse* response);
+
+// Two clusters that both rewrite a chunk give one key different bytes, and then each keeps the
+// events that the other has deleted. So only the cluster where a dc is written may change it.
+// FAILED_PRECONDITION: `dc` of `bucket` is replicated into this cluster, and the replication covers
+// a part of `range`. An empty `dc` means all.
+Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
+                          const EpochRange& range);
+// FAILED_PRECONDITION: a replication writes to `bucket`, so the bucket must stay.
+Status CheckNoReplication(CatalogHost* host, const std::string& bucket);
+
+}  // namespace carillon

@@ -1,0 +1,90 @@
+#include "server/copy_monitor.h"
+
+#include <utility>
+
+#include "base/system_buckets.h"
+#include "base/units.h"
+#include "ring/problem.h"
+#include "server/catalog/copy_reports.h"
+#include "server/shell/metrics.h"
+#include "server/shell/server_core.h"
+
+namespace carillon {
+namespace {
+
+void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
+  const bool is_backup = copy.kind() == kBackupKind;
+  const std::string subject =
+      is_backup ? fmt::format("the backup to {}", copy.peer())
+                : fmt::format("the replication of dc {} from {}", copy.dc(), copy.peer());
+  const auto add = [&](const char* kind, const std::string& predicate) {
+    ClusterProblem& problem = problems->emplace_back();
+    problem.kind = kind;
+    if (!copy.bucket().empty()) problem.buckets = {copy.bucket()};
+    problem.text = fmt::format("{} {}", subject, predicate);
+    problem.next = is_backup ? fmt::format("carillon backup status {}", copy.peer())
+                             : "carillon replicate status";
+  };
+  const std::string lag = FormatSeconds(static_cast<double>(copy.lag_seconds()));
+  if (copy.state() == "silent") {
+    add("copy_silent", fmt::format("is not running, and is {} behind", lag));
+  } else if (copy.state() == "failing") {
+    add("copy_failing", fmt::format("fails: {}", copy.trouble()));
+  } else if (copy.state() == "behind") {
+    add("copy_behind", fmt::format("is {} behind", lag));
+  }
+  if (copy.conflicts() != 0) {
+    add("copy_conflicts", fmt::format("found {} with other bytes at the target, such as {}",
+                                      Counted(copy.conflicts(), "key"), copy.first_conflict()));
+  }
+}
+
+void AddCopyMetric(Metrics* metrics, const std::shared_ptr<CopyReports>& reports,
+                   const std::string& name, const std::string& help,
+                   std::uint64_t (v1::Copy::*field)() const) {
+  metrics->AddSamples(name, help, [reports, field] {
+    std::vector<Metrics::Sample> samples;
+    for (const v1::Copy& copy : reports->Known()) {
+      samples.push_back({.labels = {{"copy", copy.name()}, {"kind", copy.kind()}},
+                         .value = static_cast<double>((copy.*field)())});
+    }
+    return samples;
+  });
+}
+
+}  // namespace
+
+CopyMonitor::CopyMonitor(ServerCore* core, BucketStore* store, std::shared_ptr<CopyReports> reports)
+    : store_(store), reports_(std::move(reports)) {
+  // Every node shows the problems of all, so one node contributes those of a copy.
+  core->AddProblemSource([reports = reports_](const std::string& /*node*/) {
+    ClusterProblems problems;
+    for (const v1::Copy& copy : reports->Owned()) AddProblemsOfCopy(copy, &problems);
+    return problems;
+  });
+  Metrics* const metrics = core->metrics();
+  AddCopyMetric(metrics, reports_, "copy_lag_seconds",
+                "How far a replication or a backup is behind its source.", &v1::Copy::lag_seconds);
+  AddCopyMetric(metrics, reports_, "copy_pending_hours",
+                "Hours that a replication or a backup has still to compare.",
+                &v1::Copy::pending_hours);
+  AddCopyMetric(metrics, reports_, "copy_copied_bytes",
+                "Bytes of the values that a replication or a backup has copied since it started.",
+                &v1::Copy::copied_bytes);
+  AddCopyMetric(metrics, reports_, "copy_conflicts",
+                "Keys that the target of a replication or a backup has with other bytes.",
+                &v1::Copy::conflicts);
+}
+
+void CopyMonitor::Poll() {
+  constexpr Duration kReadEvery = std::chrono::seconds(2);
+  if (thread_.is_running() || !store_->FindBucket(kCopyStatusBucket)) return;
+  thread_.Start([this, kReadEvery] {
+    do {
+      // A cluster that cannot list has problems of its own. The next round tries again.
+      if (reports_->Read().ok()) (void)reports_->Renew();
+    } while (thread_.Pause(kReadEvery));
+  });
+}
+
+}  // namespace carillon
