@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/contains.h"
 #include "base/event_time.h"
 #include "base/hash.h"
 #include "feed/documents.h"
@@ -206,9 +207,14 @@ Status QueryRun::ReadCounts(const EpochRange& all) {
 void QueryRun::NoteCompleteness(const SecondsAnswer& page) {
   answer_.partial = answer_.partial || page.partial;
   if (answer_.complete_to || page.watermarks.empty()) return;
-  answer_.complete_to = std::ranges::min_element(page.watermarks, {}, [](const auto& one) {
-                          return one.second;
-                        })->second;
+  // A dc without writers holds nothing back, as a writer that has gone does not.
+  std::optional<Epoch> least_live;
+  Epoch greatest;
+  for (const auto& [dc, mark] : page.watermarks) {
+    greatest = std::max(greatest, mark);
+    if (!Contains(page.idle_dcs, dc)) least_live = std::min(least_live.value_or(mark), mark);
+  }
+  answer_.complete_to = least_live.value_or(greatest);
 }
 
 // Hours and days that are kept, and the events of the rest.
