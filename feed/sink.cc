@@ -11,9 +11,9 @@ Duration UntilSecond(std::uint64_t second, const Clock& clock) {
   return std::max<Duration>(then - now.time_since_epoch(), kMoment);
 }
 
-Duration UntilDue(const EpochSet& pending, const Clock& clock) {
+Duration UntilDue(const EpochSet& pending, const Clock& clock, std::uint64_t delay) {
   const std::optional<EpochRange> first = pending.FirstIn(kEveryEpoch);
-  return first ? UntilSecond(first->first.value() + 1 + kDeliveryDelay, clock) : kNoTurn;
+  return first ? UntilSecond(first->first.value() + 1 + delay, clock) : kNoTurn;
 }
 
 }  // namespace carillon

@@ -16,7 +16,8 @@ inline constexpr std::uint64_t kOldLookBack = 9 * kDaySeconds;
 // How long it is until a second of the wall clock begins; a moment, if it has begun.
 Duration UntilSecond(std::uint64_t second, const Clock& clock);
 // How long it is until the first of `pending` is to be delivered; kNoTurn without any.
-Duration UntilDue(const EpochSet& pending, const Clock& clock);
+Duration UntilDue(const EpochSet& pending, const Clock& clock,
+                  std::uint64_t delay = kDeliveryDelay);
 
 // What a hook, a consumer group, or a view does with the changes of its bucket.
 //

@@ -72,6 +72,9 @@ Status Validate(const Hook& hook) {
   if (std::ranges::any_of(hook.url, [](unsigned char c) { return c <= ' ' || c == 0x7f; })) {
     return InvalidArgument("a hook's URL must not contain spaces or control characters");
   }
+  if (hook.delay < kMinHookDelay || hook.delay > kMaxHookDelay) {
+    return InvalidArgument("a hook's delay must be {} to {} seconds", kMinHookDelay, kMaxHookDelay);
+  }
   if (hook.store.empty()) return OkStatus();
   if (hook.StoreType().empty())
     return InvalidArgument("'{}' must have the form BUCKET:TYPE", hook.store);
@@ -84,6 +87,7 @@ std::string EncodeHook(const Hook& hook) {
   json.BeginObject().Field("name", hook.name).Field("url", hook.url).Field("bucket", hook.bucket);
   json.Field("types", hook.types).Key("events").Bool(hook.events);
   json.Field("store", hook.store).Field("since", hook.since).Field("id", hook.id);
+  if (hook.delay != kMinHookDelay) json.Field("delay", hook.delay);
   return json.EndObject().Take() + "\n";
 }
 
@@ -104,6 +108,7 @@ StatusOr<Hook> DecodeHook(std::string_view line) {
                        object["since"].get(hook.since) == simdjson::SUCCESS;
   if (!is_hook) return DataLoss("malformed hook definition: {}", line.substr(0, 100));
   if (object["id"].get(hook.id) != simdjson::SUCCESS) hook.id = 0;
+  if (object["delay"].get(hook.delay) != simdjson::SUCCESS) hook.delay = kMinHookDelay;
   return hook;
 }
 

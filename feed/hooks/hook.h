@@ -20,7 +20,9 @@ inline constexpr char kDeliveredType[] = "delivered";
 // Of the chunks with the answers of a hook, whose name is their subtype.
 inline constexpr char kAnswerCell[] = "hook";
 
-inline constexpr std::size_t kMaxHooks = 32;  // of a ring
+inline constexpr std::size_t kMaxHooks = 32;       // of a ring
+inline constexpr std::uint64_t kMinHookDelay = 2;  // in seconds; also the default
+inline constexpr std::uint64_t kMaxHookDelay = 3600;
 
 struct Hook {
   std::string name;
@@ -31,6 +33,8 @@ struct Hook {
   std::string store;        // BUCKET:TYPE for the events in answers; empty: none are stored
   std::uint64_t since = 0;  // the first second
   std::uint64_t id = 0;     // tells it from earlier hooks of its name; any number
+  // A second is delivered so many seconds after its end. What comes later is delivered as late.
+  std::uint64_t delay = kMinHookDelay;
   friend bool operator==(const Hook&, const Hook&) = default;
 
   bool Wants(std::string_view type) const;

@@ -28,6 +28,7 @@ void WriteHookMessage(const Hook& hook, v1::Hook* message) {
   message->set_store(hook.store);
   message->set_since(hook.since);
   message->set_id(hook.id);
+  message->set_delay_seconds(hook.delay);
 }
 
 // Its records of the last day, by time. For a hook that is further behind, its newest record.
@@ -95,7 +96,8 @@ Status ReadHookStatus(BucketStore* store, const Hook& hook, v1::HookStatus* stat
   set_end(end);
   ASSIGN_OR_RETURN(const std::uint64_t next,
                    NextSecondOfHook(store, hook, status->delivered_to(), now));
-  status->set_behind_seconds(now - next);
+  // A delay that the user has asked for is no lag.
+  status->set_behind_seconds(now - std::min(now, next + hook.delay - kMinHookDelay));
   return OkStatus();
 }
 
@@ -141,6 +143,7 @@ Status CreateHook(const CatalogCall& call, const v1::CreateHookRequest& request,
             .events = request.events(),
             .store = request.store(),
             .since = request.has_since() ? request.since() : call.store()->NowSeconds()};
+  if (request.delay_seconds() != 0) hook.delay = request.delay_seconds();
   RETURN_IF_ERROR(Validate(hook));
   RETURN_IF_ERROR(CheckSecond("since", hook.since));
   if (EncodeHook(hook).size() > kMaxHookBytes) {

@@ -149,7 +149,7 @@ std::optional<std::uint64_t> HookSink::NoteIfDone(std::uint64_t hour) const {
 // Returns the second at which more are due; at the latest, the start of the next hour.
 std::uint64_t HookSink::QueueRetries() {
   const std::uint64_t now = store_->NowSeconds();
-  std::uint64_t next = HourStartOf(now) + kHourSeconds + kDeliveryDelay;
+  std::uint64_t next = HourStartOf(now) + kHourSeconds + hook_.delay;
   for (auto& [first, hour] : state_.hours) {
     if (hour.delivered.put_off().empty()) continue;
     if (hour.retry_at <= now) {
@@ -210,13 +210,13 @@ StatusOr<Duration> HookSink::Follow(const Turn& turn) {
 }
 
 StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
-  const std::uint64_t limit = turn.known_until - std::min(turn.known_until, kDeliveryDelay);
+  const std::uint64_t limit = turn.known_until - std::min(turn.known_until, hook_.delay);
   const Instant until = store_->clock().Now() + kTimeSlice;
   for (Instant now = store_->clock().Now();; now = store_->clock().Now()) {
     if (now < state_.paused_until) return state_.paused_until - now;
     if (now >= until) return Duration(0);
     ASSIGN_OR_RETURN(const std::optional<Work> work, NextWork(*turn.pending, limit));
-    if (!work) return UntilDue(*turn.pending, store_->clock());
+    if (!work) return UntilDue(*turn.pending, store_->clock(), hook_.delay);
     ASSIGN_OR_RETURN(const Epoch reached, Deliver(*work, until));
     const EpochRange done{.first = work->range.first, .limit = reached};
     if (work->reason == Reason::kPostponed) state_.retries.Erase(done);

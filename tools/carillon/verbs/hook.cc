@@ -33,6 +33,7 @@ struct HookOptions {
   bool events = false;
   std::string store;
   std::string since = "now";
+  std::uint64_t delay = 2;
 };
 
 std::string HookJson(const v1::Hook& hook) {
@@ -43,6 +44,7 @@ std::string HookJson(const v1::Hook& hook) {
       .Key("events")
       .Bool(hook.events());
   json.Field("store", hook.store()).Field("since", hook.since()).Field("id", hook.id());
+  json.Field("delay_seconds", hook.delay_seconds());
   return json.EndObject().Take() + "\n";
 }
 
@@ -56,6 +58,8 @@ Outcome RunHookCreate(Session* session, const HookOptions& options) {
   request.set_events(options.events);
   request.set_store(options.store);
   request.set_since(since.value());
+  if (options.delay == 0) return UsageError(InvalidArgument("--delay must be at least 2s"));
+  request.set_delay_seconds(options.delay);
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const StatusOr<v1::Hook> hook = catalog->CreateHook(request);
   if (!hook.ok()) return OutcomeOfRequest(hook.status());
@@ -165,6 +169,7 @@ void AddHook(CommandParser* parser, Session* session) {
   create.Value("--store", &created->store,
                "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
+  create.TimeSpan("--delay", &created->delay, "deliver a second so long after its end, up to 1h");
   create.OnRun([=] { return RunHookCreate(session, *created); });
 
   auto replayed = std::make_shared<ReplayOptions>();
