@@ -39,7 +39,8 @@ const VerbText kExportText = {
         "files are missing. With --with-key, carillon load DEST restores each event with its\n"
         "second, dc, cell, type, and subtype.\n\n"
         "S3 settings come from ~/.aws or the environment, as with Amazon's tools:\n"
-        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.\n\n"
+        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL, or a role.\n"
+        "For the role of an EC2 instance, set CARILLON_AWS_INSTANCE_ROLE=true.\n\n"
         "  carillon export /data/events --from yesterday --to today\n"
         "  carillon export s3://warehouse/logs --type web,api --every 10m",
 };
