@@ -32,6 +32,20 @@ TEST_F(CollectorReportsTest, TellsTheNewestReportOfEachCollector) {
   EXPECT_EQ(CollectorsJson({of_second, of_first}), want);
 }
 
+TEST_F(CollectorReportsTest, TheProblemsOfACollectorCountWhileItReports) {
+  constexpr char kReport[] =
+      R"({"name":"a","problems":[7,{"kind":"x","severity":"critical","text":"t","next":"n"}]})";
+  EXPECT_TRUE(first_.Hear(kReport, now_).ok());
+  const ClusterProblem want{.kind = "collector",
+                            .severity = Severity::kCritical,
+                            .text = "on the collector a, t",
+                            .next = "n"};
+  EXPECT_EQ(first_.Problems(now_), ClusterProblems{want});
+  EXPECT_TRUE(first_.Problems(now_ + seconds(31)).empty());
+  EXPECT_TRUE(first_.Hear(R"({"name":"a","problems":[]})", now_).ok());
+  EXPECT_TRUE(first_.Problems(now_).empty());
+}
+
 TEST_F(CollectorReportsTest, ForgetsWhoIsSilent) {
   EXPECT_TRUE(first_.Hear(R"({"name":"a"})", now_).ok());
   EXPECT_THAT(first_.Encode(now_ + CollectorReports::kKept, kAll), HasSubstr("\"a\""));
