@@ -22,6 +22,26 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     return FromMessage(response);
   }
 
+  StatusOr<RingStatus> ViewWithProblems() override {
+    v1::GetClusterViewRequest request;
+    request.set_with_problems(true);
+    ASSIGN_OR_RETURN(const auto response,
+                     calls_->Ask<v1::GetClusterViewResponse>(
+                         "/carillon.v1.ClusterService/GetClusterView", request));
+    ASSIGN_OR_RETURN(ClusterView view, FromMessage(response));
+    ClusterProblems problems =
+        response.has_problem_list() ? FromMessage(response.problem_list()) : ProblemsOf(view);
+    return RingStatus{.view = std::move(view), .problems = std::move(problems)};
+  }
+
+  StatusOr<StateVersion> Readmit(const std::string& node, bool accept_loss) override {
+    v1::ReadmitMemberRequest request;
+    request.set_node(node);
+    request.set_accept_loss(accept_loss);
+    return calls_->Change<v1::ReadmitMemberResponse>("/carillon.v1.ClusterService/ReadmitMember",
+                                                     request);
+  }
+
   StatusOr<std::uint32_t> Repair() override {
     ASSIGN_OR_RETURN(const auto response,
                      calls_->Ask<v1::RepairNodeResponse>("/carillon.v1.ClusterService/RepairNode",
@@ -168,6 +188,16 @@ class GrpcClusterAdmin final : public ClusterAdmin {
 };
 
 }  // namespace
+
+// These two have bodies so that subclasses written for version 0.2 still compile.
+StatusOr<RingStatus> ClusterAdmin::ViewWithProblems() {
+  ASSIGN_OR_RETURN(const ClusterView view, View());
+  return RingStatus{.view = view, .problems = ProblemsOf(view)};
+}
+
+StatusOr<StateVersion> ClusterAdmin::Readmit(const std::string& /*node*/, bool /*accept_loss*/) {
+  return Unimplemented("this ClusterAdmin cannot readmit members");
+}
 
 StatusOr<std::unique_ptr<ClusterAdmin>> ClusterAdmin::Connect(ClientOptions options) {
   ASSIGN_OR_RETURN(auto calls, AdminCalls::Open(std::move(options)));

@@ -207,6 +207,20 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
   return view;
 }
 
+ClusterProblems FromMessage(const v1::ProblemList& message) {
+  ClusterProblems problems;
+  for (const v1::ClusterProblem& one : message.problems()) {
+    problems.push_back({.kind = one.kind(),
+                        .severity = SeverityNamed(one.severity()),
+                        .node = one.node(),
+                        .buckets = {one.buckets().begin(), one.buckets().end()},
+                        .text = one.text(),
+                        .next = one.next(),
+                        .stops_node = one.stops_node()});
+  }
+  return problems;
+}
+
 StatusOr<PlannedChange> FromMessage(const v1::PlanChangesResponse& message) {
   PlannedChange planned;
   planned.id = message.plan_id();

@@ -58,6 +58,10 @@ class Follower {
   // `known_until`: as of Sink::Turn, for the changes of `inbox`. Returns as Sink::Follow.
   StatusOr<Duration> RunTurn(const Subscription::Inbox& inbox, std::uint64_t known_until,
                              const PeekInbox& peek);
+  // nullopt: the follower is not loaded, so it does not know.
+  std::optional<Sink::Backlog> backlog() const {
+    return state_ ? std::optional(sink_->BacklogOf(state_->pending)) : std::nullopt;
+  }
   // The last call. `is_kept`: the follower goes on elsewhere, so its progress is stored.
   void Close(const Status& why, bool is_kept);
 

@@ -1,10 +1,23 @@
 #include "feed/follower_set.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log.h"
 
 namespace carillon {
+namespace {
+
+std::uint64_t LagOf(const Sink::Backlog& backlog, std::uint64_t now_seconds) {
+  return now_seconds - std::min(now_seconds, backlog.since.value_or(now_seconds));
+}
+
+// Keeps in `since` from when on something has held without a break.
+void TrackSince(bool holds, Instant now, std::optional<Instant>* since) {
+  *since = holds ? std::optional(since->value_or(now)) : std::nullopt;
+}
+
+}  // namespace
 
 FollowerSet::FollowerSet(BucketStore* store, SharedFeed* feed, Executor executor,
                          const FeedMutations& mutations)
@@ -68,8 +81,31 @@ void FollowerSet::Wake(const std::string& name) {
 
 void FollowerSet::Dispatch() {
   const Instant now = store_->clock().Now();
+  const std::uint64_t now_seconds = store_->NowSeconds();
   const std::lock_guard lock(mutex_);
-  for (const auto& [name, entry] : entries_) BeginIfDue(entry, now);
+  for (const auto& [name, entry] : entries_) {
+    TrackSince(LagOf(entry->backlog, now_seconds) > kFollowerLagSeconds, now,
+               &entry->lagging_since);
+    BeginIfDue(entry, now);
+  }
+}
+
+std::vector<FollowerStatus> FollowerSet::Statuses() {
+  const Instant now = store_->clock().Now();
+  const std::uint64_t now_seconds = store_->NowSeconds();
+  const std::lock_guard lock(mutex_);
+  std::vector<FollowerStatus> statuses;
+  for (const auto& [name, entry] : entries_) {
+    const std::string& bucket = entry->follower->spec().bucket;
+    if (bucket.empty() || !entry->subscription.is_owner()) continue;
+    statuses.push_back({.name = name,
+                        .bucket = bucket,
+                        .lag_seconds = LagOf(entry->backlog, now_seconds),
+                        .lagging_for = now - entry->lagging_since.value_or(now),
+                        .trouble = entry->backlog.trouble,
+                        .failing_for = now - entry->trouble_since.value_or(now)});
+  }
+  return statuses;
 }
 
 void FollowerSet::BeginIfDue(const SharedEntry& entry, Instant now) {
@@ -93,7 +129,12 @@ void FollowerSet::RunTurn(const SharedEntry& entry) {
     return since;
   });
   const Instant now = store_->clock().Now();
+  std::optional<Sink::Backlog> backlog = entry->follower->backlog();
   lock.lock();
+  // A follower that cannot load has at least the work that it had.
+  if (backlog || next.ok()) entry->backlog = std::move(backlog).value_or(Sink::Backlog());
+  if (!next.ok()) entry->backlog.trouble = Message(next.status());
+  TrackSince(!entry->backlog.trouble.empty(), now, &entry->trouble_since);
   const bool was_failing = std::exchange(entry->is_failing, !next.ok());
   if (!next.ok() && !was_failing && entry->closed.ok()) {
     LogWarning("{}: {}", entry->follower->spec().name, ToString(next.status()));

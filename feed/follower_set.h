@@ -12,6 +12,17 @@
 
 namespace carillon {
 
+// A follower of a bucket, as of the end of its last turn.
+struct FollowerStatus {
+  std::string name;  // of its spec
+  std::string bucket;
+  std::uint64_t lag_seconds = 0;  // the age of its oldest work; 0: it has none
+  Duration lagging_for{0};        // with a lag above kFollowerLagSeconds
+  std::string trouble = {};       // why it fails; empty: it does not
+  Duration failing_for{0};
+};
+inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
+
 // All followers of a node, each with its Subscription. It gives them the feed's news, and has their
 // turns run. It owns no thread and no timer.
 //
@@ -41,6 +52,9 @@ class FollowerSet {
   // Begins the turns that are due.
   void Dispatch();
 
+  // Of the followers that this node runs, by name.
+  std::vector<FollowerStatus> Statuses();
+
  private:
   struct Entry {
     std::unique_ptr<Follower> follower;  // of whoever runs its turn
@@ -48,6 +62,9 @@ class FollowerSet {
     Status closed;         // why it is removed; OK: it is not
     bool is_kept = false;  // as of Follower::Close
     bool is_failing = false;
+    Sink::Backlog backlog;
+    std::optional<Instant> trouble_since;
+    std::optional<Instant> lagging_since;
   };
   using SharedEntry = std::shared_ptr<Entry>;
 

@@ -16,4 +16,9 @@ Duration UntilDue(const EpochSet& pending, const Clock& clock, std::uint64_t del
   return first ? UntilSecond(first->first.value() + 1 + delay, clock) : kNoTurn;
 }
 
+Sink::Backlog Sink::BacklogOf(const EpochSet& pending) const {
+  const std::optional<EpochRange> oldest = pending.FirstIn(kEveryEpoch);
+  return {.since = oldest ? std::optional(oldest->first.value()) : std::nullopt, .trouble = {}};
+}
+
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "feed/checkpoint.h"
 #include "feed/subscription.h"
@@ -40,6 +41,12 @@ class Sink {
     Status trouble;
   };
 
+  // The work that is left after a turn.
+  struct Backlog {
+    std::optional<std::uint64_t> since;  // the second from which the oldest of it could be done
+    std::string trouble;                 // why it fails; empty: it does not
+  };
+
   virtual ~Sink() = default;
 
   // Reads its records: this node has become the owner. Returns the floor for a checkpoint that has
@@ -52,6 +59,8 @@ class Sink {
   // Of an hour without pending seconds: the note for the checkpoint. nullopt: work is left in the
   // hour, so the next owner must look at it.
   virtual std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const = 0;
+  // `pending`: as the last turn has left it.
+  virtual Backlog BacklogOf(const EpochSet& pending) const;
   // Forgets what it has loaded, if anything, and fails the requests that wait with `why`.
   virtual void Unload(const Status& why) = 0;
 };

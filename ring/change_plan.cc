@@ -152,6 +152,11 @@ StatusOr<ChangePlan> MakePlan(const ClusterState& state, const PlanFacts& facts)
   plan.copies = CountMoves(today, plan.targets, members.size());
   RETURN_IF_ERROR(CheckSources(state, facts, plan));
   RETURN_IF_ERROR(CheckDisks(state, facts, plan));
+  for (const StagedChange& change : state.staged) {
+    const bool is_dead = facts.alive && !Contains(*facts.alive, change.node);
+    if (change.kind == StagedChange::Kind::kReplace && is_dead)
+      plan.given_up.push_back(change.node);
+  }
   plan.risks = RisksOf(state, facts, plan);
   return plan;
 }

@@ -61,6 +61,9 @@ struct ChangePlan {
   // or none.
   std::uint64_t seconds = 0;
   std::vector<std::string> risks;  // for people
+  // Members that are replaced and not alive. They can hand nothing off, so they are forgotten as
+  // soon as their partitions have moved.
+  std::vector<NodeId> given_up;
 };
 
 // What a commit would do to `state`. A member that is alive and not staged for kRemove is a source
@@ -74,6 +77,7 @@ struct ChangePlan {
 StatusOr<ChangePlan> MakePlan(const ClusterState& state, const PlanFacts& facts);
 
 // The version after `state` with the plan saved for WithPlanCommitted(id); an earlier one is void.
+// A weight of 0 is staged for the members that the plan gives up.
 // ABORTED: the plan was made from another version. INVALID_ARGUMENT: `id` is nil.
 StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan& plan,
                                      const Uuid& id);

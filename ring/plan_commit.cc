@@ -52,6 +52,12 @@ StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan
     return Aborted("the plan was made from version {}, this is {}", plan.made_from, state.version);
   }
   ClusterState next = NextVersionOf(state, fmt::format("plan {} saved", id));
+  for (const NodeId& node : plan.given_up) {
+    std::erase_if(next.staged, [&](const StagedChange& change) {
+      return change.kind == StagedChange::Kind::kWeight && change.node == node;
+    });
+    next.staged.push_back({.kind = StagedChange::Kind::kWeight, .node = node, .weight = 0});
+  }
   next.plan = SavedPlan{.id = id, .targets = plan.targets};
   return next;
 }

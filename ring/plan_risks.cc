@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/contains.h"
 #include "ring/preference_list.h"
 
 namespace carillon {
@@ -120,9 +121,13 @@ void AddMembers(const ClusterState& state, const PlanFacts& facts, const ChangeP
     }
     const bool leaves =
         std::any_of(state.staged.begin(), state.staged.end(), [&](const StagedChange& change) {
-          return change.node == member.node &&
-                 (change.kind == Kind::kLeave || change.kind == Kind::kReplace);
+          return change.node == member.node && change.kind == Kind::kLeave;
         });
+    if (Contains(plan.given_up, member.node)) {
+      risks->push_back(fmt::format(
+          "{} is not alive: it is forgotten after the moves, with what it holds for other nodes",
+          member.name));
+    }
     if (leaves && member.weight > 0 && !IsAlive(facts, member.node)) {
       risks->push_back(fmt::format(
           "{} is not alive: it stays leaving after the moves until it is back, or until `carillon "

@@ -36,4 +36,15 @@ std::string ToString(const ClusterProblem& problem) {
                      problem.next);
 }
 
+std::string ProblemLines(const ClusterProblems& problems) {
+  std::string lines;
+  for (const ClusterProblem& problem : problems) {
+    std::string text = ToString(problem);  // it may quote what another program has sent
+    std::ranges::replace_if(
+        text, [](unsigned char c) { return c < ' '; }, ' ');
+    lines += fmt::format("{}: {}\n", ToString(problem.severity), text);
+  }
+  return lines;
+}
+
 }  // namespace carillon

@@ -34,6 +34,8 @@ using ClusterProblems = std::vector<ClusterProblem>;
 
 // "TEXT (buckets a, b); next: COMMAND".
 std::string ToString(const ClusterProblem& problem);
+// A line for each: "SEVERITY: " and the above.
+std::string ProblemLines(const ClusterProblems& problems);
 
 // Returns the current problems of one part of the member called `node`. It is called for each
 // status request, on threads that serve, and on several at once. So it must not block: it returns

@@ -58,10 +58,29 @@ void WriteMembers(const ClusterView& view, JsonWriter* json) {
 
 }  // namespace
 
-std::string StatusJson(const ClusterView& view) {
+void WriteProblems(const ClusterProblems& problems, JsonWriter* json) {
+  json->BeginArray();
+  for (const ClusterProblem& problem : problems) {
+    json->BeginObject().Field("kind", problem.kind).Field("severity", ToString(problem.severity));
+    json->Field("node", problem.node).Key("buckets").BeginArray();
+    for (const std::string& bucket : problem.buckets) json->Text(bucket);
+    json->EndArray().Field("text", problem.text).Field("next", problem.next);
+    json->Key("stops_node").Bool(problem.stops_node).EndObject();
+  }
+  json->EndArray();
+}
+
+void WriteTroublesAndProblems(const ClusterProblems& problems, JsonWriter* json) {
+  json->Key("troubles").BeginArray();
+  for (const ClusterProblem& problem : problems) json->Text(ToString(problem));
+  json->EndArray().Key("problems");
+  WriteProblems(problems, json);
+}
+
+std::string StatusJson(const RingStatus& status) {
+  const ClusterView& view = status.view;
   const ClusterState& state = *view.state;
   const MoveCounts moves = MovesOf(state);
-  const std::vector<std::string> troubles = TroublesOf(view);
   JsonWriter json;
   json.BeginObject().Field("cluster", ToString(state.cluster));
   json.Field("version", state.version.value()).Field("generation", state.generation);
@@ -75,9 +94,9 @@ std::string StatusJson(const ClusterView& view) {
   json.EndArray().Field("plan", state.plan ? ToString(state.plan->id) : "");
   WriteSettling(state, &json);
   json.Field("refusal", view.refusal).Field("clock", view.clock);
-  json.Key("degraded").Bool(!troubles.empty()).Key("troubles").BeginArray();
-  for (const std::string& trouble : troubles) json.Text(trouble);
-  return json.EndArray().EndObject().Take() + "\n";
+  json.Key("degraded").Bool(!status.problems.empty());
+  WriteTroublesAndProblems(status.problems, &json);
+  return json.EndObject().Take() + "\n";
 }
 
 std::string MembersJson(const ClusterView& view) {

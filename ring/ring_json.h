@@ -6,12 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "ring/cluster_view.h"
+#include "ring/cluster_problems.h"
 
 // The ring as JSON: what `carillon --format json ring ...` prints and /v1/ring answers. Pure.
 namespace carillon {
 
-std::string StatusJson(const ClusterView& view);
+class JsonWriter;
+
+// Writes the array that is the value of a key "problems".
+void WriteProblems(const ClusterProblems& problems, JsonWriter* json);
+// Writes the keys "troubles", with a sentence for each problem, and "problems".
+void WriteTroublesAndProblems(const ClusterProblems& problems, JsonWriter* json);
+
+std::string StatusJson(const RingStatus& status);
 std::string MembersJson(const ClusterView& view);
 std::string HistoryJson(const ClusterView& view);
 

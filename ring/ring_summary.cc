@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "ring/ring_warnings.h"
-
 namespace carillon {
 namespace {
 
@@ -77,14 +75,6 @@ MoveCounts MovesOf(const ClusterState& state) {
     }
   }
   return moves;
-}
-
-std::vector<std::string> TroublesOf(const ClusterView& view) {
-  std::vector<std::string> troubles;
-  for (const RingWarning& warning : WarningsOf(view)) {
-    troubles.push_back(warning.text + "; next: " + warning.next);
-  }
-  return troubles;
 }
 
 std::string NameOf(const ClusterState& state, const NodeId& node) {

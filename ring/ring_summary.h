@@ -7,7 +7,7 @@
 
 #include "ring/cluster_view.h"
 
-// What people ask of a ring: who has how much, what moves, what is not as it should be. Pure.
+// What people ask of a ring: who has how much, what moves, who leaves. Pure.
 namespace carillon {
 
 struct MemberShare {
@@ -28,11 +28,6 @@ MoveCounts MovesOf(const ClusterState& state);
 
 // Members as people sort them: node2 before node10. Their place in it is their mark.
 std::vector<std::size_t> ByName(const ClusterState& state);
-
-// What is not as it should be, a sentence each: a member that is not alive, partitions that move or
-// have fewer homes than a bucket's n_val, a ring that cannot change. Empty: all is well. A ring of
-// one member is well with its one copy.
-std::vector<std::string> TroublesOf(const ClusterView& view);
 
 // Members that leave and are still in the ring.
 struct Leaving {

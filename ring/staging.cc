@@ -6,6 +6,7 @@
 
 #include "base/chunk_key.h"
 #include "ring/member_index.h"
+#include "ring/readmission.h"
 #include "ring/unfinished_join.h"
 
 namespace carillon {
@@ -23,18 +24,36 @@ Status CheckWeight(std::uint32_t weight) {
   return InvalidArgument("weight {}, want 0..{}", weight, kMaxWeight);
 }
 
+// What an admin does if the machine that asks to join is `known` with an empty disk.
+std::string AdviceForEmptyDisk(const ClusterState& state, const Member& known) {
+  if (known.role != MemberRole::kNormal) {
+    return fmt::format("run `carillon ring remove {}`, and start it again", known.name);
+  }
+  if (state.level < kLevel3) {
+    return fmt::format("run `carillon ring remove {}`, plan and commit, and start it again",
+                       known.name);
+  }
+  return fmt::format("run `carillon ring readmit {0}`, and start it again as {0}", known.name);
+}
+
 Status CheckNew(const ClusterState& state, const Member& member) {
   const Member* unfinished = FindUnfinished(state, member);
+  const Member* vacant = FindVacant(state, member.name);
   for (const Member& other : state.members) {
-    if (&other == unfinished) continue;
+    if (&other == unfinished || &other == vacant) continue;
     if (other.node == member.node) {
       return AlreadyExists("node {} is {} at {} already", member.node, other.name, other.address);
     }
     if (other.name == member.name) {
-      return AlreadyExists("the name {} is taken by node {}", member.name, other.node);
+      return AlreadyExists(
+          "the name {0} is taken by node {1}. If this is {0} with an empty disk, {2}; otherwise "
+          "choose another name",
+          member.name, other.node, AdviceForEmptyDisk(state, other));
     }
     if (other.address == member.address) {
-      return AlreadyExists("the address {} is taken by {}", member.address, other.name);
+      return AlreadyExists(
+          "the address {0} is taken by {1}. If this is {1} with an empty disk, {2}", member.address,
+          other.name, AdviceForEmptyDisk(state, other));
     }
   }
   return OkStatus();
@@ -171,7 +190,10 @@ StatusOr<ClusterState> WithJoining(const ClusterState& state, Member member) {
   }
   next.staged.push_back({.kind = Kind::kJoin, .node = member.node});
   next.plan.reset();
-  InsertMember(&next, std::move(member));
+  InsertMember(&next, member);
+  if (const Member* vacant = FindVacant(state, member.name)) {
+    SeatSuccessor(&next, vacant->node, member.node);
+  }
   return next;
 }
 

@@ -11,6 +11,7 @@ namespace carillon {
 
 // The version after `state` with a member that joins: its role is kJoining whatever `member` says,
 // and kJoin is staged for it. A saved plan is void; so is an unfinished join (unfinished_join.h).
+// If the member takes a vacant place, kReplace is staged instead (readmission.h).
 // ALREADY_EXISTS: that very member (node, name, and address) is here already, in any role: the
 //   caller can take it for done ("n4 is a member already"); or its name, address, or node id
 //   belongs to another ("the name n4 is taken by ..."). IsMember tells the two apart.

@@ -11,5 +11,6 @@ add_subdirectory(feed)
 add_subdirectory(api)
 add_subdirectory(http)
 carillon_program(carillond SOURCES main.cc config.cc cluster_network.cc copy_monitor.cc node_certificates.cc
+  node_status.cc
   LINK server_api server_http CLI11::CLI11)
 carillon_compile_quickly(carillond)

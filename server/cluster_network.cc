@@ -1,6 +1,7 @@
 #include "server/cluster_network.h"
 
 #include <filesystem>
+#include <utility>
 
 #include "base/log.h"
 #include "base/random.h"
@@ -72,16 +73,29 @@ bool ClusterNetwork::IsRunningAt(const std::string& address, const NodeId& self)
   return is_answered;
 }
 
-void ClusterNetwork::LearnAddresses(const ClusterState& state) {
-  if (gossip_ == nullptr || state.version == learned_) return;
-  learned_ = state.version;
-  for (const Member& member : state.members) {
-    if (member.address.empty()) continue;
-    if (const Status status = gossip_->Learn(member.address); !status.ok()) {
-      LogWarning("gossip with {}: {}", member.name, ToString(status));
-      learned_ = StateVersion(0);  // looked up again
-    }
+void ClusterNetwork::LearnAddresses(const ClusterView& view) {
+  if (gossip_ == nullptr) return;
+  const ClusterState& state = *view.state;
+  const bool is_new = std::exchange(learned_, state.version) != state.version;
+  for (std::size_t i = 0; i < state.members.size(); ++i) {
+    const Member& member = state.members[i];
+    if (member.address.empty() || (!is_new && IsWell(view.HealthOf(i)))) continue;
+    // A name that is not found makes its member suspect, and so is looked up again.
+    const Status status = gossip_->Learn(member.address);
+    if (!status.ok() && is_new) LogWarning("gossip with {}: {}", member.name, ToString(status));
   }
+}
+
+// A cluster probes a dead member every few seconds. One stray packet is no sign of that.
+void ClusterNetwork::PollStrangers() {
+  constexpr Duration kRemembered = std::chrono::minutes(1);
+  if (gossip_ == nullptr) return;
+  const Instant now = SystemClock().Now();
+  const bool was_heard = stranger_heard_ && now - *stranger_heard_ < kRemembered;
+  const std::uint64_t packets = gossip_->counters().dropped_bad_seal;
+  const bool is_heard = std::exchange(strange_packets_, packets) != packets;
+  if (is_heard) stranger_heard_ = now;
+  hears_strangers_ = was_heard && (is_heard || hears_strangers_);
 }
 
 void ClusterNetwork::Register(Metrics* metrics) const {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "ring/address_probe.h"
+#include "ring/cluster_view.h"
 #include "server/peer/peer_client.h"
 #include "server/shell/gossip_seal.h"
 #include "server/shell/gossip_socket.h"
@@ -35,9 +36,14 @@ class ClusterNetwork {
   PeerTransport* peers() { return client_.get(); }
   // Who hears what comes in; before it, gossip is dropped.
   void SetSink(PeerSink* sink) { sink_ = sink; }
-  // Looks the members' names up, where their addresses are names; again when the state is another
-  // one. May take seconds.
-  void LearnAddresses(const ClusterState& state);
+  // Looks the members' names up, where their addresses are names: all when the state is another
+  // one, and otherwise those that do not respond, which may have returned with another IP address.
+  // May take seconds.
+  void LearnAddresses(const ClusterView& view);
+  // Notes whether gossip of another cluster has arrived. Call it every few seconds.
+  void PollStrangers();
+  // Whether such gossip keeps arriving. Any thread.
+  bool hears_strangers() const { return hears_strangers_; }
   // Whether another process runs as `self` at `address`, which is not this one's own: asks there,
   // for AddressProbe::kWaitAtMost if nobody answers; where the address is a name, looks it up
   // first, which may take seconds. Before SetSink.
@@ -57,6 +63,9 @@ class ClusterNetwork {
   std::atomic<PeerSink*> sink_{nullptr};
   Uuid cluster_;
   StateVersion learned_{0};
+  std::uint64_t strange_packets_ = 0;
+  std::optional<Instant> stranger_heard_;
+  std::atomic<bool> hears_strangers_{false};
   std::mutex probe_mutex_;
   std::condition_variable probe_heard_;
   std::optional<AddressProbe> probe_;  // under way

@@ -30,6 +30,7 @@
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
 #include "server/node_certificates.h"
+#include "server/node_status.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
 #include "server/shell/rights_watch.h"
@@ -171,9 +172,14 @@ StatusOr<SharedState> Join(const std::string& seed, const Member& self, const si
   return Annotate(state.status(), fmt::format("joining at {}", seed));
 }
 
+// The member that the configuration tells the node at `address` to join; empty: none but itself.
+std::string OtherSeed(const ServerConfig& config, const std::string& address) {
+  return config.join == address ? "" : config.join;
+}
+
 // A node that has a ring does not leave it for another one by itself.
 void SayIfAlone(const ClusterState& state, const ServerConfig& config, const std::string& address) {
-  if (config.join.empty() || config.join == address || state.members.size() > 1) return;
+  if (OtherSeed(config, address).empty() || state.members.size() > 1) return;
   LogWarning(
       "--join {} is not followed: this node is alone in cluster {} already, and only a node with "
       "empty data directories joins another",
@@ -301,8 +307,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   CopyMonitor copies(core.get(), queries.parts().store, catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
-  core->AddProblemSource(
-      [&](auto&) { return members.collectors()->Problems(SystemClock().Now()); });
+  RegisterStatus(
+      {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
@@ -311,18 +317,20 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
                             FrameThreads(), door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
                                                       &queries, &groups, &members, door, &catalog));
-  network.LearnAddresses(*core->node()->state());
+  network.LearnAddresses(core->View());
   core->node()->Start();
   rights.Start();
   SayReady(config, core.get(), *grpc, http.get());
   queries.KeepColumns();
   followers.Start();
   const auto look = [&] {
-    network.LearnAddresses(*core->node()->state());
+    network.LearnAddresses(core->View());
     certificates->Poll();
     core->gate()->HearMajority(core->ReachesMajority());
     dictionaries.Poll();
     copies.Poll();
+    network.PollStrangers();
+    members.Poll();
   };
   const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);

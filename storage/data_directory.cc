@@ -100,6 +100,12 @@ Status Format(FileSystem* files, const DataDirectory& directory) {
 
 }  // namespace
 
+Status CheckStillThere(FileSystem* files, const DataDirectory& directory) {
+  if (files->Exists(directory.path + "/" + kIdentityName)) return OkStatus();
+  return Unavailable("its {} file is gone: the data directory was emptied or unmounted",
+                     kIdentityName);
+}
+
 StatusOr<std::optional<StoreIdentity>> ReadIdentity(FileSystem* files, const std::string& path) {
   ASSIGN_OR_RETURN(const auto identity, ReadIdentityFile(files, path));
   if (!identity) return std::optional<StoreIdentity>();

@@ -30,6 +30,9 @@ struct DataDirectory {
 StatusOr<DataDirectory> OpenDataDirectory(FileSystem* files, const std::string& path,
                                           const StoreIdentity& identity, const Uuid& new_directory);
 
+// UNAVAILABLE: the directory's IDENTITY file has vanished since it was opened.
+Status CheckStillThere(FileSystem* files, const DataDirectory& directory);
+
 // Who a formatted directory belongs to; nullopt: it is new.
 StatusOr<std::optional<StoreIdentity>> ReadIdentity(FileSystem* files, const std::string& path);
 

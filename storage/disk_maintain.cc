@@ -15,6 +15,10 @@ constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
 
 void Disk::Maintain() {
   const std::lock_guard writing(write_mutex_);
+  // Files that were deleted while they are open take writes, and lose them.
+  if (const Status there = CheckStillThere(options_.files, directory_); !there.ok()) {
+    NoteTrouble(there);
+  }
   OpenAgainIfDue();
   const std::shared_lock lock(index_mutex_);
   if (closed_.ok()) {

@@ -43,6 +43,7 @@ void Disk::NoteTrouble(const Status& status) {
 
 // Whether a file can be written. While not, what is open is left open: reads go on.
 Status Disk::TryToWrite() {
+  RETURN_IF_ERROR(CheckStillThere(options_.files, directory_));
   RETURN_IF_ERROR(ReplaceFile(options_.files, directory_.path, kProbeName, "probe"));
   RETURN_IF_ERROR(options_.files->Remove(directory_.path + "/" + kProbeName));
   ASSIGN_OR_RETURN(const DiskSpace space, options_.files->Space(directory_.path));

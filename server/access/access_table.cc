@@ -43,6 +43,7 @@ constexpr AccessRule kCalls[] = {
     {"GetMetrics", Need::kReadSome},
     {"GetActivity", Need::kReadAll},
     {"StageChange", Need::kAdminAll, kAudited},
+    {"ReadmitMember", Need::kAdminAll, kAudited},
     {"ClearStaged", Need::kAdminAll, kAudited},
     {"PlanChanges", Need::kAdminAll, kAudited},
     {"CommitPlan", Need::kAdminAll, kAudited},

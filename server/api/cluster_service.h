@@ -49,6 +49,9 @@ class ClusterService final : public v1::ClusterService::CallbackService {
   grpc::ServerUnaryReactor* StageChange(grpc::CallbackServerContext* context,
                                         const v1::StageChangeRequest* request,
                                         v1::StageChangeResponse* response) override;
+  grpc::ServerUnaryReactor* ReadmitMember(grpc::CallbackServerContext* context,
+                                          const v1::ReadmitMemberRequest* request,
+                                          v1::ReadmitMemberResponse* response) override;
   grpc::ServerUnaryReactor* ClearStaged(grpc::CallbackServerContext* context,
                                         const v1::ClearStagedRequest* request,
                                         v1::ClearStagedResponse* response) override;

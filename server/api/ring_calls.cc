@@ -4,6 +4,7 @@
 #include "base/random.h"
 #include "ring/bucket_change.h"
 #include "ring/change_plan.h"
+#include "ring/readmission.h"
 #include "ring/ring_upgrade.h"
 #include "ring/staged_order.h"
 #include "ring/staging.h"
@@ -26,7 +27,32 @@ grpc::ServerUnaryReactor* ClusterService::GetClusterView(grpc::CallbackServerCon
   node_->Look(
       [&](const Node& node) { view = ViewOf(node, SystemClock().Now(), request->history()); });
   ToProto(view, response);
-  return call.Finish(OkStatus());
+  if (!request->with_problems() || members_ == nullptr) return call.Finish(OkStatus());
+  if (call.trace() != nullptr) call.trace()->SetOpenEnded();  // a member that hangs is reported
+  members_->AskProblems(call.AnswerBy(), [call, response](const ClusterProblems& problems) {
+    ToProto(problems, response->mutable_problem_list());
+    call.Finish(OkStatus());
+  });
+  return call.reactor();
+}
+
+grpc::ServerUnaryReactor* ClusterService::ReadmitMember(grpc::CallbackServerContext* context,
+                                                        const v1::ReadmitMemberRequest* request,
+                                                        v1::ReadmitMemberResponse* response) {
+  const UnaryCall call("ReadmitMember", context, metrics_, gate_);
+  if (call.is_refused()) return call.reactor();
+  PlanFacts facts;
+  node_->Look([&](const Node& node) { facts = PlanFactsOf(node); });
+  facts.accept_loss = request->accept_loss();
+  // By its id: of a successor that joins meanwhile, `facts` would not know that it is alive.
+  const StatusOr<NodeId> member = FindMemberNamed(*node_->state(), request->node());
+  if (!member.ok()) return call.Finish(member.status());
+  return ChangeState(
+      node_, call, std::nullopt,
+      [member = *member, facts](const ClusterState& state) {
+        return WithVacated(state, member, facts);
+      },
+      response);
 }
 
 grpc::ServerUnaryReactor* ClusterService::StageChange(grpc::CallbackServerContext* context,

@@ -159,6 +159,19 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
   for (const NodeId& voter : view.voters) message->add_voters_uuid(ToString(voter.value()));
 }
 
+void ToProto(const ClusterProblems& problems, v1::ProblemList* message) {
+  for (const ClusterProblem& problem : problems) {
+    v1::ClusterProblem* one = message->add_problems();
+    one->set_kind(problem.kind);
+    one->set_severity(std::string(ToString(problem.severity)));
+    one->set_node(problem.node);
+    for (const std::string& bucket : problem.buckets) one->add_buckets(bucket);
+    one->set_text(problem.text);
+    one->set_next(problem.next);
+    one->set_stops_node(problem.stops_node);
+  }
+}
+
 void ToProto(const ClusterState& state, const ChangePlan& plan, v1::PlanChangesResponse* message) {
   message->set_state_version(plan.made_from.value());
   for (const Member& member : state.members) ToProto(member, message->add_members());

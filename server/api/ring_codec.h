@@ -3,12 +3,14 @@
 #include "carillon/v1/cluster.pb.h"
 #include "ring/change_plan.h"
 #include "ring/cluster_view.h"
+#include "ring/problem.h"
 
 // Between messages of carillon/v1 and the ring's plain data.
 namespace carillon {
 
 void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message);
 void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message);
+void ToProto(const ClusterProblems& problems, v1::ProblemList* message);
 // Members of `plan` are those of `state`, which it was made from.
 void ToProto(const ClusterState& state, const ChangePlan& plan, v1::PlanChangesResponse* message);
 

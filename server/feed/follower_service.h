@@ -26,6 +26,9 @@ class FollowerService {
   // Of a group that this node runs; else UNAVAILABLE.
   void Take(GroupCall call);
 
+  // Of the followers that this node runs.
+  std::vector<FollowerStatus> Statuses() { return followers_.Statuses(); }
+
  private:
   void Loop();
 

@@ -42,6 +42,8 @@ class Followers {
   void Take(std::vector<GroupCall> calls);
   // Has all followers store their progress, and fail their calls.
   void Close() { set_.Close(); }
+  // From any thread.
+  std::vector<FollowerStatus> Statuses() { return set_.Statuses(); }
 
  private:
   // A definition that this version can run.

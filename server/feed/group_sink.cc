@@ -137,6 +137,19 @@ std::optional<std::uint64_t> GroupSink::NoteIfDone(std::uint64_t hour) const {
   return 0;
 }
 
+// A window of files is not due before it is over.
+Sink::Backlog GroupSink::BacklogOf(const EpochSet& pending) const {
+  Backlog backlog{.since = Sink::BacklogOf(pending).since, .trouble = trouble_};
+  const auto open = std::ranges::find_if(
+      windows_, [this](const auto& one) { return one.second.window.HasOpen(group_); });
+  if (open != windows_.end()) {
+    backlog.since = std::min(open->first, backlog.since.value_or(open->first));
+  }
+  if (backlog.since && group_.files)
+    backlog.since = group_.WindowOf(*backlog.since) + group_.window;
+  return backlog;
+}
+
 // Members are served also while no batches can be made.
 StatusOr<Duration> GroupSink::Follow(const Turn& turn) {
   const StatusOr<Duration> more = turn.trouble.ok() ? MakeBatches(turn) : turn.trouble;

@@ -42,6 +42,7 @@ class GroupSink final : public Sink {
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
   StatusOr<Duration> Follow(const Turn& turn) override;
   std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  Backlog BacklogOf(const EpochSet& pending) const override;
   void Unload(const Status& why) override;
 
  private:

@@ -146,6 +146,17 @@ std::optional<std::uint64_t> HookSink::NoteIfDone(std::uint64_t hour) const {
   return is_done ? std::optional<std::uint64_t>(0) : std::nullopt;
 }
 
+Sink::Backlog HookSink::BacklogOf(const EpochSet& pending) const {
+  Backlog backlog = Sink::BacklogOf(pending);
+  for (const auto& [first, hour] : state_.hours) {
+    if (hour.delivered.put_off().empty()) continue;
+    const std::uint64_t postponed = hour.delivered.put_off().begin()->first;
+    backlog.since = std::min(postponed, backlog.since.value_or(postponed));
+  }
+  if (backlog.since) backlog.trouble = state_.trouble;
+  return backlog;
+}
+
 // Returns the second at which more are due; at the latest, the start of the next hour.
 std::uint64_t HookSink::QueueRetries() {
   const std::uint64_t now = store_->NowSeconds();
@@ -277,6 +288,7 @@ StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& list
   if (reason == Reason::kPostponed && !hour->delivered.put_off().contains(epoch)) return true;
   ASSIGN_OR_RETURN(const HookAnswer answer, PostSecond(epoch, chunks, reason));
   hour->is_changed = true;
+  state_.trouble = answer.trouble;
   if (answer.kind == HookAnswer::Kind::kDone) {
     hour->delivered.Add(epoch, revision);
     hour->refused.erase(epoch);

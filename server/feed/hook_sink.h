@@ -36,6 +36,7 @@ class HookSink final : public Sink {
   StatusOr<Duration> Follow(const Turn& turn) override;
   Status Flush() override;
   std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  Backlog BacklogOf(const EpochSet& pending) const override;
   void Unload(const Status& why) override;
 
  private:
@@ -63,6 +64,7 @@ class HookSink final : public Sink {
     std::uint64_t saved_at = 0;
     bool is_first_owner = false;  // else the program may have had more than the records say
     HookBackoff backoff;
+    std::string trouble;  // of the last request; empty: it succeeded
     Instant paused_until{};
     std::optional<Work> failed;  // the second that comes next, whatever else there is
     EpochSet retries;            // postponed seconds that are due

@@ -58,6 +58,18 @@ std::optional<std::uint64_t> ViewSink::NoteIfDone(std::uint64_t hour) const {
   return found == state_.notes.end() ? std::nullopt : std::optional(found->second);
 }
 
+// An hour is not due before it is over.
+Sink::Backlog ViewSink::BacklogOf(const EpochSet& pending) const {
+  Backlog backlog = Sink::BacklogOf(pending);
+  if (backlog.since) backlog.since = EpochsOfHour(*backlog.since / kHourSeconds).limit.value();
+  for (const auto& [piece, at] : state_.due) {
+    if (piece.seconds != kHourSeconds) continue;
+    backlog.since = std::min(piece.end(), backlog.since.value_or(piece.end()));
+    backlog.trouble = state_.trouble;
+  }
+  return backlog;
+}
+
 std::uint64_t ViewSink::FirstStored() const {
   return FirstWholeHour(store_->FindBucket(view_.name), store_->NowSeconds());
 }
@@ -174,6 +186,7 @@ void ViewSink::Refresh(const ViewPiece& piece) {
     const ViewPiece day = DayOfPiece(piece.start);
     state_.due[day] = std::max(day.end() + kPiecePatience, state_.rests_until[day]);
   }
+  if (is_hour) state_.trouble = PieceRetryAfter(status) ? Message(status) : "";
   if (status.ok()) return;
   if (const auto after = PieceRetryAfter(status)) state_.due[piece] = now + *after;
   if (status.code() != StatusCode::kCancelled && !std::exchange(state_.has_warned, true)) {

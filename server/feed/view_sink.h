@@ -45,6 +45,7 @@ class ViewSink final : public Sink {
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
   StatusOr<Duration> Follow(const Turn& turn) override;
   std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
+  Backlog BacklogOf(const EpochSet& pending) const override;
   void Unload(const Status& why) override;
 
  private:
@@ -55,6 +56,7 @@ class ViewSink final : public Sink {
     std::map<ViewPiece, std::uint64_t> rests_until;  // those that took long
     std::uint64_t audit_at = 0;
     std::uint64_t warmed = 0;  // WarmUp has asked for the seconds before it
+    std::string trouble;       // of the last hour, if it is to be tried again
     bool last_was_empty = false;
     bool has_warned = false;
   };

@@ -1,6 +1,7 @@
 #include "server/http/node_route.h"
 
 #include "server/http/problem_json.h"
+#include "server/members/member_reports.h"
 
 namespace carillon {
 
@@ -14,12 +15,17 @@ void HandleLive(const RouteContext& /*context*/, HttpRequest /*request*/, Reply 
 }
 
 void HandleReady(const RouteContext& context, HttpRequest request, Reply reply) {
+  const Caller& caller = *request.visit.caller;
   if (const Status ready = context.core->Readiness(); !ready.ok()) {
-    const Caller& caller = *request.visit.caller;
     const bool may_know = context.core->gate()->CheckNeed(caller, Need::kLogin, {}).ok();
     return reply(Problem(may_know ? ready : Unavailable("not ready; a login tells why")));
   }
-  reply(TextResponse("text/plain; charset=utf-8", "ready\n"));
+  std::string text = "ready\n";
+  if (context.members != nullptr &&
+      context.core->gate()->CheckNeed(caller, Need::kReadAll, {}).ok()) {
+    text += ProblemLines(context.members->KnownProblems());
+  }
+  reply(TextResponse("text/plain; charset=utf-8", std::move(text)));
 }
 
 }  // namespace carillon

@@ -6,9 +6,11 @@
 #include "ring/ring_json.h"
 #include "ring/staged_order.h"
 #include "ring/staging.h"
+#include "server/access/request_trace.h"
 #include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
+#include "server/members/member_reports.h"
 #include "server/node/node_view.h"
 
 namespace carillon {
@@ -99,7 +101,13 @@ StatusOr<std::string> ParseCommitOrder(ByteSpan body) {
 void HandleRing(const RouteContext& context, HttpRequest request, Reply reply) {
   const auto query = QueryString::Parse(request.query, {});
   if (!query.ok()) return reply(Problem(query.status()));
-  reply(TextResponse(kJsonType, StatusJson(ViewNow(context, 0))));
+  const ClusterView view = ViewNow(context, 0);
+  const auto answer = [view, reply = std::move(reply)](const ClusterProblems& problems) {
+    reply(TextResponse(kJsonType, StatusJson({.view = view, .problems = problems})));
+  };
+  if (context.members == nullptr) return answer(ProblemsOf(view, context.core->OwnProblems()));
+  if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
+  context.members->AskProblems(std::nullopt, answer);
 }
 
 void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply reply) {

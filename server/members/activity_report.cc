@@ -17,14 +17,6 @@ std::uint64_t Microseconds(Duration time) {
       std::chrono::duration_cast<std::chrono::microseconds>(time).count());
 }
 
-// Keys and SQL are as clients have sent them.
-std::string AsUtf8(std::string_view text) {
-  std::string valid(text);
-  if (simdjson::validate_utf8(text)) return valid;
-  for (char& c : valid) c = static_cast<unsigned char>(c) < 0x80 ? c : '?';
-  return valid;
-}
-
 void AddUses(const std::vector<RequestUse>& uses, JsonWriter* json) {
   json->Key("uses").BeginArray();
   for (const RequestUse& use : uses) {
@@ -50,6 +42,13 @@ void AddRequests(const std::vector<RequestReport>& requests, JsonWriter* json) {
 }
 
 }  // namespace
+
+std::string AsUtf8(std::string_view text) {
+  std::string valid(text);
+  if (simdjson::validate_utf8(text)) return valid;
+  for (char& c : valid) c = static_cast<unsigned char>(c) < 0x80 ? c : '?';
+  return valid;
+}
 
 std::string ActivityJson(ServerCore* core, const std::string& name,
                          const std::vector<std::string>& directories) {

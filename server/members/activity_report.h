@@ -1,11 +1,16 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/shell/server_core.h"
 
 namespace carillon {
+
+// For strings that are as clients have sent them: if `text` is not UTF-8, '?' replaces all bytes
+// above ASCII.
+std::string AsUtf8(std::string_view text);
 
 // What a node is busy with, and for whom, as an object of JSON (docs/using/READING.md,
 // /v1/activity). Numbers in `_us` and of `uses` only grow, so that two looks tell what happened in

@@ -7,9 +7,10 @@
 
 #include "base/json_writer.h"
 #include "net/frames/call.h"
+#include "ring/ring_json.h"
 #include "server/members/activity_report.h"
+#include "server/members/problem_reports.h"
 #include "server/node/node.h"
-#include "server/node/node_view.h"
 
 namespace carillon {
 namespace {
@@ -17,14 +18,11 @@ namespace {
 constexpr auto kPartitionsKept = std::chrono::seconds(5);
 // Somebody looks at a page: a member that hangs does not hold up the others.
 constexpr auto kAnswerWithin = std::chrono::seconds(1);
+constexpr Duration kProblemsWithin = std::chrono::seconds(2);
+// Every member may ask every other: in a larger cluster each does so less often.
+constexpr auto kAskEveryPerMember = std::chrono::milliseconds(100);
 constexpr std::size_t kMaxReplyBytes = std::size_t{1} << 20;
 constexpr int kLane = 0;
-
-ClusterView Look(ServerCore* core) {
-  ClusterView view;
-  core->node()->Look([&](const Node& node) { view = ViewOf(node, core->clock().Now(), 0); });
-  return view;
-}
 
 // The answers of all members, until the last one is there.
 struct Gathering {
@@ -48,7 +46,12 @@ MemberReports::MemberReports(ServerCore* core, std::vector<std::string> director
     : core_(core),
       directories_(std::move(directories)),
       partitions_([this] { return MeasurePartitions(); }, kPartitionsKept),
-      links_({.max_reply_bytes = kMaxReplyBytes, .security = std::move(security)}) {}
+      damage_(std::make_shared<DamageSurvey>(&core->store())),
+      links_({.max_reply_bytes = kMaxReplyBytes, .security = std::move(security)}) {
+  core->AddProblemSource([core, damage = damage_](const std::string& name) {
+    return ProblemsOfDamage(*core->node()->state(), name, damage->Poll());
+  });
+}
 
 void MemberReports::SetHttpAddress(std::string address) {
   const std::lock_guard lock(mutex_);
@@ -91,11 +94,13 @@ std::string MemberReports::NodeJson() {
   } else {
     json.Null();
   }
+  json.Key("problems");
+  WriteProblems(core_->OwnProblems(), &json);
   return json.EndObject().Take();
 }
 
 std::string MemberReports::TransfersJson() {
-  const ClusterView view = Look(core_);
+  const ClusterView view = core_->View();
   MemberTransfers member;
   member.pulls = {.name = {},
                   .error = {},
@@ -137,11 +142,16 @@ void MemberReports::Describe(std::string_view subject, Done done) {
 
 void MemberReports::AskAll(const SharedState& state, std::string_view subject,
                            std::function<void(const Reports&)> done) {
+  AskWithin(*state, subject, kAnswerWithin, std::move(done));
+}
+
+void MemberReports::AskWithin(const ClusterState& state, std::string_view subject, Duration timeout,
+                              std::function<void(const Reports&)> done) {
   const auto gathering = std::make_shared<Gathering>();
-  gathering->reports.resize(state->members.size(), Unavailable("not asked"));
-  gathering->open = state->members.size() + 1;  // and this function
+  gathering->reports.resize(state.members.size(), Unavailable("not asked"));
+  gathering->open = state.members.size() + 1;  // and this function
   gathering->done = std::move(done);
-  const ClusterView view = Look(core_);
+  const ClusterView view = core_->View();
   const auto is_away = [&view](const NodeId& node) {
     const auto index = view.state->IndexOf(node);
     if (!index) return false;
@@ -149,8 +159,8 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
     return health == Health::kDead || health == Health::kLeft;
   };
   const Rope call = EncodeCall(CallMethod::kDescribeMember, Rope(Bytes(subject)));
-  for (std::size_t i = 0; i < state->members.size(); ++i) {
-    const Member& member = state->members[i];
+  for (std::size_t i = 0; i < state.members.size(); ++i) {
+    const Member& member = state.members[i];
     if (member.node == core_->self()) {
       Describe(subject, [gathering, i](StatusOr<std::string> report) {
         gathering->Take(i, std::move(report));
@@ -162,7 +172,7 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
       continue;
     }
     links_.Ask(
-        member.address, kLane, FrameKind::kCall, call, kAnswerWithin,
+        member.address, kLane, FrameKind::kCall, call, timeout,
         [gathering, i](const StatusOr<SharedBytes>& reply) {
           if (!reply.ok()) return gathering->Take(i, reply.status());
           gathering->Take(i, std::string(reply->view()));
@@ -172,8 +182,47 @@ void MemberReports::AskAll(const SharedState& state, std::string_view subject,
   gathering->Close();
 }
 
+ClusterProblems MemberReports::WithOwnProblems(ClusterProblems of_others) {
+  for (ClusterProblem& own : core_->OwnProblems()) {
+    own.text = AsUtf8(own.text);  // it may quote a hook's response, and protobuf takes only UTF-8
+    own.next = AsUtf8(own.next);
+    of_others.push_back(std::move(own));
+  }
+  std::ranges::stable_sort(of_others, {}, &ClusterProblem::node);  // the same order on every node
+  return ProblemsOf(core_->View(), of_others);
+}
+
+void MemberReports::AskProblems(std::optional<Instant> deadline,
+                                std::function<void(const ClusterProblems&)> done) {
+  const ClusterView view = core_->View();
+  const Duration timeout =
+      deadline ? std::min(kProblemsWithin, (*deadline - SystemClock().Now()) / 2) : kProblemsWithin;
+  AskWithin(*view.state, kNode, timeout,
+            [this, view, done = std::move(done)](const Reports& reports) {
+              ClusterProblems of_others = ProblemsInReports(view, reports);
+              std::unique_lock lock(mutex_);
+              heard_.problems = of_others;
+              heard_.at = SystemClock().Now();
+              lock.unlock();
+              if (done) done(WithOwnProblems(std::move(of_others)));
+            });
+}
+
+ClusterProblems MemberReports::KnownProblems() {
+  const Instant now = SystemClock().Now();
+  const Duration every = kAskEveryPerMember * std::ssize(core_->node()->state()->members);
+  std::unique_lock lock(mutex_);
+  ClusterProblems of_others = now - heard_.at < kReportsKept ? heard_.problems : ClusterProblems();
+  const bool is_due = now - heard_.asked_at >= every;
+  if (is_due) heard_.asked_at = now;
+  lock.unlock();
+  if (is_due) AskProblems(std::nullopt, nullptr);
+  return WithOwnProblems(std::move(of_others));
+}
+
 void MemberReports::Stop() {
   links_.Stop();
+  damage_->Stop();
   partitions_.Stop();
 }
 

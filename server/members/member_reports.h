@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "net/frames/frame_links.h"
+#include "ring/cluster_problems.h"
 #include "server/members/cached_value.h"
 #include "server/members/collector_reports.h"
+#include "server/members/damage_survey.h"
 #include "server/members/process_use.h"
 #include "server/members/transfer_report.h"
 #include "server/shell/server_core.h"
@@ -25,7 +27,7 @@ namespace carillon {
 // Threads: any. Callbacks must not block, and may run before the call returns.
 class MemberReports {
  public:
-  // How the process and its disks fare: what /v1/nodes answers.
+  // The status of the process and its disks, and its problems: what /v1/nodes answers.
   static constexpr std::string_view kNode = "node";
   // ActivityJson.
   static constexpr std::string_view kActivity = "activity";
@@ -54,12 +56,32 @@ class MemberReports {
   void AskAll(const SharedState& state, std::string_view subject,
               std::function<void(const Reports&)> done);
 
+  // The cluster's problems, with those that the members report now. It waits for them until
+  // `deadline`, and 2 s at most.
+  void AskProblems(std::optional<Instant> deadline,
+                   std::function<void(const ClusterProblems&)> done);
+  // The same without waiting: the other members' own problems are those of the last time that they
+  // were asked, if that was within kReportsKept. Has them asked again.
+  static constexpr Duration kReportsKept = std::chrono::minutes(3);
+  ClusterProblems KnownProblems();
+  // Examines new damage, so that the result is there when somebody asks. Call it every few seconds.
+  void Poll() { damage_->Poll(); }
+
   // Ends what is under way.
   void Stop();
 
  private:
   using BytesByPartition = std::map<PartitionId, std::uint64_t>;
 
+  struct Heard {
+    ClusterProblems problems;  // of the other members
+    Instant at;
+    Instant asked_at;
+  };
+
+  void AskWithin(const ClusterState& state, std::string_view subject, Duration timeout,
+                 std::function<void(const Reports&)> done);
+  ClusterProblems WithOwnProblems(ClusterProblems of_others);
   std::string NodeJson();
   std::string TransfersJson();
   std::shared_ptr<const BytesByPartition> MeasurePartitions() const;
@@ -69,10 +91,12 @@ class MemberReports {
   const std::vector<std::string> directories_;
   std::mutex mutex_;
   std::string http_address_;
+  Heard heard_;
   CollectorReports collectors_;
   GrowthRate cpu_;
   GrowthRate pulled_;
   CachedValue<BytesByPartition> partitions_;
+  const std::shared_ptr<DamageSurvey> damage_;  // shared with the core
   FrameLinks links_;
 };
 

@@ -20,12 +20,28 @@ Status BucketQuota::Take(const std::string& name, const BucketProperties& bucket
   const std::uint64_t have = std::min(quota, allowance.bytes + earned);
   const std::uint64_t want = std::min(bytes, quota);
   if (have < want) {
+    allowance.refused_at = now;
+    allowance.refused_under = quota;
     return WithRetryHint(
         ResourceExhausted("bucket {} is over its quota of {} bytes/s", name, quota),
         std::chrono::milliseconds((want - have) * 1000 / quota + 1));
   }
-  allowance = {.since = now, .bytes = have - want};
+  allowance.since = now;
+  allowance.bytes = have - want;
   return OkStatus();
+}
+
+std::vector<std::string> BucketQuota::RefusedLately(
+    const std::map<std::string, BucketProperties>& buckets, Instant now) const {
+  std::vector<std::string> refused;
+  for (const auto& [name, allowance] : allowances_) {
+    if (allowance.refused_under == 0 || now - allowance.refused_at >= kRefusalShown) continue;
+    const auto bucket = buckets.find(name);
+    const bool applies =
+        bucket != buckets.end() && bucket->second.quota_bytes_per_second == allowance.refused_under;
+    if (applies) refused.push_back(name);
+  }
+  return refused;
 }
 
 }  // namespace carillon

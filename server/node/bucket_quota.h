@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "base/bucket.h"
 #include "base/clock.h"
@@ -19,10 +20,17 @@ class BucketQuota {
   Status Take(const std::string& name, const BucketProperties& bucket, std::uint64_t bytes,
               Instant now);
 
+  // Those of `buckets` that were refused within kRefusalShown, under the quota that they have now.
+  static constexpr Duration kRefusalShown = std::chrono::seconds(30);
+  std::vector<std::string> RefusedLately(const std::map<std::string, BucketProperties>& buckets,
+                                         Instant now) const;
+
  private:
   struct Allowance {
     Instant since;
     std::uint64_t bytes = 0;  // left at `since`
+    Instant refused_at = {};
+    std::uint64_t refused_under = 0;  // the quota then; 0: nothing was refused
   };
   std::map<std::string, Allowance> allowances_;
 };

@@ -86,6 +86,8 @@ class Node {
   const NodeId& self() const { return options_.self; }
   const SyncSchedule& schedule() const { return schedule_; }
   const MemberClocks& clocks() const { return clocks_; }
+  const BucketQuota& quota() const { return quota_; }
+  const Losses& losses() const { return losses_; }
   const Handoff& handoff() const;
   // nullptr: not before StartInput.
   const Handoff* FindHandoff() const;

@@ -5,6 +5,7 @@
 #include "ring/change_plan.h"
 #include "ring/force_recover.h"
 #include "ring/ownership.h"
+#include "ring/readmission.h"
 #include "ring/settling.h"
 #include "ring/staging.h"
 #include "server/node/node.h"
@@ -36,6 +37,29 @@ Status CheckHeard(const ClusterState& state, const MemberTable& table) {
         member.name, member.name);
   }
   return OkStatus();
+}
+
+// The joining members that have been heard, and still respond.
+std::set<NodeId> RunningNewcomers(const ClusterState& state, const MemberTable& table) {
+  std::set<NodeId> running;
+  for (const Member& member : state.members) {
+    const Peer* peer = member.role == MemberRole::kJoining ? table.Find(member.node) : nullptr;
+    if (peer != nullptr && peer->boot.counter != 0 && peer->liveness == Liveness::kAlive) {
+      running.insert(member.node);
+    }
+  }
+  return running;
+}
+
+// A node that is to be replaced, and has not reported its sizes, is planned for as a dead one. So
+// it makes no difference whether gossip has already noticed its death.
+void DoubtSilentReplaced(const ClusterState& state, PlanFacts* facts) {
+  if (!facts->alive || facts->free_bytes.empty()) return;
+  for (const StagedChange& change : state.staged) {
+    if (change.kind == StagedChange::Kind::kReplace && !facts->free_bytes.contains(change.node)) {
+      std::erase(*facts->alive, change.node);
+    }
+  }
 }
 
 bool IsAboutStore(const PeerMessage& message) {
@@ -117,6 +141,7 @@ void Node::MakePlanOf(PlanInput input) {
   if (Status heard = CheckHeard(*state_, ring_.swim().table()); !heard.ok()) {
     return Refuse(request, std::move(heard));
   }
+  DoubtSilentReplaced(*state_, &input.facts);
   auto made = MakePlan(*state_, input.facts);
   if (!made.ok()) return Refuse(request, made.status());
   const auto plan = std::make_shared<const ChangePlan>(*std::move(made));
@@ -442,8 +467,13 @@ void Node::DriveRing() {
                         is_empty = leaves && handoff().is_empty()](const Member& member) {
     return IsGoneForGood(member) || (is_empty && member.node == self);
   };
-  if (!NextStep(*state_, max_moving, may_go)) {
-    if (leaves) drive_at_ = scene_.time.now + kRetry;
+  const auto step = [max_moving, may_go, running = RunningNewcomers(*state_, ring_.swim().table())](
+                        const ClusterState& state) {
+    std::optional<ClusterState> next = WithSuccessorCommitted(state, running);
+    return next ? next : NextStep(state, max_moving, may_go);
+  };
+  if (!step(*state_)) {
+    if (leaves || AwaitsSuccessor(*state_)) drive_at_ = scene_.time.now + kRetry;
     return;
   }
   Duration turn{};
@@ -459,8 +489,8 @@ void Node::DriveRing() {
   Outbox out = OutboxOf(kRing);
   ring_.Propose(
       std::nullopt, std::nullopt,
-      [max_moving, may_go](const ClusterState& state) -> StatusOr<ClusterState> {
-        auto next = NextStep(state, max_moving, may_go);
+      [step](const ClusterState& state) -> StatusOr<ClusterState> {
+        auto next = step(state);
         if (!next) return FailedPrecondition("no partition is to be moved");
         return *std::move(next);
       },

@@ -3,10 +3,11 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "ring/cluster_problems.h"
 #include "ring/ring_summary.h"
-#include "ring/ring_warnings.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
+#include "server/shell/core_problems.h"
 #include "server/shell/start_files.h"
 #include "server/shell/store_effects.h"
 #include "storage/data_directory.h"
@@ -93,16 +94,15 @@ void RegisterIdentityNumbers(Metrics* metrics, const NodeLoop* node) {
 
 void RegisterWarnings(Metrics* metrics, const NodeLoop* node) {
   metrics->AddGauges(
-      "ring_warnings", "What `carillon ring status` warns of, as this node sees it.", "kind",
+      "ring_warnings",
+      "Problems of the ring that this node sees itself; carillon_problems has all.", "kind",
       [node] {
         Metrics::Numbers numbers;
-        for (const RingWarning::Kind kind : kRingWarnings) {
-          numbers[std::string(ToString(kind))] = 0;
-        }
+        for (const std::string_view kind : kRingWarningKinds) numbers[std::string(kind)] = 0;
         ClusterView view;
         node->Look([&view](const Node& it) { view = ViewOf(it, SystemClock().Now(), 0); });
-        for (const RingWarning& warning : WarningsOf(view)) {
-          ++numbers[std::string(ToString(warning.kind))];
+        for (const ClusterProblem& problem : ProblemsOf(view)) {
+          if (numbers.contains(problem.kind)) ++numbers[problem.kind];
         }
         return numbers;
       });
@@ -164,6 +164,26 @@ void RegisterDiskLoad(Metrics* metrics, const StoreThreads* threads) {
       [threads] { return std::chrono::duration<double>(threads->disk_load().busy).count(); });
   metrics->AddGauge("disk_waiting_bytes", "Bytes that wait to be written to a disk.",
                     [threads] { return static_cast<double>(threads->disk_load().waiting_bytes); });
+}
+
+void RegisterSpace(Metrics* metrics, const StoreOptions& store) {
+  const auto add = [&](const char* name, const char* help, auto number) {
+    metrics->AddGauges(name, help, "directory", [directories = store.directories, number] {
+      Metrics::Numbers numbers;
+      for (const DirectorySpace& space : SpaceOfDirectories(directories)) {
+        numbers[space.path] = static_cast<double>(number(space));
+      }
+      return numbers;
+    });
+  };
+  add("disk_free_bytes", "Free bytes of the file system of each data directory.",
+      [](const DirectorySpace& space) { return space.free_bytes; });
+  add("disk_size_bytes", "Size of the file system of each data directory.",
+      [](const DirectorySpace& space) { return space.bytes; });
+  add("disk_reserved_bytes", "With fewer free bytes, new data is refused (min_free_percent).",
+      [min_free = store.min_free](const DirectorySpace& space) {
+        return static_cast<std::uint64_t>(min_free * static_cast<double>(space.bytes));
+      });
 }
 
 // What the node says that these requests wait for.
@@ -236,6 +256,10 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
       [files = core->ring_files_.get()](const auto& what) { return files->Save(what); }, peers);
   RegisterNumbers(core->metrics_.get(), core->store_.get(), core->node_.get());
   RegisterDiskLoad(core->metrics_.get(), core->threads_.get());
+  RegisterSpace(core->metrics_.get(), store);
+  core->AddProblemSource([it = core.get(), store](const std::string& name) {
+    return ProblemsOfCore(*it->node_, *it->store_, store, name);
+  });
   core->requests_ = options.requests;
   if (core->requests_) Watch(core->requests_.get(), core->node_.get(), core->metrics_.get());
   core->gate_ = std::make_unique<AccessGate>(
@@ -265,11 +289,16 @@ ServerCore::~ServerCore() {
 Status ServerCore::Readiness() const {
   if (stopping_) return Unavailable("stopping");
   RETURN_IF_ERROR(gate_->CheckStateIsTrusted());
-  const StoreStats stats = store_->stats();
-  if (!stats.trouble.empty()) return Unavailable("{}", stats.trouble);
-  std::string refusal;
-  node_->Look([&refusal](const Node& node) { refusal = WhyNotServing(node); });
-  return refusal.empty() ? OkStatus() : Unavailable("{}", refusal);
+  for (const ClusterProblem& problem : OwnProblems()) {
+    if (problem.stops_node) return Unavailable("{}", ToString(problem));
+  }
+  return OkStatus();
+}
+
+ClusterView ServerCore::View() const {
+  ClusterView view;
+  node_->Look([&](const Node& node) { view = ViewOf(node, clock_.Now(), 0); });
+  return view;
 }
 
 void ServerCore::AddProblemSource(ProblemSource source) {

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "ring/cluster_view.h"
 #include "ring/problem.h"
 #include "server/access/access_gate.h"
 #include "server/node/node_options.h"
@@ -62,9 +63,12 @@ class ServerCore {
   // and opens nothing. FAILED_PRECONDITION: one of them is there and not empty.
   static StatusOr<SharedState> Prepare(const ServerCoreOptions& options);
 
-  // Serving: opened, not stopping, and every disk can be written and read (a full one, too).
-  // Otherwise the reason.
+  // Serving: opened, not stopping, and no problem stops the node (a full disk does not). Otherwise
+  // the reason.
   Status Readiness() const;
+
+  // What this node sees of its cluster now.
+  ClusterView View() const;
 
   // Adds a part's problems to those of this node. What `source` refers to must live until the
   // node's APIs have stopped.

@@ -92,7 +92,7 @@ std::string LeavingText(const ClusterView& view) {
                      kShowMoves);
 }
 
-std::string SummaryText(const ClusterView& view) {
+std::string SummaryText(const ClusterView& view, const ClusterProblems& problems) {
   const ClusterState& state = *view.state;
   const std::size_t copies =
       std::min<std::size_t>(state.MaxReplicas(), state.placement.front().homes.size());
@@ -100,9 +100,7 @@ std::string SummaryText(const ClusterView& view) {
       "cluster {}: version {}, generation {}, {} partitions, {}, {} of each\n", state.cluster,
       state.version, state.generation, state.partitions(), Counted(state.members.size(), "member"),
       copies == 1 ? "1 copy" : fmt::format("{} copies", copies));
-  const std::vector<std::string> troubles = TroublesOf(view);
-  if (troubles.empty()) text += "all is well\n";
-  for (const std::string& trouble : troubles) text += fmt::format("degraded: {}\n", trouble);
+  text += problems.empty() ? "all is well\n" : ProblemLines(problems);
   text += HintForOneNode(state);
   text += LeavingText(view);
   text += SettlingText(state);
@@ -121,7 +119,8 @@ std::string SummaryText(const ClusterView& view) {
 
 }  // namespace
 
-std::string StatusText(const ClusterView& view, const StatusStyle& style) {
+std::string StatusText(const RingStatus& status, const StatusStyle& style) {
+  const ClusterView& view = status.view;
   const ClusterState& state = *view.state;
   const std::vector<MemberShare> shares = SharesOf(state);
   std::size_t copies = 0;
@@ -146,7 +145,7 @@ std::string StatusText(const ClusterView& view, const StatusStyle& style) {
   }
   std::string text;
   if (style.picture) text += Picture(view, style.color) + "\n";
-  return text + table.Render() + "\n" + SummaryText(view);
+  return text + table.Render() + "\n" + SummaryText(view, status.problems);
 }
 
 std::string MembersText(const ClusterView& view) {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "ring/cluster_view.h"
+#include "ring/cluster_problems.h"
 
 // What `ring status`, `ring members`, `ring history`, and `ring where` say to people;
 // ring/ring_json.h has the same for programs. Pure.
@@ -12,7 +12,7 @@ struct StatusStyle {
   bool picture = false;
   bool color = false;
 };
-std::string StatusText(const ClusterView& view, const StatusStyle& style);
+std::string StatusText(const RingStatus& status, const StatusStyle& style);
 
 std::string MembersText(const ClusterView& view);
 

@@ -10,6 +10,7 @@
 
 #include "base/json_writer.h"
 #include "base/units.h"
+#include "ring/ring_json.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {
@@ -307,9 +308,7 @@ StatusOr<Activity> ParseActivity(std::string_view json) {
 std::string TopText(const TopView& view, const Screen& screen) {
   const std::size_t lines = screen.lines;
   const Top top = Compare(view);
-  std::string text;
-  for (const std::string& trouble : view.troubles) text += fmt::format("degraded: {}\n", trouble);
-  text += MembersTable(top);
+  std::string text = ProblemLines(view.problems) + MembersTable(top);
   // What is slow takes what it needs, who is busy the rest.
   constexpr std::size_t kTitles = 2;  // and the empty line before them
   const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
@@ -348,9 +347,9 @@ std::string TopJson(const TopView& view) {
     json.Key("bytes_in_per_second").Decimal(rates.bytes_in);
     json.Key("bytes_out_per_second").Decimal(rates.bytes_out);
   };
-  json.BeginObject().Key("troubles").BeginArray();
-  for (const std::string& trouble : view.troubles) json.Text(trouble);
-  json.EndArray().Key("members").BeginArray();
+  json.BeginObject();
+  WriteTroublesAndProblems(view.problems, &json);
+  json.Key("members").BeginArray();
   for (const MemberRow& row : top.members) {
     const MemberActivity& member = *row.member;
     json.BeginObject().Field("name", member.name);

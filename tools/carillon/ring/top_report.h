@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "ring/problem.h"
 
 // What `carillon top` shows: who is busy, with what, for whom, and what is slow. Pure.
 namespace carillon {
@@ -54,7 +55,7 @@ StatusOr<Activity> ParseActivity(std::string_view json);
 struct TopView {
   Activity before;
   Activity now;
-  std::vector<std::string> troubles;
+  ClusterProblems problems;
 };
 struct Screen {
   std::size_t lines = 0;  // 0: any number

@@ -144,10 +144,35 @@ void AddPlain(Command* ring, Session* session, const VerbText& text, const std::
   verb.OnRun([=] { return Make(session, change, done); });
 }
 
+struct ReadmitOptions {
+  std::string node;
+  bool accept_loss = false;
+};
+
+void AddReadmit(Command* ring, Session* session) {
+  auto options = std::make_shared<ReadmitOptions>();
+  Command verb = ring->AddVerb(
+      {"readmit", "", "Let a dead member return with empty data directories",
+       "The next node that joins under this name gets the member's partitions, and copies them\n"
+       "from the other replicas. No plan is needed.\n\n"
+       "  carillon ring readmit node2\n"
+       "  carillond --data DIR --name node2 --join node1:7480"});
+  verb.Positional("NODE", &options->node, "a dead member, by name or node id", Names::kMembers);
+  verb.Flag("--accept-loss", &options->accept_loss, "give up data that no other replica has");
+  verb.OnRun([=] {
+    return Make(
+        session,
+        [&](ClusterAdmin* admin) { return admin->Readmit(options->node, options->accept_loss); },
+        fmt::format("{} may join; next: start it with empty data directories and --join",
+                    options->node));
+  });
+}
+
 }  // namespace
 
 void AddRingChanges(Command* ring, Session* session) {
   AddStages(ring, session);
+  AddReadmit(ring, session);
   AddPlain(ring, session,
            {"clear", "", "Drop what is staged, and the plan", "  carillon ring clear"},
            "nothing is staged any more", [](ClusterAdmin* admin) { return admin->ClearStaged(); });

@@ -2,7 +2,6 @@
 #include <memory>
 
 #include "ring/ring_json.h"
-#include "ring/ring_summary.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/ring/transfer_report.h"
 #include "tools/carillon/stop_signal.h"
@@ -20,11 +19,11 @@ struct StatusOptions {
 
 Outcome RunStatus(Session* session, const StatusOptions& options) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  ASSIGN_OR_RETURN(const RingStatus status, admin->ViewWithProblems());
   const StatusStyle style{.picture = options.picture || IsTerminal(1), .color = WantsColor(1)};
   RETURN_IF_ERROR(
-      session->out().Write(session->json() ? StatusJson(view) : StatusText(view, style)));
-  return TroublesOf(view).empty() ? ExitCode::kDone : ExitCode::kPartial;
+      session->out().Write(session->json() ? StatusJson(status) : StatusText(status, style)));
+  return status.problems.empty() ? ExitCode::kDone : ExitCode::kPartial;
 }
 
 Outcome RunMembers(Session* session) {
@@ -116,9 +115,9 @@ void AddStatus(Command* ring, Session* session) {
   Command verb = ring->AddVerb(
       {"status", "", "Show the ring: members, shares, what is wrong",
        "On a terminal with a picture: a letter a partition, of the member that is its primary,\n"
-       "small while it moves. Exit code 3: degraded, and each reason is named.\n\n"
+       "small while it moves. Exit code 3: there are problems, each with the next command.\n\n"
        "  carillon ring status\n"
-       "  carillon ring status --format json | jq .troubles"});
+       "  carillon ring status --format json | jq .problems"});
   verb.Flag("--picture", &options->picture, "draw the ring though this is no terminal");
   verb.OnRun([=] { return RunStatus(session, *options); });
 }

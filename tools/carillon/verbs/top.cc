@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "ring/ring_summary.h"
 #include "tools/carillon/ring/top_report.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -69,9 +68,9 @@ class Keys {
 Status LookAgain(ClusterAdmin* admin, TopView* view) {
   ASSIGN_OR_RETURN(const std::string json, admin->ActivityJson());
   ASSIGN_OR_RETURN(Activity now, ParseActivity(json));
-  ASSIGN_OR_RETURN(const ClusterView ring, admin->View());
+  ASSIGN_OR_RETURN(RingStatus ring, admin->ViewWithProblems());
   view->before = std::exchange(view->now, std::move(now));
-  view->troubles = TroublesOf(ring);
+  view->problems = std::move(ring.problems);
   return OkStatus();
 }
 

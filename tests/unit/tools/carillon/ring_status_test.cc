@@ -7,7 +7,6 @@
 
 #include "ring/ring_json.h"
 #include "ring/ring_summary.h"
-#include "ring/ring_warnings.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {
@@ -17,11 +16,24 @@ using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using ::testing::MatchesRegex;
 using ::testing::Not;
 
+std::string TextOf(const ClusterView& view, const StatusStyle& style) {
+  return StatusText({.view = view, .problems = ProblemsOf(view)}, style);
+}
+
+std::string JsonOf(const ClusterView& view) {
+  return StatusJson({.view = view, .problems = ProblemsOf(view)});
+}
+
+std::vector<std::string> TroublesOf(const ClusterView& view) {
+  std::vector<std::string> troubles;
+  for (const ClusterProblem& problem : ProblemsOf(view)) troubles.push_back(ToString(problem));
+  return troubles;
+}
+
 TEST(RingStatusTest, ShowsSharesAndSaysThatAllIsWell) {
-  const std::string text = StatusText(ViewOfState(SampleState()), {});
+  const std::string text = TextOf(ViewOfState(SampleState()), {});
   EXPECT_EQ(
       text,
       "   member  rack  health  role    weight  primaries  partitions  share  address\n"
@@ -44,65 +56,21 @@ TEST(RingStatusTest, NamesEverythingThatIsDegraded) {
   view.health[2] = {
       .node = view.health[2].node, .health = Health::kDead, .since = std::chrono::seconds(200)};
   view.frozen = "two states of version 4";
-  EXPECT_THAT(TroublesOf(view),
-              ElementsAre("n3 is dead: start it; if it is permanently lost, start a new node with "
-                          "--join, then run `carillon ring replace n3 NEW`; next: systemctl start "
-                          "carillond, on its machine",
-                          "2 partitions move (1 wait, 1 dual, 0 read-new); next: carillon ring "
-                          "transfers --watch",
-                          "1 partition has fewer homes than the 3 a bucket wants, down to 2; next: "
-                          "carillon ring transfers --watch",
-                          "the ring cannot change: two states of version 4; next: carillon help "
-                          "force-recover"));
-  const std::string text = StatusText(view, {});
+  EXPECT_THAT(
+      TroublesOf(view),
+      ElementsAre("the ring cannot change: two states of version 4; next: carillon help "
+                  "force-recover",
+                  "n3 is dead: start it; if its disk is lost, run `carillon ring readmit "
+                  "n3`; if its machine is lost, start a new node with --join, then run "
+                  "`carillon ring replace n3 NEW`; next: systemctl start carillond, on its "
+                  "machine",
+                  "1 partition has fewer homes than the 3 a bucket wants, down to 2 (buckets "
+                  "events, rollups); next: carillon ring transfers --watch",
+                  "2 partitions move (1 wait, 1 dual, 0 read-new); next: carillon ring "
+                  "transfers --watch"));
+  const std::string text = TextOf(view, {});
   EXPECT_THAT(text, HasSubstr("dead 3 min 20 s"));
-  EXPECT_THAT(text, HasSubstr("degraded: n3 is dead: start it"));
-}
-
-// A ring with this warning.
-ClusterView ViewWith(RingWarning::Kind kind) {
-  ClusterView view = ViewOfState(SampleState());
-  ClusterState state = SampleState();
-  switch (kind) {
-    case RingWarning::Kind::kRefused:
-      view.refusal = "this data directory is an old copy";
-      return view;
-    case RingWarning::Kind::kClock:
-      view.clock = "its clock is 30 days ahead";
-      return view;
-    case RingWarning::Kind::kDuplicate:
-      view.health[1].duplicate = std::chrono::seconds(12);
-      return view;
-    case RingWarning::Kind::kSuspect:
-      view.health[1].health = Health::kSuspect;
-      return view;
-    case RingWarning::Kind::kDegraded:
-      view.health[1].health = Health::kDegraded;
-      return view;
-    case RingWarning::Kind::kAway:
-      view.health[1].health = Health::kLeft;
-      return view;
-    case RingWarning::Kind::kMoves:
-      state.placement[0].target = {1, 2, 0};
-      return ViewOfState(std::move(state));
-    case RingWarning::Kind::kFewHomes:
-      state.placement[2].homes = {0, 1};
-      return ViewOfState(std::move(state));
-    case RingWarning::Kind::kFrozen:
-      view.frozen = "two states of version 4";
-      return view;
-  }
-  return view;
-}
-
-TEST(RingStatusTest, EveryWarningNamesTheNextCommand) {
-  for (const RingWarning::Kind kind : kRingWarnings) {
-    const std::vector<RingWarning> warnings = WarningsOf(ViewWith(kind));
-    ASSERT_EQ(warnings.size(), 1u) << "of kind " << static_cast<int>(kind);
-    EXPECT_EQ(warnings[0].kind, kind);
-    EXPECT_THAT(warnings[0].next, MatchesRegex("(carillon|carillond|timedatectl|systemctl) .+"))
-        << warnings[0].text;
-  }
+  EXPECT_THAT(text, HasSubstr("warning: n3 is dead: start it"));
 }
 
 // Whatever else it says below the members.
@@ -114,7 +82,7 @@ TEST(RingStatusTest, EveryHintNamesTheNextCommand) {
   state.paused = true;
   ClusterView view = ViewOfState(std::move(state));
   view.health[1].level = kNewestLevel;
-  std::istringstream lines(StatusText(view, {}));
+  std::istringstream lines(TextOf(view, {}));
   int hints = 0;
   for (std::string line; std::getline(lines, line) && !line.empty();) {
   }
@@ -133,7 +101,7 @@ TEST(RingStatusTest, NamesTheCommandWhereWaitingDoesNotHelp) {
   state.members[2].role = MemberRole::kLeaving;
   ClusterView view = ViewOfState(std::move(state));
   view.health[1].health = view.health[2].health = Health::kDead;
-  const std::string text = StatusText(view, {});
+  const std::string text = TextOf(view, {});
   EXPECT_THAT(text, HasSubstr("n2 is dead: it was admitted but has never responded"));
   EXPECT_THAT(text, HasSubstr("carillon ring remove n2\n"));
   EXPECT_THAT(text, HasSubstr("n3 is dead: it is leaving and owns no partitions"));
@@ -143,13 +111,15 @@ TEST(RingStatusTest, NamesTheCommandWhereWaitingDoesNotHelp) {
 TEST(RingStatusTest, NamesWhatComesNextWhenABucketWantsMoreCopies) {
   ClusterState state = SampleState();
   for (PartitionHomes& partition : state.placement) partition.homes.pop_back();
-  const std::string few = "8 partitions have fewer homes than the 3 a bucket wants, down to 2";
+  const std::string few =
+      "8 partitions have fewer homes than the 3 a bucket wants, down to 2 (buckets events, "
+      "rollups)";
   EXPECT_THAT(TroublesOf(ViewOfState(state)), ElementsAre(few + "; next: carillon ring rebalance"));
   state.buckets["events"].n_val = 4;
-  EXPECT_THAT(
-      TroublesOf(ViewOfState(state)),
-      ElementsAre(HasSubstr("; the ring has 3 nodes: lower n_val, or start another node; next: "
-                            "carillond --data DIR --name NAME --join 127.0.0.1:7001")));
+  EXPECT_THAT(TroublesOf(ViewOfState(state)),
+              ElementsAre(HasSubstr("; the ring has 3 nodes: lower n_val, or start another node "
+                                    "(buckets events, rollups); next: "
+                                    "carillond --data DIR --name NAME --join 127.0.0.1:7001")));
   ClusterView view = ViewOfState(state);
   view.health[0].health = Health::kDead;
   EXPECT_THAT(TroublesOf(view), Contains(HasSubstr("--join 127.0.0.1:7002")));
@@ -160,7 +130,7 @@ TEST(RingStatusTest, IsWellWithOneNodeAndSaysHowToAddAnother) {
       SampleNode(99).value(), {.node = SampleNode(1), .name = "n1", .address = "10.0.0.1:7480"}, 3);
   const ClusterView view = ViewOfState(one);
   EXPECT_THAT(TroublesOf(view), IsEmpty());
-  const std::string text = StatusText(view, {});
+  const std::string text = TextOf(view, {});
   EXPECT_THAT(text, HasSubstr("1 member, 1 copy of each\nall is well\none node has the only copy"));
   EXPECT_THAT(text, HasSubstr("--join 10.0.0.1:7480\n"));
 }
@@ -172,13 +142,13 @@ TEST(RingStatusTest, SaysWhoLeavesAndWhenItMayBeStopped) {
   view.health[2].health = Health::kDead;
   EXPECT_THAT(LeavingOf(view).busy, ElementsAre("n1"));
   EXPECT_THAT(LeavingOf(view).dead, ElementsAre("n3"));
-  EXPECT_THAT(StatusText(view, {}),
+  EXPECT_THAT(TextOf(view, {}),
               HasSubstr("n1 leaves: stop it when it is listed here no more; next: carillon ring "));
 }
 
 TEST(RingStatusTest, ShowsThatTwoRunAsOneMemberAndThatTheViewerIsRefused) {
   ClusterView view = ViewOfState(SampleState());
-  EXPECT_THAT(StatusJson(view), HasSubstr("\"duplicate\":false"));
+  EXPECT_THAT(JsonOf(view), HasSubstr("\"duplicate\":false"));
   view.health[1].duplicate = std::chrono::seconds(12);
   view.refusal = "this data directory is an old copy";
   EXPECT_THAT(
@@ -187,9 +157,9 @@ TEST(RingStatusTest, ShowsThatTwoRunAsOneMemberAndThatTheViewerIsRefused) {
                   "members",
                   "two processes run as n2, last seen 12.0 s ago: find and destroy the copy "
                   "of its data directory; next: carillon ring members"));
-  EXPECT_THAT(StatusText(view, {}), HasSubstr("alive, twice"));
-  EXPECT_THAT(StatusJson(view), HasSubstr("\"duplicate\":true"));
-  EXPECT_THAT(StatusJson(view), HasSubstr("\"refusal\":\"this data directory is an old copy\""));
+  EXPECT_THAT(TextOf(view, {}), HasSubstr("alive, twice"));
+  EXPECT_THAT(JsonOf(view), HasSubstr("\"duplicate\":true"));
+  EXPECT_THAT(JsonOf(view), HasSubstr("\"refusal\":\"this data directory is an old copy\""));
 }
 
 TEST(RingStatusTest, SaysThatTheClockOfTheViewerIsOff) {
@@ -197,7 +167,7 @@ TEST(RingStatusTest, SaysThatTheClockOfTheViewerIsOff) {
   view.clock = "its clock is 30 days ahead";
   EXPECT_THAT(TroublesOf(view),
               ElementsAre(HasSubstr("n1: its clock is 30 days ahead; next: timedatectl")));
-  EXPECT_THAT(StatusJson(view), HasSubstr("\"clock\":\"its clock is 30 days ahead\""));
+  EXPECT_THAT(JsonOf(view), HasSubstr("\"clock\":\"its clock is 30 days ahead\""));
 }
 
 TEST(RingStatusTest, DoesNotTakeAStagedChangeForATrouble) {
@@ -207,7 +177,7 @@ TEST(RingStatusTest, DoesNotTakeAStagedChangeForATrouble) {
       {.kind = StagedChange::Kind::kReplace, .node = SampleNode(1), .other = SampleNode(9)}};
   const ClusterView view = ViewOfState(std::move(state));
   EXPECT_THAT(TroublesOf(view), IsEmpty());
-  const std::string text = StatusText(view, {});
+  const std::string text = TextOf(view, {});
   EXPECT_THAT(text, HasSubstr("staged: weight n2 150\n"));
   EXPECT_THAT(text, HasSubstr("staged: replace n1 00000000-0000-0000-0000-000000000009\n"));
   EXPECT_THAT(text, HasSubstr("next: carillon ring plan\n"));
@@ -219,10 +189,10 @@ TEST(RingStatusTest, SaysWhichRulesSettleAndWhoIsWaitedFor) {
   state.settling = {
       .since = state.version, .before = {{"events", {.n_val = 1, .w = 1}}}, .ready = {1}};
   const ClusterView view = ViewOfState(std::move(state));
-  const std::string text = StatusText(view, {});
+  const std::string text = TextOf(view, {});
   EXPECT_THAT(text, HasSubstr("all is well\nsettling: bucket events from n_val 1, w 1 to n_val 3, "
                               "w 2; waits for n1, n3; next: carillon ring transfers --watch\n"));
-  EXPECT_THAT(StatusJson(view),
+  EXPECT_THAT(JsonOf(view),
               HasSubstr(R"("settling":[{"bucket":"events","n_val_before":1,"w_before":1,)"
                         R"("waits_for":["n1","n3"]}])"));
 }
@@ -237,16 +207,16 @@ TEST(RingStatusTest, SortsMembersAsPeopleDo) {
 
 TEST(RingStatusTest, DrawsOnlyWhenTold) {
   const ClusterView view = ViewOfState(SampleState());
-  EXPECT_THAT(StatusText(view, {.picture = true}), HasSubstr(" 8 partitions "));
-  EXPECT_THAT(StatusText(view, {.picture = true, .color = true}), HasSubstr("\033[32mA"));
-  EXPECT_THAT(StatusText(view, {}), Not(HasSubstr("AAAA")));
+  EXPECT_THAT(TextOf(view, {.picture = true}), HasSubstr(" 8 partitions "));
+  EXPECT_THAT(TextOf(view, {.picture = true, .color = true}), HasSubstr("\033[32mA"));
+  EXPECT_THAT(TextOf(view, {}), Not(HasSubstr("AAAA")));
 }
 
 TEST(RingStatusTest, TellsProgramsTheSame) {
-  const std::string json = StatusJson(ViewOfState(SampleState()));
+  const std::string json = JsonOf(ViewOfState(SampleState()));
   EXPECT_THAT(json, HasSubstr(R"("version":1,"generation":0,"partitions":8,"seen_by":"n1")"));
   EXPECT_THAT(json, HasSubstr(R"("voter":true,"primaries":3,"partitions":8})"));
-  EXPECT_THAT(json, HasSubstr(R"("degraded":false,"troubles":[]})"));
+  EXPECT_THAT(json, HasSubstr(R"("degraded":false,"troubles":[],"problems":[]})"));
 }
 
 TEST(RingStatusTest, ListsMembersWithWhoVotes) {

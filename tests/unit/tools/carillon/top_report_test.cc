@@ -28,7 +28,7 @@ constexpr char kLatestReport[] = R"([{"name":"n1","up_us":7000000,"cpu_us":20000
   {"name":"n2","error":"it is away"}])";
 
 TopView SampleView() {
-  return {.before = *ParseActivity(kBefore), .now = *ParseActivity(kLatestReport), .troubles = {}};
+  return {.before = *ParseActivity(kBefore), .now = *ParseActivity(kLatestReport), .problems = {}};
 }
 
 std::vector<std::string> LinesOf(const std::string& text) {
@@ -59,8 +59,8 @@ TEST(TopReportTest, ShowsWhoKeepsTheRingBusyAndWhatIsSlow) {
 
 TEST(TopReportTest, BeginsWithWhatIsWrong) {
   TopView view = SampleView();
-  view.troubles = {"n2 is dead; next: carillon ring replace n2 NEW"};
-  EXPECT_THAT(TopText(view, {}), testing::StartsWith("degraded: n2 is dead; next: "));
+  view.problems = {{.kind = "away", .text = "n2 is dead", .next = "carillon ring replace n2 NEW"}};
+  EXPECT_THAT(TopText(view, {}), testing::StartsWith("warning: n2 is dead; next: "));
   EXPECT_THAT(TopJson(view), HasSubstr("n2 is dead"));
 }
 

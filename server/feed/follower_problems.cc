@@ -1,0 +1,34 @@
+#include "server/feed/follower_problems.h"
+
+#include "base/units.h"
+
+namespace carillon {
+
+FollowerName SplitFollowerName(const std::string& name) {
+  const std::size_t space = name.find(' ');
+  return {.kind = name.substr(0, space), .name = name.substr(space + 1)};
+}
+
+ClusterProblems ProblemsOfFollowers(const std::string& node,
+                                    const std::vector<FollowerStatus>& followers) {
+  ClusterProblems problems;
+  for (const FollowerStatus& follower : followers) {
+    const bool fails = !follower.trouble.empty() && follower.failing_for >= kFollowerFailsFor;
+    if (!fails && follower.lagging_for < kFollowerLagsFor) continue;
+    const FollowerName named = SplitFollowerName(follower.name);
+    const std::string what =
+        fails
+            ? "fails: " + follower.trouble
+            : fmt::format("is {} behind", FormatSeconds(static_cast<double>(follower.lag_seconds)));
+    problems.push_back({.kind = fails ? "follower_fails" : "follower_lags",
+                        .node = node,
+                        .buckets = {follower.bucket},
+                        .text = fmt::format("{}, which {} runs, {}", follower.name, node, what),
+                        .next = named.kind == "hook"
+                                    ? "carillon hook status"
+                                    : fmt::format("carillon {} show {}", named.kind, named.name)});
+  }
+  return problems;
+}
+
+}  // namespace carillon

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "feed/follower_set.h"
+#include "ring/problem.h"
+
+namespace carillon {
+
+// A follower is a problem when it has failed for so long without a success,
+inline constexpr Duration kFollowerFailsFor = std::chrono::seconds(10);
+// or when its lag has stayed above kFollowerLagSeconds for so long. Late events make it jump.
+inline constexpr Duration kFollowerLagsFor = std::chrono::minutes(5);
+
+// The views, hooks, and consumer groups that fail or lag, of those that `node` runs. Pure.
+ClusterProblems ProblemsOfFollowers(const std::string& node,
+                                    const std::vector<FollowerStatus>& followers);
+
+// Of the name "hook alarms": "hook", and "alarms".
+struct FollowerName {
+  std::string kind;
+  std::string name;
+};
+FollowerName SplitFollowerName(const std::string& name);
+
+}  // namespace carillon

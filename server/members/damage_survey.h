@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <tuple>
+
+#include "ring/member_problems.h"
+#include "server/members/cached_value.h"
+#include "storage/store.h"
+
+namespace carillon {
+
+// Finds out which chunks and manifest entries the damage in a store has hit. The store's own count
+// does not tell: damaged bytes stay quarantined when their records have been written anew.
+//
+// Threads: any. The index is scanned on a thread of its own, and only while there is damage.
+class DamageSurvey {
+ public:
+  // Other replicas have been asked three times by then.
+  static constexpr Duration kTimeToRepair = std::chrono::minutes(3);
+
+  // `store` outlives Stop.
+  explicit DamageSurvey(const Store* store);
+
+  // What is known now; it does not wait. Begins another survey if the last one may be outdated.
+  DamageFacts Poll();
+  void Stop() { surveys_.Stop(); }
+
+ private:
+  // Records quarantined, segments missing, records repaired.
+  using Counts = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;
+  struct Survey {
+    Counts counts;
+    Instant unchanged_since;
+    DamageFacts facts;
+  };
+
+  Counts CountsNow() const;
+  std::shared_ptr<const Survey> Last();
+  std::shared_ptr<const Survey> Make();
+
+  const Store* const store_;
+  std::mutex mutex_;
+  std::shared_ptr<const Survey> last_;
+  CachedValue<Survey> surveys_;
+};
+
+}  // namespace carillon

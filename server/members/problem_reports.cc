@@ -1,0 +1,78 @@
+#include "server/members/problem_reports.h"
+
+#include <simdjson.h>
+
+#include "ring/member_problems.h"
+#include "ring/ring_summary.h"
+
+namespace carillon {
+namespace {
+
+std::string StringIn(const simdjson::dom::element& object, std::string_view key) {
+  std::string_view value;
+  return std::string(object[key].get(value) == simdjson::SUCCESS ? value : "");
+}
+
+bool FlagIn(const simdjson::dom::element& object, std::string_view key) {
+  bool value = false;
+  return object[key].get(value) == simdjson::SUCCESS && value;
+}
+
+ClusterProblem ProblemFrom(const simdjson::dom::element& object) {
+  ClusterProblem problem{.kind = StringIn(object, "kind"),
+                         .severity = SeverityNamed(StringIn(object, "severity")),
+                         .node = StringIn(object, "node"),
+                         .text = StringIn(object, "text"),
+                         .next = StringIn(object, "next"),
+                         .stops_node = FlagIn(object, "stops_node")};
+  simdjson::dom::array buckets;
+  if (object["buckets"].get(buckets) != simdjson::SUCCESS) return problem;
+  for (const simdjson::dom::element bucket : buckets) {
+    std::string_view name;
+    if (bucket.get(name) == simdjson::SUCCESS) problem.buckets.emplace_back(name);
+  }
+  return problem;
+}
+
+StatusOr<ClusterProblems> ProblemsInReport(const std::string& name,
+                                           const StatusOr<std::string>& report) {
+  RETURN_IF_ERROR(report.status());
+  simdjson::dom::parser parser;
+  simdjson::dom::element json;
+  if (parser.parse(simdjson::padded_string(*report)).get(json) != simdjson::SUCCESS) {
+    return DataLoss("its report is malformed");
+  }
+  simdjson::dom::array list;
+  if (json["problems"].get(list) != simdjson::SUCCESS) {
+    return ProblemsOfDisks(
+        name, {.is_full = FlagIn(json, "disk_full"), .has_failed = FlagIn(json, "disk_failed")});
+  }
+  ClusterProblems problems;
+  for (const simdjson::dom::element one : list) problems.push_back(ProblemFrom(one));
+  return problems;
+}
+
+}  // namespace
+
+ClusterProblems ProblemsInReports(const ClusterView& view,
+                                  const std::vector<StatusOr<std::string>>& reports) {
+  ClusterProblems problems;
+  for (const std::size_t i : ByName(*view.state)) {
+    const Member& member = view.state->members[i];
+    if (member.node == view.viewer) continue;
+    const StatusOr<ClusterProblems> own = ProblemsInReport(member.name, reports[i]);
+    if (own.ok()) {
+      problems.insert(problems.end(), own->begin(), own->end());
+    } else if (IsWell(view.HealthOf(i)) && view.HealthOf(i).level > kLevel1) {
+      problems.push_back(
+          {.kind = "unreported",
+           .node = member.name,
+           .text = fmt::format("{} has not reported its status: {}", member.name,
+                               Message(own.status())),
+           .next = fmt::format("carillon --endpoint {} ring status", member.address)});
+    }
+  }
+  return problems;
+}
+
+}  // namespace carillon

@@ -1,0 +1,89 @@
+#include "server/shell/core_problems.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/contains.h"
+#include "ring/cluster_problems.h"
+#include "server/node/node.h"
+#include "server/node/node_view.h"
+
+namespace carillon {
+namespace {
+
+// Whether reads of a bucket still miss something that this node had as a replica.
+bool StillLacks(const Node& node, const std::vector<Loss>& losses, const std::string& bucket,
+                std::uint64_t now_seconds) {
+  const ClusterState& state = node.state();
+  const std::uint64_t ttl = state.buckets.at(bucket).ttl_seconds;
+  LostHere lost{.bucket = bucket, .ranges = {}};
+  for (const Loss& loss : losses) {
+    if (ttl != 0 && loss.seconds.limit.value() + ttl <= now_seconds) continue;
+    lost.ranges.push_back({.number = loss.number,
+                           .first_position = loss.first_position,
+                           .last_position = loss.last_position});
+  }
+  const std::uint32_t homes = RulesOf(state, bucket).MostHomes();
+  return std::ranges::any_of(
+      node.losses().StillLost(lost, state, node.self()), [&](PartitionId partition) {
+        return Contains(WriteSetsOf(state.placement[partition.value()], homes).homes,
+                        *state.IndexOf(node.self()));
+      });
+}
+
+std::vector<std::string> BucketsThatLack(const Node& node, const std::vector<Loss>& losses,
+                                         std::uint64_t now_seconds) {
+  std::vector<std::string> buckets;
+  if (losses.empty()) return buckets;
+  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, bool> by_properties;
+  for (const auto& [name, bucket] : node.state().buckets) {
+    const auto [known, is_new] =
+        by_properties.try_emplace({bucket.n_val, bucket.AcksWanted(), bucket.ttl_seconds});
+    if (is_new) known->second = StillLacks(node, losses, name, now_seconds);
+    if (known->second) buckets.push_back(name);
+  }
+  return buckets;
+}
+
+}  // namespace
+
+std::vector<DirectorySpace> SpaceOfDirectories(const std::vector<std::string>& directories) {
+  std::vector<DirectorySpace> spaces;
+  for (const std::string& path : directories) {
+    const StatusOr<DiskSpace> space = MachineFileSystem()->Space(path);
+    if (!space.ok()) continue;  // the store reports a directory that is gone
+    spaces.push_back({.path = path, .free_bytes = space->free_bytes, .bytes = space->total_bytes});
+  }
+  return spaces;
+}
+
+ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
+                               const StoreOptions& options, const std::string& name) {
+  const StoreStats stats = store.stats();
+  const std::vector<Loss> losses = store.Losses();
+  LossFacts lost{.directories = options.directories};
+  for (const Loss& loss : losses) lost.what.push_back(loss.what);
+  ClusterView view;
+  std::vector<std::string> over_quota;
+  loop.Look([&](const Node& node) {
+    const Instant now = options.clock->Now();
+    view = ViewOf(node, now, 0);
+    over_quota = node.quota().RefusedLately(node.state().buckets, now);
+    lost.buckets = BucketsThatLack(node, losses, WallSeconds(options.clock->WallNow()));
+  });
+  const DiskFacts disks{.directories = SpaceOfDirectories(options.directories),
+                        .min_free = options.min_free,
+                        .is_full = stats.disk_full,
+                        .has_failed = stats.failed,
+                        .trouble = stats.trouble};
+  ClusterProblems problems;
+  for (const ClusterProblems& some :
+       {ProblemsOfDisks(name, disks), ProblemsOfViewer(view), ProblemsOfQuotas(name, over_quota),
+        ProblemsOfLosses(*view.state, name, lost)}) {
+    problems.insert(problems.end(), some.begin(), some.end());
+  }
+  return problems;
+}
+
+}  // namespace carillon

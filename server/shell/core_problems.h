@@ -1,0 +1,20 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "ring/member_problems.h"
+#include "server/shell/node_loop.h"
+#include "storage/store.h"
+
+namespace carillon {
+
+// Of those that can be asked. Cost: a system call for each.
+std::vector<DirectorySpace> SpaceOfDirectories(const std::vector<std::string>& directories);
+
+// Collects what the node and its store know to be wrong: identity, clock, disks, quotas, and lost
+// data. `options`: those of `store`. Threads: any. Cost: it does not grow with the store.
+ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
+                               const StoreOptions& options, const std::string& name);
+
+}  // namespace carillon
