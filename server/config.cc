@@ -67,8 +67,14 @@ const Key kKeys[] = {
     {"slow_request_ms",
      "Requests that take longer are logged, with what they waited for (milliseconds); 0: none.",
      Number{&ServerConfig::slow_request_ms, 0, 3'600'000}},
-    {"max_connections", "Connections at once, of gRPC and of HTTP each; more are closed.",
+    {"max_connections",
+     "Connections of clients at once, on each of the two ports. Idle ones make room for new ones.\n"
+     "# Connections of other nodes do not count.",
      Number{&ServerConfig::max_connections, 1, 15'000}},
+    {"memory_mib",
+     "Memory that the node divides among queries, readers, and writers (MiB); 0: the limit of its\n"
+     "# cgroup, or else the memory of the machine.",
+     Number{&ServerConfig::memory_mib, 0, 16'777'216}},
     {"max_requests", "Requests under way at once; more are RESOURCE_EXHAUSTED.",
      Number{&ServerConfig::max_requests, 1, 1'000'000}},
     {"max_future_seconds", "How far ahead of this node's clock an epoch may be written (seconds).",

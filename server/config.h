@@ -29,6 +29,7 @@ struct ServerConfig {
   bool log_json = false;
   std::uint64_t slow_request_ms = 1000;
   std::uint64_t max_connections = 1024;  // of gRPC, and of HTTP
+  std::uint64_t memory_mib = 0;          // 0: what the machine or the cgroup has
   std::uint64_t max_requests = 20'000;
   std::uint64_t max_future_seconds = 300;
   std::uint64_t partitions = 64;

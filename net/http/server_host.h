@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <memory>
 
+#include "base/budget.h"
 #include "net/http/server_limits.h"
 #include "net/tls/tls_context.h"
 
@@ -17,13 +19,24 @@ class ServerHost {
     ServerLimits limits;
     const TlsFiles* tls = nullptr;  // nullptr: no TLS. Outlives this
     bool takes_plain = false;       // beside TLS: a connection's first byte tells which it is
+    // What the services charge for responses; null: nothing. See write_timeout().
+    std::shared_ptr<const Budget> responses = {};
   };
-  explicit ServerHost(const Options& options) : options_(options) {}
+  explicit ServerHost(const Options& options)
+      : options_(options),
+        connections_({.limit = options.limits.max_connections}),
+        body_bytes_({.limit = options.limits.max_bodies_bytes}) {}
   virtual ~ServerHost() = default;
   ServerHost(const ServerHost&) = delete;
   ServerHost& operator=(const ServerHost&) = delete;
 
   const ServerLimits& limits() const { return options_.limits; }
+  // ServerLimits::write_timeout, or less while memory for responses is short.
+  Duration write_timeout() const {
+    const bool is_short = options_.responses != nullptr && options_.responses->is_short();
+    return is_short ? std::min(limits().write_timeout, kStalledReaderTimeout)
+                    : limits().write_timeout;
+  }
   // For a connection that is accepted now; nullptr: no TLS.
   std::shared_ptr<const TlsContext> tls() const {
     return options_.tls == nullptr ? nullptr : options_.tls->Current();
@@ -38,21 +51,19 @@ class ServerHost {
 
   // Room for one more connection, to be given back. False: there is none.
   bool TakeConnection() {
-    const bool taken = Take(&connections_, 1, limits().max_connections);
+    const bool taken = connections_.Take(1).ok();
     CountConnection(taken);
     return taken;
   }
   void GiveConnection() {
-    connections_.fetch_sub(1);
+    connections_.Give(1);
     CountEnd();
   }
-  std::size_t connections() const { return connections_; }
+  std::size_t connections() const { return connections_.used(); }
   // The same for `bytes` of requests.
-  bool TakeBodyBytes(std::size_t bytes) {
-    return Take(&body_bytes_, bytes, limits().max_bodies_bytes);
-  }
-  void GiveBodyBytes(std::size_t bytes) { body_bytes_.fetch_sub(bytes); }
-  std::size_t body_bytes() const { return body_bytes_; }
+  bool TakeBodyBytes(std::size_t bytes) { return body_bytes_.Take(bytes).ok(); }
+  void GiveBodyBytes(std::size_t bytes) { body_bytes_.Give(bytes); }
+  std::size_t body_bytes() const { return body_bytes_.used(); }
 
   // What has to come back before the server ends: requests that others hold.
   std::atomic<std::size_t>& under_way() { return under_way_; }
@@ -61,15 +72,9 @@ class ServerHost {
   void Drain() { draining_ = true; }
 
  private:
-  static bool Take(std::atomic<std::size_t>* taken, std::size_t amount, std::size_t most) {
-    if (taken->fetch_add(amount) + amount <= most) return true;
-    taken->fetch_sub(amount);
-    return false;
-  }
-
   const Options options_;
-  std::atomic<std::size_t> connections_{0};
-  std::atomic<std::size_t> body_bytes_{0};
+  Budget connections_;
+  Budget body_bytes_;
   std::atomic<std::size_t> under_way_{0};
   std::atomic<bool> draining_{false};
 };

@@ -28,6 +28,9 @@ struct ServerLimits {
   Duration write_timeout = std::chrono::seconds(30);
 };
 
+// While memory for responses is short, a client of any protocol may stop reading for so long.
+inline constexpr Duration kStalledReaderTimeout = std::chrono::seconds(5);
+
 // How long a connection may be idle while `connections` are open: idle_timeout, and from three
 // quarters of max_connections on evenly less, down to least_idle_timeout when all are taken.
 Duration IdlePatience(const ServerLimits& limits, std::size_t connections);

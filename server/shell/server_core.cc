@@ -260,6 +260,8 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   core->AddProblemSource([it = core.get(), store](const std::string& name) {
     return ProblemsOfCore(*it->node_, *it->store_, store, name);
   });
+  core->budgets_ = std::make_unique<NodeBudgets>(options.memory);
+  RegisterBudgets(core->metrics_.get(), *core->budgets_);
   core->requests_ = options.requests;
   if (core->requests_) Watch(core->requests_.get(), core->node_.get(), core->metrics_.get());
   core->gate_ = std::make_unique<AccessGate>(

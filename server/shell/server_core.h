@@ -12,6 +12,7 @@
 #include "ring/problem.h"
 #include "server/access/access_gate.h"
 #include "server/node/node_options.h"
+#include "server/shell/memory_plan.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/node_loop.h"
@@ -35,6 +36,7 @@ struct ServerCoreOptions {
   std::shared_ptr<Metrics> metrics;      // null: the core makes its own
   std::shared_ptr<RequestLog> requests;  // null: what clients ask is not watched
   Openness openness;
+  MemoryPlan memory = MemoryPlan::For(std::uint64_t{4} << 30);
   std::uint32_t partition_bits = kDefaultPartitionBits;  // of a new cluster
   NodeOptions node;  // `self` is filled in from the data directory
   StoreThreads::Options threads;
@@ -56,6 +58,7 @@ class ServerCore {
   Metrics* metrics() { return metrics_.get(); }
   AccessGate* gate() { return gate_.get(); }
   const RequestLog* requests() const { return requests_.get(); }  // as in the options
+  const NodeBudgets& budgets() const { return *budgets_; }
   DiskLoad disk_load() const { return threads_->disk_load(); }
   const Clock& clock() const { return clock_; }  // that the node and its store go by
   const NodeId& self() const { return self_; }
@@ -89,6 +92,7 @@ class ServerCore {
   NodeClock clock_{&SystemClock()};
   std::shared_ptr<Metrics> metrics_;
   std::shared_ptr<RequestLog> requests_;
+  std::unique_ptr<const NodeBudgets> budgets_;
   std::unique_ptr<KeyValueFactory> indexes_;
   std::unique_ptr<Store> store_;
   std::unique_ptr<RingFiles> ring_files_;
