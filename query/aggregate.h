@@ -43,6 +43,12 @@ inline bool HasSketch(AggregateKind kind) {
   return IsDistinct(kind) || kind == AggregateKind::kQuantile;
 }
 
+// Whether AggregateState::memory can change when a value is added.
+inline bool TakesMemory(AggregateKind kind) {
+  return kind != AggregateKind::kCount && kind != AggregateKind::kSum &&
+         kind != AggregateKind::kAverage;
+}
+
 struct Aggregate {
   AggregateKind kind = AggregateKind::kCount;
   std::optional<Expression> argument;  // none: count(*)

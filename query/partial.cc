@@ -5,18 +5,14 @@
 
 #include <fmt/ranges.h>
 
+#include "query/result_memory.h"
+
 namespace carillon::sql {
 namespace {
 
 constexpr std::uint8_t kFormat = 2;
 // Of a group beside its key: the map's entry, the string, its place.
 constexpr std::size_t kGroupBytes = 96;
-
-// Copies texts to where they stay.
-Value Own(Value value, std::deque<std::string>* texts) {
-  if (!value.text.empty()) value.text = texts->emplace_back(value.text);
-  return value;
-}
 
 int CompareKeys(const std::vector<SortKey>& order, std::span<const Value> a,
                 std::span<const Value> b) {
@@ -83,7 +79,7 @@ std::vector<std::string> WarningsOf(const Result& result) {
 }
 
 Partial::Partial(const Query* query, const Limits& limits)
-    : query_(query), limits_(limits), estimated_(query->columns.size()) {
+    : query_(query), limits_(limits), lease_(limits.budget), estimated_(query->columns.size()) {
   groups_by_chunk_ = query->inner == nullptr;
   for (const Expression& key : query->keys) {
     bool is_of_chunk = query->inner == nullptr;
@@ -130,16 +126,28 @@ void Partial::Inherit(const Warnings& warnings, std::span<const std::uint32_t> e
   }
 }
 
+Status Partial::Poll() const {
+  work_ = 0;
+  return limits_.poll ? limits_.poll() : OkStatus();
+}
+
 Status Partial::CheckMemory() {
-  if (memory_ > limits_.memory && !is_shrunk_) {
+  Status status = Reserve();
+  // Not when other queries have the memory: they should not turn a count into an estimate.
+  if (status.code() == StatusCode::kInvalidArgument && !is_shrunk_) {
     is_shrunk_ = true;
     for (AggregateState& state : states_) {
       const std::size_t before = state.memory();
       state.Shrink();
       memory_ -= std::min(memory_, before - state.memory());
     }
+    status = Reserve();
   }
-  if (memory_ <= limits_.memory) return OkStatus();
+  return status;
+}
+
+Status Partial::Reserve() {
+  if (memory_ <= limits_.memory) return CoverMemory(memory_, &lease_);
   return InvalidArgument(
       "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
       limits_.memory >> 20, query_->groups ? keys_.size() : rows_.size(),
@@ -149,7 +157,7 @@ Status Partial::CheckMemory() {
 
 Status Partial::Add(std::span<const Value> row, const Place& place) {
   const bool passes = Passes(row, query_->conditions.size() - query_->chunk_conditions);
-  return passes ? AddPassed(row, place) : OkStatus();
+  return passes ? AddPassed(row, place) : CountWork(scratch_.bytes());
 }
 
 Status Partial::AddMany(std::span<const Value> row, std::uint64_t count) {
@@ -174,22 +182,25 @@ StatusOr<std::size_t> Partial::GroupOf(std::string_view key) {
 }
 
 // What a chunk's key tells is computed once a chunk.
-void Partial::EncodeKeys(std::span<const Value> row) {
+Status Partial::EncodeKeys(std::span<const Value> row) {
   const std::vector<Expression>& keys = query_->keys;
-  if (chunk_keys_.empty()) {
-    chunk_keys_.resize(keys.size());
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (is_of_chunk_[i]) sql::Encode(Look(keys[i], row, &scratch_), &chunk_keys_[i]);
-    }
-  }
+  const bool is_first = chunk_keys_.empty();
+  if (is_first) chunk_keys_.resize(keys.size());
+  scratch_.Clear();
   key_.clear();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (is_of_chunk_[i]) {
+      if (is_first) sql::Encode(Look(keys[i], row, &scratch_), &chunk_keys_[i]);
       key_ += chunk_keys_[i];
     } else {
       sql::Encode(Look(keys[i], row, &scratch_), &key_);
     }
+    if (key_.size() > Scratch::kMaxBytes) {
+      return InvalidArgument("the values that identify a group have more than {} MiB",
+                             Scratch::kMaxBytes >> 20);
+    }
   }
+  return OkStatus();
 }
 
 // Null: the groups of such rows are not remembered by a text.
@@ -211,7 +222,7 @@ StatusOr<std::size_t> Partial::GroupOfRow(std::span<const Value> row) {
   if (recent != nullptr && recent->chunk == chunk_ && recent->text == row[*differing_].text) {
     return recent->group;
   }
-  EncodeKeys(row);
+  RETURN_IF_ERROR(EncodeKeys(row));
   ASSIGN_OR_RETURN(const std::size_t group, GroupOf(key_));
   if (recent != nullptr) {
     recent->chunk = chunk_;
@@ -234,12 +245,12 @@ Status Partial::AddToGroup(std::span<const Value> row, std::uint64_t count) {
       continue;
     }
     const Value value = Look(*aggregate.argument, row, &scratch_);
-    const bool has_sketch = HasSketch(aggregate.kind);
-    const std::size_t before = has_sketch ? state->memory() : 0;
+    const bool takes_memory = TakesMemory(aggregate.kind);
+    const std::size_t before = takes_memory ? state->memory() : 0;
     for (std::uint64_t row_number = 0; row_number < count; ++row_number) {
       if (!state->Add(KindOfAggregate(i), value)) CountSkipped(i, value);
     }
-    if (has_sketch && state->memory() != before) {
+    if (takes_memory && state->memory() != before) {
       memory_ += state->memory() - before;
       RETURN_IF_ERROR(CheckMemory());
     }
@@ -268,6 +279,9 @@ Status Partial::Keep(std::vector<Value> values, const Place& place) {
   if (query_->wanted_rows() == 0) return OkStatus();
   std::size_t size = 0;
   for (const Value& value : values) size += value.text.size();
+  // Before the copy: a row can name one long string many times.
+  memory_ += size + values.size() * sizeof(Value) + sizeof(Row);
+  RETURN_IF_ERROR(CheckMemory());
   auto texts = std::make_unique<std::string>();
   texts->reserve(size);
   for (Value& value : values) {
@@ -275,16 +289,17 @@ Status Partial::Keep(std::vector<Value> values, const Place& place) {
     texts->append(value.text);
     value.text = std::string_view(*texts).substr(at);
   }
-  memory_ += size + values.size() * sizeof(Value) + sizeof(Row);
   rows_.push_back({.values = std::move(values), .texts = std::move(texts), .place = place});
-  if (rows_.size() >= 1024 && rows_.size() / 2 >= query_->wanted_rows()) Prune();
+  constexpr std::size_t kFewBytes = 1 << 20;
+  const bool is_worth_pruning = rows_.size() >= 1024 || memory_ > kFewBytes;
+  if (is_worth_pruning && rows_.size() / 2 >= query_->wanted_rows()) Prune();
   if (rows_.size() > limits_.rows && query_->wanted_rows() > limits_.rows) {
     return InvalidArgument(
         "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
         "events with `carillon read`",
         limits_.rows);
   }
-  return CheckMemory();
+  return OkStatus();
 }
 
 void Partial::Prune() {
@@ -312,11 +327,13 @@ Status Partial::Merge(const Partial& other) {
     if (other.estimated_[i]) estimated_[i] = true;
   }
   for (const Row& row : other.rows_) {
+    RETURN_IF_ERROR(CountWork(0));
     if (bound_ != 0 && !IsBefore(row.values, row.place, rows_[bound_ - 1])) continue;
     RETURN_IF_ERROR(Keep(row.values, row.place));
   }
   const std::size_t width = query_->aggregates.size();
   for (std::size_t from = 0; from < other.keys_.size(); ++from) {
+    RETURN_IF_ERROR(CountWork(0));
     ASSIGN_OR_RETURN(const std::size_t to, GroupOf(other.keys_[from]));
     for (std::size_t i = 0; i < width; ++i) {
       RETURN_IF_ERROR(MergeState(to, i, other.states_[from * width + i]));
@@ -380,6 +397,7 @@ Status Partial::Merge(ByteSpan encoded) {
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
     const ByteSpan key = decoder.String();
     if (decoder.failed()) return malformed();
+    RETURN_IF_ERROR(CountWork(0));
     ASSIGN_OR_RETURN(const std::size_t group, GroupOf(key));
     for (std::size_t i = 0; i < width; ++i) {
       AggregateState state;
@@ -463,7 +481,7 @@ std::vector<bool> Partial::AggregatesFor(const std::vector<bool>& wanted) const 
   return looked_at;
 }
 
-Result Partial::FinishRows() const {
+StatusOr<Result> Partial::FinishRows() const {
   std::vector<const Row*> sorted;
   sorted.reserve(rows_.size());
   for (const Row& row : rows_) sorted.push_back(&row);
@@ -471,14 +489,18 @@ Result Partial::FinishRows() const {
             [this](const Row* a, const Row* b) { return IsBefore(a->values, a->place, *b); });
   Cut(*query_, &sorted);
   Result result = EmptyResult(*query_);
-  const auto texts = std::make_shared<std::deque<std::string>>();
+  ResultMemory memory(limits_);
+  result.rows.reserve(sorted.size());
   for (const Row* row : sorted) {
+    RETURN_IF_ERROR(CountWork(0));
+    RETURN_IF_ERROR(memory.AddRow(query_->outputs.size()));
     std::vector<Value>& values = result.rows.emplace_back();
+    values.reserve(query_->outputs.size());
     for (std::size_t i = query_->order.size(); i < row->values.size(); ++i) {
-      values.push_back(Own(row->values[i], texts.get()));
+      RETURN_IF_ERROR(memory.Append(row->values[i], &values));
     }
   }
-  result.texts = texts;
+  memory.MoveTo(&result);
   return result;
 }
 
@@ -492,7 +514,8 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   const AggregateState nothing;
   // Without GROUP BY there is one group, also of no rows.
   const std::size_t groups = query_->keys.empty() ? 1 : keys_.size();
-  const auto texts = std::make_shared<std::deque<std::string>>();
+  ResultMemory order_memory(limits_);
+  ResultMemory memory(limits_);
   Warnings warnings;
   Scratch scratch(&warnings);
   std::vector<Value> row;
@@ -508,16 +531,17 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   };
   std::vector<Sorted> sorted;
   for (std::size_t group = 0; group < groups; ++group) {
+    RETURN_IF_ERROR(CountWork(scratch.bytes()));
     read(group);
     const bool passes = std::all_of(
         query_->having.begin(), query_->having.end(),
         [&](const Expression& having) { return Evaluate(having, row, &scratch).is_true(); });
     if (!passes) continue;
-    Sorted one{.keys = {}, .group = group};
+    RETURN_IF_ERROR(order_memory.AddRow(query_->order.size()));
+    sorted.push_back({.keys = {}, .group = group});
     for (const SortKey& key : query_->order) {
-      one.keys.push_back(Own(Evaluate(key.value, row, &scratch), texts.get()));
+      RETURN_IF_ERROR(order_memory.Append(Evaluate(key.value, row, &scratch), &sorted.back().keys));
     }
-    sorted.push_back(std::move(one));
   }
   SortFirst(query_->wanted_rows(), &sorted, [this](const Sorted& a, const Sorted& b) {
     const int order = CompareKeys(query_->order, a.keys, b.keys);
@@ -531,14 +555,17 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   Result result = EmptyResult(*query_);
   result.rows.reserve(sorted.size());
   for (const Sorted& one : sorted) {
+    RETURN_IF_ERROR(CountWork(scratch.bytes()));
+    RETURN_IF_ERROR(memory.AddRow(query_->outputs.size()));
     read(one.group);
     std::vector<Value>& values = result.rows.emplace_back();
+    values.reserve(query_->outputs.size());
     for (const Output& output : query_->outputs) {
-      values.push_back(Own(Evaluate(output.value, row, &scratch), texts.get()));
+      RETURN_IF_ERROR(memory.Append(Evaluate(output.value, row, &scratch), &values));
     }
   }
   result.warnings.Merge(warnings);
-  result.texts = texts;
+  memory.MoveTo(&result);
   return result;
 }
 

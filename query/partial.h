@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,6 +12,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "base/budget.h"
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/status.h"
@@ -21,8 +23,12 @@ namespace carillon::sql {
 
 // What a query may hold in memory, on each node and where all comes together.
 struct Limits {
-  std::size_t memory = std::size_t{512} << 20;  // bytes
+  std::size_t memory = std::size_t{512} << 20;  // bytes of one partial result
   std::size_t rows = 1'000'000;                 // of an answer
+  // Is charged for all partial and final results of the query. Null: there is no such limit.
+  std::shared_ptr<Budget> budget = {};
+  // Is called between rows, every few milliseconds at least. Its error ends the computation.
+  std::function<Status()> poll = {};
 };
 
 // Where a row comes from: rows that sort alike come in this order.
@@ -40,6 +46,7 @@ struct Result {
   std::shared_ptr<const std::deque<std::string>> texts;  // of the rows
   Warnings warnings = {};
   std::vector<std::uint32_t> estimated = {};  // the columns that contain estimates, ascending
+  std::shared_ptr<const Lease> memory = {};   // of Limits::budget, for the rows and their texts
 };
 
 // All warnings of a final result, with those that name its estimates.
@@ -61,10 +68,11 @@ class Partial {
   }
   // Adds a row of the query's columns, if it meets the conditions; those that a chunk's key tells
   // are not looked at again (MayCount). INVALID_ARGUMENT: a limit is reached; the message names a
-  // way out.
+  // way out. Other errors are those of Limits::budget and Limits::poll.
   Status Add(std::span<const Value> row, const Place& place);
   // The same of a row that is known to meet the conditions.
   Status AddPassed(std::span<const Value> row, const Place& place) {
+    RETURN_IF_ERROR(CountWork(scratch_.bytes()));
     scratch_.Clear();
     return query_->groups ? AddToGroup(row, 1) : AddRow(row, place);
   }
@@ -80,6 +88,11 @@ class Partial {
   Status AddMemory(std::size_t bytes) {
     memory_ += bytes;
     return CheckMemory();
+  }
+  // Counts a row whose texts took `bytes`, and calls Limits::poll when that is due.
+  Status CountWork(std::size_t bytes) const {
+    work_ += kWorkOfRow + bytes;
+    return work_ < kWorkPerPoll ? OkStatus() : Poll();
   }
   // What AggregateState::Add is to be called with. It changes when memory runs out.
   AggregateKind KindOfAggregate(std::size_t aggregate) const;
@@ -108,6 +121,9 @@ class Partial {
   std::size_t memory() const { return memory_; }
 
  private:
+  static constexpr std::size_t kWorkOfRow = 1 << 10;
+  static constexpr std::size_t kWorkPerPoll = 64 * kWorkOfRow;
+
   struct Row {
     std::vector<Value> values;  // what it is sorted by, then the outputs
     std::unique_ptr<std::string> texts;
@@ -121,7 +137,7 @@ class Partial {
   };
   bool Passes(std::span<const Value> row, std::size_t conditions);
   StatusOr<std::size_t> GroupOf(std::string_view key);
-  void EncodeKeys(std::span<const Value> row);
+  Status EncodeKeys(std::span<const Value> row);
   RecentGroup* RecentOf(std::span<const Value> row);
   Status AddToGroup(std::span<const Value> row, std::uint64_t count);
   Status AddRow(std::span<const Value> row, const Place& place);
@@ -129,10 +145,12 @@ class Partial {
   bool IsBefore(std::span<const Value> a, const Place& a_place, const Row& b) const;
   void Prune();
   Status CheckMemory();
+  Status Reserve();
+  Status Poll() const;
   Status MergeState(std::size_t group, std::size_t aggregate, const AggregateState& other);
   StatusOr<Result> FinishGroups(const std::vector<bool>& wanted) const;
   std::vector<bool> AggregatesFor(const std::vector<bool>& wanted) const;
-  Result FinishRows() const;
+  StatusOr<Result> FinishRows() const;
   std::vector<bool> EstimatedSlots() const;
   void MarkEstimates(const std::vector<bool>& wanted, Result* result) const;
 
@@ -141,8 +159,10 @@ class Partial {
   Warnings warnings_;
   Scratch scratch_{&warnings_};
   std::size_t memory_ = 0;
-  bool is_shrunk_ = false;       // count(DISTINCT) did not fit the memory, and uses sketches
-  std::vector<bool> estimated_;  // of the query's columns
+  Lease lease_;                   // covers memory_
+  mutable std::size_t work_ = 0;  // since the last poll
+  bool is_shrunk_ = false;        // count(DISTINCT) did not fit the memory, and uses sketches
+  std::vector<bool> estimated_;   // of the query's columns
 
   struct KeyHash {
     std::size_t operator()(std::string_view key) const { return Hash64(key); }

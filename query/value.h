@@ -68,9 +68,13 @@ class Warnings;  // query/warnings.h
 // Keeps the texts that are made while a row is computed. Not copied, not moved.
 class Scratch {
  public:
+  // Of the texts that functions make for one row.
+  static constexpr std::size_t kMaxBytes = std::size_t{16} << 20;
+
   Scratch() = default;
   // Values that the computation cannot use are counted in `warnings`, which outlives it.
-  explicit Scratch(Warnings* warnings) : warnings_(warnings) {}
+  explicit Scratch(Warnings* warnings, std::size_t max_bytes = kMaxBytes)
+      : warnings_(warnings), max_bytes_(max_bytes) {}
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;
 
@@ -81,16 +85,33 @@ class Scratch {
     text->clear();
     return text;
   }
-  void Clear() { used_ = 0; }
+  void Clear() {
+    if (bytes_ > kKeptBytes) texts_.clear();
+    used_ = 0;
+    bytes_ = 0;
+  }
+
+  // The number of texts since Clear.
+  std::size_t size() const { return used_; }
+  // Counts the bytes of the texts from number `first` on. False: they exceed room(), and are gone;
+  // that is a warning.
+  bool Admit(std::size_t first);
+  std::size_t bytes() const { return bytes_; }  // that were admitted
+  // A function whose result can be many times as long as its arguments stops beyond this length.
+  std::size_t room() const { return max_bytes_ - bytes_; }
 
   Warnings* warnings() const { return warnings_; }  // null: nobody counts
   // As Warnings::Add.
   void Warn(std::string_view text, std::uint64_t values = 0) const;
 
  private:
+  static constexpr std::size_t kKeptBytes = 64 << 10;  // for the next row
+
   Warnings* const warnings_ = nullptr;
+  const std::size_t max_bytes_ = kMaxBytes;
   std::deque<std::string> texts_;
   std::size_t used_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 // As SQL compares: below 0, 0, or above 0. nullopt: one is null, or they are of kinds that do not

@@ -83,6 +83,21 @@ void Scratch::Warn(std::string_view text, std::uint64_t values) const {
   if (warnings_ != nullptr) warnings_->Add(text, values);
 }
 
+bool Scratch::Admit(std::size_t first) {
+  std::size_t bytes = 0;
+  for (std::size_t i = first; i < used_; ++i) bytes += texts_[i].size();
+  if (bytes <= room()) {
+    bytes_ += bytes;
+    return true;
+  }
+  texts_.resize(first);
+  used_ = first;
+  Warn(fmt::format("functions {} {} MiB for one row, and returned null", kStringsTooLong,
+                   max_bytes_ >> 20),
+       1);
+  return false;
+}
+
 void Warnings::Count(const Mismatch& mismatch) {
   ++values_;
   for (auto& [known, count] : mismatches_) {

@@ -30,6 +30,9 @@ struct Mismatch {
   friend bool operator==(const Mismatch&, const Mismatch&) = default;
 };
 
+// A part of the warning of Scratch::Admit.
+inline constexpr std::string_view kStringsTooLong = "would build strings of more than";
+
 // Reasons why a result may not be what its query meant, each with the number of values concerned.
 // Keeps at most kMaxWarnings different ones. Pure; one caller at a time.
 class Warnings {
