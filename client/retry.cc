@@ -16,14 +16,16 @@ bool IsOneNodesWord(const Status& status) {
 }
 
 std::optional<Duration> Backoff::Next(const Status& status, Duration left) {
-  ++attempts_;
+  const std::optional<Duration> hint = RetryHintOf(status);
+  const bool is_busy = hint && status.code() == StatusCode::kResourceExhausted;
+  if (!is_busy || attempts_ == 0) ++attempts_;
   if (!IsRetryable(status) || attempts_ >= policy_.max_attempts) return std::nullopt;
   Duration delay =
       BackoffAfter(static_cast<std::uint64_t>(attempts_), policy_.first_delay, policy_.max_delay);
   const Duration half = delay / 2;
   delay = half + Duration(random_.Below(static_cast<std::uint64_t>(half.count()) + 1));
   // A hint is not undercut, and those who got the same one do not all come back at once.
-  if (const auto hint = RetryHintOf(status); hint && *hint > half) {
+  if (hint && *hint > half) {
     delay = *hint + Duration(random_.Below(static_cast<std::uint64_t>(hint->count() / 2) + 1));
   }
   if (delay >= left) return std::nullopt;

@@ -32,11 +32,17 @@ void Throttle::HandleTaken(const std::string& name, Instant now) {
   if (found->second.asked < found->second.taken + kForgotten) counts_.erase(found);
 }
 
-void Throttle::HandleRefused(const std::string& name, Instant now) {
+void Throttle::HandleRefused(const std::string& name, Instant now, std::optional<Duration> hint) {
   if (counts_.size() >= kMaxNames && !counts_.contains(name)) counts_.clear();
   Counts& counts = counts_[name];
   Fade(&counts, now);
   counts.asked += 1;
+  counts.hint = hint;
+}
+
+std::optional<Duration> Throttle::HintOf(const std::string& name) const {
+  const auto found = counts_.find(name);
+  return found == counts_.end() ? std::nullopt : found->second.hint;
 }
 
 }  // namespace carillon
