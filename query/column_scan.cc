@@ -8,6 +8,7 @@
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "query/block_filters.h"
+#include "query/column_rows.h"
 #include "query/expression_shapes.h"
 #include "query/scan.h"
 
@@ -17,131 +18,6 @@ namespace {
 using Source = Column::Source;
 
 }  // namespace
-
-// The rows of a block that still count, and what the query's expressions are for them.
-class ColumnScan::Rows {
- public:
-  Rows(const ColumnScan& scan, const ColumnBlock& block, std::span<const Chunk> chunks)
-      : scan_(scan), query_(*scan.query_), partial_(scan.partial_), block_(block) {
-    row_.resize(query_.columns.size());
-    slots_.resize(query_.columns.size());
-    for (std::size_t i = 0; i < slots_.size(); ++i) {
-      if (query_.columns[i].source != Source::kField) continue;
-      slots_[i].place = Find(block, query_.columns[i].path);
-    }
-    std::uint32_t first = 0;
-    std::size_t place = 0;
-    for (const Chunk& chunk : chunks) {
-      for (; place < chunk.place; ++place) first += block.chunks[place].events;
-      parts_.push_back({.chunk = chunk, .first = first});
-    }
-  }
-
-  bool empty() const {
-    return std::all_of(parts_.begin(), parts_.end(),
-                       [](const Part& part) { return part.begin == part.end; });
-  }
-
-  Status Select();
-  // Whether the events themselves are needed for the rows that are left.
-  bool NeedsEvents() const;
-  std::vector<Chunk> Left() const {
-    std::vector<Chunk> left;
-    for (const Part& part : parts_) {
-      if (part.begin != part.end) left.push_back(part.chunk);
-    }
-    return left;
-  }
-  // Reads what Add needs.
-  Status Load();
-  // Hands over the warnings, but for those of the chunks that are left to be read as events.
-  void ReportWarnings(bool leaves_chunks) const {
-    for (const Part& part : parts_) {
-      if (!leaves_chunks || part.begin == part.end) partial_->warnings()->Merge(part.warnings);
-    }
-    partial_->warnings()->Merge(warnings_);
-  }
-  Status Add() { return query_.groups && MakeLanes() ? AddToGroups() : AddEach(); }
-
- private:
-  struct Part {
-    Chunk chunk;
-    std::uint32_t first = 0;  // row of the block
-    std::size_t begin = 0;    // of rows_
-    std::size_t end = 0;
-    Warnings warnings = {};  // of the conditions
-  };
-  struct Slot {
-    FieldPlace place;
-    std::optional<ColumnValues> values;
-  };
-  // An expression over the rows, computed as seldom as its slots allow.
-  struct Lane {
-    enum class Mode : std::uint8_t { kOfChunk, kOfWord, kOfRow };
-    const Expression* expression = nullptr;
-    Mode mode = Mode::kOfRow;
-    std::vector<std::uint32_t> slots;            // that are other in each row
-    const ColumnValues* values = nullptr;        // of the one slot, if it is the only one
-    std::vector<std::optional<Value>> of_words;  // kOfWord
-    Value of_chunk;
-  };
-
-  bool IsKnown(const Expression& expression) const;
-  Status LoadSlots(const Expression& expression);
-  Lane LaneOf(const Expression& expression) const;
-  void BeginChunk(const Part& part);
-  void BeginChunk(Lane* lane);
-  Value ValueAt(std::uint32_t slot, std::uint32_t row) const;
-  Value At(Lane* lane, std::uint32_t row);
-  Status SelectTimes();
-  Status SelectBy(const Expression& condition);
-  bool Warns(const Lane& lane, std::span<const Value> values);
-  void SelectByBound(const Lane& lane);
-  Status SelectByWords(const Expression& condition);
-  void FillRows();
-  template <typename Keep>
-  void Filter(Part* part, const Keep& keep);
-  template <typename Visit>
-  void ForEachExpression(const Visit& visit) const;
-  Status AddEach();
-  bool MakeLanes();
-  Status AddToGroups();
-  void ForgetGroups();
-  Status FindGroups(const Part& part);
-  Status AddToAggregate(std::size_t aggregate, const Part& part);
-
-  const ColumnScan& scan_;
-  const Query& query_;
-  Partial* const partial_;
-  const ColumnBlock& block_;
-  std::vector<Slot> slots_;  // of the query's columns
-  std::optional<ColumnValues> times_;
-  std::vector<Part> parts_;
-  std::vector<std::uint32_t> rows_;
-  ChunkKey key_;  // of the chunk at hand, as it is shown
-  Place row_place_;
-  std::int64_t second_ = 0;
-  std::uint32_t first_ = 0;
-  std::vector<Value> row_;
-  Warnings warnings_;
-  Scratch scratch_{&warnings_};  // of a row
-  Scratch kept_{&warnings_};     // of words and chunks
-
-  // Of AddToGroups.
-  std::vector<Lane> keys_;
-  std::vector<std::pair<std::optional<Lane>, std::optional<Lane>>> aggregates_;  // filter, argument
-  std::size_t width_ = 1;                // words of all keys together
-  std::vector<std::uint32_t> local_of_;  // by words of the keys: place in groups_, plus 1
-  struct Group {
-    std::size_t number = 0;   // in partial_
-    std::uint32_t words = 0;  // of the keys
-  };
-  std::vector<Group> groups_;              // as long as the keys that chunks tell are the same
-  std::vector<std::uint32_t> row_groups_;  // of the rows of a part: places in groups_
-  std::vector<std::vector<AggregateState*>> states_;  // of each aggregate, as groups_
-  std::vector<std::vector<bool>> seen_;               // likewise: the words that each group has had
-  Bytes chunk_keys_;
-};
 
 bool ColumnScan::Rows::IsKnown(const Expression& expression) const {
   bool is_known = true;
@@ -215,7 +91,18 @@ void ColumnScan::Rows::BeginChunk(Lane* lane) {
   if (lane->mode != Lane::Mode::kOfChunk) return;
   // Of times only the second matters.
   for (const std::uint32_t slot : lane->slots) row_[slot] = Value::Time(second_);
-  lane->of_chunk = Evaluate(*lane->expression, row_, &kept_);
+  scratch_.Clear();
+  lane->of_chunk = Compute(*lane->expression);
+  if (scratch_.size() > 0) lane->of_chunk.text = lane->text_of_chunk.assign(lane->of_chunk.text);
+}
+
+Value ColumnScan::Rows::Compute(const Expression& expression) {
+  if (!stopped_.ok()) return Value::Null();
+  const Value value = Evaluate(expression, row_, &scratch_);
+  if (Status status = partial_->CountWork(scratch_.bytes()); !status.ok()) {
+    stopped_ = std::move(status);
+  }
+  return value;
 }
 
 Value ColumnScan::Rows::ValueAt(std::uint32_t slot, std::uint32_t row) const {
@@ -242,7 +129,7 @@ Value ColumnScan::Rows::ValueAt(std::uint32_t slot, std::uint32_t row) const {
   return row_[slot];
 }
 
-// Texts stay until the next row, those of words and of chunks as long as this.
+// Texts stay until the next row.
 Value ColumnScan::Rows::At(Lane* lane, std::uint32_t row) {
   if (lane->mode == Lane::Mode::kOfChunk) return lane->of_chunk;
   if (lane->mode == Lane::Mode::kOfWord) {
@@ -251,13 +138,20 @@ Value ColumnScan::Rows::At(Lane* lane, std::uint32_t row) {
     if (known) return *known;
     row_[lane->slots[0]] = lane->values->words()[code];
     const std::uint64_t counted = warnings_.values();
-    const Value value = Evaluate(*lane->expression, row_, &kept_);
-    if (warnings_.values() == counted) known = value;  // a warning counts every row
+    const std::size_t texts = scratch_.size();
+    Value value = Compute(*lane->expression);
+    if (warnings_.values() != counted) return value;  // a warning counts every row
+    if (scratch_.size() != texts && !value.text.empty()) {
+      if (kept_bytes_ + value.text.size() > kMaxKeptBytes) return value;
+      kept_bytes_ += value.text.size();
+      value.text = kept_.emplace_back(value.text);
+    }
+    known = value;
     return value;
   }
   if (lane->expression->op == Op::kSlot) return ValueAt(lane->expression->slot, row);
   for (const std::uint32_t slot : lane->slots) row_[slot] = ValueAt(slot, row);
-  return Evaluate(*lane->expression, row_, &scratch_);
+  return Compute(*lane->expression);
 }
 
 template <typename Keep>
@@ -308,7 +202,7 @@ Status ColumnScan::Rows::SelectBy(const Expression& condition) {
     });
     if (warnings_.values() > 0) part.warnings.Merge(std::exchange(warnings_, {}));
   }
-  return OkStatus();
+  return stopped_;
 }
 
 // Whether one of these values of the lane's slot is counted in a warning.
@@ -318,6 +212,8 @@ bool ColumnScan::Rows::Warns(const Lane& lane, std::span<const Value> values) {
   Scratch scratch(&warnings);
   for (const Value& value : values) {
     row_[lane.slots[0]] = value;
+    if (stopped_.ok()) stopped_ = partial_->CountWork(scratch.bytes());
+    if (!stopped_.ok()) break;
     scratch.Clear();
     Evaluate(*lane.expression, row_, &scratch);
   }
@@ -394,7 +290,7 @@ Status ColumnScan::Rows::Select() {
   for (const Expression& condition : conditions) {
     if (IsKnown(condition) && !empty()) RETURN_IF_ERROR(SelectBy(condition));
   }
-  return OkStatus();
+  return stopped_;
 }
 
 template <typename Visit>
@@ -507,7 +403,8 @@ Status ColumnScan::Rows::AddToAggregate(std::size_t number, const Part& part) {
     for (const std::uint32_t group : row_groups_) states[group]->AddMany(1);
     return OkStatus();
   }
-  const bool has_sketch = HasSketch(kind);
+  constexpr std::size_t kMaxUncounted = 64 << 10;
+  const bool takes_memory = TakesMemory(kind);
   // Of each word once is enough.
   const bool is_once =
       argument && argument->mode == Lane::Mode::kOfWord &&
@@ -530,10 +427,12 @@ Status ColumnScan::Rows::AddToAggregate(std::size_t number, const Part& part) {
       if (is_seen) continue;
       is_seen = argument->of_words[argument->values->codes()[row]].has_value();
     }
-    const std::size_t before = has_sketch ? state->memory() : 0;
+    const std::size_t before = takes_memory ? state->memory() : 0;
     const Value value = At(&*argument, row);
     if (!state->Add(kind, value)) partial_->CountSkipped(number, value);
-    if (has_sketch) grown += state->memory() - before;
+    if (!takes_memory) continue;
+    grown += state->memory() - before;
+    if (grown > kMaxUncounted) RETURN_IF_ERROR(partial_->AddMemory(std::exchange(grown, 0)));
   }
   return grown == 0 ? OkStatus() : partial_->AddMemory(grown);
 }

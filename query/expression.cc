@@ -225,7 +225,9 @@ Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scr
   const bool is_in_range = std::all_of(values, values + count, [](const Value& value) {
     return value.kind != Kind::kTime || IsInCalendar(value.integer);
   });
+  const std::size_t texts = scratch->size();
   Value result = is_in_range ? function.call({values, count}, scratch) : Value::Null();
+  if (scratch->size() != texts && !scratch->Admit(texts)) return Value::Null();
   if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
   if (result.is_null()) CountFailure(expression, {values, count}, scratch->warnings());
   return result;

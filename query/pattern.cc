@@ -180,6 +180,12 @@ int Pattern::groups() const {
   return expression_->NumberOfCapturingGroups();
 }
 
+std::size_t Pattern::memory() const {
+  constexpr std::size_t kInstructionBytes = 32;  // with its part of the parsed expression
+  const int instructions = expression_ == nullptr ? 0 : expression_->ProgramSize();
+  return name_.size() + inner_.size() + static_cast<std::size_t>(instructions) * kInstructionBytes;
+}
+
 bool Pattern::Matches(std::string_view text) const {
   if (expression_ != nullptr) {
     return re2::RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *expression_);

@@ -33,6 +33,8 @@ class Pattern {
   // room. A group that took no part has a null pointer. Requires: Kind::kSearch.
   bool Find(std::string_view text, std::size_t from, std::span<std::string_view> groups) const;
   int groups() const;  // pairs of parentheses. Requires: Kind::kSearch.
+  // About the bytes that the compiled pattern takes.
+  std::size_t memory() const;
   // A warning, if PostgreSQL may read the pattern in another way; otherwise empty.
   std::string_view caveat() const { return caveat_; }
   // Kind and text: patterns of one name match the same.

@@ -1,5 +1,7 @@
 #include "query/render.h"
 
+#include <algorithm>
+
 #include "base/json_writer.h"
 
 namespace carillon::sql {
@@ -71,6 +73,24 @@ std::string RowsCsv(const Result& result) {
     out += "\r\n";
   }
   return out;
+}
+
+std::size_t MaxRenderedBytes(const Result& result) {
+  constexpr std::size_t kValueBytes = 64;  // of the longest number, time, or interval
+  constexpr std::size_t kEscapeBytes = 6;  // \u001f
+  const auto size_of = [](std::string_view text) {
+    const auto escaped = std::ranges::count_if(
+        text, [](unsigned char c) { return c < ' ' || c > '~' || c == '"' || c == '\\'; });
+    return text.size() + static_cast<std::size_t>(escaped) * (kEscapeBytes - 1) + 4;
+  };
+  std::size_t bytes = 0;
+  for (const std::string& name : result.names) bytes += size_of(name) * (result.rows.size() + 1);
+  for (const std::vector<Value>& row : result.rows) {
+    for (const Value& value : row) {
+      bytes += value.kind == Kind::kInterval ? kValueBytes : kValueBytes / 2 + size_of(value.text);
+    }
+  }
+  return bytes;
 }
 
 }  // namespace carillon::sql

@@ -15,4 +15,7 @@ std::string RowsNdjson(const Result& result);
 // an apostrophe.
 std::string RowsCsv(const Result& result);
 
+// No form of the rows takes more bytes than this.
+std::size_t MaxRenderedBytes(const Result& result);
+
 }  // namespace carillon::sql

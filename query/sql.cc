@@ -277,7 +277,10 @@ class SelectReader {
       const std::vector<Node> fields =
           value.type == "ColumnRef" ? value.List("fields") : std::vector<Node>();
       if (!fields.empty() && fields.back().type == "A_Star") {
-        for (Output& output : reader_->AllColumns()) Add(std::move(output), false);
+        for (Output& output : reader_->AllColumns()) {
+          RETURN_IF_ERROR(reader_->CountCopy(output.value));
+          Add(std::move(output), false);
+        }
         continue;
       }
       ASSIGN_OR_RETURN(Expression expression, reader_->Read(value));
@@ -292,6 +295,11 @@ class SelectReader {
     has_name_.push_back(has_name);
   }
 
+  StatusOr<std::optional<Expression>> CopyOfOutput(std::size_t number) {
+    RETURN_IF_ERROR(reader_->CountCopy(query_->outputs[number].value));
+    return std::optional(query_->outputs[number].value);
+  }
+
   // What GROUP BY or ORDER BY names: an output by its number or name; nullopt: something else.
   StatusOr<std::optional<Expression>> FindOutput(const Node& node, bool only_given_names) {
     if (node.type == "A_Const" && node.Has("ival")) {
@@ -300,13 +308,13 @@ class SelectReader {
       if (number < 1 || number > query_->outputs.size()) {
         return reader_->Refuse(node.location(), fmt::format("there is no column {}", number));
       }
-      return std::optional(query_->outputs[number - 1].value);
+      return CopyOfOutput(number - 1);
     }
     if (node.type != "ColumnRef") return std::optional<Expression>();
     const std::vector<std::string> names = NamesOf(node, "fields");
     for (std::size_t i = 0; i < query_->outputs.size() && names.size() == 1; ++i) {
       if (query_->outputs[i].name == names[0] && (has_name_[i] || !only_given_names)) {
-        return std::optional(query_->outputs[i].value);
+        return CopyOfOutput(i);
       }
     }
     return std::optional<Expression>();

@@ -13,6 +13,9 @@ namespace carillon::sql {
 namespace {
 
 constexpr int kMaxExpressionDepth = 200;
+// Of the expressions of one SELECT. Parameters, constants that are computed, and copies can make
+// them far larger than their SQL.
+constexpr std::size_t kMaxExpressionBytes = 32 << 20;
 
 struct NamedColumn {
   std::string_view name;
@@ -26,23 +29,6 @@ constexpr NamedColumn kColumns[] = {
 
 bool HasCapital(std::string_view text) {
   return std::any_of(text.begin(), text.end(), [](char c) { return c >= 'A' && c <= 'Z'; });
-}
-
-void NoteLocations(simdjson::dom::element element, int* least) {
-  simdjson::dom::array list;
-  if (element.get(list) == simdjson::SUCCESS) {
-    for (const simdjson::dom::element one : list) NoteLocations(one, least);
-  }
-  simdjson::dom::object object;
-  if (element.get(object) != simdjson::SUCCESS) return;
-  for (const simdjson::dom::key_value_pair& member : object) {
-    std::int64_t at = -1;
-    if (member.key != "location" || member.value.get(at) != simdjson::SUCCESS) {
-      NoteLocations(member.value, least);
-    } else if (at >= 0 && (*least < 0 || at < *least)) {
-      *least = static_cast<int>(at);
-    }
-  }
 }
 
 // As a query would name the column.
@@ -61,49 +47,6 @@ std::string NameOfColumn(const Column& column, const Query* inner) {
 }
 
 }  // namespace
-
-Node Node::Of(const Element& element) {
-  simdjson::dom::object object;
-  if (element.get(object) != simdjson::SUCCESS || object.size() == 0) return {};
-  const simdjson::dom::key_value_pair only = *object.begin();
-  return {.type = only.key, .body = Element(simdjson::dom::element(only.value))};
-}
-
-std::vector<Node> Node::List(const char* member) const {
-  std::vector<Node> nodes;
-  simdjson::dom::array list;
-  if (body[member].get(list) != simdjson::SUCCESS) return nodes;
-  nodes.reserve(list.size());
-  for (const simdjson::dom::element element : list) {
-    nodes.push_back(Of(Element(simdjson::dom::element(element))));
-  }
-  return nodes;
-}
-
-std::string_view Node::Text(const char* member) const {
-  std::string_view text;
-  return body[member].get(text) == simdjson::SUCCESS ? text : std::string_view();
-}
-std::int64_t Node::Number(const char* member, std::int64_t otherwise) const {
-  std::int64_t number = 0;
-  return body[member].get(number) == simdjson::SUCCESS ? number : otherwise;
-}
-bool Node::Flag(const char* member) const {
-  bool flag = false;
-  return body[member].get(flag) == simdjson::SUCCESS && flag;
-}
-
-int Node::FirstLocation() const {
-  int least = -1;
-  if (body.error() == simdjson::SUCCESS) NoteLocations(body.value_unsafe(), &least);
-  return least;
-}
-
-std::vector<std::string> NamesOf(const Node& node, const char* member) {
-  std::vector<std::string> names;
-  for (const Node& name : node.List(member)) names.emplace_back(name.Text("sval"));
-  return names;
-}
 
 Kind KindOf(const Column& column, const Query* inner) {
   switch (column.source) {
@@ -213,8 +156,23 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   }
   StatusOr<Expression> expression = ReadKind(node);
   --depth_;
-  if (expression.ok() && expression->location < 0) expression->location = node.location();
+  if (!expression.ok()) return expression;
+  if (expression->location < 0) expression->location = node.location();
+  RETURN_IF_ERROR(
+      CountBytes(sizeof(Expression) + expression->constant.text.size(), expression->location));
   return expression;
+}
+
+Status ExpressionReader::CountBytes(std::size_t bytes, int location) {
+  bytes_ += bytes;
+  if (bytes_ <= kMaxExpressionBytes) return OkStatus();
+  return Refuse(location, fmt::format("the expressions of the query take more than {} MiB",
+                                      kMaxExpressionBytes >> 20));
+}
+
+Status ExpressionReader::CountCopy(const Expression& expression) {
+  for (const Expression& argument : expression.arguments) RETURN_IF_ERROR(CountCopy(argument));
+  return CountBytes(sizeof(Expression), expression.location);
 }
 
 StatusOr<std::vector<Expression>> ExpressionReader::ReadAll(const std::vector<Node>& nodes) {
@@ -325,7 +283,10 @@ StatusOr<Expression> ExpressionReader::ReadGivenColumn(const std::vector<std::st
   std::vector<std::string_view> names;
   bool has_event = false;
   for (const Output& output : given_) {
-    if (output.name == parts[0]) return Inside(output.value, parts, location);
+    if (output.name == parts[0]) {
+      RETURN_IF_ERROR(CountCopy(output.value));
+      return Inside(output.value, parts, location);
+    }
     names.push_back(output.name);
     has_event = has_event || (output.value.op == Op::kSlot &&
                               query_->columns[output.value.slot].source == Column::Source::kEvent);
@@ -476,6 +437,7 @@ StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negate
   ASSIGN_OR_RETURN(const Expression value, Read(node.Get("lexpr")));
   ASSIGN_OR_RETURN(std::vector<Expression> ends, ReadAll(node.Get("rexpr").List("items")));
   if (ends.size() != 2) return Refuse(node.location(), "BETWEEN requires two values");
+  RETURN_IF_ERROR(CountCopy(value));
   ASSIGN_OR_RETURN(Expression first, ReadComparison(">=", value, std::move(ends[0])));
   ASSIGN_OR_RETURN(Expression last, ReadComparison("<=", value, std::move(ends[1])));
   Expression both = Expression::Of(Op::kAnd, Kind::kBool, {std::move(first), std::move(last)});
@@ -510,6 +472,7 @@ StatusOr<Expression> ExpressionReader::ReadPattern(const Node& node, std::string
       sign.find("~~") != std::string_view::npos ? Pattern::Kind::kLike : Pattern::Kind::kExpression;
   auto made = Pattern::Make(kind, pattern.constant.text, sign.ends_with('*'));
   if (!made.ok()) return Refuse(pattern.location, Message(made.status()));
+  RETURN_IF_ERROR(CountBytes((*made)->memory(), pattern.location));
   if (!(*made)->caveat().empty()) query_->warnings.emplace_back((*made)->caveat());
   if (kind == Pattern::Kind::kExpression) query_->corrected = "regular expressions";
   if (IsEvent(value)) {

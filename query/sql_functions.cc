@@ -170,7 +170,11 @@ StatusOr<Expression> ExpressionReader::FoldOrCheck(Expression call) {
   Expression probe = call;
   if (has_sample) probe.arguments[at] = SampleFor(call.arguments[at], call.function->Takes(at));
   Expression result;
-  if (Try(probe, &result).values() > 0) {
+  if (const Warnings raised = Try(probe, &result); raised.values() > 0) {
+    if (raised.Texts().front().find(kStringsTooLong) != std::string::npos) {
+      return Refuse(call.location, fmt::format("this constant would have more than {} MiB",
+                                               kMaxConstantBytes >> 20));
+    }
     if (call.op != Op::kCall || (subject < 0 && open_cases_ > 0)) return call;
     if (subject < 0) return Refuse(call.location, WhyRefused(call));
     return Refuse(call.location, WhyRefused(call) + " (carillon psql has all that PostgreSQL has)");

@@ -58,6 +58,10 @@ class ExpressionReader {
   // Every column of the table, for `*`.
   std::vector<Output> AllColumns();
 
+  // Counts a further copy of `expression` towards the size of the query. INVALID_ARGUMENT: the
+  // query has grown too large.
+  Status CountCopy(const Expression& expression);
+
   // INVALID_ARGUMENT with the position of `location`.
   Status Refuse(int location, std::string_view why) const { return RefuseAt(sql_, location, why); }
   // The same for what PostgreSQL can do.
@@ -66,7 +70,10 @@ class ExpressionReader {
   }
 
  private:
+  static constexpr std::size_t kMaxConstantBytes = 1 << 20;  // that a function makes of constants
+
   StatusOr<std::vector<Expression>> ReadAll(const std::vector<Node>& nodes);
+  Status CountBytes(std::size_t bytes, int location);
   StatusOr<Expression> ReadKind(const Node& node);
   StatusOr<Expression> ReadConstant(const Node& node);
   StatusOr<Expression> ReadInteger(const Node& node);
@@ -118,6 +125,7 @@ class ExpressionReader {
   Query* const query_;
   const std::vector<std::string> table_;
   const std::vector<Output> given_;
+  std::size_t bytes_ = 0;  // of all expressions
   int depth_ = 0;
   int open_cases_ = 0;  // within CASE, a constant that fails may never be computed
   bool in_aggregate_ = false;

@@ -88,7 +88,7 @@ void InferType(Expression* call) {
 
 Warnings ExpressionReader::Try(const Expression& expression, Expression* result) {
   Warnings raised;
-  Scratch scratch(&raised);
+  Scratch scratch(&raised, kMaxConstantBytes);
   *result = Expression::Constant(Evaluate(expression, {}, &scratch));
   Warnings warnings;
   warnings.Merge(raised);  // without pointers into the expression

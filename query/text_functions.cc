@@ -112,7 +112,7 @@ Value ConcatenateAll(std::string_view between, Arguments values, Scratch* scratc
   std::string* text = scratch->New();
   bool is_first = true;
   for (const Value& value : values) {
-    if (value.is_null()) continue;
+    if (value.is_null() || text->size() > scratch->room()) continue;
     if (!is_first) text->append(between);
     is_first = false;
     AppendText(value.kind == Kind::kBool ? Value::Text(value.is_true() ? "t" : "f") : value, text);
@@ -134,8 +134,8 @@ Value Replace(Arguments a, Scratch* scratch) {
   if (a[1].text.empty()) return a[0];
   std::string* text = scratch->New();
   std::string_view rest = a[0].text;
-  for (std::size_t at = rest.find(a[1].text); at != std::string_view::npos;
-       at = rest.find(a[1].text)) {
+  for (std::size_t at = rest.find(a[1].text);
+       at != std::string_view::npos && text->size() <= scratch->room(); at = rest.find(a[1].text)) {
     text->append(rest.substr(0, at)).append(a[2].text);
     rest.remove_prefix(at + a[1].text.size());
   }
@@ -196,12 +196,18 @@ Value TypeOf(Arguments a, Scratch* /*scratch*/) {
 // pattern is invalid, which is a warning.
 const Pattern* ExpressionOf(std::string_view pattern, bool ignores_case, Scratch* scratch) {
   constexpr std::size_t kMost = 100;
+  constexpr std::size_t kMostBytes = 8 << 20;
   thread_local absl::flat_hash_map<std::string, StatusOr<std::shared_ptr<const Pattern>>> known;
+  thread_local std::size_t bytes = 0;  // of `known`
   std::string name = (ignores_case ? "i" : "c") + std::string(pattern);
   auto found = known.find(name);
   if (found == known.end()) {
-    if (known.size() >= kMost) known.clear();
+    if (known.size() >= kMost || bytes > kMostBytes) {
+      known.clear();
+      bytes = 0;
+    }
     auto made = Pattern::Make(Pattern::Kind::kSearch, pattern, ignores_case);
+    bytes += name.size() + (made.ok() ? (*made)->memory() : name.size());
     found = known.emplace(std::move(name), std::move(made)).first;
   }
   if (!found->second.ok()) {
@@ -231,10 +237,10 @@ Value SubstringOrMatch(Arguments a, Scratch* scratch) {
   return rest;
 }
 
-// \1 to \9 are groups, \& is the whole match, and \\ is a backslash.
+// \1 to \9 are groups, \& is the whole match, and \\ is a backslash. Stops beyond `room` bytes.
 void AppendReplacement(std::string_view with, std::span<const std::string_view> groups,
-                       std::string* out) {
-  for (std::size_t i = 0; i < with.size(); ++i) {
+                       std::size_t room, std::string* out) {
+  for (std::size_t i = 0; i < with.size() && out->size() <= room; ++i) {
     const char next = with[i] == '\\' && i + 1 < with.size() ? with[i + 1] : '\0';
     if (next == '&' || (next >= '1' && next <= '9')) {
       out->append(groups[next == '&' ? 0 : static_cast<std::size_t>(next - '0')]);
@@ -260,10 +266,10 @@ Value ReplaceMatches(Arguments a, Scratch* scratch) {
   for (std::size_t from = 0; from <= source.size() && expression->Find(source, from, groups);) {
     const auto begin = static_cast<std::size_t>(groups[0].data() - source.data());
     text->append(source.substr(copied, begin - copied));
-    AppendReplacement(a[2].text, groups, text);
+    AppendReplacement(a[2].text, groups, scratch->room(), text);
     from = copied = begin + groups[0].size();
     if (groups[0].empty()) from += std::max<std::size_t>(OffsetOf(source.substr(from), 1), 1);
-    if (flags.find('g') == std::string_view::npos) break;
+    if (flags.find('g') == std::string_view::npos || text->size() > scratch->room()) break;
   }
   return Value::Text(text->append(source.substr(copied)));
 }
@@ -277,12 +283,15 @@ Value Pad(Arguments a, Scratch* scratch) {
   if (!AreTexts(a.subspan(2))) return Value::Null();
   if (*length < 0) return Value::Text("");
   const std::int64_t missing = *length - CountOf(a[0].text);
-  if (missing <= 0 || CountOf(with) == 0) return Left(a.subspan(0, 2), scratch);
-  std::string* padding = scratch->New();
-  while (CountOf(*padding) < missing) padding->append(with);
-  padding->resize(OffsetOf(*padding, missing));
+  const std::int64_t each = CountOf(with);
+  if (missing <= 0 || each == 0) return Left(a.subspan(0, 2), scratch);
   std::string* text = scratch->New();
-  *text = kLeft ? *padding + std::string(a[0].text) : std::string(a[0].text) + *padding;
+  if (!kLeft) text->append(a[0].text);
+  for (std::int64_t left = missing / each; left > 0 && text->size() <= scratch->room(); --left) {
+    text->append(with);
+  }
+  if (missing % each != 0) text->append(with.substr(0, OffsetOf(with, missing % each)));
+  if (kLeft) text->append(a[0].text);
   return Value::Text(*text);
 }
 
