@@ -7,6 +7,7 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include "base/backoff.h"
+#include "base/retry_hint.h"
 #include "client/conversion.h"
 #include "client/messages.h"
 #include "proto/byte_buffer.h"
@@ -177,8 +178,12 @@ Status RingView::MaySend(const std::string& endpoint, const Aim& aim) {
   if (throttle_.IsIdle()) return OkStatus();
   constexpr std::uint64_t kSteps = 1 << 20;
   const double chance = static_cast<double>(random_.Below(kSteps)) / kSteps;
-  if (throttle_.MaySend(LoadNameOf(endpoint, aim), chance, SystemClock().Now())) return OkStatus();
-  return ResourceExhausted("{} refuses most requests: this one was held back", endpoint);
+  const std::string name = LoadNameOf(endpoint, aim);
+  if (throttle_.MaySend(name, chance, SystemClock().Now())) return OkStatus();
+  const Status held =
+      ResourceExhausted("{} refuses most requests: this one was held back", endpoint);
+  const std::optional<Duration> hint = throttle_.HintOf(name);
+  return hint ? WithRetryHint(held, *hint) : held;
 }
 
 void RingView::HandleLoad(const std::string& endpoint, const Aim& aim, const Status& status) {
@@ -189,7 +194,7 @@ void RingView::HandleLoad(const std::string& endpoint, const Aim& aim, const Sta
   const std::string name = LoadNameOf(endpoint, aim);
   const Instant now = SystemClock().Now();
   if (refused) {
-    throttle_.HandleRefused(name, now);
+    throttle_.HandleRefused(name, now, RetryHintOf(status));
   } else {
     throttle_.HandleTaken(name, now);
   }

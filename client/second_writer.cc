@@ -28,6 +28,9 @@ namespace {
 
 // Batches of raw events that wait for a compressor: each about three chunks large.
 constexpr std::size_t kMaxWaitingBatches = 8;
+// Add waits while the puts in flight have so many bytes. A node always admits twice as much, and a
+// slow disk still writes them before they time out.
+constexpr std::size_t kMaxPutBytes = std::size_t{32} << 20;
 constexpr std::size_t kMaxCompressors = 2;
 // At a time. A writer of old events closes thousands of seconds at once: others have their turn,
 // too.
@@ -122,6 +125,7 @@ class ClientSecondWriter final : public SecondWriter {
   std::vector<const Job*> encoding_;  // as they came
   std::vector<Learned> learned_;
   std::size_t in_flight_ = 0;  // batches, puts, and commits
+  std::size_t put_bytes_ = 0;  // of the puts that were sent
   bool stopping_ = false;      // nothing more is committed
   Status failure_;
   SecondWriterStats acknowledged_;
@@ -248,8 +252,8 @@ Status ClientSecondWriter::Carry(BatcherEffects effects) {
 Status ClientSecondWriter::Enqueue(EventBatch batch) {
   std::unique_lock lock(mutex_);
   space_.wait(lock, [this] {
-    return !failure_.ok() ||
-           (in_flight_ < options_.max_in_flight && jobs_.size() < kMaxWaitingBatches);
+    return !failure_.ok() || (in_flight_ < options_.max_in_flight &&
+                              jobs_.size() < kMaxWaitingBatches && put_bytes_ < kMaxPutBytes);
   });
   if (!failure_.ok()) return failure_;
   ++in_flight_;
@@ -339,6 +343,10 @@ std::vector<ClientSecondWriter::Put> ClientSecondWriter::Pack(const Job& job) {
 void ClientSecondWriter::SendPut(Put put) {
   const ChunkKey key = put.info.key;
   const SharedBytes value = put.value;
+  {
+    const std::lock_guard lock(mutex_);
+    put_bytes_ += value.size();
+  }
   client_->PutChunkAsync(options_.bucket, key, value,
                          [this, put = std::move(put)](StatusOr<PutReply> reply) mutable {
                            HandlePut(std::move(put), reply.status());
@@ -346,6 +354,10 @@ void ClientSecondWriter::SendPut(Put put) {
 }
 
 void ClientSecondWriter::HandlePut(Put put, const Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    put_bytes_ -= put.value.size();
+  }
   if (const KeyConflict conflict = KeyConflictOf(status); conflict != KeyConflict::kNone) {
     // Only a home that was away may still give what was removed.
     put.was_removed = conflict == KeyConflict::kRemoved;

@@ -92,9 +92,10 @@ StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
   for (const SqlValue& value : question.parameters) ToMessage(value, request.add_parameters());
   SqlAnswer answer;
   bool is_whole = false;
-  int attempts = 0;
+  bool has_begun = false;
+  int attempts = 0;  // that the node began to answer
   RetryingStream stream(view, options, "/carillon.v1.QueryService/Query", [&] {
-    ++attempts;
+    has_begun = false;
     answer = {};  // what a broken answer had is computed again
     is_whole = false;
     return Serialize(request);
@@ -102,8 +103,10 @@ StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<Rope> message, stream.Next());
     if (!message) break;
-    if (attempts > kMaxAttempts)
-      return Unavailable("the query result was interrupted {} times", kMaxAttempts);
+    if (!std::exchange(has_begun, true) && ++attempts > kMaxAttempts) {
+      return Annotate(stream.last_break(),
+                      fmt::format("the query result was interrupted {} times", kMaxAttempts));
+    }
     ASSIGN_OR_RETURN(auto response, Parse<v1::QueryResponse>(*message));
     TakeRows(&response, &answer);
     is_whole = response.has_summary();

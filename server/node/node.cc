@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/retry_hint.h"
 #include "server/node/node_run.h"
 #include "server/node/request_checks.h"
 
@@ -106,8 +107,9 @@ Status Node::Admit(std::size_t value_bytes) {
   }
   if (counters_.value_bytes_in_flight + value_bytes > options_.max_value_bytes) {
     ++counters_.refused_busy;
-    return ResourceExhausted("puts of {} bytes are under way: slow down",
-                             counters_.value_bytes_in_flight);
+    return WithRetryHint(ResourceExhausted("puts of {} bytes are under way: slow down",
+                                           counters_.value_bytes_in_flight),
+                         std::chrono::milliseconds(200));
   }
   return OkStatus();
 }
