@@ -19,6 +19,7 @@
 #include "base/chunk_key.h"
 #include "base/log.h"
 #include "base/loopback.h"
+#include "base/memory_limit.h"
 #include "base/process_tuning.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
@@ -48,6 +49,10 @@ bool ListensHere(const ServerConfig& config) {
   return IsLoopback(config.listen) && (config.http.empty() || IsLoopback(config.http));
 }
 
+MemoryPlan MemoryPlanOf(const ServerConfig& config) {
+  return MemoryPlan::For(config.memory_mib == 0 ? UsableMemory() : config.memory_mib << 20);
+}
+
 ServerCoreOptions CoreOptions(const ServerConfig& config) {
   constexpr std::uint64_t kMiB = 1 << 20;
   ServerCoreOptions options;
@@ -64,6 +69,8 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
   options.partition_bits = static_cast<std::uint32_t>(std::countr_zero(config.partitions));
   options.node.max_future_seconds = config.max_future_seconds;
   options.node.max_requests = config.max_requests;
+  options.memory = MemoryPlanOf(config);
+  options.node.max_value_bytes = options.memory.puts;
   options.threads.read_threads = config.read_threads;
   options.threads.scrub_bytes_per_second = config.scrub_mib_per_second * kMiB;
   options.index.cache_bytes = config.index_cache_mib * kMiB;
@@ -83,8 +90,12 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
 }
 
 QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions& core,
-                            FrameSecurity security) {
-  return {.security = std::move(security),
+                            const NodeBudgets& budgets, FrameSecurity security) {
+  sql::Limits limits = QueryOptions().limits;
+  limits.budget = budgets.queries;
+  return {.limits = std::move(limits),
+          .cache_bytes = core.memory.query_caches,
+          .security = std::move(security),
           .column_directories = core.directories,
           .column_percent = config.columns_percent,
           .min_free = core.store.min_free};
@@ -202,7 +213,7 @@ Status CheckRunsOnce(const ClusterState& state, const NodeId& self, const std::s
 void CheckDescriptors(const ServerConfig& config, const StoreOptions& store) {
   constexpr std::uint64_t kIndexFiles = 256;  // of a disk; a large index has more
   constexpr std::uint64_t kOthers = 128;
-  const std::uint64_t needed = 2 * config.max_connections +
+  const std::uint64_t needed = 2 * config.max_connections + Acceptor::kMaxUndecided +
                                config.data.size() * (store.max_open_segments + kIndexFiles) +
                                kOthers;
   const std::uint64_t allowed = RaiseDescriptorLimit();
@@ -258,6 +269,7 @@ StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, cons
                             .names = config.http_names,
                             .tls = door};
   options.limits.max_connections = config.max_connections;
+  options.limits.max_bodies_bytes = MemoryPlanOf(config).request_bodies;
   ASSIGN_OR_RETURN(auto http, HttpServer::Start(options, core, queries, members, catalog));
   members->SetHttpAddress(http->address());
   return http;
@@ -299,7 +311,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   network.SetSink(core->node());
   RightsWatch rights(core->self(), core->node(), network.peers(), core->gate());
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
-                       QueryOptionsOf(config, core_options, SecurityOf(door)));
+                       QueryOptionsOf(config, core_options, core->budgets(), SecurityOf(door)));
   Register(queries, metrics.get());
   FollowerService followers(queries.parts());
   GroupService groups(queries.parts(), &followers);
@@ -312,7 +324,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
-                                       &members, &groups);
+                                       &members, &groups, core->budgets().responses);
   peers = PeerServer::Start(core->node(), calls.get(), core->metrics(), core->self(),
                             FrameThreads(), door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),

@@ -30,6 +30,8 @@ enum class CallMethod : std::uint8_t {
   kTakeBatches = 7,
   // Of nodes of version 0.2: hours with late events or removals. It is acknowledged and ignored.
   kHoursChanged = 8,
+  // Of nodes, from level 3: the result of a kComputeChunks is not wanted any more.
+  kCancelCompute = 9,
 };
 
 // "PutChunk", as the RPC of that name; those of nodes have names of their own.

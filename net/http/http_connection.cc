@@ -384,7 +384,7 @@ void HttpConnection::Tick(Instant now) {
     if (closed_) return;
   }
   if (unwritten() > 0) {
-    if (stuck_since_ == Instant() || now - stuck_since_ <= limits.write_timeout) return;
+    if (stuck_since_ == Instant() || now - stuck_since_ <= host_->write_timeout()) return;
     host_->CountTimeout();
     return Close();
   }

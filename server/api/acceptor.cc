@@ -27,6 +27,9 @@ namespace {
 // At connections to gRPC: a flood of calls takes 2 MB a millisecond.
 constexpr std::chrono::milliseconds kLookEvery{50};
 constexpr std::chrono::milliseconds kForgetEvery{1000};
+// Errors of HTTP/2.
+constexpr char kRefusedStream = 0x07;
+constexpr char kInadequateSecurity = 0x0c;
 
 std::string ErrnoText() {
   return std::generic_category().message(errno);
@@ -60,16 +63,17 @@ std::string BoundPort(int fd) {
 }
 
 // Says why in HTTP/2, which gRPC speaks: SETTINGS without any, then GOAWAY with the reason.
-void RefusePlain(int connection) {
+void RefuseGrpc(int connection, char error, std::string_view reason) {
   constexpr std::string_view kSettings("\0\0\0\4\0\0\0\0\0", 9);
   constexpr std::string_view kGoAway("\7\0\0\0\0\0", 6);
-  constexpr std::string_view kReason("\0\0\0\0\0\0\0\x0c", 8);  // INADEQUATE_SECURITY
+  constexpr std::size_t kStreamAndErrorBytes = 8;
   std::string answer(kSettings);
   answer.append(2, '\0');
-  answer += static_cast<char>(kReason.size() + kTlsIsWanted.size());
+  answer += static_cast<char>(kStreamAndErrorBytes + reason.size());
   answer += kGoAway;
-  answer += kReason;
-  answer += kTlsIsWanted;
+  answer.append(kStreamAndErrorBytes - 1, '\0');
+  answer += error;
+  answer += reason;
   char unread[4096];  // what is left unread would make the end a reset, which hides the answer
   (void)!::recv(connection, unread, sizeof unread, MSG_DONTWAIT);
   (void)::send(connection, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -90,7 +94,8 @@ Acceptor::Acceptor(int listener, std::string address, const Options& options, Me
       metrics_(metrics),
       listener_(listener),
       stop_(::eventfd(0, EFD_CLOEXEC)),
-      reserve_(OpenReserve()) {}
+      reserve_(OpenReserve()),
+      clients_(std::make_shared<Budget>(Budget::Options{.limit = options.max_connections})) {}
 
 StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const Options& options, Metrics* metrics) {
   const std::size_t colon = options.address.rfind(':');
@@ -121,7 +126,9 @@ StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const Options& options, Met
 
 Acceptor::~Acceptor() {
   Stop();
-  for (const Silent& silent : silent_) (void)::close(silent.fd);
+  for (Handed& one : open_) {
+    if (one.is_silent) End(&one);
+  }
   for (const int fd : {listener_, stop_, reserve_}) {
     if (fd >= 0) (void)::close(fd);
   }
@@ -148,87 +155,148 @@ int Acceptor::PatienceMs() const {
 
 void Acceptor::Loop() {
   std::vector<pollfd> watched;
+  Instant looked;
   while (true) {
     watched.assign({{listener_, POLLIN, 0}, {stop_, POLLIN, 0}});
-    for (const Silent& silent : silent_) watched.push_back({silent.fd, POLLIN, 0});
+    for (const Handed& one : open_) {
+      if (one.is_silent) watched.push_back({one.fd, POLLIN, 0});
+    }
     const int ready = ::poll(watched.data(), watched.size(), PatienceMs());
     if (ready < 0 && errno != EINTR) LogError("poll: {}", ErrnoText());
     if ((watched[1].revents & POLLIN) != 0) return;
     const Instant now = SystemClock().Now();
     HearSilent(watched, now);
-    if (ready > 0 && (watched[0].revents & POLLIN) != 0) AcceptOne();
-    CutOffHarmful(now);
+    if (ready > 0 && (watched[0].revents & POLLIN) != 0) AcceptOne(now);
+    LimitUndecided(now);
+    if (now - looked >= kLookEvery / 2) {
+      looked = now;
+      CutOffHarmful(now);
+      if (takers_.tick) takers_.tick(now);
+    }
     if (now - forgot_ < kForgetEvery) continue;
     forgot_ = now;
     ForgetClosed();
+    if (std::exchange(was_flooded_, false)) (void)::malloc_trim(0);  // hundreds of MB at once
   }
 }
 
-// `watched`: the listener, the eventfd, then silent_ in its order.
+// `watched`: the listener, the eventfd, then the silent connections in their order.
 void Acceptor::HearSilent(const std::vector<pollfd>& watched, Instant now) {
-  constexpr std::size_t kOthers = 2;
-  std::vector<Silent> still;
-  for (std::size_t i = 0; i < silent_.size(); ++i) {
-    const int fd = silent_[i].fd;
+  auto polled = watched.begin() + 2;
+  for (Handed& one : open_) {
+    if (!one.is_silent) continue;
+    const bool is_ready = (polled++)->revents != 0;
     char first[kPreambleMarkBytes];
-    const ssize_t size = watched[kOthers + i].revents == 0
-                             ? -1
-                             : ::recv(fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT);
+    const ssize_t size =
+        is_ready ? ::recv(one.fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT) : -1;
     if (size > 0) {
-      HandOver(fd, {first, static_cast<std::size_t>(size)});
-    } else if (watched[kOthers + i].revents != 0 || now - silent_[i].since > kSpeakWithin) {
-      (void)::close(fd);
-    } else {
-      still.push_back(silent_[i]);
+      HandOver(&one, {first, static_cast<std::size_t>(size)}, now);
+    } else if (is_ready || now - one.since > kSpeakWithin) {
+      End(&one);
     }
   }
-  silent_ = std::move(still);
 }
 
 // `first`: what it says first, which is still to be read.
-void Acceptor::HandOver(int connection, ByteSpan first) {
+void Acceptor::HandOver(Handed* connection, ByteSpan first, Instant now) {
+  const int fd = connection->fd;
   const int one = 1;
-  (void)::setsockopt(connection, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof one);
+  (void)::setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof one);
   const bool encrypted_frames = first == TlsMark() && options_.tls != TlsMode::kOff;
-  const bool is_frames = first == FramePreamble().substr(0, kPreambleMarkBytes);
-  if (is_frames || encrypted_frames) {
+  const bool is_frames = encrypted_frames || first == FramePreamble().substr(0, kPreambleMarkBytes);
+  if (is_frames && !takers_.frames) return End(connection);
+  const bool has_place = FindPlace(connection, now);
+  connection->is_silent = false;
+  if (is_frames) {
     char mark[kPreambleMarkBytes];
-    if (encrypted_frames) (void)!::recv(connection, mark, sizeof mark, MSG_DONTWAIT);
-    if (takers_.frames) return takers_.frames(connection, encrypted_frames);
-    (void)::close(connection);
-    return;
+    if (encrypted_frames) (void)!::recv(fd, mark, sizeof mark, MSG_DONTWAIT);
+    connection->role = std::make_shared<ConnectionRole>();
+    connection->role->serves_clients = has_place;
+    return takers_.frames(fd, encrypted_frames, connection->role);
   }
   constexpr char kHandshake = 0x16;  // how TLS begins
   const bool encrypted = first.front() == kHandshake && options_.tls != TlsMode::kOff;
-  if (encrypted || options_.tls != TlsMode::kRequire) {
-    // The last of that number: one before it is closed.
-    const auto handed = std::find_if(open_.rbegin(), open_.rend(),
-                                     [&](const Handed& one) { return one.fd == connection; });
-    if (handed != open_.rend()) handed->watch.emplace();
-    return takers_.grpc(listener_, connection, encrypted);
+  const bool lacks_tls = !encrypted && options_.tls == TlsMode::kRequire;
+  if (has_place && !lacks_tls) {
+    connection->watch.emplace();
+    return takers_.grpc(listener_, fd, encrypted);
   }
-  RefusePlain(connection);
+  *connection = {.is_silent = false};
+  if (lacks_tls) return RefuseGrpc(fd, kInadequateSecurity, kTlsIsWanted);
+  if (!encrypted) return RefuseGrpc(fd, kRefusedStream, kTooManyConnections);
+  (void)::close(fd);
 }
 
+// Gives it a place among the clients, if need be that of an idle one. False: there is none.
+bool Acceptor::FindPlace(Handed* connection, Instant now) {
+  Lease& place = connection->place;
+  if (!place.Resize(1).ok()) ForgetClosed();
+  if (!place.Resize(1).ok()) {
+    Handed* idlest = nullptr;
+    Duration longest = options_.least_idle;
+    for (Handed& one : open_) {
+      if (one.place.size() == 0 || one.is_silent) continue;
+      if (const Duration idle = IdleTimeOf(one.fd); idle >= longest) {
+        idlest = &one;
+        longest = idle;
+      }
+    }
+    if (idlest != nullptr) End(idlest);
+  }
+  const bool has_place = place.Resize(1).ok();
+  metrics_->CountConnection("grpc", has_place);
+  metrics_->SetConnections("grpc", clients_->used());
+  if (!has_place && (logged_ == Instant() || now - logged_ > std::chrono::seconds(10))) {
+    logged_ = now;
+    LogWarning("clients use all {} connections (max_connections): new clients are refused",
+               options_.max_connections);
+  }
+  return has_place;
+}
+
+// Also takes the ended connections out of open_.
+void Acceptor::LimitUndecided(Instant now) {
+  // Silent ones may fill the places that clients have left free.
+  std::size_t room = kMaxUndecided + clients_->limit() - clients_->used();
+  for (auto one = open_.rbegin(); one != open_.rend(); ++one) {
+    if (!one->is_undecided()) continue;
+    if (room == 0 || now - one->since > kSpeakWithin) {
+      End(&*one);
+    } else {
+      --room;
+    }
+  }
+  std::erase_if(open_, [](const Handed& one) { return one.fd < 0; });
+}
+
+// Its taker closes a connection that was handed over.
+void Acceptor::End(Handed* connection) {
+  if (connection->is_silent) {
+    (void)::close(connection->fd);
+  } else {
+    // The taker may close it at any time, and somebody else get its number.
+    const int held = ::fcntl(connection->fd, F_DUPFD_CLOEXEC, 0);
+    if (held >= 0 && InodeOf(held) == connection->inode) (void)::shutdown(held, SHUT_RDWR);
+    if (held >= 0) (void)::close(held);
+  }
+  *connection = {.is_silent = false};
+}
+
+// Frees the places of connections that are closed, or have turned out to be members'.
 void Acceptor::ForgetClosed() {
-  const std::size_t before = open_.size();
-  std::erase_if(open_, [](const Handed& one) { return InodeOf(one.fd) != one.inode; });
-  if (open_.size() != before) metrics_->SetConnections("grpc", open_.size());
-  if (std::exchange(was_flooded_, false)) (void)::malloc_trim(0);  // hundreds of MB at once
+  for (Handed& one : open_) {
+    if (one.is_member()) one.place = {};
+    if (one.fd >= 0 && InodeOf(one.fd) != one.inode) one = {.is_silent = false};
+  }
+  metrics_->SetConnections("grpc", clients_->used());
 }
 
 void Acceptor::CutOffHarmful(Instant now) {
   for (Handed& one : open_) {
     const std::string harm = one.watch ? one.watch->Look(one.fd, now) : "";
     if (harm.empty()) continue;
-    // gRPC may close it at any time, and somebody else get its number.
-    const int held = ::fcntl(one.fd, F_DUPFD_CLOEXEC, 0);
-    if (held >= 0 && InodeOf(held) == one.inode) {
-      LogWarning("a client is cut off, {}: {}", ToString(PeerAddressOf(held)), harm);
-      (void)::shutdown(held, SHUT_RDWR);
-    }
-    if (held >= 0) (void)::close(held);
-    one.watch.reset();
+    LogWarning("a client is cut off, {}: {}", ToString(PeerAddressOf(one.fd)), harm);
+    End(&one);
     was_flooded_ = true;
   }
 }
@@ -245,25 +313,16 @@ void Acceptor::RefuseForWantOfDescriptors() {
   if (reserve_ < 0) (void)::poll(nullptr, 0, 10);
 }
 
-void Acceptor::AcceptOne() {
+void Acceptor::AcceptOne(Instant now) {
   const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
   if (fd < 0) {
     if (errno == EMFILE || errno == ENFILE) RefuseForWantOfDescriptors();
     return;  // the others: the peer was gone again
   }
-  if (open_.size() >= options_.max_connections) ForgetClosed();
-  const bool room = open_.size() < options_.max_connections;
-  metrics_->CountConnection("grpc", room);
-  if (!room) {
-    (void)::close(fd);
-    return;
-  }
-  open_.push_back({.fd = fd, .inode = InodeOf(fd)});
-  metrics_->SetConnections("grpc", open_.size());
+  open_.push_back({.fd = fd, .inode = InodeOf(fd), .since = now, .place = Lease(clients_)});
   // Readable when it has said enough to be told apart; gRPC's own preface is longer.
   const int enough = kPreambleMarkBytes;
   (void)::setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &enough, sizeof enough);
-  silent_.push_back({.fd = fd, .since = SystemClock().Now()});
 }
 
 }  // namespace carillon

@@ -4,20 +4,26 @@
 
 #include "proto/byte_buffer.h"
 #include "server/api/status_codec.h"
+#include "server/shell/memory_plan.h"
 
 namespace carillon {
 
-ChunkStream::ChunkStream(std::string_view method, Encode encode, NodeLoop* node, Metrics* metrics)
+ChunkStream::ChunkStream(std::string_view method, Encode encode, NodeLoop* node, Metrics* metrics,
+                         ReaderWatch* readers, grpc::CallbackServerContext* context)
     : method_(method),
       encode_(encode),
       node_(node),
       metrics_(metrics),
-      began_(SystemClock().Now()) {}
+      began_(SystemClock().Now()) {
+  reader_.emplace(readers, context);
+}
 
 grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkStream::Start(RequestId request, Input input,
                                                                StandingRight right) {
+  if (const Status room = reader_->Hold(kLeastReadBytes); !room.ok()) return Refuse(room);
   self_ = shared_from_this();
   request_ = request;
+  is_range_ = std::holds_alternative<ReadRangeInput>(input);
   const NodeLoop::TraceRef trace = right.visit().trace;
   if (trace != nullptr) trace->SetOpenEnded();
   right_.emplace(std::move(right));
@@ -37,8 +43,17 @@ void ChunkStream::OnItem(StreamItem item) {
   const std::size_t size = item.value.size();
   metrics_->CountValueBytesOut(size);
   grpc::ByteBuffer message = ToByteBuffer(encode_(std::move(item)));
-  const std::lock_guard lock(mutex_);
-  if (finished_) return;
+  std::unique_lock lock(mutex_);
+  if (finished_ || end_) return;
+  largest_ = std::max(largest_, size);
+  const std::size_t held = waiting_bytes_ + message.Length();
+  if (Status room = reader_->Hold(held + ReadAheadBytes(largest_, is_range_)); !room.ok()) {
+    end_ = std::move(room);
+    if (!writing_) WriteNext();
+    lock.unlock();
+    return node_->Cancel(request_);
+  }
+  waiting_bytes_ = held;
   window_ =
       std::clamp(static_cast<std::uint32_t>(kWindowBytes / (size + 1)), kFirstWindow, kWindow);
   waiting_.push_back(std::move(message));
@@ -52,6 +67,7 @@ void ChunkStream::WriteNext() {
     // More to come: let the transport gather before it writes to the socket.
     grpc::WriteOptions options;
     if (waiting_.size() > 1) options.set_buffer_hint();
+    reader_->BeginWrite();
     StartWrite(&waiting_.front(), options);
   } else if (end_) {
     FinishWith(*end_);
@@ -77,6 +93,8 @@ void ChunkStream::OnWriteDone(bool ok) {
   {
     const std::lock_guard lock(mutex_);
     writing_ = false;
+    reader_->EndWrite();
+    waiting_bytes_ -= waiting_.front().Length();
     waiting_.pop_front();
     may = right_->Check(SystemClock().Now());
     // A write may succeed after the call was cancelled; the node sends no end then.
@@ -107,6 +125,10 @@ void ChunkStream::OnCancel() {
 }
 
 void ChunkStream::OnDone() {
+  {
+    const std::lock_guard lock(mutex_);
+    reader_.reset();
+  }
   self_.reset();
 }
 

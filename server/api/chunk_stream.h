@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "server/access/standing_right.h"
+#include "server/api/reader_watch.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
 
@@ -17,7 +18,8 @@ namespace carillon {
 
 // A streaming answer: items from the node go out as messages, in order; the node gets credit for as
 // many as have been written, so that a slow reader holds back the node and not memory: of small
-// messages kWindow are under way, of large ones two.
+// messages kWindow are under way, of large ones two. These and what the node reads ahead are
+// charged to the budget for responses; a stream that does not fit ends with that budget's refusal.
 //
 // Keeps itself alive from Start until gRPC is done with it.
 // Threads: items from any, gRPC's reactions from gRPC's.
@@ -29,8 +31,9 @@ class ChunkStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
 
   using Encode = Rope (*)(StreamItem item);
 
-  // `method` is a literal; node and metrics outlive the stream.
-  ChunkStream(std::string_view method, Encode encode, NodeLoop* node, Metrics* metrics);
+  // `method` is a literal; node, metrics, and `readers` outlive the stream.
+  ChunkStream(std::string_view method, Encode encode, NodeLoop* node, Metrics* metrics,
+              ReaderWatch* readers, grpc::CallbackServerContext* context);
 
   // Opens the request at the node. Returns this, for gRPC. The stream ends when its reader loses
   // `right`.
@@ -61,6 +64,10 @@ class ChunkStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   std::shared_ptr<ChunkStream> self_;  // until OnDone
 
   std::mutex mutex_;
+  std::optional<ReaderWatch::Reader> reader_;  // until OnDone
+  bool is_range_ = false;
+  std::size_t largest_ = 0;  // of the values so far
+  std::size_t waiting_bytes_ = 0;
   std::optional<StandingRight> right_;    // once it has started
   std::deque<grpc::ByteBuffer> waiting_;  // the first is being written, if writing_
   bool writing_ = false;

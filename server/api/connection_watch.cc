@@ -98,6 +98,13 @@ std::uint64_t BytesFrom(int connection) {
 
 }  // namespace
 
+Duration IdleTimeOf(int connection) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  (void)::getsockopt(connection, IPPROTO_TCP, TCP_INFO, &info, &size);
+  return std::chrono::milliseconds(std::min(info.tcpi_last_data_recv, info.tcpi_last_data_sent));
+}
+
 std::string ConnectionWatch::HandleCounts(const ConnectionCounts& counts, Instant now) {
   // Clients that give up on a busy node, and call again, leave calls behind that still count.
   constexpr std::uint64_t kMost = 10 * kMaxOpenCalls;

@@ -37,4 +37,7 @@ class ConnectionWatch {
   std::intptr_t id_ = 0;          // what gRPC calls the connection; 0: not known yet
 };
 
+// For how long no byte has come or gone over a TCP connection. One system call.
+Duration IdleTimeOf(int connection);
+
 }  // namespace carillon

@@ -189,7 +189,8 @@ grpc::ServerUnaryReactor* EventsService::GetChunk(grpc::CallbackServerContext* c
 
 grpc::ServerWriteReactor<grpc::ByteBuffer>* EventsService::GetChunks(
     grpc::CallbackServerContext* context, const grpc::ByteBuffer* request) {
-  auto stream = std::make_shared<ChunkStream>("GetChunks", EncodeGetItem, node_, metrics_);
+  auto stream =
+      std::make_shared<ChunkStream>("GetChunks", EncodeGetItem, node_, metrics_, readers_, context);
   auto message = Parse<v1::GetChunksRequest>(*request);
   auto visit = EnterByGrpc(gate_, *context, "GetChunks", message.ok() ? ObjectOfGet(*message) : "");
   if (!visit.ok()) return stream->Refuse(visit.status());
@@ -207,7 +208,8 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* EventsService::GetChunks(
 
 grpc::ServerWriteReactor<grpc::ByteBuffer>* EventsService::ReadRange(
     grpc::CallbackServerContext* context, const grpc::ByteBuffer* request) {
-  auto stream = std::make_shared<ChunkStream>("ReadRange", EncodeRangeItem, node_, metrics_);
+  auto stream = std::make_shared<ChunkStream>("ReadRange", EncodeRangeItem, node_, metrics_,
+                                              readers_, context);
   const auto message = Parse<v1::ReadRangeRequest>(*request);
   auto visit = EnterByGrpc(gate_, *context, "ReadRange", message.ok() ? message->bucket() : "");
   if (!visit.ok()) return stream->Refuse(visit.status());

@@ -2,6 +2,7 @@
 
 #include "carillon/v1/events.grpc.pb.h"
 #include "server/access/access_gate.h"
+#include "server/api/reader_watch.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
 
@@ -23,8 +24,8 @@ using EventsServiceBase = v1::EventsService::WithRawCallbackMethod_PutChunk<
 class EventsService final : public EventsServiceBase {
  public:
   // All outlive the service.
-  EventsService(NodeLoop* node, Metrics* metrics, AccessGate* gate)
-      : node_(node), metrics_(metrics), gate_(gate) {}
+  EventsService(NodeLoop* node, Metrics* metrics, AccessGate* gate, ReaderWatch* readers)
+      : node_(node), metrics_(metrics), gate_(gate), readers_(readers) {}
 
   grpc::ServerUnaryReactor* PutChunk(grpc::CallbackServerContext* context,
                                      const grpc::ByteBuffer* request,
@@ -52,6 +53,7 @@ class EventsService final : public EventsServiceBase {
   NodeLoop* node_;
   Metrics* metrics_;
   AccessGate* gate_;
+  ReaderWatch* readers_;
 };
 
 }  // namespace carillon

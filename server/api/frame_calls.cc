@@ -61,14 +61,18 @@ namespace {
 template <typename Pending>
 class ChunkReceiver final : public StreamReceiver {
  public:
-  explicit ChunkReceiver(Pending call) : call_(std::move(call)) {}
+  ChunkReceiver(Pending call, std::shared_ptr<Budget> budget)
+      : call_(std::move(call)), budget_(std::move(budget)) {}
 
   void OnItem(StreamItem item) override {
     status_ = std::move(item.status);
     response_.value_crc = item.value_crc;
-    response_.value = Rope(std::move(item.value));
+    StatusOr<SharedBytes> value = Charge(std::move(budget_), std::move(item.value));
+    refusal_ = value.status();
+    if (value.ok()) response_.value = Rope(*std::move(value));
   }
   void OnEnd(Status status) override {
+    if (!refusal_.ok()) return call_.Answer(refusal_);
     if (status.ok()) status = status_;
     response_.code = static_cast<std::uint32_t>(status.code());
     response_.message = std::string(Message(status));
@@ -77,6 +81,8 @@ class ChunkReceiver final : public StreamReceiver {
 
  private:
   const Pending call_;
+  std::shared_ptr<Budget> budget_;
+  Status refusal_;  // of the call, where status_ is about the chunk
   Status status_ = Internal("the node answered without the chunk");
   wire::GetChunksResponse response_;
 };
@@ -105,6 +111,7 @@ void FrameCalls::HandleCall(SharedBytes call, const FrameCaller& caller, Done do
     case CallMethod::kDescribeMember:
     case CallMethod::kTakeBatches:
     case CallMethod::kHoursChanged:
+    case CallMethod::kCancelCompute:
       return AnswerNode(decoded->method, message, caller, shown, std::move(done));
     case CallMethod::kNone:
       break;  // DecodeCall refuses it
@@ -115,12 +122,18 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
                             const FrameCaller& caller, const Shown& shown, Done done) {
   const Pending pending(ToString(method), metrics_, std::move(done));
   if (!caller.is_node) {
-    const Status may = gate_->Enter(shown, ToString(method), {}).status();
+    const bool cancels = method == CallMethod::kCancelCompute;  // needs the right to compute
+    const Status may =
+        gate_->Enter(shown, ToString(cancels ? CallMethod::kComputeChunks : method), {}).status();
     if (!may.ok()) return pending.Answer(may);
   }
   if (method == CallMethod::kComputeChunks && queries_ != nullptr) {
-    return queries_->Compute(message,
+    return queries_->Compute(message, caller.keep_alive,
                              [pending](StatusOr<Rope> reply) { pending.Answer(std::move(reply)); });
+  }
+  if (method == CallMethod::kCancelCompute && queries_ != nullptr) {
+    queries_->CancelCompute(message.view());
+    return pending.Answer(Rope());
   }
   if (method == CallMethod::kHoursChanged) return pending.Answer(Rope());
   if (method == CallMethod::kDescribeMember && members_ != nullptr) {
@@ -195,7 +208,7 @@ void FrameCalls::GetChunk(const SharedBytes& message, const Shown& shown, Done d
   GetChunksInput input{.request = id, .bucket = request->bucket(), .keys = {}, .credit = 1};
   input.keys.push_back(std::move(*request->mutable_key()));
   if (request->has_value_crc32c()) input.listed_crcs.push_back(request->value_crc32c());
-  node_->Open(id, std::move(input), std::make_shared<ChunkReceiver<Pending>>(pending),
+  node_->Open(id, std::move(input), std::make_shared<ChunkReceiver<Pending>>(pending, responses_),
               visit->trace);
 }
 

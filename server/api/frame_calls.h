@@ -19,14 +19,17 @@ class FrameCalls final : public CallSink {
  public:
   // All outlive it, and every call. Without `queries` nothing is computed for other nodes.
   // Without `members` this node says nothing of itself, without `groups` it shares no batches.
+  // `responses` is charged for the chunks that clients have not received yet; null: nothing is.
   FrameCalls(NodeLoop* node, Metrics* metrics, AccessGate* gate, QueryService* queries = nullptr,
-             MemberReports* members = nullptr, GroupService* groups = nullptr)
+             MemberReports* members = nullptr, GroupService* groups = nullptr,
+             std::shared_ptr<Budget> responses = nullptr)
       : node_(node),
         metrics_(metrics),
         gate_(gate),
         queries_(queries),
         members_(members),
-        groups_(groups) {}
+        groups_(groups),
+        responses_(std::move(responses)) {}
 
   void HandleCall(SharedBytes call, const FrameCaller& caller,
                   std::function<void(StatusOr<Rope>)> done) override;
@@ -49,6 +52,7 @@ class FrameCalls final : public CallSink {
   QueryService* const queries_;
   MemberReports* const members_;
   GroupService* const groups_;
+  const std::shared_ptr<Budget> responses_;
 };
 
 }  // namespace carillon

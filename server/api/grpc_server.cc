@@ -32,13 +32,14 @@ class AcceptingServer final : public GrpcServer {
                   const TlsDoor& door, CatalogService* catalog)
       : acceptor_(std::move(acceptor)),
         door_(door),
-        events_(core->node(), core->metrics(), core->gate()),
+        readers_(core->budgets().responses),
+        events_(core->node(), core->metrics(), core->gate(), &readers_),
         feed_(core->node(), core->metrics(), core->gate()),
         cluster_(core->node(), core->metrics(), core->gate(), members, catalog),
         users_(core->node(), core->metrics(), core->gate()),
         accounts_(core->node(), core->metrics(), core->gate()),
         peers_(peers) {
-    if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate());
+    if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate(), &readers_);
     if (groups != nullptr) groups_.emplace(groups, core->metrics(), core->gate());
     if (catalog != nullptr) catalog_ = MakeCatalogGrpc(catalog, core->metrics(), core->gate());
     if (catalog != nullptr) jobs_ = MakeJobGrpc(catalog, core->metrics(), core->gate());
@@ -63,6 +64,7 @@ class AcceptingServer final : public GrpcServer {
     for (const TransportArgument& argument : kTransportArguments) {
       builder.AddChannelArgument(argument.name, argument.value);
     }
+    InterceptResponses(&builder);
     builder.RegisterService(&events_);
     builder.RegisterService(&feed_);
     builder.RegisterService(&cluster_);
@@ -89,10 +91,9 @@ class AcceptingServer final : public GrpcServer {
     };
     giver_.Start([this] { GiveConnections(); });
     if (peers_ != nullptr) {
-      takers.frames = [this](int connection, bool encrypted) {
-        peers_->Take(connection, encrypted);
-      };
+      takers.frames = std::bind_front(&PeerServer::Take, peers_);
     }
+    takers.tick = std::bind_front(&ReaderWatch::EndStalled, &readers_);
     acceptor_->Start(std::move(takers));
     return OkStatus();
   }
@@ -115,6 +116,12 @@ class AcceptingServer final : public GrpcServer {
     bool tls = false;
   };
 
+  void InterceptResponses(grpc::ServerBuilder* builder) {
+    std::vector<std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface>> factories;
+    factories.push_back(readers_.NewInterceptors());
+    builder->experimental().SetInterceptorCreators(std::move(factories));
+  }
+
   // The call that gives gRPC a connection may take as long as its client goes on to speak.
   void GiveConnections() {
     while (const auto connections = giver_.Wait()) {
@@ -129,6 +136,7 @@ class AcceptingServer final : public GrpcServer {
 
   const std::unique_ptr<Acceptor> acceptor_;
   const TlsDoor door_;
+  ReaderWatch readers_;
   EventsService events_;
   FeedGrpc feed_;
   ClusterService cluster_;

@@ -68,7 +68,7 @@ void PutStream::OnWriteDone(bool ok) {
 
 // Begins whatever can be begun. Requires: mutex_ is held.
 void PutStream::GoOn() {
-  if (!reading_ && !read_all_ && batches_ < kMaxBatches) {
+  if (!reading_ && !read_all_ && batches_ + waiting_.size() < kMaxBatches) {
     reading_ = true;
     StartRead(&incoming_);
   }

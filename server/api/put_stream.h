@@ -22,7 +22,7 @@ namespace carillon {
 class PutStream final : public grpc::ServerBidiReactor<v1::PutChunksRequest, v1::PutChunksResponse>,
                         public std::enable_shared_from_this<PutStream> {
  public:
-  static constexpr std::size_t kMaxBatches = 8;  // under way
+  static constexpr std::size_t kMaxBatches = 8;  // under way, or with an unsent answer
 
   // `visit`: of whoever has opened the stream. If it is refused, the stream ends with that; else
   // each batch is checked again. All pointers outlive the stream.

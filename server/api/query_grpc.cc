@@ -73,7 +73,10 @@ void ToProto(const QueryProgress& progress, v1::QueryProgress* message) {
 class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
                           public std::enable_shared_from_this<QueryStream> {
  public:
-  explicit QueryStream(Metrics* metrics) : metrics_(metrics), began_(SystemClock().Now()) {}
+  QueryStream(Metrics* metrics, ReaderWatch* readers, grpc::CallbackServerContext* context)
+      : metrics_(metrics), began_(SystemClock().Now()) {
+    reader_.emplace(readers, context);
+  }
 
   void Refuse(const Status& status) {
     self_ = shared_from_this();
@@ -98,7 +101,9 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
     const CancelFlag cancelled = queries->Ask(
         std::move(order),
         [self = shared_from_this()](const QueryProgress& progress) { self->Tell(progress); },
-        [self = shared_from_this()](const StatusOr<QueryAnswer>& answer) { self->End(answer); });
+        [self = shared_from_this()](StatusOr<QueryAnswer> answer) {
+          self->End(std::move(answer));
+        });
     const std::lock_guard lock(mutex_);
     cancel_ = cancelled;
     if (is_cancelled_) *cancelled = true;
@@ -106,8 +111,9 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
 
   void OnWriteDone(bool ok) override {
     const std::lock_guard lock(mutex_);
-    messages_.pop_front();
-    if (!ok) messages_.clear();
+    reader_->EndWrite();
+    message_.reset();
+    if (!ok) answer_.reset();
     if (!ok && cancel_ != nullptr) *cancel_ = true;
     GoOn();
   }
@@ -116,42 +122,56 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
     is_cancelled_ = true;
     if (cancel_ != nullptr) *cancel_ = true;
   }
-  void OnDone() override { self_.reset(); }
+  void OnDone() override {
+    {
+      const std::lock_guard lock(mutex_);
+      reader_.reset();
+    }
+    self_.reset();
+  }
 
  private:
   void Tell(const QueryProgress& progress) {
     const std::lock_guard lock(mutex_);
     const Instant now = SystemClock().Now();
-    if (!messages_.empty() || now - told_ < kProgressEvery) return;
+    if (message_ || now - told_ < kProgressEvery) return;
     told_ = now;
-    ToProto(progress, messages_.emplace_back().mutable_progress());
-    GoOn();
+    ToProto(progress, message_.emplace().mutable_progress());
+    Write();
   }
 
-  void End(const StatusOr<QueryAnswer>& answer) {
+  // The rows move from the budget of queries to that of responses.
+  void End(StatusOr<QueryAnswer> answer) {
+    const std::shared_ptr<const Lease> memory =
+        answer.ok() ? std::move(answer->result.memory) : nullptr;
     const std::lock_guard lock(mutex_);
-    const bool is_writing = !messages_.empty();
-    end_ = answer.status();
-    if (answer.ok()) AddRows(*answer);
-    metrics_->ObserveRequest("grpc", "Query", answer.status().code(), SystemClock().Now() - began_);
-    if (!is_writing) GoOn();
+    end_ = memory == nullptr ? answer.status() : reader_->Hold(memory->size());
+    if (end_->ok()) answer_ = *std::move(answer);
+    metrics_->ObserveRequest("grpc", "Query", end_->code(), SystemClock().Now() - began_);
+    if (!message_) GoOn();
   }
 
-  void AddRows(const QueryAnswer& answer) {
-    v1::QueryResponse* message = &messages_.emplace_back();
-    for (const std::string& name : answer.result.names) message->add_columns(name);
+  void AddRows(v1::QueryResponse* message) {
+    const sql::Result& result = answer_->result;
+    if (next_row_ == 0) {
+      for (const std::string& name : result.names) message->add_columns(name);
+    }
     std::size_t bytes = 0;
-    for (const std::vector<sql::Value>& row : answer.result.rows) {
+    for (; next_row_ < result.rows.size(); ++next_row_) {
       if (static_cast<std::size_t>(message->rows_size()) >= kMaxRows || bytes > kMaxRowsBytes) {
-        message = &messages_.emplace_back();
-        bytes = 0;
+        return;
       }
       v1::QueryRow* to = message->add_rows();
-      for (const sql::Value& value : row) {
+      for (const sql::Value& value : result.rows[next_row_]) {
         ToProto(value, to->add_values());
-        bytes += value.text.size();
+        bytes += sizeof(value) + value.text.size();
       }
     }
+    AddSummary(*answer_, message);
+    answer_.reset();
+  }
+
+  static void AddSummary(const QueryAnswer& answer, v1::QueryResponse* message) {
     ToProto(answer.progress, message->mutable_progress());
     v1::QuerySummary* summary = message->mutable_summary();
     summary->set_complete_to(answer.complete_to ? answer.complete_to->value() : 0);
@@ -162,10 +182,16 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
       summary->add_estimated_columns(column);
   }
 
+  void Write() {
+    reader_->BeginWrite();
+    StartWrite(&*message_);
+  }
+
   // Requires: mutex_ is held, and nothing is being written.
   void GoOn() {
-    if (!messages_.empty()) {
-      StartWrite(&messages_.front());
+    if (answer_) {
+      AddRows(&message_.emplace());
+      Write();
     } else if (end_) {
       Finish(ToGrpc(*end_));
       end_.reset();
@@ -176,7 +202,10 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
   const Instant began_;
   std::shared_ptr<QueryStream> self_;
   std::mutex mutex_;
-  std::deque<v1::QueryResponse> messages_;  // the first is being written
+  std::optional<ReaderWatch::Reader> reader_;  // until OnDone
+  std::optional<v1::QueryResponse> message_;   // is being written
+  std::optional<QueryAnswer> answer_;          // until its last row is in a message
+  std::size_t next_row_ = 0;
   std::optional<Status> end_;
   CancelFlag cancel_;
   bool is_cancelled_ = false;
@@ -187,7 +216,7 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
 
 grpc::ServerWriteReactor<v1::QueryResponse>* QueryGrpc::Query(grpc::CallbackServerContext* context,
                                                               const v1::QueryRequest* request) {
-  const auto stream = std::make_shared<QueryStream>(metrics_);
+  const auto stream = std::make_shared<QueryStream>(metrics_, readers_, context);
   const auto visit = EnterByGrpc(gate_, *context, "Query", {});
   if (visit.ok()) {
     stream->Start(queries_, *request, gate_, *visit);

@@ -2,6 +2,7 @@
 
 #include "carillon/v1/query.grpc.pb.h"
 #include "server/access/access_gate.h"
+#include "server/api/reader_watch.h"
 #include "server/query/query_service.h"
 #include "server/shell/metrics.h"
 
@@ -11,8 +12,8 @@ namespace carillon {
 class QueryGrpc final : public v1::QueryService::CallbackService {
  public:
   // All outlive it.
-  QueryGrpc(QueryService* queries, Metrics* metrics, AccessGate* gate)
-      : queries_(queries), metrics_(metrics), gate_(gate) {}
+  QueryGrpc(QueryService* queries, Metrics* metrics, AccessGate* gate, ReaderWatch* readers)
+      : queries_(queries), metrics_(metrics), gate_(gate), readers_(readers) {}
 
   grpc::ServerWriteReactor<v1::QueryResponse>* Query(grpc::CallbackServerContext* context,
                                                      const v1::QueryRequest* request) override;
@@ -21,6 +22,7 @@ class QueryGrpc final : public v1::QueryService::CallbackService {
   QueryService* const queries_;
   Metrics* const metrics_;
   AccessGate* const gate_;
+  ReaderWatch* const readers_;
 };
 
 }  // namespace carillon

@@ -64,12 +64,9 @@ void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply repl
   if (!query.ok()) return reply(Problem(query.status()));
   auto bucket = BucketOf(*query);
   if (!bucket.ok()) return reply(Problem(bucket.status()));
-  StreamPermits::Permit permit;
   const bool events = WantsEvents(request.accept);
-  if (events && !(permit = context.streams->Take())) {
-    return reply(Problem(ResourceExhausted("{} bodies are being streamed, the most there may be",
-                                           context.streams->limit())));
-  }
+  Lease permit(context.streams);
+  if (const Status room = permit.Resize(events ? 1 : 0); !room.ok()) return reply(Problem(room));
   NodeLoop* node = context.core->node();
   GetChunksInput input{.request = node->NewRequest(),
                        .bucket = *std::move(bucket),
@@ -83,9 +80,9 @@ void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply repl
   }
   HttpResponse response;
   response.content_type = kNdjsonType;
-  response.stream = std::make_unique<EventStream>(
-      node, context.core->metrics(), context.dictionaries, id, std::move(input),
-      EventStream::Wishes{.trace = request.visit.trace}, std::move(permit));
+  response.stream = std::make_unique<EventStream>(context, id, std::move(input),
+                                                  EventStream::Wishes{.trace = request.visit.trace},
+                                                  std::move(permit));
   reply(std::move(response));
 }
 

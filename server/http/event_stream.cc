@@ -30,14 +30,24 @@ FirstEvents TakeEvents(ByteSpan ndjson, std::uint64_t max_events) {
 // a moment longer than the stream lives.
 class EventStream::Inbox final : public StreamReceiver {
  public:
+  Inbox(std::shared_ptr<Budget> budget, bool is_range)
+      : is_range_(is_range), lease_(std::move(budget)) {}
+
   void OnItem(StreamItem item) override {
     std::unique_lock lock(mutex_);
-    items_.push_back(std::move(item));
+    if (end_) return;
+    largest_ = std::max(largest_, item.value.size());
+    Status room = lease_.Cover(kWindowItems * largest_ + ReadAheadBytes(largest_, is_range_));
+    if (room.ok()) {
+      items_.push_back(std::move(item));
+    } else {
+      end_ = std::move(room);
+    }
     Wake(&lock);
   }
   void OnEnd(Status status) override {
     std::unique_lock lock(mutex_);
-    end_ = std::move(status);
+    if (!end_) end_ = std::move(status);
     Wake(&lock);
   }
   void Close() {
@@ -71,7 +81,10 @@ class EventStream::Inbox final : public StreamReceiver {
     if (wake) wake();
   }
 
+  const bool is_range_;
   std::mutex mutex_;
+  Lease lease_;
+  std::size_t largest_ = 0;       // of the values so far
   std::deque<StreamItem> items_;  // at most the credit given: kWindowItems
   std::optional<Status> end_;
   std::function<void()> wake_;
@@ -92,16 +105,17 @@ BodyStream::Piece FailedPiece(const StreamItem& item, const Status& status) {
 
 }  // namespace
 
-EventStream::EventStream(NodeLoop* node, Metrics* metrics, DictionaryCache* dictionaries,
-                         RequestId request, Input input, Wishes wishes,
-                         StreamPermits::Permit permit)
-    : node_(node),
-      metrics_(metrics),
-      dictionaries_(dictionaries),
+EventStream::EventStream(const RouteContext& context, RequestId request, Input input, Wishes wishes,
+                         Lease permit)
+    : node_(context.core->node()),
+      metrics_(context.core->metrics()),
+      dictionaries_(context.dictionaries),
       bucket_(BucketIn(input)),
       request_(request),
       permit_(std::move(permit)),
-      inbox_(std::make_shared<Inbox>()),
+      decoded_(context.core->budgets().responses),
+      inbox_(std::make_shared<Inbox>(context.core->budgets().responses,
+                                     std::holds_alternative<ReadRangeInput>(input))),
       events_left_(wishes.max_events),
       limited_(wishes.max_events != 0),
       lines_(std::move(wishes.lines)),
@@ -210,6 +224,7 @@ BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* 
   if (!decoded->empty() && decoded->back() != '\n') decoded->push_back('\n');
   auto lines = lines_.Of(item.key, *std::move(decoded));
   if (!lines.ok()) return FailedPiece(item, lines.status());
+  if (const Status room = decoded_.Cover(lines->size()); !room.ok()) return FailedPiece(item, room);
   const SharedBytes all(*std::move(lines));
   if (!limited_) return {.kind = Piece::Kind::kBytes, .bytes = all, .status = {}};
   const FirstEvents first = TakeEvents(all.view(), events_left_);

@@ -12,7 +12,7 @@
 #include "query/event_lines.h"
 #include "server/http/dictionary_fetch.h"
 #include "server/http/http_message.h"
-#include "server/http/stream_permits.h"
+#include "server/http/router.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
 
@@ -33,7 +33,8 @@ FirstEvents TakeEvents(ByteSpan ndjson, std::uint64_t max_events);
 // chunk needs is asked of the node when it is not among those at hand; the stream waits for it.
 //
 // Memory: kWindowItems values of the node, and one decoded chunk: the node is given credit for the
-// next only when the client has taken one.
+// next only when the client has taken one. These and what the node reads ahead are charged to the
+// budget for responses; the body fails with that budget's refusal if they do not fit.
 class EventStream final : public BodyStream {
  public:
   static constexpr std::uint32_t kWindowItems = 4;
@@ -49,10 +50,10 @@ class EventStream final : public BodyStream {
     // If set, it hears of each chunk that was deleted since it was listed, within Next.
     std::function<void(const ChunkKey&)> on_removed = {};
   };
-  // `input`, a ReadRangeInput or GetChunksInput, has the id `request`. `node` and `dictionaries`
-  // outlive it.
-  EventStream(NodeLoop* node, Metrics* metrics, DictionaryCache* dictionaries, RequestId request,
-              Input input, Wishes wishes, StreamPermits::Permit permit);
+  // `input`, a ReadRangeInput or GetChunksInput, has the id `request`. It holds `permit` to its
+  // end.
+  EventStream(const RouteContext& context, RequestId request, Input input, Wishes wishes,
+              Lease permit);
   ~EventStream() override;  // cancels the request
   EventStream(const EventStream&) = delete;
   EventStream& operator=(const EventStream&) = delete;
@@ -76,7 +77,8 @@ class EventStream final : public BodyStream {
   DictionaryCache* dictionaries_;
   const std::string bucket_;
   const RequestId request_;
-  const StreamPermits::Permit permit_;
+  const Lease permit_;
+  Lease decoded_;  // for the largest decoded chunk so far
   const std::shared_ptr<Inbox> inbox_;
   std::uint64_t events_left_;
   bool limited_;

@@ -25,11 +25,6 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters) {
   return lines;
 }
 
-HttpResponse TooMany(const StreamPermits& permits) {
-  return Problem(
-      ResourceExhausted("{} bodies are being streamed, the most there may be", permits.limit()));
-}
-
 }  // namespace
 
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds) {
@@ -68,9 +63,8 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
 void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply) {
   auto order = ParseEvents(request.query, WallSeconds(context.clock->WallNow()));
   if (!order.ok()) return reply(Problem(order.status()));
-  StreamPermits* const permits = order->follows ? context.followers : context.streams;
-  StreamPermits::Permit permit = permits->Take();
-  if (!permit) return reply(TooMany(*permits));
+  Lease permit(order->follows ? context.followers : context.streams);
+  if (const Status room = permit.Resize(1); !room.ok()) return reply(Problem(room));
   HttpResponse response;
   response.content_type = kNdjsonType;
   if (order->follows) {
@@ -89,13 +83,13 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
   NodeLoop* node = context.core->node();
   order->range.request = node->NewRequest();
   const RequestId id = order->range.request;
-  response.stream = std::make_unique<EventStream>(
-      node, context.core->metrics(), context.dictionaries, id, std::move(order->range),
-      EventStream::Wishes{.max_events = order->max_events,
-                          .lines = std::move(order->lines),
-                          .passes_over_unreadable = true,
-                          .trace = request.visit.trace},
-      std::move(permit));
+  response.stream =
+      std::make_unique<EventStream>(context, id, std::move(order->range),
+                                    EventStream::Wishes{.max_events = order->max_events,
+                                                        .lines = std::move(order->lines),
+                                                        .passes_over_unreadable = true,
+                                                        .trace = request.visit.trace},
+                                    std::move(permit));
   reply(std::move(response));
 }
 

@@ -60,8 +60,7 @@ class FollowStream::Inbox {
   std::function<void()> wake_;
 };
 
-FollowStream::FollowStream(const RouteContext& context, Request request,
-                           StreamPermits::Permit permit)
+FollowStream::FollowStream(const RouteContext& context, Request request, Lease permit)
     : context_(context),
       request_(std::move(request)),
       permit_(std::move(permit)),
@@ -122,14 +121,13 @@ void FollowStream::ReadChunks() {
   }
   const RequestId request = input.request;
   const auto on_removed = [this](const ChunkKey& key) { tail_.HandleRemoved(key); };
-  events_ = std::make_unique<EventStream>(node, context_.core->metrics(), context_.dictionaries,
-                                          request, std::move(input),
+  events_ = std::make_unique<EventStream>(context_, request, std::move(input),
                                           EventStream::Wishes{.max_events = events_left_,
                                                               .lines = request_.lines,
                                                               .passes_over_unreadable = true,
                                                               .trace = request_.trace,
                                                               .on_removed = on_removed},
-                                          StreamPermits::Permit());
+                                          Lease());
 }
 
 Bytes FollowStream::TakeNotices() {

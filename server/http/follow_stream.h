@@ -35,7 +35,7 @@ class FollowStream final : public BodyStream {
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
   };
   // `context` and all that it names outlive it.
-  FollowStream(const RouteContext& context, Request request, StreamPermits::Permit permit);
+  FollowStream(const RouteContext& context, Request request, Lease permit);
   ~FollowStream() override;
 
   Piece Next(std::function<void()> wake) override;
@@ -50,7 +50,7 @@ class FollowStream final : public BodyStream {
 
   const RouteContext& context_;
   const Request request_;
-  const StreamPermits::Permit permit_;
+  const Lease permit_;
   const std::shared_ptr<Inbox> inbox_;
   Tail tail_;
   ChangeCursor cursor_;

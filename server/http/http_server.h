@@ -23,7 +23,7 @@ struct HttpLimits {
   Duration header_timeout = std::chrono::seconds(5);      // from the first byte, or the accept
   // The next three as in ServerLimits.
   Duration body_timeout = std::chrono::seconds(30);
-  Duration idle_timeout = std::chrono::seconds(60);
+  Duration idle_timeout = std::chrono::seconds(650);
   Duration write_timeout = std::chrono::seconds(30);
   Duration stop_grace = std::chrono::seconds(5);  // for what is under way at Stop
 };

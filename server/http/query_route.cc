@@ -53,7 +53,8 @@ std::string HeaderText(std::string text) {
 
 std::string AnswerJson(const QueryAnswer& answer) {
   std::string out = R"({"columns":)" + StringsJson(answer.result.names);
-  out += R"(,"rows":)" + sql::RowsJson(answer.result);
+  out += R"(,"rows":)";
+  out = std::move(out) + sql::RowsJson(answer.result);
   const QueryProgress& progress = answer.progress;
   out += fmt::format(R"(,"complete_to":{},"partial":{},"warnings":{},"estimated_columns":[{}],)"
                      R"("read":{{"chunks":{},"events":{},"value_bytes":{},)"
@@ -63,10 +64,16 @@ std::string AnswerJson(const QueryAnswer& answer) {
                      fmt::join(answer.estimated_columns, ","), progress.read.chunks,
                      progress.read.events, progress.read.bytes, progress.read.unreadable,
                      progress.listed_events, progress.read.kept);
-  return out + "\n";
+  out += '\n';
+  return out;
 }
 
 HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept) {
+  // For the body while it grows; the server charges the finished one to the budget for responses.
+  Lease memory(answer.result.memory == nullptr ? nullptr : answer.result.memory->budget());
+  if (const Status room = memory.Resize(sql::MaxRenderedBytes(answer.result) * 3 / 2); !room.ok()) {
+    return Problem(room);
+  }
   const auto wants = [&](std::string_view type) { return accept.find(type) != std::string::npos; };
   HttpResponse response;
   if (wants("text/csv")) {

@@ -38,19 +38,35 @@ RequestSource RequestSourceOf(const HttpExchange& exchange) {
   return source;
 }
 
+std::shared_ptr<Budget> StreamBudget(std::size_t limit) {
+  return std::make_shared<Budget>(Budget::Options{
+      .limit = limit,
+      .refusal = ResourceExhausted("{} bodies are being streamed, the most there may be", limit)});
+}
+
+// `response` with its body charged to `budget`, or else the budget's refusal.
+HttpResponse WithinBudget(HttpResponse response, std::shared_ptr<Budget> budget) {
+  constexpr std::size_t kFreeBytes = 128 << 10;  // a socket takes so much at once
+  if (response.body.size() <= kFreeBytes) return response;
+  StatusOr<SharedBytes> body = Charge(std::move(budget), std::move(response.body));
+  if (!body.ok()) return Problem(body.status());
+  response.body = *std::move(body);
+  return response;
+}
+
 }  // namespace
 
 RouteHost::RouteHost(RouteContext context, const HttpServerOptions& options, bool is_private)
-    : ServerHost(
-          {.limits = LimitsOf(options.limits), .tls = options.tls.files, .takes_plain = true}),
+    : ServerHost({.limits = LimitsOf(options.limits),
+                  .tls = options.tls.files,
+                  .takes_plain = true,
+                  .responses = context.core->budgets().responses}),
       options_(options),
       guard_(options.names, is_private),
       routes_(NodeRoutes()),
-      streams_(options.limits.max_streams),
-      followers_(options.limits.max_followers),
       context_([&] {
-        context.streams = &streams_;
-        context.followers = &followers_;
+        context.streams = StreamBudget(options.limits.max_streams);
+        context.followers = StreamBudget(options.limits.max_followers);
         context.dictionaries = &dictionaries_;
         return context;
       }()) {}
@@ -129,8 +145,9 @@ void RouteService::Receive(HttpExchange* received) {
 
 Reply RouteService::ReplyTo(const HttpExchange& exchange) {
   const std::weak_ptr<HttpConnection> connection = exchange.connection;
-  return [poster = loop()->poster(), connection, number = exchange.number](HttpResponse response) {
-    const auto shared = std::make_shared<HttpResponse>(std::move(response));
+  return [poster = loop()->poster(), connection, number = exchange.number,
+          budget = context_.core->budgets().responses](HttpResponse response) {
+    const auto shared = std::make_shared<HttpResponse>(WithinBudget(std::move(response), budget));
     poster->Post([connection, number, shared] {
       const auto open = connection.lock();
       HttpExchange* waiting = open == nullptr ? nullptr : open->Find(number);

@@ -11,7 +11,6 @@
 #include "server/http/http_server.h"
 #include "server/http/request_guard.h"
 #include "server/http/router.h"
-#include "server/http/stream_permits.h"
 
 namespace carillon {
 
@@ -34,8 +33,6 @@ class RouteHost final : public ServerHost {
   const HttpServerOptions options_;
   const RequestGuard guard_;
   const Routes routes_;
-  StreamPermits streams_;
-  StreamPermits followers_;
   DictionaryCache dictionaries_;
   const RouteContext context_;  // without a poster
   std::mutex mutex_;            // the metric is set by one at a time

@@ -6,10 +6,10 @@
 #include <variant>
 #include <vector>
 
+#include "base/budget.h"
 #include "base/chunk/dictionary_cache.h"
 #include "base/clock.h"
 #include "server/http/http_message.h"
-#include "server/http/stream_permits.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -23,8 +23,8 @@ class QueryService;
 struct RouteContext {
   ServerCore* core = nullptr;
   const Clock* clock = nullptr;
-  StreamPermits* streams = nullptr;
-  StreamPermits* followers = nullptr;  // of those without an end
+  std::shared_ptr<Budget> streams = {};    // the number of bodies that are streamed
+  std::shared_ptr<Budget> followers = {};  // of those without an end
   LoopPoster* poster = nullptr;
   DictionaryCache* dictionaries = nullptr;
   QueryService* queries = nullptr;    // null: none are answered

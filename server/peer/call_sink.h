@@ -15,6 +15,9 @@ struct FrameCaller {
   std::string authorization;  // as the header of HTTP: "Bearer ..."; empty: nothing was said
   bool is_encrypted = false;
   bool is_node = false;  // of the ring, as far as that can be known (PeerServer)
+  // Shows the other end that a long call is still in progress. False: the connection is closed.
+  // May be copied and called by any thread, at any time. Empty: there is no connection.
+  std::function<bool()> keep_alive = {};
 };
 
 // Who answers what clients ask by frames (net/frames/call.h). Threads: any. Nothing here blocks.

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "net/frames/call.h"
 #include "net/frames/frame_connection.h"
 #include "server/node/peer_codec.h"
 #include "server/peer/socket_owner.h"
@@ -23,6 +24,7 @@ using boost::asio::ip::tcp;
 // A connection and how much of it is at the sink.
 struct Served {
   std::shared_ptr<FrameConnection> connection;
+  std::shared_ptr<ConnectionRole> role;
   FrameCaller caller;  // of the connection's thread
   tcp::endpoint there, here;
   std::optional<bool> has_our_account;  // the other end; not looked at yet
@@ -73,6 +75,12 @@ class PendingFrame {
   std::atomic<bool> ended_{false};
 };
 
+bool IsOnlyOfNodes(const Frame& frame) {
+  if (frame.kind != FrameKind::kCall) return frame.kind == FrameKind::kRequest;
+  const auto method = static_cast<CallMethod>(frame.body.size() == 0 ? 0 : frame.body.view()[0]);
+  return method >= CallMethod::kComputeChunks && method <= CallMethod::kCancelCompute;
+}
+
 // One thread with its connections.
 class Worker {
  public:
@@ -90,8 +98,10 @@ class Worker {
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
-  void Take(int descriptor, bool encrypted) {
-    boost::asio::post(io_, [this, descriptor, encrypted] { Serve(descriptor, encrypted); });
+  void Take(int descriptor, bool encrypted, std::shared_ptr<ConnectionRole> role) {
+    boost::asio::post(io_, [this, descriptor, encrypted, role = std::move(role)] {
+      Serve(descriptor, encrypted, role);
+    });
   }
 
   void Stop() {
@@ -106,7 +116,7 @@ class Worker {
   }
 
  private:
-  void Serve(int descriptor, bool encrypted) {
+  void Serve(int descriptor, bool encrypted, std::shared_ptr<ConnectionRole> role) {
     tcp::socket socket(io_);
     boost::system::error_code error;
     // The family does not matter for what is done with it.
@@ -116,6 +126,7 @@ class Worker {
       return;
     }
     const auto served = std::make_shared<Served>();
+    served->role = std::move(role);
     served->caller.is_encrypted = encrypted;
     const auto from = socket.remote_endpoint(error);  // an error: it is gone, which shows soon
     if (!error) served->caller.address = from.address().to_string();
@@ -125,6 +136,11 @@ class Worker {
         std::move(socket),
         {.max_body_bytes = kMaxPeerRequestBytes, .pause_above_bytes = PeerServer::kMaxUnsentBytes},
         self_, encrypted ? TlsStream::Accept(door_.files->Current(), descriptor) : nullptr);
+    served->caller.keep_alive = [weak = std::weak_ptr(served->connection)] {
+      const auto connection = weak.lock();
+      // No request has the id 0, so the other end ignores the frame.
+      return connection != nullptr && connection->Send(FrameKind::kReply, 0, Rope());
+    };
     served_.insert(served);
     served->connection->Start([this, served](Frame frame) { Handle(served, std::move(frame)); },
                               [this, served](const Status& why) {
@@ -185,6 +201,13 @@ class Worker {
       pending->CountAs("refused", metrics_);
       return pending->Refuse(refusal);
     }
+    ConnectionRole& role = *served->role;
+    if (!role.is_member && served->caller.is_node && IsOnlyOfNodes(frame)) role.is_member = true;
+    if (!role.serves_clients && !role.is_member) {
+      pending->CountAs("refused", metrics_);
+      // Not RESOURCE_EXHAUSTED: another node can serve the client.
+      return pending->Refuse(Unavailable("{}", kTooManyConnections));
+    }
     if (is_call) return HandleCall(pending, served->caller, std::move(frame.body));
     auto decoded = frame.kind == FrameKind::kRequest
                        ? DecodePeerRequest(Rope(std::move(frame.body)))
@@ -237,8 +260,8 @@ class PeerServerOnThreads final : public PeerServer {
   }
   ~PeerServerOnThreads() override { Stop(); }
 
-  void Take(int connection, bool encrypted) override {
-    workers_[next_++ % workers_.size()]->Take(connection, encrypted);
+  void Take(int connection, bool encrypted, std::shared_ptr<ConnectionRole> role) override {
+    workers_[next_++ % workers_.size()]->Take(connection, encrypted, std::move(role));
   }
   void Stop() override {
     const std::lock_guard lock(stop_mutex_);

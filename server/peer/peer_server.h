@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
@@ -14,6 +15,15 @@
 #include "server/shell/peer_sink.h"
 
 namespace carillon {
+
+inline constexpr std::string_view kTooManyConnections =
+    "the node has too many connections of clients (max_connections)";
+
+// What the acceptor and the server of a connection know about it. Threads: any.
+struct ConnectionRole {
+  bool serves_clients = true;          // false: the node is full, and only a member may use it
+  std::atomic<bool> is_member{false};  // set at the first request that only nodes make
+};
 
 // What other nodes ask, and clients that know the ring, on connections that begin with the preamble
 // of frames (net/frames/frame.h; the other ends are PeerClient and client/node_calls.h): decodes,
@@ -46,7 +56,8 @@ class PeerServer {
   virtual ~PeerServer() = default;  // Stop
 
   // Serves a connected socket, on which TLS begins if it is `encrypted`; owns the descriptor.
-  virtual void Take(int connection, bool encrypted = false) = 0;
+  virtual void Take(int connection, bool encrypted = false,
+                    std::shared_ptr<ConnectionRole> role = std::make_shared<ConnectionRole>()) = 0;
 
   // Closes every connection. The sink is not called any more when it returns.
   virtual void Stop() = 0;

@@ -16,7 +16,8 @@
 namespace carillon {
 namespace {
 
-constexpr int kNice = 10;
+// Half the weight of other threads. With much less, queries starve on a busy machine.
+constexpr int kNice = 3;
 
 }  // namespace
 
@@ -28,7 +29,10 @@ class ChunkComputer::Job {
         task_(std::move(task)),
         source_(sql::SourceOf(*task_.query)),
         fingerprint_(sql::FingerprintOf(source_)),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        limits_(task_.limits) {
+    limits_.poll = [this] { return Poll(); };
+  }
 
   // No more can help at once.
   std::size_t pieces() const {
@@ -43,11 +47,16 @@ class ChunkComputer::Job {
   void Help() {
     std::call_once(cut_, [this] { CutPieces(); });
     Computed mine;
-    mine.partial = std::make_unique<sql::Partial>(&source_, computer_->limits_);
+    // It outlives the job, so it has the task's own poll.
+    mine.partial = std::make_unique<sql::Partial>(&source_, task_.limits);
     Status status;
-    for (std::size_t i = next_++; i < pieces_.size() && status.ok(); i = next_++) {
-      status = ComputePiece(pieces_[i], &mine);
+    if (next_ < pieces_.size()) {
+      const ComputeTurns::Turn turn(&computer_->turns_);
+      for (std::size_t i = next_++; i < pieces_.size() && status.ok(); i = next_++) {
+        status = ComputePiece(pieces_[i], &mine);
+      }
     }
+    if (!status.ok()) mine = {};  // at once: other queries may be waiting for the memory
     Join(std::move(status), std::move(mine));
   }
 
@@ -65,6 +74,15 @@ class ChunkComputer::Job {
   };
 
   static constexpr std::uint64_t kEdge = 5;  // seconds
+
+  // Never UNAVAILABLE, which would mean a damaged column file.
+  Status Poll() const {
+    ComputeTurns::Yield();
+    if (has_failed_ || computer_->stopping_) {
+      return MakeStatus(StatusCode::kAborted, "the node is shutting down");
+    }
+    return task_.limits.poll ? task_.limits.poll() : OkStatus();
+  }
 
   std::uint64_t EpochAt(std::size_t place) const {
     return task_.chunks[order_[place]].key.epoch.value();
@@ -147,13 +165,14 @@ class ChunkComputer::Job {
   }
 
   Status ComputePiece(const Piece& piece, Computed* mine) {
+    RETURN_IF_ERROR(Poll());
     const PartialCache::Key key = KeyOf(piece);
     bool is_kept = false;
     if (piece.is_whole) {
       ASSIGN_OR_RETURN(is_kept, AddKept(key, mine->partial.get(), &mine->counts));
     }
     if (is_kept) return OkStatus();
-    sql::Partial partial(&source_, computer_->limits_);
+    sql::Partial partial(&source_, limits_);
     ComputeCounts counts;
     const std::size_t missing = mine->missing.size();
     if (piece.columns == nullptr) {
@@ -164,7 +183,9 @@ class ChunkComputer::Job {
     mine->counts.Add(counts);
     // What has more groups than this is seldom asked again, and costs to keep.
     constexpr std::size_t kMaxGroups = 10'000;
-    if (piece.is_whole && missing == mine->missing.size() && partial.groups() <= kMaxGroups) {
+    const bool is_small =
+        partial.groups() <= kMaxGroups && partial.memory() <= computer_->kept_.max_bytes() / 2;
+    if (piece.is_whole && missing == mine->missing.size() && is_small) {
       computer_->kept_.Keep(key, {.partial = partial.Encode(), .counts = counts});
     }
     return mine->partial->Merge(partial);
@@ -197,7 +218,6 @@ class ChunkComputer::Job {
 
   Status ComputeByColumns(const Piece& piece, sql::Partial* partial, ComputeCounts* counts,
                           std::vector<std::uint32_t>* missing) {
-    if (task_.cancelled->load()) return Cancelled("the query was cancelled");
     sql::ColumnScan columns(&source_, partial, [&](const sql::FilePart& part) {
       counts->bytes += part.size;
       return piece.columns->Read(part);
@@ -240,8 +260,7 @@ class ChunkComputer::Job {
 
   Status ComputeChunk(std::uint32_t place, sql::Scan* scan, ComputeCounts* counts,
                       std::vector<std::uint32_t>* missing) {
-    if (task_.cancelled->load()) return Cancelled("the query was cancelled");
-    if (computer_->stopping_) return Unavailable("the node is shutting down");
+    RETURN_IF_ERROR(Poll());
     const ChunkInfo& chunk = task_.chunks[place];
     const StatusOr<StoredChunk> stored =
         computer_->store_->ReadChunk({.partition = {}, .bucket = task_.bucket, .key = chunk.key});
@@ -255,6 +274,8 @@ class ChunkComputer::Job {
       missing->push_back(place);
       return OkStatus();
     }
+    Lease lease(limits_.budget);
+    RETURN_IF_ERROR(lease.Cover(events->size() + stored->value.size()));
     ++counts->chunks;
     counts->bytes += stored->value.size();
     return scan->Add(chunk.key, *events);
@@ -274,7 +295,10 @@ class ChunkComputer::Job {
     if (!status.ok() && status_.ok()) {
       status_ = std::move(status);
       next_ = pieces_.size();
+      has_failed_ = true;
+      all_ = {};
     }
+    mine = {};
     if (--left_ > 0) return;
     lock.unlock();
     if (ended_.exchange(true)) return;
@@ -288,11 +312,13 @@ class ChunkComputer::Job {
   const sql::Query& source_;
   const Bytes fingerprint_;
   const Done done_;
+  sql::Limits limits_;  // with Poll
   std::once_flag cut_;
   std::vector<Piece> pieces_;
   std::vector<std::uint32_t> order_;   // places of chunks, piece after piece
   std::vector<std::uint64_t> hashes_;  // of the chunks' keys
   std::atomic<std::size_t> next_{0};
+  std::atomic<bool> has_failed_{false};  // status_ has the error
   std::atomic<bool> ended_{false};
   std::mutex mutex_;
   std::size_t left_ = 1;  // threads that have not joined
@@ -301,10 +327,13 @@ class ChunkComputer::Job {
 };
 
 ChunkComputer::ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns,
-                             std::size_t threads, const sql::Limits& limits)
-    : store_(store), columns_(columns), limits_(limits), opener_(buckets) {
-  for (std::size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { Loop(); });
-}
+                             std::size_t threads, std::size_t kept_bytes)
+    : store_(store),
+      columns_(columns),
+      width_(threads),
+      turns_(threads, &SystemClock()),
+      opener_(buckets),
+      kept_(kept_bytes) {}
 
 ChunkComputer::~ChunkComputer() {
   Stop();
@@ -312,13 +341,18 @@ ChunkComputer::~ChunkComputer() {
 
 void ChunkComputer::Start(ComputeTask task, Done done) {
   const auto job = std::make_shared<Job>(this, std::move(task), std::move(done));
-  const std::size_t helpers = std::clamp<std::size_t>(job->pieces(), 1, threads_.size());
-  job->SetThreads(helpers);
   {
     const std::lock_guard lock(mutex_);
     if (!stopping_) {
+      const std::size_t busy = helping_ + jobs_.size();
+      const std::size_t helpers =
+          busy < kWideTasks * width_ ? std::clamp<std::size_t>(job->pieces(), 1, width_) : 1;
+      job->SetThreads(helpers);
       jobs_.insert(jobs_.end(), helpers, job);
-      wake_.notify_all();
+      while (threads_.size() < std::min(busy + helpers, kWideTasks * width_ + kNarrowTasks)) {
+        threads_.emplace_back([this] { Loop(); });
+      }
+      for (std::size_t i = 0; i < helpers; ++i) wake_.notify_one();
       return;
     }
   }
@@ -332,11 +366,14 @@ void ChunkComputer::Loop() {
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
     if (stopping_) return;
-    const std::shared_ptr<Job> job = std::move(jobs_.front());
+    std::shared_ptr<Job> job = std::move(jobs_.front());
     jobs_.pop_front();
+    ++helping_;
     lock.unlock();
     job->Help();
+    job.reset();
     lock.lock();
+    --helping_;
   }
 }
 

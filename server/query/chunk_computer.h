@@ -14,6 +14,7 @@
 #include "feed/bucket_store.h"
 #include "query/compute.h"
 #include "server/query/compute_messages.h"
+#include "server/query/compute_turns.h"
 #include "server/query/partial_cache.h"
 #include "server/shell/node_loop.h"
 #include "storage/store.h"
@@ -31,7 +32,8 @@ struct ComputeTask {
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // by epoch
   std::int64_t now_us = 0;        // when it was asked
-  CancelFlag cancelled;
+  // Of each thread. Its poll is called by all of them at once, and its error ends the task.
+  sql::Limits limits;
 };
 struct Computed {
   std::unique_ptr<sql::Partial> partial;
@@ -39,8 +41,9 @@ struct Computed {
   std::vector<std::uint32_t> missing;  // places of chunks that are not whole on this node
 };
 
-// Computes partial results over the chunks that this node has on its disks. Its threads give way to
-// all others of the process, so that writes and reads come first. Threads: any, at once.
+// Computes partial results over the chunks that this node has on its disks. Each task gets a thread
+// at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
+// that write and read. Threads: any, at once.
 //
 // It works by pieces of time: minutes, and 5 s at the edges of what is asked. The result of a piece
 // is kept under the query and exactly the chunks that were read. So a question that is asked again
@@ -50,32 +53,40 @@ class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;
 
-  // All outlive it; `columns` may be null. `limits` hold for each thread of a task.
+  // All outlive it; `columns` may be null. `threads` compute at once. `kept_bytes`: of the results
+  // of pieces.
   ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
-                const sql::Limits& limits);
+                std::size_t kept_bytes);
   ~ChunkComputer();  // Stop
 
-  // `done` is called once, on one of the threads, and must not block. CANCELLED: the flag is set.
-  // UNAVAILABLE: stopped. Otherwise as sql::Partial.
+  // `done` is called once, on one of the threads, and must not block. UNAVAILABLE, ABORTED:
+  // stopped. Otherwise as sql::Partial.
   void Start(ComputeTask task, Done done);
   // Ends what is under way soon, and everything later at once.
   void Stop();
 
+  // For other work of queries that only computes.
+  ComputeTurns* turns() { return &turns_; }
+
  private:
   class Job;
-  static constexpr std::size_t kKeptBytes = std::size_t{64} << 20;
+  // So many tasks get all threads that they can use, and so many more get one. The rest queue.
+  static constexpr std::size_t kWideTasks = 4;
+  static constexpr std::size_t kNarrowTasks = 128;
   void Loop();
 
   const Store* const store_;
   ColumnFiles* const columns_;
-  const sql::Limits limits_;
+  const std::size_t width_;  // threads that compute at once
+  ComputeTurns turns_;
   ChunkOpener opener_;
-  PartialCache kept_{kKeptBytes};
+  PartialCache kept_;
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<std::shared_ptr<Job>> jobs_;  // once for each thread that may help
-  std::vector<std::thread> threads_;
+  std::size_t helping_ = 0;                // threads that have a job
+  std::vector<std::thread> threads_;       // made on demand
 };
 
 }  // namespace carillon

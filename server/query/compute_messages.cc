@@ -2,6 +2,7 @@
 
 #include "base/chunk_key.h"
 #include "base/coding.h"
+#include "base/hash.h"
 
 namespace carillon {
 
@@ -40,6 +41,14 @@ StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
   }
   if (!decoder.Done()) return InvalidArgument("malformed compute request");
   return order;
+}
+
+Bytes ComputeIdOf(ByteSpan request) {
+  const Hash128Value hash = Hash128(request);
+  Bytes id;
+  PutFixed(&id, hash.low);
+  PutFixed(&id, hash.high);
+  return id;
 }
 
 Bytes Encode(const ComputeReply& reply) {

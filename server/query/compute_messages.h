@@ -48,6 +48,8 @@ struct ComputeReply {
 Bytes Encode(const ComputeRequest& order);
 // Its texts point into `bytes`. INVALID_ARGUMENT: malformed.
 StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes);
+// Names an encoded request in a call CallMethod::kCancelCompute.
+Bytes ComputeIdOf(ByteSpan request);
 Bytes Encode(const ComputeReply& reply);
 // DATA_LOSS: malformed.
 StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes);

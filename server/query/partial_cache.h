@@ -30,6 +30,7 @@ class PartialCache {
   std::shared_ptr<const Part> Find(const Key& key);
   // Parts above an eighth of the room are not kept.
   void Keep(const Key& key, Part part);
+  std::size_t max_bytes() const { return max_bytes_; }
 
  private:
   struct Entry {

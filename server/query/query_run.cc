@@ -19,6 +19,7 @@ namespace {
 
 constexpr auto kShareTimeout = std::chrono::minutes(5);
 constexpr auto kTellEvery = std::chrono::milliseconds(500);  // whoever asks gives up the silent
+constexpr auto kCheckCancelEvery = std::chrono::milliseconds(50);
 // What is read first where the newest rows are wanted.
 constexpr std::uint64_t kFirstWindowSeconds = 32;
 constexpr std::size_t kFirstChunks = 64;
@@ -51,6 +52,12 @@ StatusOr<SecondsAnswer> ListFor(const QueryRequest& order, const NodeContext& pa
   return page;
 }
 
+NodeContext ContextOfQuery(NodeContext parts, CancelFlag cancelled) {
+  parts.limits =
+      LimitsOfQuery(parts.limits, [cancelled = std::move(cancelled)] { return cancelled->load(); });
+  return parts;
+}
+
 }  // namespace
 
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
@@ -67,6 +74,10 @@ struct QueryRun::Share {
   Chunks chunks;
   std::promise<StatusOr<ComputeReply>> reply;
   std::unique_ptr<sql::Partial> here;  // of this node, instead of the reply's bytes
+  Lease memory;                        // for the reply's bytes
+  Bytes id;                            // at another node: ComputeIdOf
+  CancelFlag cancelled = std::make_shared<std::atomic<bool>>(false);  // on this node
+  bool is_taken = false;                                              // its reply has come
   Instant ended;
 
   void End(const Clock& clock, StatusOr<ComputeReply> result) {
@@ -77,7 +88,8 @@ struct QueryRun::Share {
 
 QueryRun::QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag cancelled,
                    QueryService::Progress progress)
-    : parts_(parts),
+    : parts_(ContextOfQuery(parts, cancelled)),
+      node_budget_(parts.limits.budget),
       time_({.now = parts.clock->Now(), .wall = parts.clock->WallNow()}),
       now_us_(std::chrono::duration_cast<std::chrono::microseconds>(time_.wall.time_since_epoch())
                   .count()),
@@ -287,7 +299,10 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     return std::move(answer_);
   }
   const sql::Finished finished = kept_ ? kept_->finished() : sql::Finished();
-  ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, finished));
+  {
+    const ComputeTurns::Turn turn(parts_.computer->turns());
+    ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, finished));
+  }
   if (undecodable_ > 0) {
     answer_.warnings.push_back(
         fmt::format("skipped {} that cannot be decoded as events, such as {}",
@@ -320,8 +335,8 @@ Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> firs
   return newest_first_ ? ComputeNewest(std::move(chunks)) : OkStatus();
 }
 
-// Not all at once, so that a question that is given up ends soon, at every member. Minutes stay
-// whole: parts are kept of them.
+// Not all at once: the first rows may be enough, and members of version 0.2 finish a share that is
+// cancelled. Minutes stay whole: parts are kept of them.
 Status QueryRun::ComputeInOrder(const Chunks& chunks) {
   const auto minute = [&](std::size_t i) { return chunks[i].key.epoch.value() / 60; };
   const bool in_order = source_->order.empty();
@@ -379,12 +394,16 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
 
 void QueryRun::StartShare(const std::shared_ptr<Share>& share) {
   if (places_->IsSelf(share->member)) {
+    sql::Limits limits = parts_.limits;
+    limits.poll = [poll = std::move(limits.poll), cancelled = share->cancelled] {
+      return cancelled->load() ? Cancelled("the query was cancelled") : poll();
+    };
     return parts_.computer->Start(
         {.query = shared_query_,
          .bucket = source_->bucket,
          .chunks = share->chunks,
          .now_us = now_us_,
-         .cancelled = cancelled_},
+         .limits = std::move(limits)},
         [share, clock = parts_.clock](StatusOr<Computed> computed) {
           if (!computed.ok()) return share->End(*clock, computed.status());
           share->here = std::move(computed->partial);
@@ -398,15 +417,62 @@ void QueryRun::StartShare(const std::shared_ptr<Share>& share) {
                                             .parameters = order_.parameters,
                                             .bucket = source_->bucket,
                                             .chunks = share->chunks});
+  share->id = ComputeIdOf(order);
+  share->memory = Lease(node_budget_);
   const Member& member = places_->MemberOf(share->member);
   parts_.links->Ask(
       member.address, 0, FrameKind::kCall, EncodeCall(CallMethod::kComputeChunks, Rope(order)),
       kShareTimeout,
       [share, clock = parts_.clock](const StatusOr<SharedBytes>& body) {
-        share->End(*clock, body.ok() ? DecodeComputeReply(body->view())
-                                     : StatusOr<ComputeReply>(body.status()));
+        const Status status = body.ok() ? share->memory.Resize(body->size()) : body.status();
+        share->End(*clock,
+                   status.ok() ? DecodeComputeReply(body->view()) : StatusOr<ComputeReply>(status));
       },
       MarkOf(member.node));
+}
+
+// The call follows the share's request on the same connection, and so cannot overtake it.
+void QueryRun::CancelShare(Share* share) const {
+  *share->cancelled = true;
+  if (share->is_taken || share->id.empty() || parts_.node->state()->level < kLevel3) return;
+  const Member& member = places_->MemberOf(share->member);
+  parts_.links->Ask(
+      member.address, 0, FrameKind::kCall, EncodeCall(CallMethod::kCancelCompute, Rope(share->id)),
+      kShareTimeout, [](const StatusOr<SharedBytes>& /*reply*/) {}, MarkOf(member.node));
+}
+
+// Waits for a share, and merges it. Adds to `left` what its member has not computed.
+Status QueryRun::TakeShare(Share* share, Instant began, Chunks* left) {
+  std::future<StatusOr<ComputeReply>> future = share->reply.get_future();
+  for (int waits = 1; future.wait_for(kCheckCancelEvery) != std::future_status::ready; ++waits) {
+    RETURN_IF_ERROR(CheckCancelled());
+    if (progress_ && waits % (kTellEvery / kCheckCancelEvery) == 0) progress_(answer_.progress);
+  }
+  const StatusOr<ComputeReply> reply = future.get();
+  share->is_taken = true;
+  const std::string& name = places_->MemberOf(share->member).name;
+  auto& explained = explanation_.shares[name];
+  if (order_.waits) order_.waits(name, began, share->ended);
+  if (!reply.ok()) {
+    RETURN_IF_ERROR(CheckCancelled());
+    const StatusCode code = reply.status().code();
+    if (code == StatusCode::kInvalidArgument || code == StatusCode::kResourceExhausted) {
+      return reply.status();
+    }
+    // Away, or of a version that computes nothing: whoever has the chunks gives them.
+    explained.failed = true;
+    left->insert(left->end(), share->chunks.begin(), share->chunks.end());
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(share->here ? partial_->Merge(*share->here) : partial_->Merge(reply->partial));
+  share->here.reset();
+  answer_.progress.read.Add(reply->counts);
+  explained.read.Add(reply->counts);
+  explained.seconds += std::chrono::duration<double>(share->ended - began).count();
+  for (const std::uint32_t place : reply->missing) {
+    if (place < share->chunks.size()) left->push_back(share->chunks[place]);
+  }
+  return OkStatus();
 }
 
 Status QueryRun::Compute(Chunks chunks) {
@@ -440,32 +506,8 @@ Status QueryRun::Compute(Chunks chunks) {
   }
   Status status;
   for (const auto& [member, share] : shares) {
-    std::future<StatusOr<ComputeReply>> future = share->reply.get_future();
-    while (future.wait_for(kTellEvery) != std::future_status::ready) {
-      RETURN_IF_ERROR(CheckCancelled());  // what is under way ends by itself
-      if (progress_) progress_(answer_.progress);
-    }
-    StatusOr<ComputeReply> reply = future.get();
-    if (order_.waits) order_.waits(places_->MemberOf(member).name, began, share->ended);
-    if (!status.ok()) continue;  // all must have ended
-    if (!reply.ok()) {
-      const StatusCode code = reply.status().code();
-      const bool is_final = code == StatusCode::kInvalidArgument ||
-                            code == StatusCode::kResourceExhausted ||
-                            code == StatusCode::kCancelled;
-      if (is_final) status = reply.status();
-      // Away, or of a version that computes nothing: whoever has the chunks gives them.
-      explained(member)->failed = true;
-      left.insert(left.end(), share->chunks.begin(), share->chunks.end());
-      continue;
-    }
-    status = share->here ? partial_->Merge(*share->here) : partial_->Merge(reply->partial);
-    answer_.progress.read.Add(reply->counts);
-    explained(member)->read.Add(reply->counts);
-    explained(member)->seconds += std::chrono::duration<double>(share->ended - began).count();
-    for (const std::uint32_t place : reply->missing) {
-      if (place < share->chunks.size()) left.push_back(share->chunks[place]);
-    }
+    if (status.ok()) status = TakeShare(share.get(), began, &left);
+    if (!status.ok()) CancelShare(share.get());
   }
   RETURN_IF_ERROR(status);
   explanation_.fetched += left.size();

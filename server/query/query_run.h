@@ -51,11 +51,14 @@ class QueryRun {
   Status Compute(Chunks chunks);
   Status ComputeNewest(Chunks chunks);
   void StartShare(const std::shared_ptr<Share>& share);
+  void CancelShare(Share* share) const;
+  Status TakeShare(Share* share, Instant began, Chunks* left);
   Status ComputeHere(const Chunks& chunks);
   Status CheckCancelled() const;
 
-  const NodeContext parts_;
-  const NodeTime time_;  // when it was asked
+  const NodeContext parts_;                    // with the limits of this query
+  const std::shared_ptr<Budget> node_budget_;  // of all queries
+  const NodeTime time_;                        // when it was asked
   const std::int64_t now_us_;
   const QueryRequest order_;
   const CancelFlag cancelled_;

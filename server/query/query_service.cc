@@ -1,5 +1,7 @@
 #include "server/query/query_service.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 
 #include "base/event_time.h"
@@ -50,7 +52,46 @@ std::shared_ptr<const sql::TypeTable> FindTypeTable(const NodeContext& parts, Qu
   return table.types.empty() ? nullptr : std::make_shared<sql::TypeTable>(std::move(table));
 }
 
+// Whether the node that has asked for a share has cancelled it, or is gone. For many threads.
+std::function<bool()> WatchAsker(CancelFlag cancelled, std::function<bool()> keep_alive) {
+  static constexpr auto kKeepAliveEvery = std::chrono::seconds(1);
+  const auto next = std::make_shared<std::atomic<Instant>>(SystemClock().Now() + kKeepAliveEvery);
+  return [cancelled = std::move(cancelled), keep_alive = std::move(keep_alive), next] {
+    const Instant now = SystemClock().Now();
+    Instant due = next->load();
+    const bool is_due = now >= due && next->compare_exchange_strong(due, now + kKeepAliveEvery);
+    if (is_due && keep_alive && !keep_alive()) *cancelled = true;
+    return cancelled->load();
+  };
+}
+
+// The allocator keeps freed memory in the heap of each thread, where other threads cannot use it.
+void DeleteQueryBudget(Budget* budget) {
+  constexpr std::size_t kMuch = 32 << 20;
+  if (budget->peak() >= kMuch) (void)::malloc_trim(0);
+  delete budget;
+}
+
 }  // namespace
+
+sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled) {
+  sql::Limits limits = of_node;
+  limits.poll = [is_cancelled = std::move(is_cancelled)] {
+    ComputeTurns::Yield();
+    return is_cancelled() ? Cancelled("the query was cancelled") : OkStatus();
+  };
+  if (of_node.budget == nullptr) return limits;
+  const std::size_t most = of_node.budget->limit() / 4 * 3;
+  limits.budget.reset(
+      new Budget({.limit = most,
+                  .refusal = InvalidArgument("the query needs more than {} MiB of memory on one "
+                                             "node: narrow it with WHERE or LIMIT, or group more "
+                                             "coarsely",
+                                             most >> 20),
+                  .parent = of_node.budget}),
+      DeleteQueryBudget);
+  return limits;
+}
 
 sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted) {
   const SharedState state = parts.node->state();
@@ -64,12 +105,13 @@ QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* cloc
       buckets_(node, clock),
       columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories)),
       computer_(&buckets_, store, options.column_percent == 0 ? nullptr : columns_.get(),
-                ThreadsOf(options), options.limits),
+                ThreadsOf(options), options.cache_bytes / 3 * 2),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
       views_(std::make_unique<DefinitionCache>(&buckets_, kViewsBucket)),
       feed_(std::make_unique<SharedFeed>(&buckets_)),
       view_checker_(std::make_unique<ViewChecker>(&buckets_, feed_.get())),
       counts_(std::make_unique<CountIndex>(&buckets_, feed_.get())),
+      days_(options.cache_bytes / 3),
       parts_({.node = node,
               .store = &buckets_,
               .computer = &computer_,
@@ -93,11 +135,11 @@ QueryService::~QueryService() {
 CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
-  if (stopping_ || waiting_.size() >= options_.max_queries) {
+  if (stopping_ || running_ + waiting_.size() >= options_.max_queries) {
     const Status refusal =
-        stopping_ ? Unavailable("the node is shutting down")
-                  : ResourceExhausted("too many queries: {0} running, {0} queued; retry later",
-                                      options_.max_queries);
+        stopping_
+            ? Unavailable("the node is shutting down")
+            : ResourceExhausted("too many queries: {} running; retry later", options_.max_queries);
     lock.unlock();
     done(refusal);
     return cancelled;
@@ -138,36 +180,59 @@ void QueryService::Loop() {
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
     if (stopping_) return;
-    const Waiting next = std::move(waiting_.front());
+    Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     ++running_;
     under_way_.push_back(next.cancelled);
     lock.unlock();
     next.done(Answer(next));
+    const CancelFlag ended = std::exchange(next, {}).cancelled;  // frees the rest without the lock
     lock.lock();
     --running_;
-    std::erase(under_way_, next.cancelled);
+    std::erase(under_way_, ended);
   }
 }
 
-void QueryService::Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done) {
+void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_alive,
+                           std::function<void(StatusOr<Rope>)> done) {
   const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(order.view());
   if (!decoded.ok()) return done(decoded.status());
   auto query = sql::ParseSql(decoded->sql, {decoded->now_us, decoded->parameters});
   if (!query.ok()) return done(query.status());
-  computer_.Start(
-      {.query = *std::move(query),
-       .bucket = decoded->bucket,
-       .chunks = decoded->chunks,
-       .now_us = decoded->now_us,
-       .cancelled = std::make_shared<std::atomic<bool>>(false)},
-      [done = std::move(done),
-       encoding = AllowedEncoding(parts_, sql::Encoding::kFull)](StatusOr<Computed> computed) {
-        if (!computed.ok()) return done(computed.status());
-        done(Rope(Encode(ComputeReply{.partial = computed->partial->Encode(encoding),
-                                      .counts = computed->counts,
-                                      .missing = std::move(computed->missing)})));
-      });
+  const auto cancelled = std::make_shared<std::atomic<bool>>(false);
+  std::unique_lock lock(mutex_);
+  const auto share = shares_.emplace(ComputeIdOf(order.view()), cancelled);
+  lock.unlock();
+  const sql::Limits limits =
+      LimitsOfQuery(options_.limits, WatchAsker(cancelled, std::move(keep_alive)));
+  const auto reply = [this, share, done = std::move(done)](StatusOr<Computed> computed) {
+    {
+      const std::lock_guard ended(mutex_);
+      shares_.erase(share);
+    }
+    if (!computed.ok()) return done(computed.status());
+    ComputeReply result{
+        .partial = computed->partial->Encode(AllowedEncoding(parts_, sql::Encoding::kFull)),
+        .counts = computed->counts,
+        .missing = std::move(computed->missing)};
+    computed->partial.reset();
+    // Not the query's own budget: its end takes a while, and would come on a thread that serves.
+    StatusOr<SharedBytes> bytes = Charge(options_.limits.budget, SharedBytes(Encode(result)));
+    if (!bytes.ok()) return done(bytes.status());
+    done(Rope(*std::move(bytes)));
+  };
+  computer_.Start({.query = *std::move(query),
+                   .bucket = decoded->bucket,
+                   .chunks = decoded->chunks,
+                   .now_us = decoded->now_us,
+                   .limits = limits},
+                  reply);
+}
+
+void QueryService::CancelCompute(ByteSpan id) {
+  const std::lock_guard lock(mutex_);
+  const auto [first, limit] = shares_.equal_range(id);
+  for (auto share = first; share != limit; ++share) *share->second = true;
 }
 
 void QueryService::KeepColumns() {

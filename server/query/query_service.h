@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -62,9 +63,11 @@ struct QueryAnswer {
 
 struct QueryOptions {
   std::size_t scan_threads = 0;  // 0: one a core
-  std::size_t max_queries = 16;  // at once; so many more may wait
+  std::size_t max_queries = 32;  // at once
+  // Its budget is that of all queries of the node.
   sql::Limits limits = {.memory = std::size_t{256} << 20, .rows = 1'000'000};
-  FrameSecurity security = {};  // towards other nodes
+  std::size_t cache_bytes = std::size_t{96} << 20;  // of results that are kept
+  FrameSecurity security = {};                      // towards other nodes
   // Column files: where, and how many percent of the disks they may take.
   std::vector<std::string> column_directories = {};  // none: there are no such files
   std::uint64_t column_percent = 0;
@@ -87,6 +90,11 @@ struct NodeContext {
   sql::Limits limits;
 };
 
+// The limits of one query on this node. It has a budget of its own within that of all queries,
+// which refuses with INVALID_ARGUMENT. Its poll takes turns (ComputeTurns), and then calls
+// `is_cancelled`.
+sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled);
+
 // `wanted`, or the encoding of version 0.2 until the upgrade of the cluster is finished.
 sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted);
 
@@ -107,11 +115,15 @@ class QueryService {
 
   // `done` is called once. INVALID_ARGUMENT: the SQL, no lower bound of time, or too large an
   // answer. NOT_FOUND: no such bucket, view, or event type. RESOURCE_EXHAUSTED: too many questions
-  // at once. Setting the flag that it returns gives up.
+  // at once, or they have used up their memory. Setting the flag that it returns gives up.
   CancelFlag Ask(QueryRequest order, Progress progress, Done done);
 
   // The share of this node in another one's question (ComputeRequest, ComputeReply).
-  void Compute(const SharedBytes& order, std::function<void(StatusOr<Rope>)> done);
+  // `keep_alive`, unless empty, is called every second; the work ends when it returns false.
+  void Compute(const SharedBytes& order, std::function<bool()> keep_alive,
+               std::function<void(StatusOr<Rope>)> done);
+  // Ends the shares whose order has this ComputeIdOf, with CANCELLED.
+  void CancelCompute(ByteSpan id);
 
   // Starts to make column files and counts. Requires: the node has started.
   void KeepColumns();
@@ -142,7 +154,7 @@ class QueryService {
   const std::unique_ptr<SharedFeed> feed_;
   const std::unique_ptr<ViewChecker> view_checker_;
   const std::unique_ptr<CountIndex> counts_;
-  PartialCache days_{std::size_t{32} << 20};
+  PartialCache days_;
   const NodeContext parts_;
   std::unique_ptr<ColumnKeeper> column_keeper_;
   const std::unique_ptr<CountKeeper> count_keeper_;
@@ -152,6 +164,7 @@ class QueryService {
   std::deque<Waiting> waiting_;
   std::size_t running_ = 0;
   std::vector<CancelFlag> under_way_;
+  std::multimap<Bytes, CancelFlag, std::less<>> shares_;  // for other nodes, by ComputeIdOf
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

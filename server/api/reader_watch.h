@@ -1,0 +1,59 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <mutex>
+#include <unordered_set>
+
+#include <grpcpp/server_context.h>
+#include <grpcpp/support/server_interceptor.h>
+
+#include "base/budget.h"
+#include "base/clock.h"
+
+namespace carillon {
+
+// Charges what gRPC calls hold for their readers to the node's budget for responses. While that
+// budget is short, it ends the calls whose readers have stopped. Threads: any, at once.
+class ReaderWatch {
+ public:
+  // The account of one call. Threads: one caller at a time.
+  class Reader {
+   public:
+    // `watch` outlives it. It must be destroyed when the call is done.
+    Reader(ReaderWatch* watch, grpc::ServerContextBase* context);
+    ~Reader();
+    Reader(const Reader&) = delete;
+    Reader& operator=(const Reader&) = delete;
+
+    // The call holds so many bytes at most, from now to its end. Errors: as Lease::Cover.
+    Status Hold(std::size_t bytes) { return lease_.Cover(bytes); }
+    // A message waits for the reader; the reader has taken it.
+    void BeginWrite() { waits_since_ = SystemClock().Now(); }
+    void EndWrite() { waits_since_ = Instant::max(); }
+
+   private:
+    friend class ReaderWatch;
+    ReaderWatch* const watch_;
+    const std::shared_ptr<grpc_call> call_;
+    Lease lease_;
+    std::atomic<Instant> waits_since_{Instant::max()};
+  };
+
+  explicit ReaderWatch(std::shared_ptr<Budget> budget) : budget_(std::move(budget)) {}
+
+  // To be called a few times a second. Ends calls with UNAVAILABLE, so that clients resume them.
+  void EndStalled(Instant now);
+
+  // Accounts for the large responses of all unary calls, and replaces those that do not fit with
+  // the budget's refusal. Streams need a Reader of their own.
+  std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> NewInterceptors();
+
+ private:
+  const std::shared_ptr<Budget> budget_;
+  std::mutex mutex_;
+  std::unordered_set<Reader*> readers_;
+};
+
+}  // namespace carillon
