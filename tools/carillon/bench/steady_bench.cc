@@ -82,6 +82,7 @@ void AddLoad(SteadyFigures* figures, const SteadyLoad& load) {
   }
   AddCalls(figures, "commit", "second committed", load.commits);
   AddCalls(figures, "readable", "second read whole", load.new_reads);
+  AddCount(figures, "late_seconds", "seconds read whole after more than 1 s", load.late_seconds);
   AddCalls(figures, "old_read", "older second", load.old_reads);
   AddCalls(figures, "dashboard", "dashboard's count", load.counts);
   AddCalls(figures, "view", "view query", load.view_queries);

@@ -7,6 +7,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/log.h"
 #include "base/random.h"
 #include "client/catalog.h"
 #include "client/group_member.h"
@@ -100,6 +101,7 @@ class SteadyActors {
       }
       const WallTime began = SystemClock().WallNow();
       NoteRead(&load_.new_reads, ReadWholeSecond(client, EpochOf(i)), EndOf(i));
+      NoteReadable(i);
       committed.push_back(i);
       SleepUntil(std::min(began + std::chrono::milliseconds(500), EndOf(i + 1)));
       const WallTime again = SystemClock().WallNow();
@@ -167,7 +169,14 @@ class SteadyActors {
 
   // When all actors have ended.
   SteadyLoad Finish() {
-    for (const LoggedSecond& second : seconds_) {
+    for (std::size_t i = 0; i < seconds_.size(); ++i) {
+      const LoggedSecond& second = seconds_[i];
+      if (second.read_after > std::chrono::seconds(1)) {
+        ++load_.late_seconds;
+        LogWarning("second {} of the run: committed after {} ms, read by all after {} ms", i,
+                   second.committed_after / std::chrono::milliseconds(1),
+                   second.read_after / std::chrono::milliseconds(1));
+      }
       (second.with_expiry ? load_.puts_with_expiry : load_.puts_without_expiry).Merge(second.puts);
     }
     load_.seconds = std::chrono::duration<double>(Since(EndOf(0))).count();
@@ -179,6 +188,8 @@ class SteadyActors {
     LatencyHistogram puts;
     std::optional<bool> committed;  // nullopt: it is being written
     bool with_expiry = false;
+    Duration committed_after = {};
+    Duration read_after = {};  // by the last reader
   };
 
   Epoch EpochOf(std::uint64_t i) const { return Epoch(first_.value() + i); }
@@ -200,7 +211,13 @@ class SteadyActors {
       load_.bytes_written += like.value_bytes * kSteadyChunksPerSecond;
     }
     seconds_[i].committed = status.ok();
+    seconds_[i].committed_after = Since(EndOf(i));
     committed_.notify_all();
+  }
+
+  void NoteReadable(std::uint64_t i) {
+    const std::scoped_lock lock(mutex_);
+    seconds_[i].read_after = Since(EndOf(i));
   }
 
   bool AwaitCommit(std::uint64_t i) {

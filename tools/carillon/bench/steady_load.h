@@ -34,7 +34,8 @@ struct SteadyLoad {
   SteadyCalls batches;  // of the consumer group
   std::uint64_t events_written = 0;
   std::uint64_t bytes_written = 0;
-  std::uint64_t bytes_read = 0;  // by the readers
+  std::uint64_t bytes_read = 0;    // by the readers
+  std::uint64_t late_seconds = 0;  // that a reader had later than a second after their end
   std::uint64_t chunks_consumed = 0;
   double seconds = 0;            // until the last reader was done
   std::vector<NodeUsage> nodes;  // what they used meanwhile
