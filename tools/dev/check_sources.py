@@ -60,6 +60,8 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jo
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "server/node/",
         "feed/copy/", "feed/replication/",
+        "feed/backup/catalog", "feed/backup/envelope", "feed/backup/names", "feed/backup/state",
+        "feed/backup/prune_plan", "feed/backup/restore_plan",
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",

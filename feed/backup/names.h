@@ -1,0 +1,68 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+
+// The names of a backup's files (docs/FORMATS.md, "Backups"). Pure.
+namespace carillon::backup {
+
+inline constexpr char kIdentityName[] = "identity";
+inline constexpr char kStatesRoot[] = "states/";
+inline constexpr char kPacksRoot[] = "packs/";
+inline constexpr char kCatalogsRoot[] = "catalogs/";
+// The receipt of the file X is the empty file "receipts/X", or "receipts/X.TOKEN".
+inline constexpr char kReceiptsRoot[] = "receipts/";
+
+// The last part of a file's name. No two files get the same one.
+struct FileId {
+  std::uint64_t time = 0;  // when it was made, in seconds since 1970
+  std::uint64_t random = 0;
+  friend auto operator<=>(const FileId&, const FileId&) = default;
+};
+// An id that is greater than `after`, also if the clock has gone back.
+FileId NextFileId(const FileId& after, std::uint64_t now, std::uint64_t random);
+// "20261226T041500Z-0123456789abcdef".
+std::string ToString(const FileId& id);
+
+// A bucket from its creation to its removal. A new bucket with the same name has the next number.
+struct BucketLife {
+  std::string name;
+  std::uint64_t number = 1;
+  friend auto operator<=>(const BucketLife&, const BucketLife&) = default;
+};
+// "packs/events~1/".
+std::string DirectoryOf(std::string_view root, const BucketLife& bucket);
+
+struct BucketHour {
+  BucketLife bucket;
+  std::uint64_t hour = 0;  // since 1970
+  friend auto operator<=>(const BucketHour&, const BucketHour&) = default;
+};
+// "packs/events~1/2026-12-26T04/".
+std::string DirectoryOf(std::string_view root, const BucketHour& hour);
+
+std::string StateName(const FileId& id);
+std::string PackName(const BucketHour& hour, const FileId& id);
+std::string CatalogName(const BucketHour& hour, const FileId& id);
+// `token`: the cluster's token of the hour, if the catalogs so far have the whole hour; or empty.
+std::string ReceiptName(std::string_view file, ByteSpan token);
+
+struct ParsedName {
+  std::optional<std::uint64_t> hour;  // nullopt: of a state
+  FileId id;
+  Bytes token;  // of a receipt
+};
+// nullopt: no file of a backup has this name.
+std::optional<ParsedName> ParseName(std::string_view name);
+// The hour of a directory that DirectoryOf has named. nullopt: it is another one.
+std::optional<std::uint64_t> ParseHourDirectory(std::string_view name);
+
+// "2026-12-26T04:15:00Z", for messages.
+std::string TimeText(std::uint64_t seconds);
+
+}  // namespace carillon::backup
