@@ -37,6 +37,7 @@ struct RestorePreview {
   std::map<std::uint64_t, Returning> returning;  // of `events`, as EventsByDeletion
   std::uint64_t events_staying_deleted = 0;      // without an `as_of`
   std::uint64_t events_removed = 0;  // of the target's chunks whose removal the backup has
+  std::uint64_t saved_hours = 0;     // of the bucket, in any range
   std::uint64_t older_hours = 0;     // left out, because the target's ttl does not keep them
 
   std::vector<Damage> damage;
@@ -51,7 +52,7 @@ struct RestoreResult {
   std::uint64_t value_bytes = 0;
   bool has_stored_dictionaries = false;
   std::uint64_t left_out = 0;  // chunks
-  Status last_left_out;        // names one of them, and the reason
+  Status last_left_out = {};   // names one of them, and the reason
 };
 
 // Brings a bucket of a backup into a bucket of a running cluster, newest hour first. It can be

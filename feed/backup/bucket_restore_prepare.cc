@@ -178,6 +178,7 @@ StatusOr<RestorePreview> BucketRestore::Prepare(CopySide* target, const std::str
   const Epoch first =
       std::min(request_.must_fit_from, FirstTaken(limits.ttl_seconds, repository_->Now()));
   ASSIGN_OR_RETURN(const auto hours, repository_->ListHours(request_.bucket));
+  preview.saved_hours = hours.size();
   for (auto hour = hours.rbegin(); hour != hours.rend(); ++hour) {
     const EpochRange wanted = Intersection(request_.range, EpochsOfHour(hour->first));
     if (wanted.first >= wanted.limit) continue;

@@ -122,14 +122,15 @@ StatusOr<CheckedStates> CheckStates(Repository* repository, const FileSet& files
   return checked;
 }
 
-StatusOr<Verified> Verify(Repository* repository, bool reads, const Progress& progress) {
+StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
+                          const Progress& progress) {
   RETURN_IF_ERROR(repository->ReadIdentity().status());
   Verified verified;
   ASSIGN_OR_RETURN(const FileSet files, repository->ListStates());
   ASSIGN_OR_RETURN(const CheckedStates states, CheckStates(repository, files));
   for (const auto& [id, damage] : states.damage) verified.damage.push_back(damage);
-  for (const SavedBucket& bucket : states.newest.buckets) {
-    if (!bucket.has_events) continue;
+  ASSIGN_OR_RETURN(const auto buckets, states.newest.BucketsWithEvents(only_bucket));
+  for (const SavedBucket& bucket : buckets) {
     ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket.life));
     for (const auto& [hour, unused] : hours) {
       RETURN_IF_ERROR(progress(0));

@@ -35,8 +35,10 @@ struct Verified {
   std::vector<Damage> damage;
 };
 
-// Checks every state, catalog, and pack. Memory: the lines of one hour.
-StatusOr<Verified> Verify(Repository* repository, bool reads, const Progress& progress);
+// Checks every state, and every catalog and pack of `only_bucket`, or of all buckets if that is
+// empty. Memory: the lines of one hour.
+StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
+                          const Progress& progress);
 
 // The states of `files` that are damaged or missing, and the newest of the others.
 struct CheckedStates {

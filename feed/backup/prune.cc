@@ -15,8 +15,8 @@ class Pruner {
   Status Run() {
     RETURN_IF_ERROR(repository_->ReadIdentity().status());
     ASSIGN_OR_RETURN(const SavedState state, PruneStates());
-    for (const SavedBucket& bucket : state.buckets) {
-      if (!bucket.has_events) continue;
+    ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(options_.only_bucket));
+    for (const SavedBucket& bucket : buckets) {
       ASSIGN_OR_RETURN(const auto hours, repository_->ListHoursWithFiles(bucket.life));
       for (const std::uint64_t hour : hours) {
         RETURN_IF_ERROR(options_.progress(0));
@@ -63,6 +63,7 @@ class Pruner {
       for (SavedBucket& bucket : checked.newest.buckets) bucket.properties.ttl_seconds = 0;
     }
     for (const FileId& id : ExpiredStates(intact, rules())) unneeded.insert(id);
+    if (!options_.only_bucket.empty()) unneeded.clear();
     for (const FileId& id : unneeded) {
       RETURN_IF_ERROR(Remove(ReceiptName(StateName(id), "")));
       RETURN_IF_ERROR(Remove(StateName(id)));

@@ -11,6 +11,7 @@ namespace carillon::backup {
 
 struct PruneOptions {
   PruneRules rules;
+  std::string only_bucket = {};  // empty: all, and the states
   // Reads all values, and gives up what is damaged or missing. Otherwise such an hour stays as it
   // is.
   bool drops_damage = false;

@@ -63,6 +63,15 @@ const SavedBucket* SavedState::FindLife(const BucketLife& life) const {
   return found == buckets.end() ? nullptr : &*found;
 }
 
+StatusOr<std::vector<SavedBucket>> SavedState::BucketsWithEvents(const std::string& name) const {
+  std::vector<SavedBucket> found;
+  std::ranges::copy_if(buckets, std::back_inserter(found), [&](const SavedBucket& bucket) {
+    return bucket.has_events && (name.empty() || bucket.life.name == name);
+  });
+  if (name.empty() || !found.empty()) return found;
+  return NotFound("the backup has no events of a bucket '{}'", name);
+}
+
 bool IsWorthSaving(const std::string& name, const BucketProperties& properties) {
   if (name == kDictionaryBucket) return false;
   return !IsSystemBucket(name) || !IsSystemBucket(name, properties) || name == kViewsBucket ||

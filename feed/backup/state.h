@@ -46,6 +46,8 @@ struct SavedState {
   // The one that is not removed. nullptr: there is none.
   const SavedBucket* FindBucket(const std::string& name) const;
   const SavedBucket* FindLife(const BucketLife& life) const;
+  // Also the removed ones. `name`: empty for all. NOT_FOUND: none has that name.
+  StatusOr<std::vector<SavedBucket>> BucketsWithEvents(const std::string& name) const;
   friend bool operator==(const SavedState&, const SavedState&) = default;
 };
 

@@ -32,6 +32,8 @@ namespace carillon {
   VERB(AddBucket)            \
   VERB(AddDelete)            \
   VERB(AddJob)               \
+  VERB(AddBackup)            \
+  VERB(AddRestore)           \
   VERB(AddDictionary)        \
   VERB(AddUser)              \
   VERB(AddLogin)             \

@@ -1,0 +1,257 @@
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/backoff.h"
+#include "base/json_writer.h"
+#include "base/units.h"
+#include "client/catalog.h"
+#include "tools/carillon/input/time_argument.h"
+#include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/backup_passes.h"
+#include "tools/carillon/verbs/backup_support.h"
+#include "tools/carillon/verbs/backup_verbs.h"
+#include "tools/carillon/verbs/verbs.h"
+
+namespace carillon {
+namespace {
+
+const VerbText kBackupText = {
+    .name = "backup",
+    .group = kForAdmins,
+    .description = "Save the cluster to a directory or to S3, once or as a service",
+    .examples =
+        "Saves events, dictionaries, views, buckets, tenants, and users while the cluster runs.\n"
+        "Each pass adds only what has changed, and never replaces a file. With --bucket, it saves\n"
+        "the events of that bucket only. carillon restore reads the backup.\n\n"
+        "S3 settings come from ~/.aws or the environment, as for carillon export.\n\n"
+        "  carillon backup s3://safe/cluster1\n"
+        "  carillon backup /mnt/backup --once\n"
+        "  carillon backup verify /mnt/backup --read",
+};
+
+struct BackupOptions {
+  std::string destination;
+  bool once = false;
+  std::optional<std::string> every;
+  std::optional<std::string> max_lag;
+  bool no_accounts = false;
+};
+
+struct BackupTimes {
+  Duration every = std::chrono::minutes(1);
+  std::uint64_t max_lag_seconds = 0;  // 0: the cluster does not watch the backup
+};
+
+StatusOr<BackupTimes> BackupTimesOf(const BackupOptions& options) {
+  constexpr double kLeastLagSeconds = 900;
+  constexpr double kPassesOfLag = 3;
+  if (options.once && options.every)
+    return InvalidArgument("--once and --every exclude each other");
+  ASSIGN_OR_RETURN(const double every,
+                   ParseSecondsArgument("--every", options.every.value_or("1m")));
+  double max_lag = options.once ? 0 : std::max(kLeastLagSeconds, kPassesOfLag * every);
+  if (options.max_lag) {
+    ASSIGN_OR_RETURN(max_lag, ParseSecondsArgument("--max-lag", *options.max_lag));
+    if (max_lag < 1 || (!options.once && max_lag <= every)) {
+      return InvalidArgument("--max-lag must be at least a second, and longer than --every");
+    }
+  }
+  return BackupTimes{std::chrono::duration_cast<Duration>(std::chrono::duration<double>(every)),
+                     static_cast<std::uint64_t>(max_lag)};
+}
+
+// Why the backup is not whole after a pass. Empty: it is.
+std::string TroubleOfPass(const Session& session, const BackupPassResult& pass) {
+  if (!pass.failure.ok()) return session.ExplainFailure(pass.failure);
+  if (pass.incomplete_hours > 0) return Explain(pass.last_left_out);
+  if (!pass.conflicts.empty()) {
+    return fmt::format("the backup has {} with other bytes, such as {}",
+                       Counted(pass.conflicts.size(), "key"), ToString(pass.conflicts.front()));
+  }
+  if (pass.damage.empty()) return "";
+  return backup::ToString(pass.damage.front()) + " (see carillon backup verify)";
+}
+
+std::string SummaryOfPass(const Session& session, const BackupPassResult& pass) {
+  if (session.json()) {
+    JsonWriter json;
+    json.BeginObject().Field("events", pass.events).Field("chunks", pass.chunks);
+    json.Field("stored_bytes", pass.value_bytes).Field("removals", pass.removals);
+    return json.Field("compared_hours", pass.compared_hours).EndObject().Take() + "\n";
+  }
+  return fmt::format("saved {} in {}, {}{}\n", Counted(pass.events, "event"),
+                     Counted(pass.chunks, "chunk"), FormatBytes(pass.value_bytes),
+                     pass.removals == 0 ? "" : ", and " + Counted(pass.removals, "removal"));
+}
+
+// Tells the cluster how far the backup is, so that the nodes can report it when it falls behind.
+class BackupReporter {
+ public:
+  BackupReporter(Session* session, const std::string& place, const std::string& bucket,
+                 std::uint64_t max_lag_seconds)
+      : session_(session) {
+    copy_.set_name(BackupReportName(place, bucket));
+    copy_.set_kind("backup");
+    copy_.set_bucket(bucket);
+    copy_.set_peer(place);
+    copy_.set_max_lag_seconds(max_lag_seconds);
+  }
+
+  // A restart must not hide how old the last whole pass is.
+  void Begin() {
+    const StatusOr<Catalog*> catalog = session_->catalog();
+    if (copy_.max_lag_seconds() == 0 || !catalog.ok()) return;
+    for (const v1::Copy& one : (*catalog)->ListCopies().value_or(std::vector<v1::Copy>())) {
+      if (one.name() == copy_.name()) copy_.set_current_at(one.current_at());
+    }
+    Send();
+  }
+
+  void HandleBatch(std::uint64_t bytes) {
+    copy_.set_copied_bytes(copy_.copied_bytes() + bytes);
+    if (SystemClock().Now() - sent_at_ >= std::chrono::minutes(1)) Send();
+  }
+
+  void HandlePass(Epoch began, const BackupPassResult& pass, const std::string& trouble) {
+    if (pass.failure.ok() && pass.incomplete_hours == 0) copy_.set_current_at(began.value());
+    copy_.set_pending_hours(pass.incomplete_hours);
+    copy_.set_copied_chunks(copy_.copied_chunks() + pass.chunks);
+    copy_.set_conflicts(pass.conflicts.size());
+    copy_.set_first_conflict(pass.conflicts.empty() ? "" : ToString(pass.conflicts.front()));
+    copy_.set_trouble(trouble);
+    Send();
+  }
+
+ private:
+  void Send() {
+    if (copy_.max_lag_seconds() == 0) return;
+    sent_at_ = SystemClock().Now();
+    const StatusOr<Catalog*> catalog = session_->catalog();
+    const Status status = catalog.ok() ? (*catalog)->ReportCopy(copy_) : catalog.status();
+    if (!std::exchange(is_failing_, !status.ok()) && is_failing_) {
+      PrintWarning("cannot report to the cluster: " + Explain(status));
+    }
+  }
+
+  Session* const session_;
+  v1::Copy copy_;
+  Instant sent_at_;
+  bool is_failing_ = false;
+};
+
+class BackupRun {
+ public:
+  BackupRun(Session* session, backup::Repository* repository, BackupPasses::Options options,
+            const BackupTimes& times)
+      : session_(session),
+        times_(times),
+        reporter_(session, repository->place(), options.only_bucket.value_or(""),
+                  times.max_lag_seconds),
+        passes_(session, repository, WithProgress(std::move(options))) {}
+
+  Outcome RunOnce() {
+    RETURN_IF_ERROR(passes_.Begin());
+    reporter_.Begin();
+    const BackupPassResult pass = RunPass();
+    if (pass.failure.code() == StatusCode::kCancelled) {
+      PrintError("stopped before all events were saved; run the same command to continue");
+      return ExitCode::kPartial;
+    }
+    RETURN_IF_ERROR(pass.failure);
+    RETURN_IF_ERROR(session_->out().Write(SummaryOfPass(*session_, pass)));
+    const std::string trouble = TroubleOfPass(*session_, pass);
+    if (trouble.empty()) return ExitCode::kDone;
+    PrintError(trouble);
+    return ExitCode::kPartial;
+  }
+
+  // Once it has begun, no error ends it.
+  Outcome Serve() {
+    for (Status begun = passes_.Begin(); !begun.ok(); begun = passes_.Begin()) {
+      if (!IsAway(begun)) return begun;
+      PrintWarning(session_->ExplainFailure(begun));
+      if (stop_.WaitUntil(SystemClock().Now() + std::chrono::seconds(1))) return ExitCode::kDone;
+    }
+    reporter_.Begin();
+    std::string last_trouble;
+    for (Instant next = SystemClock().Now(); !stop_.WaitUntil(next);) {
+      next = SystemClock().Now() + times_.every;
+      const BackupPassResult pass = RunPass();
+      if (pass.failure.code() == StatusCode::kCancelled) break;
+      const std::string trouble = TroubleOfPass(*session_, pass);
+      if (trouble != std::exchange(last_trouble, trouble)) {
+        PrintError(trouble.empty() ? "the backup is whole again" : "warning: " + trouble);
+      }
+      if (!pass.failure.ok() || pass.chunks + pass.removals == 0) continue;
+      // The backup goes on when nobody reads this.
+      (void)session_->out().Write(SummaryOfPass(*session_, pass));
+      (void)session_->out().Flush();
+    }
+    return ExitCode::kDone;
+  }
+
+ private:
+  BackupPasses::Options WithProgress(BackupPasses::Options options) {
+    options.progress = [this](std::uint64_t bytes) {
+      if (stop_.IsRaised()) return Cancelled("stopped");
+      meter_->Add(bytes);
+      reporter_.HandleBatch(bytes);
+      return OkStatus();
+    };
+    return options;
+  }
+
+  BackupPassResult RunPass() {
+    const Epoch began = Now();
+    meter_.emplace("saving");
+    BackupPassResult pass = passes_.RunPass();
+    meter_.reset();
+    if (pass.failure.code() != StatusCode::kCancelled) {
+      reporter_.HandlePass(began, pass, TroubleOfPass(*session_, pass));
+    }
+    return pass;
+  }
+
+  Session* const session_;
+  const BackupTimes times_;
+  StopSignal stop_;
+  BackupReporter reporter_;
+  std::optional<ByteMeter> meter_;  // during a pass
+  BackupPasses passes_;
+};
+
+Outcome RunBackup(Session* session, const BackupOptions& options, bool names_bucket) {
+  if (options.destination.empty()) {
+    return UsageError(InvalidArgument("give a destination, or one of status, verify, and prune"));
+  }
+  ASSIGN_OR_USAGE(const BackupTimes times, BackupTimesOf(options));
+  ASSIGN_OR_USAGE(const OpenedBackup opened, OpenBackup(*session, options.destination));
+  session->BePatient();
+  BackupRun run(
+      session, opened.repository.get(),
+      {.only_bucket = names_bucket ? std::optional(session->options.bucket) : std::nullopt,
+       .saves_accounts = !options.no_accounts},
+      times);
+  return options.once ? run.RunOnce() : run.Serve();
+}
+
+}  // namespace
+
+void AddBackup(CommandParser* parser, Session* session) {
+  auto options = std::make_shared<BackupOptions>();
+  Command verb = parser->root().AddVerb(kBackupText);
+  verb.OptionalPositional("DEST", &options->destination, kBackupDestinationHelp);
+  verb.Flag("--once", &options->once, "make one pass and exit");
+  verb.Value("--every", &options->every, "time from one pass to the next (1m)");
+  verb.Value("--max-lag", &options->max_lag,
+             "the cluster reports a problem when the last whole pass is older (15m or three\n"
+             "passes; with --once, never)");
+  verb.Flag("--no-accounts", &options->no_accounts,
+            "leave out users and tenants; the backup then needs only the right to read");
+  verb.OnRun([=] { return RunBackup(session, *options, parser->IsGiven("--bucket")); });
+  AddBackupUpkeep(&verb, parser, session);
+}
+
+}  // namespace carillon

@@ -1,0 +1,155 @@
+#include "tools/carillon/verbs/backup_passes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/accounts.h"
+#include "feed/backup/backup_side.h"
+#include "feed/copy/copier.h"
+#include "ring/bucket_change.h"
+#include "tools/carillon/cluster_side.h"
+
+namespace carillon {
+
+struct BackupPasses::BucketCopy {
+  BucketCopy(Client* client, backup::Repository* repository, backup::PackWriter* packs,
+             const backup::BucketLife& life, const backup::Progress& progress)
+      : source(client, nullptr, life.name),
+        target(repository, packs, life),
+        copier(&source, &target, &SystemClock(), {.before_batch = progress}) {}
+
+  ClusterSide source;
+  backup::BackupSide target;
+  Copier copier;
+  HourSchedule schedule;
+};
+
+BackupPasses::BackupPasses(Session* session, backup::Repository* repository, Options options)
+    : session_(session),
+      repository_(repository),
+      options_(std::move(options)),
+      packs_(repository) {}
+
+BackupPasses::~BackupPasses() = default;
+
+// The view needs the right to read every bucket. A mere list leaves out the buckets that the user
+// may not see, and they would count as removed.
+Status BackupPasses::ReadCluster() {
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session_->admin());
+  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  const ClusterState& state = *view.state;
+  if (state.level < kLevel3) {
+    return FailedPrecondition("a backup needs a finished upgrade: run carillon ring upgrade");
+  }
+  if (seen_ && seen_->cluster != state.cluster) {
+    return FailedPrecondition("{} has the backup of cluster {}, but the endpoint is now cluster {}",
+                              repository_->place(), seen_->cluster, state.cluster);
+  }
+  backup::SeenState seen{.cluster = state.cluster,
+                         .version = {state.generation, state.version.value()},
+                         .buckets = state.buckets,
+                         .accounts = std::nullopt};
+  if (seen_ && seen.version <= seen_->version) return OkStatus();
+  std::erase_if(seen.buckets, [](const auto& bucket) { return IsClosed(bucket.second); });
+  if (options_.saves_accounts) {
+    ASSIGN_OR_RETURN(const auto accounts, session_->ConnectAccounts());
+    StatusOr<EncodedAccounts> exported = accounts->Export();
+    if (exported.status().code() == StatusCode::kPermissionDenied) {
+      return Annotate(exported.status(), "cannot save users and tenants (see --no-accounts)");
+    }
+    RETURN_IF_ERROR(exported.status());
+    seen.accounts = {.users = std::move(exported->users), .tenants = std::move(exported->tenants)};
+  }
+  seen_ = std::move(seen);
+  return OkStatus();
+}
+
+Status BackupPasses::Begin() {
+  RETURN_IF_ERROR(ReadCluster());
+  if (const std::optional<std::string>& name = options_.only_bucket) {
+    const auto bucket = seen_->buckets.find(*name);
+    if (bucket == seen_->buckets.end()) return NotFound("no bucket '{}'", *name);
+    if (!backup::IsWorthSaving(*name, bucket->second)) {
+      return InvalidArgument("a backup does not save the system bucket '{}'", *name);
+    }
+  }
+  return repository_->Claim(seen_->cluster);
+}
+
+Status BackupPasses::SaveState(BackupPassResult* result) {
+  RETURN_IF_ERROR(ReadCluster());
+  if (saved_version_ == seen_->version) return OkStatus();
+  // Another process may have saved a state since.
+  ASSIGN_OR_RETURN(auto found, repository_->FindState());
+  auto [last_id, last] = std::move(found).value_or(std::pair<backup::FileId, backup::SavedState>());
+  // As in catalogs, a removal gets the next second.
+  const std::uint64_t now = repository_->Now();
+  std::optional<backup::SavedState> next = NextState(last, *seen_, options_.only_bucket, now + 1);
+  if (next) {
+    const bool removes =
+        std::ranges::count(next->buckets, now + 1, &backup::SavedBucket::removed_at) > 0;
+    const backup::FileId after = std::max(last_id, {.time = removes ? now + 1 : 0});
+    RETURN_IF_ERROR(repository_->WriteState(repository_->NewId(after), *next));
+    result->has_saved_state = true;
+  }
+  state_ = std::move(next).value_or(std::move(last));
+  saved_version_ = seen_->version;
+  std::erase_if(buckets_, [&](const auto& one) {
+    const backup::SavedBucket* const bucket = state_.FindLife(one.first);
+    return bucket == nullptr || bucket->removed_at != 0;
+  });
+  return OkStatus();
+}
+
+Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassResult* result) {
+  // A chunk that is deleted between its list and its read is left out. The next list shows why.
+  constexpr int kMaxRounds = 3;
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  std::unique_ptr<BucketCopy>& copy = buckets_[bucket.life];
+  if (copy == nullptr) {
+    copy =
+        std::make_unique<BucketCopy>(client, repository_, &packs_, bucket.life, options_.progress);
+  }
+  const std::uint64_t now = repository_->Now();
+  const std::uint64_t ttl = bucket.properties.ttl_seconds;
+  copy->target.SetFirstKept(Epoch(ttl == 0 ? 0 : now - std::min(now, ttl)));
+  const CopyTotals before = copy->copier.totals();
+  Status status = copy->copier.RunPass(&copy->schedule);
+  for (int round = 1; round < kMaxRounds && status.ok(); ++round) {
+    if (copy->schedule.CountIncomplete() == 0) break;
+    status = copy->copier.RunPass(&copy->schedule);
+  }
+  // The next pass notes the removal of a bucket.
+  if (IsSourceRemoved(status) || status.code() == StatusCode::kNotFound) status = OkStatus();
+  status.Update(copy->target.Flush());
+
+  const CopyTotals& totals = copy->copier.totals();
+  result->chunks += totals.chunks - before.chunks;
+  result->events += totals.events - before.events;
+  result->value_bytes += totals.value_bytes - before.value_bytes;
+  result->removals += totals.removals - before.removals;
+  result->compared_hours += totals.compared_hours - before.compared_hours;
+  result->incomplete_hours += copy->schedule.CountIncomplete();
+  if (copy->schedule.CountIncomplete() > 0) result->last_left_out = totals.last_left_out;
+  std::ranges::copy(totals.conflicts, std::back_inserter(result->conflicts));
+  std::ranges::copy(copy->target.damage(), std::back_inserter(result->damage));
+  return Annotate(status, "bucket " + bucket.life.name);
+}
+
+BackupPassResult BackupPasses::RunPass() {
+  BackupPassResult result;
+  result.failure = SaveState(&result);
+  if (!result.failure.ok()) return result;
+  for (const backup::SavedBucket& bucket : state_.buckets) {
+    const std::string& name = bucket.life.name;
+    if (bucket.removed_at != 0 || !bucket.has_events) continue;
+    if (options_.only_bucket.value_or(name) != name) continue;
+    const Status status = SaveBucket(bucket, &result);
+    result.failure.Update(status);
+    if (status.code() == StatusCode::kCancelled) break;
+  }
+  packs_.FreeMemory();
+  return result;
+}
+
+}  // namespace carillon

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "feed/backup/check.h"
+#include "feed/backup/repository.h"
+#include "tools/carillon/output/progress.h"
+#include "tools/carillon/session.h"
+
+// What the commands for backups share.
+namespace carillon {
+
+inline constexpr char kBackupDestinationHelp[] = "s3://BUCKET/PREFIX, or a directory";
+
+struct OpenedBackup {
+  std::unique_ptr<Destination> destination;
+  std::unique_ptr<backup::Repository> repository;
+};
+// Makes no request. A request that fails is repeated for --timeout. From here on, the files that
+// the process creates are closed to other users. Errors: as Destination::Open.
+StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination);
+
+// The name under which a backup reports to the cluster. `bucket`: empty if it saves all.
+std::string BackupReportName(const std::string& place, const std::string& bucket);
+
+// On standard error, at most the first 20.
+void PrintDamage(const std::vector<backup::Damage>& damage);
+
+// "restoring: 1.2 GB of 3.0 GB, 250 MB/s" on standard error: in place on a terminal, and otherwise
+// as a line each minute. Threads: one caller at a time.
+class ByteMeter {
+ public:
+  // `total`: 0 if it is not known.
+  explicit ByteMeter(std::string activity, std::uint64_t total = 0);
+  ~ByteMeter();  // erases the line
+  ByteMeter(const ByteMeter&) = delete;
+  ByteMeter& operator=(const ByteMeter&) = delete;
+
+  void Add(std::uint64_t bytes);
+  // Calls Add. The meter outlives the result's calls.
+  backup::Progress AsProgress();
+
+ private:
+  const std::string activity_;
+  const std::uint64_t total_;
+  const bool draws_;
+  const Instant began_;
+  Instant printed_at_;
+  std::uint64_t bytes_ = 0;
+  DrawPacer pacer_;
+};
+
+}  // namespace carillon

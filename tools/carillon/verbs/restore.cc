@@ -1,0 +1,300 @@
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <ranges>
+#include <string>
+
+#include "base/event_name.h"
+#include "base/json_writer.h"
+#include "base/moment.h"
+#include "base/system_buckets.h"
+#include "base/units.h"
+#include "tools/carillon/input/time_text.h"
+#include "tools/carillon/output/table.h"
+#include "tools/carillon/verbs/backup_support.h"
+#include "tools/carillon/verbs/restore_run.h"
+#include "tools/carillon/verbs/verbs.h"
+
+namespace carillon {
+namespace {
+
+const VerbText kRestoreText = {
+    .name = "restore",
+    .group = kForAdmins,
+    .description = "Restore a backup: the whole cluster, a bucket, a range, or a type",
+    .examples =
+        "Without --bucket, --into, a range, or a filter, it restores all buckets and views, and\n"
+        "into a new cluster also the tenants and users. The cluster may have any size, and serves\n"
+        "meanwhile. A restore adds only what is missing, so you can interrupt and repeat it.\n\n"
+        "Deleted events stay deleted unless --as-of names a time before their deletion. The\n"
+        "command then shows what would return, and asks; scripts need --yes.\n\n"
+        "  carillon restore s3://safe/cluster1\n"
+        "  carillon restore /mnt/backup --bucket shop --as-of 14:05\n"
+        "  carillon restore /mnt/backup --from 2015-05-17 --to 2015-05-18 --into may --ttl forever",
+};
+
+struct RestoreOptions {
+  std::string source;
+  std::optional<std::string> from;
+  std::optional<std::string> to;
+  std::optional<std::string> dc;
+  std::optional<std::string> type;
+  std::optional<std::string> as_of;
+  std::optional<std::string> into;
+  std::optional<std::string> ttl;
+  std::optional<std::string> with;
+  bool only_accounts = false;
+  bool partial = false;
+  bool dry_run = false;
+  bool yes = false;
+};
+
+Status ParseRestoreTimes(const RestoreOptions& options, RestoreChoice* choice) {
+  const Epoch now = Now();
+  if (options.from) {
+    ASSIGN_OR_RETURN(choice->from, ParseMoment("--from", *options.from, now));
+  }
+  if (options.to) {
+    ASSIGN_OR_RETURN(choice->to, ParseMoment("--to", *options.to, now, Edge::kLimit));
+    if (*choice->to <= choice->from.value_or(Epoch(0))) {
+      return InvalidArgument("--from must be before --to");
+    }
+  }
+  if (options.as_of) {
+    ASSIGN_OR_RETURN(const Epoch as_of, ParseMoment("--as-of", *options.as_of, now));
+    if (as_of > now) return InvalidArgument("--as-of {} is in the future", FormatTime(as_of));
+    choice->filter.as_of = as_of.value();
+  }
+  if (options.ttl) {
+    ASSIGN_OR_RETURN(choice->ttl_seconds, ParseTtl(*options.ttl));
+  }
+  return OkStatus();
+}
+
+StatusOr<RestoreChoice> RestoreChoiceOf(const RestoreOptions& options, const std::string& bucket,
+                                        bool names_bucket) {
+  RestoreChoice choice{.is_only_accounts = options.only_accounts, .reads_first = !options.partial};
+  RETURN_IF_ERROR(ParseRestoreTimes(options, &choice));
+  if (options.dc) RETURN_IF_ERROR(CheckName("--dc", choice.filter.dc = *options.dc));
+  if (options.type) {
+    RETURN_IF_ERROR(CheckNameList("--type", choice.filter.type = NamesOf(*options.type)));
+  }
+  if (options.into) RETURN_IF_ERROR(CheckName("--into", choice.into = *options.into));
+  if (IsSystemBucket(choice.into)) {
+    return InvalidArgument("--into: the name '{}' is reserved for a system bucket", choice.into);
+  }
+  if (names_bucket || options.from || options.to || options.dc || options.type || options.into) {
+    if (options.only_accounts) return InvalidArgument("--only-accounts restores no bucket");
+    choice.bucket = bucket;
+  }
+  if (!options.with) return choice;
+  for (const auto part : std::views::split(*options.with, ',')) {
+    const std::string name(part.begin(), part.end());
+    if (name != "hooks" && name != "groups" && name != "accounts") {
+      return InvalidArgument("--with takes hooks, groups, and accounts, not '{}'", name);
+    }
+    choice.with.insert(name);
+  }
+  return choice;
+}
+
+// The sums of all buckets.
+struct RestoreOutlook {
+  std::uint64_t events = 0;
+  std::uint64_t chunks = 0;
+  std::uint64_t value_bytes = 0;
+  std::uint64_t returning = 0;
+  std::uint64_t removed = 0;
+  std::uint64_t pruned = 0;
+  std::uint64_t first_whole_time = 0;
+  std::vector<backup::Damage> damage;
+};
+
+RestoreOutlook OutlookOf(const RestoreRun& run) {
+  RestoreOutlook all;
+  for (const RestoreRun::Bucket& bucket : run.buckets()) {
+    const backup::RestorePreview& preview = bucket.preview;
+    all.events += preview.events;
+    all.chunks += preview.chunks;
+    all.value_bytes += preview.value_bytes;
+    for (const auto& [time, row] : preview.returning) all.returning += row.events;
+    all.removed += preview.events_removed;
+    all.pruned += preview.pruned_events;
+    all.first_whole_time = std::max(all.first_whole_time, preview.first_whole_time);
+    std::ranges::copy(preview.damage, std::back_inserter(all.damage));
+  }
+  return all;
+}
+
+// What the table does not show of a bucket.
+std::string NotesOfRestore(const RestoreRun::Bucket& bucket) {
+  const backup::RestorePreview& preview = bucket.preview;
+  const std::string& name = bucket.name;
+  std::string notes;
+  if (bucket.change != RestoreRun::Bucket::Change::kNone && !IsSystemBucket(name)) {
+    notes += fmt::format("{} bucket {}, with a ttl of {}{}\n",
+                         bucket.change == RestoreRun::Bucket::Change::kSet ? "changes" : "creates",
+                         name, FormatTtl(bucket.properties.ttl_seconds),
+                         bucket.saved.has_events ? "" : "; the backup has none of its events");
+  }
+  if (bucket.saved.removed_at != 0) {
+    notes +=
+        fmt::format("bucket {} was removed before {}{}\n", bucket.saved.life.name,
+                    FormatTime(Epoch(bucket.saved.removed_at)),
+                    preview.saved_hours == 0 ? "; it was empty, or a prune has erased it" : "");
+  }
+  if (preview.older_hours > 0) {
+    notes += fmt::format("leaves out {} that the ttl of bucket {} does not keep\n",
+                         Counted(preview.older_hours, "hour"), name);
+  }
+  if (preview.events_staying_deleted > 0) {
+    notes += fmt::format("leaves out {} that bucket {} has deleted: see --as-of\n",
+                         Counted(preview.events_staying_deleted, "event"), name);
+  }
+  if (preview.events_removed > 0) {
+    notes +=
+        fmt::format("removes chunks with {} from bucket {}, as the backup's cluster has done\n",
+                    Counted(preview.events_removed, "event"), name);
+  }
+  return notes;
+}
+
+std::string RestorePreviewText(const RestoreRun& run) {
+  Table missing({{"bucket"}, {"events", kRight}, {"chunks", kRight}, {"stored", kRight}});
+  Table returning({{"bucket"}, {"deleted before"}, {"events", kRight}, {"from"}, {"to"}});
+  std::string notes;
+  for (const RestoreRun::Bucket& bucket : run.buckets()) {
+    const backup::RestorePreview& preview = bucket.preview;
+    notes += NotesOfRestore(bucket);
+    if (preview.chunks == 0) continue;
+    missing.Add({bucket.name, FormatCount(preview.events), FormatCount(preview.chunks),
+                 FormatBytes(preview.value_bytes)});
+    for (const auto& [time, row] : preview.returning) {
+      returning.Add({bucket.name, time == backup::kLatest ? "now" : FormatTime(Epoch(time)),
+                     FormatCount(row.events), FormatTime(row.seconds.first),
+                     FormatTime(row.seconds.limit)});
+    }
+  }
+  std::string text = missing.rows() == 0 ? "no events to restore\n" : missing.Render();
+  if (returning.rows() > 0)
+    text += "\nof these, deleted events that return:\n" + returning.Render();
+  return text + notes;
+}
+
+// Refuses a backup that cannot give what was asked for, unless the user takes a part.
+Status CheckRestoreIsWhole(const RestoreOutlook& outlook, bool takes_part) {
+  PrintDamage(outlook.damage);
+  if (takes_part) return OkStatus();
+  if (!outlook.damage.empty()) {
+    return DataLoss("nothing was restored: {} damaged or missing. --partial restores the rest",
+                    Counted(outlook.damage.size(), "file"));
+  }
+  if (outlook.pruned == 0) return OkStatus();
+  return FailedPrecondition(
+      "nothing was restored: a prune has erased {} of that time. Give --as-of {} or later, or "
+      "--partial for the rest",
+      Counted(outlook.pruned, "event"), FormatTime(Epoch(outlook.first_whole_time)));
+}
+
+Status ConfirmRestore(const RestoreOutlook& outlook, const RestoreOptions& options) {
+  const bool may_undo = options.as_of && outlook.chunks > 0;
+  if (options.yes || !(may_undo || outlook.removed > 0)) return OkStatus();
+  if (!IsTerminal(0)) return FailedPrecondition("nothing was restored: add --yes to restore this");
+  const std::string question = fmt::format("Restore {}?", Counted(outlook.events, "event"));
+  return Confirm(question) ? OkStatus() : Cancelled("nothing was restored");
+}
+
+std::string SummaryOfRestore(const Session& session, const RestoreOutlook& outlook,
+                             const backup::RestoreResult& done, bool has_accounts) {
+  if (!session.json()) {
+    return fmt::format("restored {} in {}, {}{}\n", Counted(done.events, "event"),
+                       Counted(done.chunks, "chunk"), FormatBytes(done.value_bytes),
+                       has_accounts ? ", and the users and tenants" : "");
+  }
+  JsonWriter json;
+  json.BeginObject().Field("events", done.events).Field("chunks", done.chunks);
+  json.Field("stored_bytes", done.value_bytes).Field("deleted_events", outlook.returning);
+  json.Field("left_out_chunks", done.left_out).Key("accounts").Bool(has_accounts);
+  return json.EndObject().Take() + "\n";
+}
+
+Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& outlook) {
+  backup::RestoreResult done;
+  for (const RestoreRun::Bucket& bucket : run->buckets()) {
+    if (bucket.events == nullptr) continue;
+    const backup::RestoreResult& one = bucket.events->result();
+    done.events += one.events;
+    done.chunks += one.chunks;
+    done.value_bytes += one.value_bytes;
+    done.left_out += one.left_out;
+    if (one.left_out == 0) continue;
+    PrintError(fmt::format("bucket {}: left out {}; the last: {}", bucket.name,
+                           Counted(one.left_out, "chunk"), Explain(one.last_left_out)));
+  }
+  const StatusOr<bool> has_accounts = run->RestoreAccounts();
+  RETURN_IF_ERROR(session->out().Write(
+      SummaryOfRestore(*session, outlook, done, has_accounts.value_or(false))));
+  if (has_accounts.status().code() == StatusCode::kFailedPrecondition) {
+    PrintError(fmt::format("users and tenants were not restored: {}; --with accounts adds them",
+                           Message(has_accounts.status())));
+    return ExitCode::kPartial;
+  }
+  RETURN_IF_ERROR(has_accounts.status());
+  return done.left_out == 0 && outlook.damage.empty() ? ExitCode::kDone : ExitCode::kPartial;
+}
+
+Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_bucket) {
+  ASSIGN_OR_USAGE(RestoreChoice choice,
+                  RestoreChoiceOf(options, session->options.bucket, names_bucket));
+  ASSIGN_OR_USAGE(const OpenedBackup opened, OpenBackup(*session, options.source));
+  session->BePatient();
+  std::optional<ByteMeter> meter(std::in_place, "checking");
+  RestoreRun run(session, opened.repository.get(), std::move(choice), [&](std::uint64_t bytes) {
+    meter->Add(bytes);
+    return OkStatus();
+  });
+  if (const Status prepared = run.Prepare(); !prepared.ok()) return OutcomeOfRequest(prepared);
+  meter.reset();
+  const RestoreOutlook outlook = OutlookOf(run);
+  RETURN_IF_ERROR(CheckRestoreIsWhole(outlook, options.partial));
+  if (!session->json() && !options.only_accounts) {
+    RETURN_IF_ERROR(session->out().Write(RestorePreviewText(run)));
+    RETURN_IF_ERROR(session->out().Flush());
+  }
+  if (options.dry_run) {
+    if (!session->json()) return ExitCode::kDone;
+    const backup::RestoreResult planned{outlook.chunks, outlook.events, outlook.value_bytes};
+    return session->out().Write(SummaryOfRestore(*session, outlook, planned, false));
+  }
+  RETURN_IF_ERROR(ConfirmRestore(outlook, options));
+  meter.emplace("restoring", outlook.value_bytes);
+  RETURN_IF_ERROR(run.RestoreBuckets());
+  meter.reset();
+  return FinishRestore(session, &run, outlook);
+}
+
+}  // namespace
+
+void AddRestore(CommandParser* parser, Session* session) {
+  auto options = std::make_shared<RestoreOptions>();
+  Command verb = parser->root().AddVerb(kRestoreText);
+  verb.Positional("BACKUP", &options->source, kBackupDestinationHelp);
+  verb.Value("--from", &options->from, "first second of the events");
+  verb.Value("--to", &options->to, "second to stop before");
+  verb.Value("--dc", &options->dc, "only of this data centre");
+  verb.Value("--type", &options->type, "only events of this type, or of several: web,api");
+  verb.Value("--as-of", &options->as_of,
+             "restore what the backup had at this time, and undo later deletions");
+  verb.Value("--into", &options->into, "restore the bucket under this name");
+  verb.Value("--ttl", &options->ttl, "of the buckets that it creates (as saved)");
+  verb.Value("--with", &options->with,
+             "also restore hooks, groups, or accounts (users and tenants): hooks,groups");
+  verb.Flag("--only-accounts", &options->only_accounts, "restore only the users and tenants");
+  verb.Flag("--partial", &options->partial,
+            "begin without reading all packs, and leave out what is damaged");
+  verb.Flag("--dry-run", &options->dry_run, "only check the backup, and show what would happen");
+  verb.Flag("--yes", &options->yes, "do not ask for confirmation");
+  verb.OnRun([=] { return RunRestore(session, *options, parser->IsGiven("--bucket")); });
+}
+
+}  // namespace carillon

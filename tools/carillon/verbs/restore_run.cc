@@ -1,0 +1,219 @@
+#include "tools/carillon/verbs/restore_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/system_buckets.h"
+#include "client/accounts.h"
+#include "client/catalog.h"
+#include "client/rewrite_store.h"
+#include "feed/documents.h"
+#include "ring/bucket_change.h"
+#include "tools/carillon/cluster_side.h"
+#include "tools/carillon/input/time_text.h"
+
+namespace carillon {
+namespace {
+
+bool IsSavedSystemBucket(const backup::SavedBucket& bucket) {
+  return IsSystemBucket(bucket.life.name) && IsSystemBucket(bucket.life.name, bucket.properties);
+}
+
+Status NoSavedBucket(const backup::SavedState& newest, const std::string& name) {
+  for (auto bucket = newest.buckets.rbegin(); bucket != newest.buckets.rend(); ++bucket) {
+    if (bucket->life.name != name || !bucket->has_events) continue;
+    if (bucket->removed_at == 0) return NotFound("the backup did not have bucket '{}' then", name);
+    return NotFound("bucket '{}' was removed before {}: give an earlier time with --as-of", name,
+                    FormatTime(Epoch(bucket->removed_at)));
+  }
+  return NotFound("the backup has no events of a bucket '{}'", name);
+}
+
+// Whether the bucket is as a new cluster has it.
+StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
+  const bool is_default = bucket.name == kDefaultBucket || bucket.name == kRollupsBucket;
+  if (!is_default || bucket.properties != BucketProperties()) return false;
+  ASSIGN_OR_RETURN(const SideHours hours, side->ListHours(kEveryEpoch));
+  return hours.tokens.empty();
+}
+
+}  // namespace
+
+RestoreRun::RestoreRun(Session* session, backup::Repository* repository, RestoreChoice choice,
+                       backup::Progress progress)
+    : session_(session),
+      repository_(repository),
+      choice_(std::move(choice)),
+      progress_(std::move(progress)) {}
+
+Status RestoreRun::ReadStates() {
+  ASSIGN_OR_RETURN(const Uuid saved_cluster, repository_->ReadIdentity());
+  ASSIGN_OR_RETURN(auto newest, repository_->FindState());
+  if (!newest) return NotFound("the backup in {} is empty", repository_->place());
+  state_ = newest_ = std::move(newest->second);
+  if (const std::uint64_t as_of = choice_.filter.as_of; as_of < newest->first.time) {
+    ASSIGN_OR_RETURN(auto then, repository_->FindState(as_of));
+    if (!then) {
+      ASSIGN_OR_RETURN(const backup::FileSet states, repository_->ListStates());
+      return NotFound("the backup begins at {}: give a later --as-of",
+                      FormatTime(Epoch(std::min(newest->first, *states.files.begin()).time)));
+    }
+    state_ = std::move(then->second);
+  }
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  ASSIGN_OR_RETURN(const Uuid cluster, client->GetClusterId());
+  is_own_cluster_ = cluster == saved_cluster;
+  return OkStatus();
+}
+
+void RestoreRun::Add(const backup::SavedBucket& saved, backup::RestoreRequest request) {
+  const bool is_renamed = !choice_.into.empty() && saved.life.name == choice_.bucket;
+  Bucket& bucket = buckets_.emplace_back(
+      Bucket{.saved = saved, .name = is_renamed ? choice_.into : saved.life.name});
+  if (const backup::SavedBucket* const now = newest_.FindLife(saved.life)) {
+    bucket.saved.removed_at = now->removed_at;
+  }
+  request.bucket = saved.life;
+  request.filter.as_of = choice_.filter.as_of;
+  request.reads_first = choice_.reads_first;
+  bucket.request = std::move(request);
+}
+
+// Only the restore of a view needs a right on the bucket of the definitions.
+StatusOr<bool> RestoreRun::NeedsViews(const backup::SavedBucket& views) {
+  if (!choice_.bucket || !choice_.into.empty()) return !choice_.bucket;
+  ASSIGN_OR_RETURN(const backup::LoadedHour hour, repository_->LoadHour({views.life, 0}));
+  const SidePage page = PageOf(hour.catalog, kDefinitionsSecond,
+                               {.as_of = choice_.filter.as_of, .subtype = choice_.bucket}, 1);
+  return !page.seconds.empty() && !page.seconds.front().chunks.empty();
+}
+
+// Definitions come last: a view that found its rows missing would compute them from what is there,
+// and a hook would deliver everything. Checkpoints of views hold the old cluster's tokens.
+Status RestoreRun::ChooseBuckets() {
+  const backup::SavedBucket* const views = state_.FindBucket(kViewsBucket);
+  const bool has_views = views != nullptr && IsSavedSystemBucket(*views) && views->has_events;
+  if (choice_.bucket) {
+    const backup::SavedBucket* const saved = state_.FindBucket(*choice_.bucket);
+    if (saved == nullptr || !saved->has_events) return NoSavedBucket(newest_, *choice_.bucket);
+    if (IsSavedSystemBucket(*saved)) {
+      return InvalidArgument("'{}' is a system bucket: see --with", *choice_.bucket);
+    }
+    Add(*saved, {.range = {choice_.from.value_or(kEveryEpoch.first),
+                           choice_.to.value_or(kEveryEpoch.limit)},
+                 .filter = choice_.filter});
+  } else {
+    for (const backup::SavedBucket& saved : state_.buckets) {
+      const bool is_wanted = !IsSavedSystemBucket(saved) || saved.life.name == kDictionaryBucket;
+      if (saved.removed_at == 0 && is_wanted) Add(saved, {});
+    }
+  }
+  ASSIGN_OR_RETURN(const bool needs_views, has_views ? NeedsViews(*views) : false);
+  if (needs_views) {
+    Add(*views, {.range = kDefinitionsSecond, .filter = {.subtype = choice_.bucket}});
+  }
+  for (const char* const name : {kHooksBucket, kGroupsBucket}) {
+    const backup::SavedBucket* const saved = state_.FindBucket(name);
+    if (saved != nullptr && IsSavedSystemBucket(*saved) && choice_.with.contains(name)) {
+      Add(*saved, {});
+    }
+  }
+  return OkStatus();
+}
+
+Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>& present) {
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  ClusterSide side(client, nullptr, bucket->name);
+  const auto there = std::ranges::find(present, bucket->name, &NamedBucket::name);
+  const bool is_system = IsSavedSystemBucket(bucket->saved);
+  bucket->properties = bucket->saved.properties;
+  if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
+  const std::uint64_t wanted_ttl = bucket->properties.ttl_seconds;
+  if (there == present.end()) {
+    bucket->change = Bucket::Change::kCreate;
+  } else if (IsClosed(there->properties)) {
+    return FailedPrecondition("bucket '{}' is being removed: wait for it (carillon job list)",
+                              bucket->name);
+  } else if (there->properties != bucket->properties) {
+    ASSIGN_OR_RETURN(const bool is_untouched, IsUntouchedBucket(*there, &side));
+    if (is_untouched && !is_own_cluster_) bucket->change = Bucket::Change::kSet;
+    if (bucket->change == Bucket::Change::kNone) bucket->properties = there->properties;
+  }
+  if (!bucket->saved.has_events) return OkStatus();
+
+  // Without --from, the bucket must take what the saved one would still keep.
+  const bool keeps_as_long = wanted_ttl == bucket->properties.ttl_seconds;
+  bucket->request.must_fit_from = choice_.from.value_or(
+      keeps_as_long ? kEveryEpoch.limit : backup::FirstTaken(wanted_ttl, repository_->Now()));
+  bucket->events = std::make_unique<backup::BucketRestore>(repository_, bucket->request, progress_);
+  ASSIGN_OR_RETURN(bucket->preview,
+                   bucket->events->Prepare(there == present.end() ? nullptr : &side, bucket->name,
+                                           bucket->properties));
+  if (choice_.bucket && bucket->saved.removed_at != 0 && bucket->preview.saved_hours == 0) {
+    return NotFound("the removed bucket '{}' was empty, or a prune has erased it",
+                    bucket->saved.life.name);
+  }
+  return OkStatus();
+}
+
+Status RestoreRun::Prepare() {
+  RETURN_IF_ERROR(ReadStates());
+  if ((choice_.is_only_accounts || choice_.with.contains("accounts")) && !state_.accounts) {
+    return NotFound("the backup has no users and tenants: it was made with --no-accounts");
+  }
+  if (choice_.is_only_accounts) return OkStatus();
+  RETURN_IF_ERROR(ChooseBuckets());
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> present, client->ListBuckets());
+  for (Bucket& bucket : buckets_) RETURN_IF_ERROR(PrepareBucket(&bucket, present));
+  return OkStatus();
+}
+
+Status RestoreRun::ChangeBucket(const Bucket& bucket) {
+  if (bucket.change == Bucket::Change::kNone) return OkStatus();
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  const BucketProperties& to = bucket.properties;
+  const BucketChange change{
+      to.n_val, to.w, to.ttl_seconds, to.sync, to.max_chunk_bytes, to.quota_bytes_per_second};
+  const Status status = bucket.change == Bucket::Change::kCreate
+                            ? client->CreateBucket(bucket.name, change).status()
+                            : client->SetBucket(bucket.name, change).status();
+  // The answer to the first try may have been lost.
+  return status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;
+}
+
+Status RestoreRun::RestoreBuckets() {
+  ASSIGN_OR_RETURN(Client* const client, session_->client());
+  for (const Bucket& bucket : buckets_) {
+    RETURN_IF_ERROR(Annotate(ChangeBucket(bucket), "bucket " + bucket.name));
+  }
+  for (const Bucket& bucket : buckets_) {
+    if (bucket.events == nullptr) continue;
+    ClusterSide side(client, nullptr, bucket.name);
+    ClientRewriteStore store(client, bucket.name);
+    RETURN_IF_ERROR(Annotate(bucket.events->Run(&side, &store), "bucket " + bucket.name));
+    if (!bucket.events->result().has_stored_dictionaries) continue;
+    // A deletion may have retired them. No writer must take them up again.
+    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
+    v1::ReplaceDictionariesRequest request;
+    request.set_name(bucket.name);
+    RETURN_IF_ERROR(catalog->ReplaceDictionaries(request).status());
+  }
+  return OkStatus();
+}
+
+StatusOr<bool> RestoreRun::RestoreAccounts() {
+  const bool merges = choice_.with.contains("accounts");
+  // In the backup's own cluster, it would bring back users and keys that were removed on purpose.
+  const bool is_wanted =
+      merges || choice_.is_only_accounts || (!choice_.bucket && !is_own_cluster_);
+  if (!is_wanted || !state_.accounts) return false;
+  ASSIGN_OR_RETURN(const UserSection users, DecodeUserSection(state_.accounts->users));
+  ASSIGN_OR_RETURN(const TenantSection tenants, DecodeTenantSection(state_.accounts->tenants));
+  if (users.users.empty() && tenants.tenants.empty()) return false;
+  ASSIGN_OR_RETURN(const auto accounts, session_->ConnectAccounts());
+  RETURN_IF_ERROR(accounts->Import({state_.accounts->users, state_.accounts->tenants}, merges));
+  return true;
+}
+
+}  // namespace carillon

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/backup/bucket_restore.h"
+#include "tools/carillon/session.h"
+
+namespace carillon {
+
+struct RestoreChoice {
+  std::optional<std::string> bucket = {};  // nullopt: the whole cluster
+  std::string into = {};                   // of one bucket; empty: its own name
+  std::optional<Epoch> from = {};
+  std::optional<Epoch> to = {};
+  backup::LineFilter filter = {};
+  std::optional<std::uint64_t> ttl_seconds = {};  // of the buckets of events that it creates
+  std::set<std::string> with = {};                // "hooks", "groups", "accounts"
+  bool is_only_accounts = false;
+  bool reads_first = true;
+};
+
+// One run of `carillon restore`: it prepares all buckets, and only then changes the cluster.
+// Threads: one caller at a time.
+class RestoreRun {
+ public:
+  struct Bucket {
+    enum class Change : std::uint8_t { kNone, kCreate, kSet };
+
+    backup::SavedBucket saved;  // `removed_at` is that of the newest state
+    std::string name;           // in the cluster
+    Change change = Change::kNone;
+    backup::RestoreRequest request = {};
+    BucketProperties properties = {};                    // after the change
+    std::unique_ptr<backup::BucketRestore> events = {};  // null: it restores none
+    backup::RestorePreview preview = {};
+  };
+
+  // Both pointers outlive it.
+  RestoreRun(Session* session, backup::Repository* repository, RestoreChoice choice,
+             backup::Progress progress);
+
+  // Changes nothing. NOT_FOUND: the backup has no such bucket or time. DATA_LOSS: its state is
+  // damaged. FAILED_PRECONDITION: the limits of a bucket are too small.
+  Status Prepare();
+  // In the order of their restore.
+  const std::vector<Bucket>& buckets() const { return buckets_; }
+
+  // Both require that Prepare was OK.
+  Status RestoreBuckets();
+  // False: the backup has none, or the choice leaves them out. FAILED_PRECONDITION: the cluster has
+  // others.
+  StatusOr<bool> RestoreAccounts();
+
+ private:
+  Status ReadStates();
+  StatusOr<bool> NeedsViews(const backup::SavedBucket& views);
+  Status ChooseBuckets();
+  void Add(const backup::SavedBucket& saved, backup::RestoreRequest request);
+  Status PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>& present);
+  Status ChangeBucket(const Bucket& bucket);
+
+  Session* const session_;
+  backup::Repository* const repository_;
+  const RestoreChoice choice_;
+  const backup::Progress progress_;
+  bool is_own_cluster_ = false;
+  backup::SavedState state_;  // as of the chosen time
+  backup::SavedState newest_;
+  std::vector<Bucket> buckets_;
+};
+
+}  // namespace carillon
