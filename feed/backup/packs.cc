@@ -34,13 +34,11 @@ PackRead NextRead(std::span<const Line* const> lines, std::size_t first) {
   return {first, limit, {.offset = begin.offset, .length = end - begin.offset}};
 }
 
-// `bytes` begin at `offset` of the pack. nullopt: the pack is missing.
-StatusOr<SharedBytes> ValueIn(const std::optional<SharedBytes>& bytes, std::uint64_t offset,
-                              const Line& line) {
-  if (!bytes) return DataLoss("missing");
+// `bytes` begin at `offset` of the pack.
+StatusOr<SharedBytes> ValueIn(const SharedBytes& bytes, std::uint64_t offset, const Line& line) {
   const std::uint64_t at = line.offset - offset;
-  if (at + line.value_bytes > bytes->size()) return DataLoss("damaged: it is too short");
-  SharedBytes value = bytes->Slice(at, line.value_bytes);
+  if (at + line.value_bytes > bytes.size()) return DataLoss("damaged: it is too short");
+  SharedBytes value = bytes.Slice(at, line.value_bytes);
   const std::uint32_t crc = Crc32c(value.view());
   if (crc == line.value_crc) return value;
   return DataLoss("damaged at byte {}: crc {:08x}, want {:08x}", line.offset, crc, line.value_crc);
@@ -113,9 +111,11 @@ Status ReadPacked(Repository* repository, const Catalog& catalog,
     }
     PackRead& read = reads.front();
     ASSIGN_OR_RETURN(std::optional<Bytes> got, read.bytes.get());
-    const auto bytes = got ? std::optional(SharedBytes(*std::move(got))) : std::nullopt;
+    const bool is_missing = !got;
+    const SharedBytes bytes(std::move(got).value_or(Bytes()));
     for (std::size_t i = read.first; i < read.limit; ++i) {
-      RETURN_IF_ERROR(take(i, ValueIn(bytes, read.range.offset, *lines[i])));
+      RETURN_IF_ERROR(
+          take(i, is_missing ? DataLoss("missing") : ValueIn(bytes, read.range.offset, *lines[i])));
     }
   }
   return OkStatus();
