@@ -61,7 +61,25 @@ bool RemovesChunks(const Commit& commit) {
                              [](const ChunkInfo& line) { return IsRemoval(line.key); });
 }
 
+// How many of `commits` the next batch has, and the bytes of their values.
+std::pair<std::ptrdiff_t, std::uint64_t> NextBatch(const std::deque<Commit>& commits,
+                                                   std::uint64_t max_bytes) {
+  std::ptrdiff_t count = 0;
+  std::uint64_t bytes = 0;
+  for (const Commit& commit : commits) {
+    const std::uint64_t more = ValueBytesOf(commit);
+    if (count != 0 && bytes + more > max_bytes) break;
+    bytes += more;
+    ++count;
+  }
+  return {count, bytes};
+}
+
 }  // namespace
+
+std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes) {
+  return NextBatch(plan.commits, max_bytes).second;
+}
 
 bool IsSourceRemoved(const Status& status) {
   return status.code() == StatusCode::kFailedPrecondition &&
@@ -195,16 +213,9 @@ void Copier::NoteConflict(const ChunkKey& chunk) {
 }
 
 Status Copier::Apply(CopyPlan* plan, std::uint64_t max_bytes) {
-  Batch batch;
-  std::uint64_t bytes = 0;
-  for (const Commit& commit : plan->commits) {
-    const std::uint64_t more = ValueBytesOf(commit);
-    if (!batch.commits.empty() && bytes + more > max_bytes) break;
-    bytes += more;
-    batch.commits.push_back(commit);
-  }
-  const auto taken = std::ssize(batch.commits);
+  const auto [taken, bytes] = NextBatch(plan->commits, max_bytes);
   if (taken == 0) return OkStatus();
+  Batch batch{.commits = {plan->commits.begin(), plan->commits.begin() + taken}};
   if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(bytes));
   RETURN_IF_ERROR(MoveValues(&batch));
   RETURN_IF_ERROR(CommitBatch(&batch));

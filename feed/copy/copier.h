@@ -57,6 +57,9 @@ struct CopyPlan {
   std::vector<std::string> idle_dcs = {};
 };
 
+// Of the values that Apply moves with this `max_bytes`.
+std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes);
+
 // Whether an error of the copier means that the source's bucket is being removed, or was removed.
 bool IsSourceRemoved(const Status& status);
 

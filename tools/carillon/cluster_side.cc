@@ -1,6 +1,7 @@
 #include "tools/carillon/cluster_side.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/backoff.h"
 #include "base/epoch_set.h"
@@ -25,7 +26,11 @@ Status ClusterSide::Labelled(const Status& status) const {
 StatusOr<BucketProperties> ClusterSide::GetProperties() {
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, Labelled(client_->ListBuckets()));
   const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
-  if (found != buckets.end()) return found->properties;
+  if (found != buckets.end()) {
+    const std::uint64_t quota = found->properties.quota_bytes_per_second;
+    if (quota != quota_.bytes_per_second()) quota_ = Bandwidth(quota);
+    return found->properties;
+  }
   // The list leaves out the buckets on which the user has no right. Another call names the right.
   const Status refusal = client_->ListHours(bucket_, EpochsFrom(0, 1)).status();
   return Labelled(refusal.ok() ? Unavailable("bucket '{}' is being created", bucket_) : refusal);
@@ -139,6 +144,11 @@ std::vector<Status> ClusterSide::Drain() {
 void ClusterSide::StartPut(const ChunkInfo& chunk, SharedBytes value) {
   auto done = Admit(value.size(), kMaxPutsUnderWay);
   if (!done) return;
+  // A put that the quota refuses until its timeout would have its value read again.
+  if (const Instant now = SystemClock().Now(); now < quota_.free_at()) {
+    std::this_thread::sleep_for(quota_.free_at() - now);
+  }
+  quota_.Use(value.size(), SystemClock().Now());
   client_->PutChunkAsync(
       bucket_, chunk.key, std::move(value),
       [done = std::move(done)](const StatusOr<PutReply>& reply) { done(reply.status()); });

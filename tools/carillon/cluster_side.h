@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "feed/copy/bandwidth.h"
 #include "feed/copy/side.h"
 
 namespace carillon {
@@ -64,6 +65,7 @@ class ClusterSide final : public CopySide {
   Catalog* const catalog_;
   const std::string bucket_;
   const std::string label_;
+  Bandwidth quota_;   // the bucket's, as of the last GetProperties
   std::mutex mutex_;  // guards what follows
   std::condition_variable answered_;
   std::vector<Status> results_;

@@ -44,6 +44,8 @@ class Session {
   const std::optional<Profile>& profile() const { return *profile_; }
   // How nodes are spoken to. INVALID_ARGUMENT: no password.
   StatusOr<Login> MakeLogin() const;
+  // For a connection of the caller's own. INVALID_ARGUMENT: as CheckOptions and MakeLogin.
+  StatusOr<ClientOptions> MakeClientOptions() const;
 
   // From here on a node that is away is waited for as long as --timeout says, and not for a second.
   void BePatient();
@@ -67,7 +69,6 @@ class Session {
 
  private:
   bool AreOwn(const std::string& endpoints) const;
-  StatusOr<ClientOptions> MakeClientOptions() const;
   StatusOr<ClientOptions> MakeAdminOptions() const;
 
   StatusOr<std::optional<Profile>> profile_;

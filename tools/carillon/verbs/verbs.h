@@ -35,6 +35,7 @@ namespace carillon {
   VERB(AddBackup)            \
   VERB(AddRestore)           \
   VERB(AddDictionary)        \
+  VERB(AddReplicate)         \
   VERB(AddUser)              \
   VERB(AddLogin)             \
   VERB(AddLogout)            \

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "base/clock.h"
+
+namespace carillon {
+
+// Limits the average rate of a transfer: each piece is followed by the pause that it has used up.
+// Pure. Threads: one caller at a time.
+class Bandwidth {
+ public:
+  // 0: no limit.
+  explicit Bandwidth(std::uint64_t bytes_per_second = 0) : bytes_per_second_(bytes_per_second) {}
+
+  std::uint64_t bytes_per_second() const { return bytes_per_second_; }
+  // The next piece may begin then.
+  Instant free_at() const { return free_at_; }
+  // A piece begins at `now`.
+  void Use(std::uint64_t bytes, Instant now) {
+    if (bytes_per_second_ == 0) return;
+    const std::chrono::microseconds time(bytes * 1'000'000 / bytes_per_second_);
+    free_at_ = std::max(free_at_, now - kUnused) + time;
+  }
+
+ private:
+  // So much unused time can be made up, which keeps late wake-ups from lowering the rate.
+  static constexpr Duration kUnused = std::chrono::milliseconds(100);
+
+  std::uint64_t bytes_per_second_;
+  Instant free_at_ = Instant::min();
+};
+
+}  // namespace carillon

@@ -1,0 +1,173 @@
+#include "tools/carillon/replication_link.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+#include "base/hash.h"
+#include "base/random.h"
+#include "base/system_buckets.h"
+#include "tools/carillon/input/time_text.h"
+#include "tools/carillon/session.h"
+
+namespace carillon {
+namespace {
+
+// "events.ams", if that is short and cannot be read in two ways.
+std::string ReplicationName(const std::string& bucket, const std::string& dc) {
+  std::string name = bucket + "." + dc;
+  if (name.size() <= kMaxNameBytes && std::ranges::count(name, '.') == 1) return name;
+  return fmt::format("{}-{:08x}", name.substr(0, kMaxNameBytes - 9),
+                     Hash64(bucket + ":" + dc) >> 32);
+}
+
+StatusOr<std::optional<v1::Copy>> FindReplication(Catalog* catalog, const LinkOptions& options) {
+  const StatusOr<std::vector<v1::Copy>> all = catalog->ListCopies(options.bucket);
+  if (all.status().code() == StatusCode::kUnimplemented) {
+    return Unimplemented("the node is older than 0.3.0 and cannot replicate: upgrade it");
+  }
+  RETURN_IF_ERROR(all.status());
+  const auto found =
+      std::ranges::find(*all, ReplicationName(options.bucket, options.dc), &v1::Copy::name);
+  return found == all->end() ? std::nullopt : std::optional(*found);
+}
+
+}  // namespace
+
+ReplicationLink::End::End(std::unique_ptr<Client> to_nodes, std::unique_ptr<Catalog> to_catalog,
+                          const std::string& bucket, const std::string& name)
+    : client(std::move(to_nodes)),
+      catalog(std::move(to_catalog)),
+      label(name),
+      side(client.get(), catalog.get(), bucket, name) {}
+
+Status ReplicationLink::End::CheckId() {
+  const StatusOr<Uuid> now = client->GetClusterId();
+  RETURN_IF_ERROR(Annotate(now.status(), label));
+  if (id.value_or(*now) != *now) return Aborted("the {} is another cluster now", label);
+  id = *now;
+  return OkStatus();
+}
+
+StatusOr<std::unique_ptr<ReplicationLink>> ReplicationLink::Connect(const LinkOptions& options) {
+  ASSIGN_OR_RETURN(auto source, Client::Connect(options.source));
+  ASSIGN_OR_RETURN(auto source_catalog, Catalog::Connect(options.source));
+  ASSIGN_OR_RETURN(auto target, Client::Connect(options.target));
+  ASSIGN_OR_RETURN(auto target_catalog, Catalog::Connect(options.target));
+  return std::unique_ptr<ReplicationLink>(
+      new ReplicationLink(options, std::move(source), std::move(source_catalog), std::move(target),
+                          std::move(target_catalog)));
+}
+
+ReplicationLink::ReplicationLink(const LinkOptions& options, std::unique_ptr<Client> source,
+                                 std::unique_ptr<Catalog> source_catalog,
+                                 std::unique_ptr<Client> target,
+                                 std::unique_ptr<Catalog> target_catalog)
+    : options_(options),
+      source_(std::move(source), std::move(source_catalog), options.bucket, "source"),
+      target_(std::move(target), std::move(target_catalog), options.bucket, "target") {}
+
+Status ReplicationLink::CheckClusters() {
+  RETURN_IF_ERROR(target_.CheckId());
+  RETURN_IF_ERROR(source_.CheckId());
+  if (source_.id != target_.id) return OkStatus();
+  return FailedPrecondition(
+      "the source and the target are the same cluster: --endpoint names the target");
+}
+
+StatusOr<std::optional<v1::Copy>> ReplicationLink::FindStatus() {
+  auto found = FindReplication(target_.catalog.get(), options_);
+  RETURN_IF_ERROR(Annotate(found.status(), target_.label));
+  return found;
+}
+
+StatusOr<v1::Copy> ReplicationLink::MakeStatus() {
+  const std::string& bucket = options_.bucket;
+  RETURN_IF_ERROR(CheckClusters());
+  for (const End* end : {&source_, &target_}) {
+    ASSIGN_OR_RETURN(const BucketProperties properties, end->OtherSide().GetProperties());
+    if (IsSystemBucket(bucket) && IsSystemBucket(bucket, properties)) {
+      return FailedPrecondition("'{}' is a system bucket: each cluster has its own", bucket);
+    }
+    const Status view = end->catalog->FindView(bucket).status();
+    if (view.ok()) {
+      return FailedPrecondition(
+          "'{}' is a view in the {}: replicate its events, and create the view in both clusters",
+          bucket, end->label);
+    }
+    if (view.code() != StatusCode::kNotFound) return Annotate(view, end->label);
+  }
+  ASSIGN_OR_RETURN(const std::uint64_t removed_at, source_.OtherSide().GetRemovalTime());
+  RETURN_IF_ERROR(CheckRemovalIsHarmless(removed_at));
+  v1::Copy status;
+  status.set_name(ReplicationName(bucket, options_.dc));
+  status.set_kind("replication");
+  status.set_bucket(bucket);
+  status.set_dc(options_.dc);
+  status.mutable_replication()->set_writer(RandomSeed() >> 12);  // exact in any JSON parser
+  status.mutable_replication()->set_source_removed_at(removed_at);
+  return status;
+}
+
+// The source lists a removal for each chunk of its earlier bucket.
+Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
+  EpochRange range = EpochsFrom(options_.since.value_or(Epoch()).value(), removed_at + 1);
+  while (removed_at != 0 && range.first < range.limit) {
+    ASSIGN_OR_RETURN(
+        const SidePage page,
+        target_.OtherSide().ListSeconds(range, {.dc = options_.dc}, CopySide::Detail::kLines));
+    if (std::ranges::any_of(page.seconds, [](const auto& one) { return !one.chunks.empty(); })) {
+      return FailedPrecondition(
+          "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
+          "events here: add --from {} to keep them, or delete them first",
+          options_.bucket, FormatTime(Epoch(removed_at)), removed_at + 1);
+    }
+    range.first = page.next_from.value_or(range.limit);
+  }
+  return OkStatus();
+}
+
+Status ReplicationLink::CheckNotWrittenHere() {
+  const std::uint64_t now = Now().value();
+  ASSIGN_OR_RETURN(const SidePage page,
+                   target_.OtherSide().ListSeconds(EpochsFrom(now, now + 1), {.dc = options_.dc},
+                                                   CopySide::Detail::kDigests));
+  if (!page.watermarks.contains(options_.dc) || Contains(page.idle_dcs, options_.dc)) {
+    return OkStatus();
+  }
+  return FailedPrecondition(
+      "dc {} has had writers in the target within the last 2 minutes: give each cluster a dc of "
+      "its own, or use --once",
+      options_.dc);
+}
+
+// With seals in a circle, each cluster would wait for the other.
+Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
+  RETURN_IF_ERROR(CheckClusters());
+  const auto upstream = FindReplication(source_.catalog.get(), options_);
+  RETURN_IF_ERROR(Annotate(upstream.status(), source_.label));
+  v1::Replication* const link = status->mutable_replication();
+  auto path = upstream->value_or(v1::Copy()).replication().path();
+  if (std::ranges::count(path, ToString(target_.id.value_or(Uuid()))) != 0) {
+    return FailedPrecondition(
+        "the source gets dc {} from this cluster, so this replication would form a circle. To "
+        "fetch missing events, use --once; to reverse the direction, run carillon replicate "
+        "remove {} at the source",
+        options_.dc, status->name());
+  }
+  path.Add(ToString(source_.id.value_or(Uuid())));
+  *link->mutable_path() = std::move(path);
+  ASSIGN_OR_RETURN(const BucketProperties properties, source_.OtherSide().GetProperties());
+  link->set_source_ttl_seconds(properties.ttl_seconds);
+  return OkStatus();
+}
+
+StatusOr<bool> ReplicationLink::IsSourceBucketRemoved(const v1::Copy& status) {
+  ASSIGN_OR_RETURN(const std::uint64_t removed_at, source_.OtherSide().GetRemovalTime());
+  return removed_at > status.replication().source_removed_at();
+}
+
+}  // namespace carillon

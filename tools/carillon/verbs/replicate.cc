@@ -1,0 +1,242 @@
+#include <algorithm>
+#include <memory>
+
+#include "base/json_writer.h"
+#include "base/moment.h"
+#include "base/units.h"
+#include "tools/carillon/input/time_text.h"
+#include "tools/carillon/output/table.h"
+#include "tools/carillon/replication_link.h"
+#include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/verbs.h"
+
+namespace carillon {
+namespace {
+
+const VerbText kReplicateText = {
+    .name = "replicate",
+    .group = kForAdmins,
+    .description = "Keep a copy of another cluster's events in this cluster",
+    .examples =
+        "Copies one dc of --bucket from the cluster SOURCE into the cluster at --endpoint: old\n"
+        "events, new ones, and deletions. Runs until Ctrl-C, and catches up after any outage. For\n"
+        "both directions, give each cluster a dc of its own, and run the command beside each. The\n"
+        "source's user needs the read right on the bucket, and the target's user admin. With\n"
+        "--once, the exit code is 3 if a chunk was left out or its key has other bytes here.\n\n"
+        "  carillon replicate ams1:7480,ams2:7480 --dc ams\n"
+        "  carillon replicate ams1:7480 --dc ams --source-certs ams --source-token-file ams.token\n"
+        "  carillon replicate lhr1:7480 --dc ams --once\n"
+        "  carillon replicate status",
+};
+
+struct ReplicateOptions {
+  std::string source;
+  std::string dc;
+  std::string from;
+  Login source_login;
+  std::uint64_t bandwidth = 0;
+  std::uint64_t max_lag = LinkOptions().max_lag_seconds;
+  bool gateway = false;
+  bool once = false;
+};
+
+StatusOr<LinkOptions> LinkOptionsOf(const Session& session, const ReplicateOptions& options) {
+  constexpr std::uint64_t kMinMaxLag = 4;
+  constexpr std::uint64_t kMinBandwidth = 1000;
+  if (options.source.empty()) return InvalidArgument("SOURCE is required: HOST:PORT of a node");
+  if (options.dc.empty()) {
+    return InvalidArgument("--dc is required: the dc that is written in the source");
+  }
+  RETURN_IF_ERROR(CheckName("--dc", options.dc));
+  if (options.max_lag < kMinMaxLag || options.max_lag > kMaxTtlSeconds) {
+    return InvalidArgument("--max-lag must be {}s to {}", kMinMaxLag, FormatTtl(kMaxTtlSeconds));
+  }
+  if (options.bandwidth != 0 && options.bandwidth < kMinBandwidth) {
+    return InvalidArgument("--bandwidth must be at least 1k: it counts bytes a second");
+  }
+  LinkOptions link{.bucket = session.options.bucket,
+                   .dc = options.dc,
+                   .bytes_per_second = options.bandwidth,
+                   .max_lag_seconds = options.max_lag};
+  if (!options.from.empty()) {
+    ASSIGN_OR_RETURN(link.since, ParseMoment("--from", options.from, Now()));
+  }
+  ASSIGN_OR_RETURN(link.target, session.MakeClientOptions());
+  link.source = link.target;
+  ASSIGN_OR_RETURN(link.source.endpoints, ParseEndpoints(options.source));
+  link.source.login = options.source_login;
+  link.source.ring_aware = !options.gateway;
+  return link;
+}
+
+Status PrintCopied(Session* session, const CopyTotals& totals) {
+  constexpr std::size_t kMaxNamedConflicts = 10;
+  std::size_t named = 0;
+  for (const ChunkKey& key : totals.conflicts) {
+    if (++named > kMaxNamedConflicts) break;
+    PrintWarning(fmt::format("the target has other bytes under {}, and keeps them", ToString(key)));
+  }
+  if (totals.left_out != 0) PrintWarning(Message(totals.last_left_out));
+  if (session->json()) {
+    JsonWriter json;
+    json.BeginObject().Field("chunks", totals.chunks).Field("events", totals.events);
+    json.Field("stored_bytes", totals.value_bytes).Field("removals", totals.removals);
+    json.Field("conflicts", totals.conflicts.size()).Field("left_out", totals.left_out);
+    return session->out().Write(json.EndObject().Take() + "\n");
+  }
+  std::string text = fmt::format("copied {} in {} ({}), and {}", Counted(totals.events, "event"),
+                                 Counted(totals.chunks, "chunk"), FormatBytes(totals.value_bytes),
+                                 Counted(totals.removals, "removal"));
+  if (!totals.conflicts.empty()) text += "; " + Counted(totals.conflicts.size(), "conflict");
+  if (totals.left_out != 0) text += "; " + Counted(totals.left_out, "chunk") + " left out";
+  return session->out().Write(text + "\n");
+}
+
+// It seals nothing and stores no status, so it may run in either direction.
+Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
+  ASSIGN_OR_RETURN(const auto link, ReplicationLink::Connect(options));
+  ASSIGN_OR_RETURN(const v1::Copy status, link->MakeStatus());
+  StopSignal stop;
+  Bandwidth bandwidth(options.bytes_per_second);
+  CopyOptions copy{.range = {.first = options.since.value_or(Epoch()), .limit = kEveryEpoch.limit},
+                   .filter = {.dc = options.dc},
+                   .source_removed_at = status.replication().source_removed_at()};
+  copy.before_batch = [&](std::uint64_t bytes) {
+    if (stop.WaitUntil(std::max(bandwidth.free_at(), SystemClock().Now()))) {
+      return Cancelled("stopped: run the command again to go on");
+    }
+    bandwidth.Use(bytes, SystemClock().Now());
+    return OkStatus();
+  };
+  if (options.bytes_per_second != 0) copy.batch_bytes = options.bytes_per_second / 2;
+  Copier copier(link->source(), link->target(), &SystemClock(), copy);
+  HourSchedule hours;
+  RETURN_IF_ERROR(copier.RunPass(&hours));
+  RETURN_IF_ERROR(PrintCopied(session, copier.totals()));
+  const bool is_whole = copier.totals().conflicts.empty() && copier.totals().left_out == 0;
+  return is_whole ? ExitCode::kDone : ExitCode::kPartial;
+}
+
+Outcome RunReplicate(Session* session, const ReplicateOptions& options) {
+  ASSIGN_OR_USAGE(const LinkOptions link, LinkOptionsOf(*session, options));
+  if (options.once) return ReplicateOnce(session, link);
+  StopSignal stop;
+  return RunReplicationService(link, &stop);
+}
+
+std::string ReplicationJson(const v1::Copy& copy) {
+  JsonWriter json;
+  json.BeginObject().Field("name", copy.name()).Field("bucket", copy.bucket());
+  json.Field("dc", copy.dc()).Field("source", copy.peer()).Field("state", copy.state());
+  json.Field("lag_seconds", copy.lag_seconds()).Field("reported_at", copy.reported_at());
+  json.Field("complete_to", copy.replication().complete_to());
+  json.Field("pending_hours", copy.pending_hours()).Field("pending_bytes", copy.pending_bytes());
+  json.Field("copied_chunks", copy.copied_chunks()).Field("copied_bytes", copy.copied_bytes());
+  json.Field("conflicts", copy.conflicts()).Field("first_conflict", copy.first_conflict());
+  return json.Field("trouble", copy.trouble()).EndObject().Take() + "\n";
+}
+
+std::string ReplicationTable(const std::vector<v1::Copy>& copies) {
+  if (copies.empty()) return "no replications into this cluster: see carillon replicate --help\n";
+  Table table({{"replication"},
+               {"source"},
+               {"state"},
+               {"lag", kRight},
+               {"complete to"},
+               {"to compare", kRight},
+               {"known missing", kRight},
+               {"conflicts", kRight}});
+  std::string notes;
+  for (const v1::Copy& copy : copies) {
+    const std::uint64_t complete = copy.replication().complete_to();
+    table.Add({copy.name(), copy.peer(), copy.state(),
+               copy.lag_seconds() < 60 ? fmt::format("{} s", copy.lag_seconds())
+                                       : FormatSeconds(static_cast<double>(copy.lag_seconds())),
+               complete == 0 ? "-" : FormatTime(Epoch(complete)),
+               Counted(copy.pending_hours(), "hour"), FormatBytes(copy.pending_bytes()),
+               FormatCount(copy.conflicts())});
+    if (copy.state() == "silent") {
+      notes += fmt::format(
+          "{0}: no report since {1}: start its service, or run carillon replicate "
+          "remove {0}\n",
+          copy.name(), FormatTime(Epoch(copy.reported_at())));
+    }
+    if (!copy.trouble().empty()) notes += fmt::format("{}: {}\n", copy.name(), copy.trouble());
+    if (copy.conflicts() != 0) {
+      notes += fmt::format("{}: first conflict: {}\n", copy.name(), copy.first_conflict());
+    }
+  }
+  return table.Render() + notes;
+}
+
+StatusOr<std::vector<v1::Copy>> ListReplications(Session* session) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  StatusOr<std::vector<v1::Copy>> copies = catalog->ListCopies();
+  if (copies.status().code() == StatusCode::kUnimplemented) {
+    return Unimplemented("the node is older than 0.3.0 and has no replications");
+  }
+  if (copies.ok()) std::erase_if(*copies, [](const auto& one) { return !one.has_replication(); });
+  return copies;
+}
+
+Outcome RunReplicateStatus(Session* session) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, ListReplications(session));
+  bool is_well = true;
+  for (const v1::Copy& copy : copies) {
+    if (session->json()) RETURN_IF_ERROR(session->out().Write(ReplicationJson(copy)));
+    is_well = is_well && copy.state() == "ok" && copy.conflicts() == 0;
+  }
+  if (!session->json()) RETURN_IF_ERROR(session->out().Write(ReplicationTable(copies)));
+  return is_well ? ExitCode::kDone : ExitCode::kPartial;
+}
+
+Outcome RunReplicateRemove(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, ListReplications(session));
+  const auto copy = std::ranges::find(copies, name, &v1::Copy::name);
+  if (copy == copies.end()) return NotFound("no replication '{}'", name);
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  // Its writer leaves, so that nothing in this cluster waits for the dc.
+  const Seal goodbye{.writer = copy->replication().writer() | Seal::kLeaves,
+                     .epoch = Seal::kNothing};
+  RETURN_IF_ERROR(catalog->RemoveCopy(name));
+  // Otherwise the writer expires in 2 minutes.
+  (void)client->CommitSecond(
+      {.bucket = copy->bucket(), .epoch = Now(), .dc = copy->dc(), .seal = goodbye});
+  if (session->json()) return session->out().Write(ReplicationJson(*copy));
+  return session->out().Write(fmt::format("removed replication {}; its events stay\n", name));
+}
+
+}  // namespace
+
+void AddReplicate(CommandParser* parser, Session* session) {
+  auto options = std::make_shared<ReplicateOptions>();
+  Command verb = parser->root().AddVerb(kReplicateText);
+  verb.OptionalPositional("SOURCE", &options->source, "nodes of the source: HOST:PORT[,HOST:PORT]");
+  verb.Value("--dc", &options->dc, "the dc to copy; required");
+  verb.Value("--from", &options->from, "leave out older seconds: -1d, 2026-03-01");
+  verb.Flag("--once", &options->once, "copy what is missing, and exit");
+  verb.Size("--bandwidth", &options->bandwidth, "bytes a second on average, such as 20MB; 0: any");
+  verb.TimeSpan("--max-lag", &options->max_lag, "a longer lag is listed as a problem");
+  verb.Value("--source-certs", &options->source_login.certs,
+             "directory with the source's ca.crt, and any user certificate");
+  verb.Value("--source-token-file", &options->source_login.token_file,
+             "file with a token of the source's user");
+  verb.Flag("--source-gateway", &options->gateway,
+            "connect only to SOURCE, not to the addresses that its nodes advertise");
+  verb.OnRun([=] { return RunReplicate(session, *options); });
+
+  Command status = verb.AddVerb({"status", "", "Show the replications into this cluster",
+                                 "The exit code is 3 unless all are ok and without conflicts.\n\n"
+                                 "  carillon replicate status"});
+  status.OnRun([=] { return RunReplicateStatus(session); });
+  auto name = std::make_shared<std::string>();
+  Command remove =
+      verb.AddVerb({"remove", "", "Forget a replication that has ended permanently",
+                    "Stop its service first. The events stay, and can then be deleted here.\n\n"
+                    "  carillon replicate remove events.ams"});
+  remove.Positional("NAME", name.get(), "the replication, as the status lists it");
+  remove.OnRun([=] { return RunReplicateRemove(session, *name); });
+}
+
+}  // namespace carillon
