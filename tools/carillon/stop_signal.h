@@ -5,7 +5,7 @@
 namespace carillon {
 
 // While one exists, SIGINT and SIGTERM ask the verb to end instead of killing it; a second one
-// kills. At most one at a time. Threads: one caller at a time.
+// kills. At most one at a time. Threads: any, at once.
 class StopSignal {
  public:
   StopSignal();

@@ -4,10 +4,12 @@
 #include <fstream>
 #include <iterator>
 #include <memory>
+#include <thread>
 
 #include "base/units.h"
 #include "tools/carillon/bench/child_node.h"
 #include "tools/carillon/one_ring.h"
+#include "tools/carillon/replication_link.h"
 #include "tools/carillon/ring/local_layout.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/verbs/ring_verbs.h"
@@ -23,11 +25,13 @@ constexpr auto kLookInterval = std::chrono::seconds(1);
 struct LocalOptions {
   std::optional<std::uint64_t> nodes;
   std::optional<std::uint64_t> base_port;
+  std::optional<std::uint64_t> dcs;
   std::string data;
 };
 
 constexpr std::uint64_t kDefaultNodes = 3;
 constexpr std::uint64_t kDefaultBasePort = 7480;
+constexpr std::uint64_t kMaxLocalDcs = 4;
 
 const VerbText kLocalText = {
     .name = "local",
@@ -36,12 +40,17 @@ const VerbText kLocalText = {
     .examples =
         "Starts carillond N times on loopback, joins the nodes to one ring, and says how to reach\n"
         "them. DIR keeps the data, the logs, and in local.json the ports: started again it is the\n"
-        "same cluster. For trying things out; one disk holds all copies.\n\n"
-        "  carillon local --nodes 3 --data /tmp/three",
+        "same cluster. For trying things out; one disk holds all copies. With --dcs 2 it starts "
+        "two\n"
+        "such clusters, for the dcs 1 and 2, which replicate the bucket events to each other.\n\n"
+        "  carillon local --nodes 3 --data /tmp/three\n"
+        "  carillon local --dcs 2 --nodes 1 --data /tmp/two",
 };
 
 // What this machine runs, and whether it was a ring before.
 struct Cluster {
+  std::string directory;
+  std::string dc = {};  // empty: it is the only cluster
   std::vector<LocalNode> nodes;
   bool is_new = false;
 };
@@ -51,7 +60,7 @@ StatusOr<Cluster> FindCluster(const LocalOptions& options) {
   if (!file) {
     ASSIGN_OR_RETURN(auto nodes, MakeLocalNodes(options.nodes.value_or(kDefaultNodes),
                                                 options.base_port.value_or(kDefaultBasePort)));
-    return Cluster{.nodes = std::move(nodes), .is_new = true};
+    return Cluster{.directory = options.data, .nodes = std::move(nodes), .is_new = true};
   }
   const std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
   ASSIGN_OR_RETURN(auto nodes, ParseLocalFile(text));
@@ -62,23 +71,50 @@ StatusOr<Cluster> FindCluster(const LocalOptions& options) {
     return InvalidArgument("the cluster in {} has the ports from {} on", options.data,
                            nodes.front().grpc);
   }
-  return Cluster{.nodes = std::move(nodes), .is_new = false};
+  return Cluster{.directory = options.data, .nodes = std::move(nodes), .is_new = false};
+}
+
+// One cluster lies in the directory itself, and several in dc1, dc2, and so on.
+StatusOr<std::vector<Cluster>> FindClusters(const LocalOptions& options) {
+  const auto directory_of = [&](std::uint64_t dc) {
+    return fmt::format("{}/dc{}", options.data, dc);
+  };
+  std::error_code error;
+  std::uint64_t stored = 0;
+  while (std::filesystem::exists(directory_of(stored + 1), error)) ++stored;
+  if (std::filesystem::exists(options.data + "/local.json", error)) stored = 1;
+  const std::uint64_t count = options.dcs.value_or(std::max<std::uint64_t>(stored, 1));
+  if (count == 0 || count > kMaxLocalDcs)
+    return InvalidArgument("--dcs must be 1 to {}", kMaxLocalDcs);
+  if (stored != 0 && stored != count) {
+    return InvalidArgument("{} holds {}", options.data, Counted(stored, "dc"));
+  }
+  std::vector<Cluster> clusters;
+  LocalOptions of_one = options;
+  for (std::uint64_t dc = 1; dc <= count; ++dc) {
+    if (count > 1) of_one.data = directory_of(dc);
+    ASSIGN_OR_RETURN(Cluster cluster, FindCluster(of_one));
+    if (count > 1) cluster.dc = std::to_string(dc);
+    of_one.nodes = cluster.nodes.size();
+    of_one.base_port = cluster.nodes.back().http + 1;
+    clusters.push_back(std::move(cluster));
+  }
+  return clusters;
 }
 
 using Children = std::vector<std::unique_ptr<ChildProcess>>;
 
-StatusOr<Children> StartAll(const std::string& directory, const std::vector<LocalNode>& nodes,
-                            const StopSignal& stop) {
-  Children children;
+Status StartAll(const Cluster& cluster, const StopSignal& stop, Children* children) {
+  const std::vector<LocalNode>& nodes = cluster.nodes;
   for (std::size_t i = 0; i < nodes.size() && !stop.IsRaised(); ++i) {
-    const std::string log = fmt::format("{}/{}.log", directory, nodes[i].name);
+    const std::string log = fmt::format("{}/{}.log", cluster.directory, nodes[i].name);
     auto child = ChildProcess::Start(
-        NodeArguments(ProgramDirectory() + "/carillond", directory, nodes, i), log);
+        NodeArguments(ProgramDirectory() + "/carillond", cluster.directory, nodes, i), log);
     if (!child.ok())
       return Annotate(child.status(), fmt::format("{} (see {})", nodes[i].name, log));
-    children.push_back(*std::move(child));
+    children->push_back(*std::move(child));
   }
-  return children;
+  return OkStatus();
 }
 
 // Commits the joins of all nodes and waits until they own what they should.
@@ -107,29 +143,59 @@ Status Remember(const std::string& directory, const std::vector<LocalNode>& node
   return file ? OkStatus() : Unavailable("{} cannot be written", path);
 }
 
-Status PrintCluster(Session* session, const std::vector<LocalNode>& nodes) {
-  if (session->json()) {
-    RETURN_IF_ERROR(session->out().Write(LocalFile(nodes)));
-    return session->out().Flush();
-  }
+StatusOr<ClientOptions> ClientOptionsOf(Session* session, const Cluster& cluster) {
+  session->options.endpoint = EndpointsOf(cluster.nodes);
+  return session->MakeClientOptions();
+}
+
+Status PrintClusters(Session* session, const std::vector<Cluster>& clusters) {
   std::string text;
-  for (const LocalNode& node : nodes) {
-    text += fmt::format("{}  grpc {}  http http://127.0.0.1:{}\n", node.name, node.grpc_address(),
-                        node.http);
+  for (const Cluster& cluster : clusters) {
+    if (session->json()) {
+      text += LocalFile(cluster.nodes);
+      continue;
+    }
+    if (!cluster.dc.empty()) text += fmt::format("dc {0}: write to it with --dc {0}\n", cluster.dc);
+    for (const LocalNode& node : cluster.nodes) {
+      text += fmt::format("{}  grpc {}  http http://127.0.0.1:{}\n", node.name, node.grpc_address(),
+                          node.http);
+    }
+    text += fmt::format("CARILLON_ENDPOINT={}\n", EndpointsOf(cluster.nodes));
   }
-  text += fmt::format("CARILLON_ENDPOINT={}\nready; Ctrl-C stops all\n", EndpointsOf(nodes));
+  if (!session->json()) text += "ready; Ctrl-C stops all\n";
   RETURN_IF_ERROR(session->out().Write(text));
   return session->out().Flush();
 }
 
+// Each cluster gets the dc of each other one.
+StatusOr<std::vector<LinkOptions>> LinksOf(Session* session, const std::vector<Cluster>& clusters) {
+  std::vector<LinkOptions> links;
+  for (const Cluster& from : clusters) {
+    for (const Cluster& to : clusters) {
+      if (&from == &to) continue;
+      LinkOptions link{.bucket = "events", .dc = from.dc};
+      ASSIGN_OR_RETURN(link.source, ClientOptionsOf(session, from));
+      ASSIGN_OR_RETURN(link.target, ClientOptionsOf(session, to));
+      links.push_back(std::move(link));
+    }
+  }
+  return links;
+}
+
 // Until the signal. A node that ends is told once, and not started again.
-ExitCode Watch(const std::vector<LocalNode>& nodes, Children* children, StopSignal* stop) {
-  std::vector<bool> told(nodes.size(), false);
+ExitCode Watch(const std::vector<Cluster>& clusters, Children* children, StopSignal* stop) {
+  std::vector<std::string> names;
+  for (const Cluster& cluster : clusters) {
+    for (const LocalNode& node : cluster.nodes) {
+      names.push_back(cluster.dc.empty() ? node.name : node.name + " of dc " + cluster.dc);
+    }
+  }
+  std::vector<bool> told(names.size(), false);
   while (!stop->WaitUntil(SystemClock().Now() + kLookInterval)) {
-    for (std::size_t i = 0; i < nodes.size(); ++i) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
       if (told[i] || !(*children)[i]->HasEnded()) continue;
       told[i] = true;
-      if (!stop->IsRaised()) PrintError(fmt::format("{} has ended", nodes[i].name));
+      if (!stop->IsRaised()) PrintError(fmt::format("{} has ended", names[i]));
     }
   }
   const bool one_ended = std::find(told.begin(), told.end(), true) != told.end();
@@ -139,20 +205,35 @@ ExitCode Watch(const std::vector<LocalNode>& nodes, Children* children, StopSign
 Outcome RunLocal(Session* session, LocalOptions options) {
   std::error_code error;
   options.data = std::filesystem::absolute(options.data, error).lexically_normal().string();
-  std::filesystem::create_directories(options.data, error);
-  if (error) return Unavailable("cannot make {}: {}", options.data, error.message());
-  ASSIGN_OR_USAGE(const Cluster cluster, FindCluster(options));
-  StopSignal stop;
-  ASSIGN_OR_RETURN(Children children, StartAll(options.data, cluster.nodes, stop));
-  if (stop.IsRaised()) return ExitCode::kPartial;
-  session->options.endpoint = EndpointsOf(cluster.nodes);
-  if (cluster.is_new) {
-    ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
-    RETURN_IF_ERROR(MakeOneRing(*session, admin, cluster.nodes.size(), &stop));
-    RETURN_IF_ERROR(Remember(options.data, cluster.nodes));
+  ASSIGN_OR_USAGE(const std::vector<Cluster> clusters, FindClusters(options));
+  for (const Cluster& cluster : clusters) {
+    std::filesystem::create_directories(cluster.directory, error);
+    if (error) return Unavailable("cannot make {}: {}", cluster.directory, error.message());
   }
-  RETURN_IF_ERROR(PrintCluster(session, cluster.nodes));
-  const ExitCode code = Watch(cluster.nodes, &children, &stop);
+  StopSignal stop;
+  Children children;
+  for (const Cluster& cluster : clusters) {
+    RETURN_IF_ERROR(StartAll(cluster, stop, &children));
+    if (stop.IsRaised()) return ExitCode::kPartial;
+    if (!cluster.is_new) continue;
+    ASSIGN_OR_RETURN(const ClientOptions client, ClientOptionsOf(session, cluster));
+    ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(client));
+    RETURN_IF_ERROR(MakeOneRing(*session, admin.get(), cluster.nodes.size(), &stop));
+    RETURN_IF_ERROR(Remember(cluster.directory, cluster.nodes));
+  }
+  ASSIGN_OR_RETURN(const std::vector<LinkOptions> links, LinksOf(session, clusters));
+  RETURN_IF_ERROR(PrintClusters(session, clusters));
+  std::vector<std::thread> services;
+  services.reserve(links.size());
+  for (const LinkOptions& link : links) {
+    services.emplace_back([&] {
+      const Status status = RunReplicationService(link, &stop);
+      if (!status.ok())
+        PrintError(fmt::format("dc {} is not replicated: {}", link.dc, Message(status)));
+    });
+  }
+  const ExitCode code = Watch(clusters, &children, &stop);
+  for (std::thread& service : services) service.join();
   for (const auto& child : children) child->Terminate();  // all at once; then each is waited for
   return code;
 }
@@ -164,6 +245,7 @@ void AddLocal(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kLocalText);
   verb.Value("--data", &options->data, "directory of the cluster; made if it is not there");
   verb.Value("--nodes", &options->nodes, "how many, up to 32 (3)");
+  verb.Value("--dcs", &options->dcs, "clusters that replicate to each other, up to 4 (1)");
   verb.Value("--base-port", &options->base_port, "first port; each node takes two (7480)");
   verb.OnRun([=]() -> Outcome {
     if (options->data.empty()) return UsageError(InvalidArgument("--data: say where"));
