@@ -107,6 +107,10 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
   ExpectClean("cluster-feed", Seeds(40));
 }
 
+TEST(ClusterSimTest, AReplicaGetsEveryEventOnceAndIsNeverCompleteTooEarly) {
+  ExpectClean("replication", Seeds(16));
+}
+
 struct BrokenRule {
   std::string_view scenario;
   const char* mutation;
@@ -148,7 +152,8 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-feed", "keeps_predecessor"}, BrokenRule{"cluster-feed", "trusts_rival"},
         BrokenRule{"cluster-feed", "renumbers_removed"}, BrokenRule{"cluster-feed", "ignores_late"},
         BrokenRule{"cluster-feed", "checkpoints_early"}, BrokenRule{"cluster-feed", "trusts_views"},
-        BrokenRule{"cluster-feed", "skips_remainders"},
+        BrokenRule{"cluster-feed", "skips_remainders"}, BrokenRule{"replication", "hides_removals"},
+        BrokenRule{"replication", "marks_early"}, BrokenRule{"replication", "hides_late"},
         BrokenRule{"cluster-seals", "marks_after_scan"},
         BrokenRule{"cluster-two-away", "hints_not_asked"},
         BrokenRule{"cluster-losses", "losses_ignored"},

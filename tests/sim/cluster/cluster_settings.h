@@ -22,6 +22,7 @@ struct ClusterSettings {
   std::uint64_t removals_per_second = 0;  // chunks that come, and half of them go; 0: none
   bool expiry = false;                    // see expiry_workload.h
   bool followers = false;                 // of writers and deleters (feed_world.h)
+  bool copies = false;                    // it has the followers' buckets, for a replication
   bool writes_at_offers = false;          // into partitions that somebody is about to give away
   std::uint64_t burst_ms = 0;             // clients work so long, and rest for the rest of each
   std::uint64_t burst_every_ms = 1;       // of these; 0 ms: they never rest

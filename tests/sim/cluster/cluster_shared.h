@@ -18,12 +18,14 @@ class ClusterNode;
 // What all parts of one world share.
 struct ClusterShared {
   ClusterShared(std::uint64_t seed, const ClusterSettings& settings,
-                const ClusterMutations& mutations, bool verbose)
+                const ClusterMutations& mutations, bool verbose,
+                EventQueue* common_events = nullptr)
       : seed(seed),
         settings(settings),
         mutations(mutations),
         verbose(verbose),
         random(seed),
+        events(common_events == nullptr ? own_events : *common_events),
         network(settings, &random),
         slow_disks(settings.late_ms != 0) {}
 
@@ -44,7 +46,8 @@ struct ClusterShared {
   const ClusterMutations mutations;
   const bool verbose;
   Random random;
-  EventQueue events;
+  EventQueue own_events;
+  EventQueue& events;  // its own, or those that it has in common with another cluster
   ClusterNetwork network;
   RingChecker ring;
   std::function<void(PartitionId)> on_offer;  // a node offers what it is no home of

@@ -29,8 +29,9 @@ ClusterState PlacedFairly(ClusterState state) {
 }  // namespace
 
 ClusterWorld::ClusterWorld(std::uint64_t seed, const ClusterSettings& settings,
-                           const ClusterMutations& mutations, bool verbose)
-    : shared_(seed, settings, mutations, verbose), peers_(&shared_) {
+                           const ClusterMutations& mutations, bool verbose,
+                           EventQueue* common_events)
+    : shared_(seed, settings, mutations, verbose, common_events), peers_(&shared_) {
   workload_ = std::make_unique<ClusterWorkload>(&shared_, &nodes_);
   claims_ = std::make_unique<ClaimWorkload>(&shared_, &nodes_);
   rivals_ = std::make_unique<RivalWorkload>(&shared_, &nodes_);
@@ -82,7 +83,7 @@ void ClusterWorld::FoundCluster() {
     state.level = kLevel2;
   }
   if (settings.expiry) state.buckets[kSimBucketOfExpiry] = {.ttl_seconds = 4};
-  if (settings.followers) FeedWorld::AddBuckets(&state);
+  if (settings.followers || settings.copies) FeedWorld::AddBuckets(&state);
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),
             [](const Member& a, const Member& b) { return a.node < b.node; });
@@ -109,6 +110,16 @@ void ClusterWorld::RunFor(std::uint64_t time) {
   }
 }
 
+void ClusterWorld::StartFaults() {
+  admin_->Start();
+  faults_->Start();
+}
+
+void ClusterWorld::StopFaults() {
+  admin_->Stop();
+  faults_->Stop();
+}
+
 SimResult ClusterWorld::Run() {
   RunFor(kSecond);
   workload_->Start();
@@ -117,8 +128,7 @@ SimResult ClusterWorld::Run() {
   removals_->Start();
   expiry_->Start();
   if (shared_.settings.followers) feed_->Start();
-  admin_->Start();
-  faults_->Start();
+  StartFaults();
   script_->Start();
   sealers_->Start();
   if (!shared_.settings.many) WatchCopies();
@@ -129,8 +139,7 @@ SimResult ClusterWorld::Run() {
   removals_->Stop();
   expiry_->Stop();
   feed_->Stop();
-  admin_->Stop();
-  faults_->Stop();
+  StopFaults();
   script_->Stop();
   sealers_->Stop();
   shared_.Tell("the storm is over");

@@ -27,12 +27,21 @@ class ClusterWorld {
   static constexpr std::uint64_t kCalmSeconds = 300;
 
   ClusterWorld(std::uint64_t seed, const ClusterSettings& settings,
-               const ClusterMutations& mutations, bool verbose);
+               const ClusterMutations& mutations, bool verbose,
+               EventQueue* common_events = nullptr);
   ClusterWorld(const ClusterWorld&) = delete;
   ClusterWorld& operator=(const ClusterWorld&) = delete;
 
   // Once.
   SimResult Run();
+
+  // Instead of Run, for a world of several clusters, which runs their common events.
+  ClusterShared* shared() { return &shared_; }
+  const SimStore::Nodes* nodes() const { return &nodes_; }
+  void StartFaults();
+  void StopFaults();
+  // Every second after StopFaults.
+  void Settle() { admin_->Settle(); }
 
  private:
   bool IsOver() const { return !shared_.violations.empty(); }

@@ -108,7 +108,10 @@ void FeedLedger::Write() {
                         .value_crc = Crc32c(value)};
   shared_->Tell("{} holds {} events from {} on", ToString(chunk.key), count, first);
   InHour(epoch, [&] { Deliver(chunk, value); });
-  for (std::size_t id = first; id < first + count; ++id) events_[id].is_acknowledged = true;
+  for (std::size_t id = first; id < first + count; ++id) {
+    events_[id].is_acknowledged = true;
+    events_[id].is_promised = epoch > sealed_;
+  }
   if (shared_->random.OneIn(3) && fibers_->Sleep(shared_->random.Below(5 * kSecond))) {
     InHour(epoch, [&] { Deliver(chunk, value); });
   }
@@ -175,6 +178,7 @@ void FeedLedger::SealSeconds() {
   for (bool has_left = false; !has_left && fibers_->Sleep(kSecond);) {
     const bool leaves = is_stopped_;
     const Epoch epoch(client_->NowSeconds() - 1);
+    sealed_ = epoch;
     const Seal seal{.writer = kWriter | (leaves ? Seal::kLeaves : 0), .epoch = epoch};
     const Status status = client_->CommitSecond(
         {.bucket = kSimBucketOfFeed, .epoch = epoch, .dc = "1", .chunks = {}, .seal = seal});
@@ -189,6 +193,18 @@ std::string FeedLedger::Check(const EventIds& stored) const {
     if (event.is_deleted && count > 0) return fmt::format("I25: deleted event {} is stored", id);
     if (count > 1 || (count == 0 && !event.may_be_deleted)) {
       return fmt::format("I26: event {} of second {} is stored {} times", id, event.epoch, count);
+    }
+  }
+  return "";
+}
+
+std::string FeedLedger::CheckCopy(const EventIds& stored, Epoch mark) const {
+  for (std::size_t id = 0; id < events_.size(); ++id) {
+    const Event& event = events_[id];
+    const std::size_t count = stored.count(id);
+    if (count > 1) return fmt::format("I31: event {} is in the copy {} times", id, count);
+    if (count == 0 && event.is_promised && event.epoch <= mark && !event.may_be_deleted) {
+      return fmt::format("I32: second {} is complete without event {}", event.epoch, id);
     }
   }
   return "";

@@ -39,6 +39,8 @@ class FeedLedger {
 
   // I25: a deleted event never returns. I26: every other one is there exactly once. Empty if so.
   std::string Check(const EventIds& stored) const;
+  // I31 and I32 of a copy that may be behind, and is complete up to `mark`. Empty if they hold.
+  std::string CheckCopy(const EventIds& stored, Epoch mark) const;
 
   std::uint64_t events() const { return events_.size(); }
   std::uint64_t deleted() const;
@@ -48,6 +50,7 @@ class FeedLedger {
     Epoch epoch;
     std::uint64_t visitor = 0;
     bool is_acknowledged = false;
+    bool is_promised = false;  // it was acknowledged before its second was sealed
     bool may_be_deleted = false;
     bool is_deleted = false;
   };
@@ -76,6 +79,7 @@ class FeedLedger {
   std::map<std::uint64_t, Activity> hours_;
   std::map<std::uint64_t, Doomed> deleting_;
   std::uint64_t last_number_ = 0;
+  Epoch sealed_;  // the last seal that was sent
   std::size_t working_ = 0;
   bool is_stopped_ = false;
 };

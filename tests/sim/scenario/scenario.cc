@@ -2,6 +2,7 @@
 
 #include "tests/sim/cluster/cluster_scenario.h"
 #include "tests/sim/cluster/first_start_scenario.h"
+#include "tests/sim/feed/replication_scenario.h"
 #include "tests/sim/register/register_scenario.h"
 
 namespace carillon {
@@ -11,6 +12,7 @@ const std::vector<Scenario>& AllScenarios() {
     std::vector<Scenario> all = ClusterScenarios();
     all.insert(all.begin(), FirstStartScenario());
     all.insert(all.begin(), RegisterScenario());
+    all.push_back(ReplicationScenario());
     return all;
   }();
   return kAll;
