@@ -152,6 +152,7 @@ void AddBench(CommandParser* parser, Session* session) {
   AddBenchWorkloads(&verb, session);
   AddBenchQuery(&verb, session);
   AddBenchSteady(&verb, session);
+  AddBenchCopy(&verb, session);
   verb.OnRun([=] { return RunBench(session, *options); });
 }
 

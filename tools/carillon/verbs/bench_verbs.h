@@ -11,5 +11,7 @@ void AddBenchWorkloads(Command* bench, Session* session);
 void AddBenchQuery(Command* bench, Session* session);
 // `carillon bench steady`
 void AddBenchSteady(Command* bench, Session* session);
+// `carillon bench copy`
+void AddBenchCopy(Command* bench, Session* session);
 
 }  // namespace carillon

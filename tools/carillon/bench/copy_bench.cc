@@ -1,0 +1,192 @@
+#include "tools/carillon/bench/copy_bench.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+
+#include "base/checksum.h"
+#include "base/random.h"
+#include "feed/copy/copier.h"
+#include "tools/carillon/bench/local_cluster.h"
+#include "tools/carillon/bench/measurement.h"
+#include "tools/carillon/bench/socket_bytes.h"
+#include "tools/carillon/bench/steady_bench.h"
+#include "tools/carillon/cluster_side.h"
+
+namespace carillon {
+namespace {
+
+constexpr char kCopyBenchBucket[] = "copied";
+constexpr std::uint64_t kSecondsOfIdleHour = 10;
+
+struct BenchCluster {
+  static StatusOr<BenchCluster> Start(const std::string& directory) {
+    ASSIGN_OR_RETURN(auto nodes, LocalCluster::Start(1, directory));
+    ASSIGN_OR_RETURN(auto client, Client::Connect(nodes->connection()));
+    return BenchCluster{std::move(nodes), std::move(client)};
+  }
+  Status CreateBucket(const std::string& name) const {
+    return client->CreateBucket(name, {.ttl_seconds = 0}).status();
+  }
+
+  std::unique_ptr<LocalCluster> nodes;
+  std::unique_ptr<Client> client;
+};
+
+// Stores the first `chunks` chunks of a SteadySecond in each of `epochs`, all with one value.
+Status FillSeconds(ClusterSide* side, const std::vector<Epoch>& epochs, std::size_t chunks,
+                   std::size_t chunk_bytes) {
+  Random random(1);
+  Bytes bytes(chunk_bytes, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.Next());
+  const ChunkInfo like{.events = 1,
+                       .raw_bytes = bytes.size(),
+                       .value_bytes = static_cast<std::uint32_t>(bytes.size()),
+                       .value_crc = Crc32c(bytes)};
+  const SharedBytes value(std::move(bytes));
+  constexpr std::size_t kSecondsAtOnce = 50;
+  for (std::size_t first = 0; first < epochs.size(); first += kSecondsAtOnce) {
+    std::vector<Commit> commits;
+    for (std::size_t i = first; i < std::min(epochs.size(), first + kSecondsAtOnce); ++i) {
+      Commit& commit = commits.emplace_back(SteadySecond(epochs[i], like));
+      commit.bucket = side->bucket();
+      commit.chunks.resize(chunks);
+      for (const ChunkInfo& chunk : commit.chunks) side->StartPut(chunk, value);
+    }
+    for (const Status& put : side->FinishPuts()) RETURN_IF_ERROR(put);
+    for (const Status& commit : side->CommitAll(commits)) RETURN_IF_ERROR(commit);
+  }
+  return OkStatus();
+}
+
+class CopyBench {
+ public:
+  CopyBench(const CopyBenchOptions& options, BenchCluster source, BenchCluster target)
+      : options_(options), source_(std::move(source)), target_(std::move(target)) {
+    const std::uint64_t second_bytes = kSteadyChunksPerSecond * options.chunk_bytes;
+    const std::uint64_t count = std::max<std::uint64_t>(options.bytes / second_bytes, 1);
+    for (std::uint64_t i = count; i > 0; --i) epochs_.emplace_back(now_ - i);
+    value_bytes_ = count * second_bytes;
+  }
+
+  StatusOr<CopyBenchResult> Run() {
+    RETURN_IF_ERROR(source_.CreateBucket(kCopyBenchBucket));
+    RETURN_IF_ERROR(target_.CreateBucket(kCopyBenchBucket));
+    ClusterSide from(source_.client.get(), nullptr, kCopyBenchBucket);
+    ClusterSide to(target_.client.get(), nullptr, kCopyBenchBucket);
+    RETURN_IF_ERROR(Measure("write", [&] {
+      return FillSeconds(&from, epochs_, kSteadyChunksPerSecond, options_.chunk_bytes);
+    }));
+    RETURN_IF_ERROR(Measure("range read", [&] { return ReadAll(); }));
+    const double range_read = result_.moves.back().mb_per_second;
+    RETURN_IF_ERROR(Measure("replication", [&] { return CopyAll(&from, &to); }));
+    for (CopyBenchMove& move : result_.moves) move.of_range_read = move.mb_per_second / range_read;
+    RETURN_IF_ERROR(MeasureIdlePass(options_.hours / 10));
+    RETURN_IF_ERROR(MeasureIdlePass(options_.hours));
+    return result_;
+  }
+
+ private:
+  struct Usage {
+    double seconds = 0;
+    double cpu_seconds = 0;
+    std::uint64_t link_bytes = 0;
+  };
+
+  StatusOr<Usage> UsageOfWork(const std::function<Status()>& work) const {
+    const auto cpu_seconds = [&] {
+      return OwnCpuSeconds() + CpuSecondsOf(source_.nodes->PidOf(0)) +
+             CpuSecondsOf(target_.nodes->PidOf(0));
+    };
+    const std::string& address = source_.nodes->endpoints().front();
+    const std::uint64_t link_bytes = SocketBytesWith(address);
+    const double cpu_before = cpu_seconds();
+    const Instant began = SystemClock().Now();
+    RETURN_IF_ERROR(work());
+    return Usage{.seconds = std::chrono::duration<double>(SystemClock().Now() - began).count(),
+                 .cpu_seconds = cpu_seconds() - cpu_before,
+                 .link_bytes = SocketBytesWith(address) - link_bytes};
+  }
+
+  Status Measure(const std::string& name, const std::function<Status()>& move) {
+    ASSIGN_OR_RETURN(const Usage usage, UsageOfWork(move));
+    const auto bytes = static_cast<double>(value_bytes_);
+    result_.moves.push_back({.name = name,
+                             .mb_per_second = bytes / 1e6 / usage.seconds,
+                             .cpu_seconds_per_gb = usage.cpu_seconds * 1e9 / bytes,
+                             .peak_mb = static_cast<double>(OwnUsage().peak_resident_bytes) / 1e6,
+                             .link_per_value = static_cast<double>(usage.link_bytes) / bytes});
+    return OkStatus();
+  }
+
+  Status CheckMoved(std::uint64_t bytes) const {
+    return bytes == value_bytes_ ? OkStatus()
+                                 : DataLoss("moved {} of {} bytes", bytes, value_bytes_);
+  }
+
+  Status ReadAll() const {
+    const auto stream = source_.client->ReadRange(
+        {.bucket = kCopyBenchBucket, .range = {.first = epochs_.front(), .limit = Epoch(now_)}});
+    for (std::uint64_t bytes = 0;;) {
+      ASSIGN_OR_RETURN(const std::optional<RangeItem> item, stream->Next());
+      if (!item) return CheckMoved(bytes);
+      bytes += item->value.size();
+    }
+  }
+
+  Status CopyAll(CopySide* from, CopySide* to) const {
+    Copier copier(from, to, &SystemClock(), {});
+    HourSchedule hours;
+    RETURN_IF_ERROR(copier.RunPass(&hours));
+    return CheckMoved(copier.totals().value_bytes);
+  }
+
+  Status MeasureIdlePass(std::uint64_t hours) {
+    constexpr std::uint64_t kPasses = 100;  // the nodes' CPU time has steps of 10 ms
+    const std::string bucket = fmt::format("idle{}", hours);
+    RETURN_IF_ERROR(source_.CreateBucket(bucket));
+    RETURN_IF_ERROR(target_.CreateBucket(bucket));
+    ClusterSide from(source_.client.get(), nullptr, bucket);
+    ClusterSide to(target_.client.get(), nullptr, bucket);
+    std::vector<Epoch> epochs;
+    for (std::uint64_t hour = now_ / kHourSeconds - hours; hour < now_ / kHourSeconds; ++hour) {
+      for (std::uint64_t i = 0; i < kSecondsOfIdleHour; ++i) {
+        epochs.emplace_back(hour * kHourSeconds + i);
+      }
+    }
+    RETURN_IF_ERROR(FillSeconds(&from, epochs, /*chunks=*/4, /*chunk_bytes=*/100));
+    Copier copier(&from, &to, &SystemClock(), {});
+    HourSchedule schedule;
+    // The first pass changes the target's tokens, so the second one compares again.
+    for (int pass = 0; pass < 2; ++pass) RETURN_IF_ERROR(copier.RunPass(&schedule));
+    const std::uint64_t compared = copier.totals().compared_hours;
+    const auto passes = [&] {
+      for (std::uint64_t i = 0; i < kPasses; ++i) RETURN_IF_ERROR(copier.RunPass(&schedule));
+      return OkStatus();
+    };
+    ASSIGN_OR_RETURN(const Usage usage, UsageOfWork(passes));
+    result_.idle_passes.push_back({.hours = hours,
+                                   .compared_hours = copier.totals().compared_hours - compared,
+                                   .link_bytes = usage.link_bytes / kPasses,
+                                   .cpu_ms = usage.cpu_seconds * 1000 / kPasses});
+    return OkStatus();
+  }
+
+  const CopyBenchOptions options_;
+  const BenchCluster source_;
+  const BenchCluster target_;
+  const std::uint64_t now_ = WallSeconds(SystemClock().WallNow());
+  std::vector<Epoch> epochs_;
+  std::uint64_t value_bytes_ = 0;
+  CopyBenchResult result_;
+};
+
+}  // namespace
+
+StatusOr<CopyBenchResult> RunCopyBench(const CopyBenchOptions& options) {
+  ASSIGN_OR_RETURN(BenchCluster source, BenchCluster::Start(options.directory));
+  ASSIGN_OR_RETURN(BenchCluster target, BenchCluster::Start(options.directory));
+  return CopyBench(options, std::move(source), std::move(target)).Run();
+}
+
+}  // namespace carillon
