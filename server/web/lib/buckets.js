@@ -11,6 +11,7 @@ const defining = new Set(['views', 'hooks', 'groups']);
  */
 export const ofStore = ({ name, ttl, max_chunk_bytes }) =>
   name === 'dictionaries' ||
+  (name === 'copy-status' && ttl === '15d') ||
   /^claims-\d+s$/.test(name) ||
   (defining.has(name) && ttl === 'forever') ||
   (name === 'jobs' && max_chunk_bytes === 1048573);
