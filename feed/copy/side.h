@@ -15,7 +15,7 @@
 #include "base/chunk_info.h"
 #include "base/status.h"
 
-// One end of a copy: a bucket of a cluster, or of a backup. Design: docs/design/0022-copier.md.
+// One end of a copy: a bucket of a cluster, or of a backup. Design: docs/design/0023-copier.md.
 namespace carillon {
 
 // An empty field means any.

@@ -36,7 +36,7 @@ struct ReplicationProgress {
 //
 // It is a writer of the dc in the target, and seals the source's watermark when it has copied all
 // seconds up to it. A second counts only if it was listed after the watermark had passed it.
-// Design: docs/design/0022-copier.md.
+// Design: docs/design/0023-copier.md.
 //
 // It reaches the outside only through its sides and its clock, so the simulator runs it.
 // Threads: one caller at a time.

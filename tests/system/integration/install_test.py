@@ -47,7 +47,7 @@ class InstallTest(support.NodeTest):
             "--check-config")
         run(self.path("bin/carillon-collector"), "config", "check", "--config",
             self.path("etc/carillon/collector.toml"))
-        for unit in ("carillond", "carillon-collector", "carillon-agent"):
+        for unit in ("carillond", "carillon-collector", "carillon-agent", "carillon-replicate@"):
             with open(self.path(f"lib/systemd/system/{unit}.service"), encoding="utf-8") as file:
                 self.assertRegex(file.read(), r"(?m)^ExecStart=/usr\S*/bin/carillon")
         with gzip.open(self.path("share/man/man1/carillon-load.1.gz"), "rt") as file:
