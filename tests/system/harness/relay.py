@@ -1,7 +1,8 @@
 """Late links: what reaches a node by its advertised port comes to it, and its answers go back, after
 a time by chance. In order, as on a network that is long and not broken. TCP and UDP, on loopback.
 
-A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (seconds, one way).
+A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (seconds, one way),
+`cut PORT 1` or `0`, and `bytes PORT`.
 """
 
 import asyncio
@@ -30,13 +31,22 @@ class Relays:
     def _tell(self, *words):
         print(*words, file=self.process.stdin, flush=True)
         answer = self.process.stdout.readline()
-        assert answer == "ok\n", f"the relay ended: {answer!r}"
+        assert answer.startswith("ok"), f"the relay ended: {answer!r}"
+        return answer.split()[1:]
 
     def add(self, port, target):
         self._tell("add", port, target)
 
     def delay(self, port, low, high):
         self._tell("delay", port, low, high)
+
+    def cut(self, port, is_cut=True):
+        """Breaks the TCP connections, and the new ones until the next call."""
+        self._tell("cut", port, int(is_cut))
+
+    def bytes(self, port):
+        """The TCP payload so far, in both directions."""
+        return int(self._tell("bytes", port)[0])
 
 
 class Relay(asyncio.DatagramProtocol):
@@ -45,6 +55,9 @@ class Relay(asyncio.DatagramProtocol):
         self.low = self.high = 0.0
         self.packets = None  # the UDP socket
         self.last = 0.0      # when the last packet is due
+        self.bytes = 0
+        self.is_cut = False
+        self.writers = set()
 
     def due(self, last):
         """When what comes now is to go on, not before what came before it."""
@@ -64,7 +77,15 @@ class Relay(asyncio.DatagramProtocol):
         except OSError:
             writer.close()
             return
+        self.writers |= {writer, onward_writer}
+        self.cut(self.is_cut)
         await asyncio.gather(self.pump(reader, onward_writer), self.pump(onward_reader, writer))
+        self.writers -= {writer, onward_writer}
+
+    def cut(self, is_cut):
+        self.is_cut = is_cut
+        for writer in self.writers if is_cut else ():
+            writer.transport.abort()
 
     async def pump(self, reader, writer):
         late = collections.deque()
@@ -78,6 +99,7 @@ class Relay(asyncio.DatagramProtocol):
                 data = await reader.read(CHUNK)
             except OSError:
                 data = b""
+            self.bytes += len(data)
             due = self.due(due)
             late.append((due, data))
             state["bytes"] += len(data)
@@ -121,7 +143,9 @@ async def serve():
             await asyncio.start_server(relay.accept, "127.0.0.1", port)
         elif line[0] == "delay":
             relays[int(line[1])].low, relays[int(line[1])].high = map(float, line[2:4])
-        print("ok", flush=True)
+        elif line[0] == "cut":
+            relays[int(line[1])].cut(line[2] == "1")
+        print("ok", relays[int(line[1])].bytes, flush=True)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,187 @@
+"""`carillon replicate` between real clusters: what it copies, and what it refuses."""
+
+import json
+import os
+import shutil
+import time
+
+from harness import replication, support
+from harness.replication import ids, load, statuses
+
+ALL = ("--from", "-7d", "--to", "now+1m", "--yes")
+
+
+def orders(numbers, age=100):
+    first = int(time.time()) - age
+    return [{"id": number, "timestamp": first + number % 50} for number in numbers]
+
+
+class ReplicateTest(replication.ReplicationTest):
+    def setUp(self):
+        super().setUp()
+        (self.ams,), (self.lhr,) = self.cluster("ams"), self.cluster("lhr", partitions=16)
+
+    def once(self, source, target, *more, dc="ams", code=0):
+        done = target.cli("--format", "json", "replicate", source.grpc, "--dc", dc, "--once", *more)
+        return json.loads(self.assert_done(done, code).stdout)
+
+    def assert_refused(self, done, text, code=1):
+        self.assertIn(text, self.assert_done(done, code).stderr.decode())
+
+    def test_a_target_that_joins_after_deletions_gets_the_same_lines_and_dictionaries(self):
+        first = int(time.time()) - 4000
+        load(self.ams, [{"id": i, "timestamp": first + i // 3, "page": "/index.html",
+                         "agent": "Mozilla/5.0 (X11; Linux x86_64) Gecko/20100101 Firefox/115.0"}
+                        for i in range(4500)], "ams", "--dictionaries", "on")
+        self.assertIn(b"order", self.ams.output("dictionary", "list"))
+        load(self.ams, orders([9000]), "other")
+        self.ams.output("delete", "--where", "id < 30 AND id % 2 = 0", *ALL)
+        self.assertEqual(self.once(self.ams, self.lhr)["events"], 4485)
+        self.await_events(self.lhr, [i for i in range(4500) if i >= 30 or i % 2])
+        for source, target in ((self.ams, self.lhr), (self.lhr, self.ams)):
+            self.assertEqual(set(self.once(source, target).values()), {0})
+        self.assertEqual(statuses(self.lhr), [])
+
+    def test_the_service_follows_deletions_and_refills_a_target_that_lost_its_disk(self):
+        load(self.ams, orders(range(100)), "ams")
+        service = self.serve([self.ams], [self.lhr], "ams")
+        self.await_events(self.lhr, range(100), service)
+        load(self.ams, orders([100], age=6 * 86400), "ams")
+        self.ams.output("delete", "--where", "id < 10", *ALL)
+        self.await_events(self.lhr, range(10, 101), service)
+
+        for scope in ([], ["--dc", "ams"]):
+            self.assert_refused(self.lhr.cli("delete", *scope, *ALL), self.ams.grpc)
+        self.assert_refused(self.lhr.cli("bucket", "remove", "events", "--yes"), "is replicated")
+        self.assert_refused(self.lhr.cli("bucket", "remove", "copy-status", "--yes"), "system")
+        self.assert_done(self.lhr.cli("delete", "--dc", "lhr", *ALL))
+
+        self.lhr.kill()
+        shutil.rmtree(self.lhr.directory)
+        (self.lhr,) = self.cluster("lhr")
+        self.await_events(self.lhr, range(10, 101), service)
+        self.await_state(self.lhr, "ok")
+        self.assertEqual(service.stop(), 0, service.log())
+        self.lhr.output("replicate", "remove", "events.ams")
+        self.lhr.output("delete", *ALL)
+        self.await_events(self.lhr, [])
+
+    def test_setups_that_cannot_work_are_refused_and_change_nothing(self):
+        def attempt(*more, source=self.ams, target=self.lhr):
+            return target.cli("replicate", source.grpc, *more)
+
+        self.assert_refused(attempt(), "--dc is required", 2)
+        self.assert_refused(attempt("--dc", "ams", source=self.lhr), "the same cluster")
+        self.ams.output("bucket", "create", "big", "--max-chunk-bytes", "1MiB")
+        self.assert_refused(attempt("--dc", "ams", "--bucket", "big"), "target: no bucket 'big'")
+        self.lhr.output("bucket", "create", "big")
+        self.assert_refused(attempt("--dc", "ams", "--bucket", "big"), "--max-chunk-bytes 1048576")
+        self.ams.output("view", "create", "sums", "SELECT date_trunc('hour', time) AS t, count(*) "
+                        "AS n FROM events GROUP BY t")
+        self.assert_refused(attempt("--dc", "1", "--bucket", "sums"), "is a view")
+        self.assert_refused(attempt("--dc", "1", "--bucket", "views"), "system bucket")
+        now = int(time.time())
+        with self.lhr.client() as client:
+            seal = json.dumps({"chunks": [], "seal": {"writer": 7, "epoch": now}})
+            self.assertLess(client.request("POST", f"/v1/seconds/{now}-1", body=seal).status, 300)
+        self.assert_refused(attempt("--dc", "1"), "a dc of its own")
+        self.assertEqual(statuses(self.lhr), [])
+
+        (fra,) = self.cluster("fra")
+        load(self.ams, orders([1]), "ams")
+        services = [self.serve([self.ams], [self.lhr], "ams")]
+        self.await_state(self.lhr, "ok")
+        services.append(self.serve([self.lhr], [fra], "ams"))
+        self.await_events(fra, [1], *services)
+        for source in (self.lhr, fra):
+            self.assert_refused(attempt("--dc", "ams", source=source, target=self.ams), "circle")
+        self.assertEqual(statuses(self.ams), [])
+
+    def test_removing_the_sources_bucket_removes_nothing_even_if_it_is_created_again(self):
+        for bucket in ("watched", "unwatched"):
+            for one in (self.ams, self.lhr):
+                one.output("bucket", "create", bucket)
+            load(self.ams, orders(range(20)), "ams", "--bucket", bucket)
+            arguments = ("replicate", self.ams.grpc, "--dc", "ams", "--bucket", bucket)
+            service = self.serve([self.ams], [self.lhr], "ams", "--bucket", bucket)
+            self.await_events(self.lhr, range(20), service, bucket=bucket)
+            if bucket == "unwatched":
+                service.kill()
+            self.ams.output("bucket", "remove", bucket, "--yes")
+            if bucket == "watched":
+                self.assertEqual(service.process.wait(60), 1, service.log())
+            self.ams.output("bucket", "create", bucket)
+            self.assert_refused(self.lhr.cli(*arguments), f"replicate remove {bucket}.ams")
+            self.assert_refused(self.lhr.cli(*arguments, "--once"), "add --from")
+            self.assertEqual(len(ids(self.lhr, bucket)), 20)
+        self.lhr.output("replicate", "remove", "unwatched.ams")
+        since = self.lhr.cli(*arguments).stderr.decode().split("--from ")[1].split()[0]
+        load(self.ams, [{"id": 20, "timestamp": int(since)}], "ams", "--bucket", bucket)
+        service = self.serve([self.ams], [self.lhr], "ams", "--bucket", bucket, "--from", since)
+        self.await_events(self.lhr, range(21), service, bucket=bucket)
+
+    def test_conflicts_and_a_stopped_service_are_problems(self):
+        key = f"{int(time.time())}:ams:cell0:order::chunk1"
+        for number, one in enumerate((self.ams, self.lhr)):
+            one.output("put", key, "-", "--encode", "--commit", stdin=b'{"id":%d}\n' % number)
+        self.assertEqual(self.once(self.ams, self.lhr, code=3)["conflicts"], 1)
+        self.await_events(self.lhr, [1])
+        service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
+
+        def await_problem(text):
+            self.wait_until(lambda: text in self.lhr.cli("ring", "status").stdout.decode(),
+                            lambda: (text, self.lhr.cli("ring", "status"), service.log()))
+
+        await_problem(key)
+        self.assertIn(key.encode(), self.assert_done(self.lhr.cli("replicate", "status"), 3).stdout)
+        service.kill()
+        await_problem("is not running")
+        with self.lhr.client() as client:
+            labels = '{copy="events.ams",kind="replication"}'
+            self.assertGreater(client.metric("carillon_copy_lag_seconds" + labels), 4)
+            self.assertEqual(client.get("/v1/copies").json()["copies"][0]["state"], "silent")
+            self.assertEqual(client.request("DELETE", "/v1/copies/events.ams").status, 200)
+        self.assert_done(self.lhr.cli("ring", "status"))
+
+
+class SecureReplicateTest(replication.ReplicationTest):
+    def secure_node(self, name, *rights):
+        """Returns the node, its admin's environment, a user's certs, and that user's token file."""
+        certs = os.path.join(self.root, name + "-certs")
+        self.assert_done(support.run_cli("certs", "init", "--dir", certs))
+        self.assert_done(support.run_cli("certs", "node", name, "--host", "127.0.0.1", "--dir", certs))
+        one = self.start(os.path.join(self.root, name),
+                         arguments=["--name", name, "--certs", os.path.join(certs, name)])
+        admin = {"CARILLON_CERTS": os.path.join(certs, "user-admin")}
+        one.output("user", "create", "admin", "--no-password", environment=admin)
+        one.output("user", "create", "copier", "--no-password", *rights, environment=admin)
+        public = os.path.join(self.root, name + "-ca")
+        os.mkdir(public)
+        shutil.copy(os.path.join(certs, "ca.crt"), public)
+        token = os.path.join(self.root, name + ".token")
+        with open(token, "wb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            file.write(one.output("user", "token", "copier", environment=admin))
+        return one, admin, public, token
+
+    def test_each_cluster_has_its_own_authority_and_a_user_with_the_least_right(self):
+        ams, ams_admin, ams_certs, ams_token = self.secure_node("ams", "--read", "events")
+        lhr, lhr_admin, lhr_certs, lhr_token = self.secure_node("lhr", "--admin", "events")
+        first = int(time.time()) - 4000
+        load(ams, [{"id": i, "timestamp": first + i // 3, "agent": "Mozilla/5.0 (X11; Linux x86_64)"
+                    " Gecko/20100101 Firefox/115.0"} for i in range(4500)], "ams",
+             "--dictionaries", "on", environment=ams_admin)
+        self.assertIn(b"order", ams.output("dictionary", "list", environment=ams_admin))
+        copier = {"CARILLON_CERTS": lhr_certs, "CARILLON_TOKEN_FILE": lhr_token}
+        anonymous = lhr.cli("replicate", ams.grpc, "--dc", "ams", "--source-certs", ams_certs,
+                            environment=copier)
+        self.assertIn(b"source: unauthorized: log in", self.assert_done(anonymous, 1).stderr)
+        service = self.serve([ams], [lhr], "ams", "--source-certs", ams_certs,
+                             "--source-token-file", ams_token, environment=copier)
+        self.await_events(lhr, range(4500), service, environment=lhr_admin)
+        ams.output("delete", "--where", "id < 10", *ALL, environment=ams_admin)
+        self.await_events(lhr, range(10, 4500), service, environment=lhr_admin)
+        self.await_state(lhr, "ok", environment=copier)
+
+
+if __name__ == "__main__":
+    support.main()
