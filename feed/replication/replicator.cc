@@ -28,11 +28,18 @@ EpochRange UpTo(Epoch last) {
   return EpochsFrom(0, last.value() + 1);
 }
 
-// The newest range of `seconds`, cut to one hour. Requires: there is one.
+// The newest range of `seconds`, cut to one hour. Each range costs round trips, so many ranges of
+// that hour become one. Requires: there is one.
 EpochRange NewestPart(const EpochSet& seconds) {
-  EpochRange range = seconds.LastIn(kEveryEpoch).value_or(EpochRange());
-  range.first = std::max(range.first, EpochsOfHour((range.limit.value() - 1) / kHourSeconds).first);
-  return range;
+  constexpr int kMaxSeparateRanges = 4;
+  const Epoch limit = seconds.LastIn(kEveryEpoch).value_or(EpochRange()).limit;
+  const EpochRange hour = EpochsOfHour((limit.value() - 1) / kHourSeconds);
+  EpochRange rest = hour;
+  for (int i = 0; i < kMaxSeparateRanges; ++i) {
+    rest.limit = seconds.LastIn(rest).value_or(rest).first;
+  }
+  const auto first = seconds.Overlaps(rest) ? seconds.FirstIn(hour) : seconds.LastIn(hour);
+  return {.first = first.value_or(hour).first, .limit = limit};
 }
 
 }  // namespace
@@ -67,9 +74,10 @@ StatusOr<Duration> Replicator::Step() {
     RETURN_IF_ERROR(ReadTokens());
   } else if (now >= changes_at_) {
     RETURN_IF_ERROR(ReadChanges());
-    // On a slow link the changes are due at every turn.
-    is_backlogs_turn_ = !backlog_.is_idle() || clock_->Now() - now > kChangesEvery / 4;
+    is_backlogs_turn_ = !backlog_.is_idle();
   } else {
+    // The pause counts from here: on a busy link the changes would be due at every turn.
+    changes_at_ = std::min(changes_at_, now + kChangesEvery);
     ASSIGN_OR_RETURN(const bool has_worked, CopyBacklog());
     if (!has_worked) return std::max(new_at_, now) - now;
   }
@@ -111,7 +119,7 @@ Status Replicator::ReadTokens() {
 
 Status Replicator::ReadChanges() {
   StatusOr<BucketChanges> changes = source_->ListChanges(cursor_);
-  changes_at_ = clock_->Now() + kChangesEvery;
+  changes_at_ = Instant::max();
   if (changes.status().code() == StatusCode::kUnimplemented) return OkStatus();
   RETURN_IF_ERROR(changes.status());
   // After a gap, the next tokens show what has changed.

@@ -85,8 +85,9 @@ class ReplicationRun {
   ReplicationRun(const LinkOptions& options, ReplicationLink* link, StopSignal* stop)
       : options_(options), link_(link), stop_(stop) {}
 
-  // Finds or creates the status.
-  Status SetUp();
+  // Finds or creates the status. `earlier`: of this process' last run, whose target may be gone.
+  Status SetUp(const std::optional<v1::Copy>& earlier);
+  const v1::Copy& report() const { return report_; }
   // OK: it was stopped. ABORTED: one of the clusters was replaced.
   Status Run();
 
@@ -107,7 +108,7 @@ class ReplicationRun {
   bool has_checked_ = false;
 };
 
-Status ReplicationRun::SetUp() {
+Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
   ASSIGN_OR_RETURN(const std::optional<v1::Copy> stored, link_->FindStatus());
   if (stored) {
     report_ = *stored;
@@ -115,7 +116,12 @@ Status ReplicationRun::SetUp() {
   } else {
     ASSIGN_OR_RETURN(report_, link_->MakeStatus());
     RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
-    RETURN_IF_ERROR(link_->CheckNotWrittenHere());
+    if (earlier) {  // its last seal may have reached the new target
+      report_.mutable_replication()->set_writer(earlier->replication().writer());
+      report_.mutable_replication()->set_since(earlier->replication().since());
+    } else {
+      RETURN_IF_ERROR(link_->CheckNotWrittenHere());
+    }
     HourSchedule hours;
     RETURN_IF_ERROR(Copier(link_->source(), link_->target(), &SystemClock(), {}).Refresh(&hours));
   }
@@ -227,22 +233,22 @@ Status ReplicationRun::Run() {
 }  // namespace
 
 Status RunReplicationService(const LinkOptions& options, StopSignal* stop) {
-  bool has_run = false;
+  std::optional<v1::Copy> earlier;
   std::string told;
   do {
     ASSIGN_OR_RETURN(const auto link, ReplicationLink::Connect(options));
     ReplicationRun run(options, link.get(), stop);
-    Status status = run.SetUp();
+    Status status = run.SetUp(earlier);
     if (status.ok()) {
       PrintError(fmt::format("replicating dc {} of bucket {} from {}", options.dc, options.bucket,
                              fmt::join(options.source.endpoints, ",")));
-      has_run = true;
+      earlier = run.report();
       status = run.Run();
       if (status.code() != StatusCode::kAborted) return status;
     }
     // A cluster that replaces another may not have its buckets and users yet.
     const bool may_pass =
-        IsAway(status) || (has_run && status.code() != StatusCode::kFailedPrecondition);
+        IsAway(status) || (earlier && status.code() != StatusCode::kFailedPrecondition);
     if (!may_pass) return status;
     if (std::exchange(told, Message(status)) != told) PrintError(told + "; retrying");
   } while (!stop->WaitUntil(SystemClock().Now() + kLongestRetry));
