@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <future>
+#include <thread>
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
@@ -12,6 +13,7 @@
 #include "storage/rocksdb_key_value.h"
 #include "storage/store.h"
 #include "tools/carillon/bench/benches.h"
+#include "tools/carillon/bench/measurement.h"
 
 namespace carillon {
 namespace {
@@ -132,6 +134,15 @@ Status TallyAllHours(Store* store) {
   return OkStatus();
 }
 
+// Hours that are written in a minute leave the indexes work that a node does as it goes.
+void AwaitCompactions() {
+  constexpr double kIdleCpuSeconds = 0.02;
+  for (double before = -1; CpuSecondsOf(::getpid()) - before > kIdleCpuSeconds;) {
+    before = CpuSecondsOf(::getpid());
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  }
+}
+
 }  // namespace
 
 StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
@@ -169,6 +180,8 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   ASSIGN_OR_RETURN(old.removal, stores.OnEach(RemoveExpired));
   old.removal_read_bytes =
       (ProcNumber(::getpid(), "io", "read_bytes:") - read_before) / options.nodes;
+
+  AwaitCompactions();
 
   const auto to_write = std::chrono::ceil<std::chrono::seconds>(one_segment * segments * 5 / 4);
   const std::uint64_t begins = now() + to_write.count() + kNodeStartSeconds;
