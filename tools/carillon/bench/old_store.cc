@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::uint64_t kHistorySegmentSeconds = 30;
 constexpr std::uint64_t kNodeStartSeconds = 3;
+constexpr std::uint64_t kCountedPerSecond = 300'000;  // chunks, by a node's first count
 
 // Seconds whose chunks all have one value.
 struct PastSeconds {
@@ -184,7 +185,9 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   AwaitCompactions();
 
   const auto to_write = std::chrono::ceil<std::chrono::seconds>(one_segment * segments * 5 / 4);
-  const std::uint64_t begins = now() + to_write.count() + kNodeStartSeconds;
+  const std::uint64_t to_start =
+      kNodeStartSeconds + (options.nodes * options.chunks / kCountedPerSecond);
+  const std::uint64_t begins = now() + to_write.count() + to_start;
   // The first is due half a period after `begins`.
   old.ttl_seconds = begins - (every / 2) - StoreOptions().expiry_grace_seconds - oldest;
   expiring.first = oldest;
@@ -192,7 +195,7 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   expiring.ttl_seconds = old.ttl_seconds;
   RETURN_IF_ERROR(stores.Write(expiring).status());
 
-  old.load_begins = Epoch(std::max(begins, now() + kNodeStartSeconds));
+  old.load_begins = Epoch(std::max(begins, now() + to_start));
   old.events = (old.load_begins.value() - history.first) * kSteadyChunksPerSecond;
   history.first = history.limit;
   history.limit = old.load_begins.value();

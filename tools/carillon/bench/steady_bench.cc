@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/log.h"
 #include "base/units.h"
@@ -124,19 +125,29 @@ StatusOr<TimedCount> CountByType(Client* client, std::string_view condition) {
 }
 
 // `events`: how many the bucket has, if that is known.
-Status AddCounts(SteadyFigures* figures, Client* client, std::optional<std::uint64_t> events) {
-  for (const bool again : {false, true}) {
-    ASSIGN_OR_RETURN(const TimedCount recent, CountByType(client, "WHERE time > '-15m'"));
-    ASSIGN_OR_RETURN(const TimedCount all, CountByType(client, ""));
-    if (events && all.events != *events) {
-      return DataLoss("the nodes count {} events, and {} were written", all.events, *events);
-    }
-    const std::string key = again ? "recount" : "count";
-    const std::string text = again ? "second count" : "first count";
-    AddFigure(figures, key + "_recent_ms", text + " of 15 minutes, ms", recent.milliseconds, 1);
-    AddFigure(figures, key + "_all_ms", text + " of all hours, ms", all.milliseconds, 1);
-    AddFigure(figures, key + "_ratio", text + ": all hours / 15 minutes",
-              all.milliseconds / recent.milliseconds, 2);
+Status AddCounts(SteadyFigures* figures, const std::string& key, const std::string& text,
+                 Client* client, std::optional<std::uint64_t> events) {
+  ASSIGN_OR_RETURN(const TimedCount recent, CountByType(client, "WHERE time > '-15m'"));
+  ASSIGN_OR_RETURN(const TimedCount all, CountByType(client, ""));
+  if (events && all.events != *events) {
+    return DataLoss("the nodes count {} events, and {} were written", all.events, *events);
+  }
+  AddFigure(figures, key + "_recent_ms", text + " of 15 minutes, ms", recent.milliseconds, 1);
+  AddFigure(figures, key + "_all_ms", text + " of all hours, ms", all.milliseconds, 1);
+  AddFigure(figures, key + "_ratio", text + ": all hours / 15 minutes",
+            all.milliseconds / recent.milliseconds, 2);
+  return OkStatus();
+}
+
+// Each node counts the history once, as it would have done hour by hour. Reports the first node.
+Status AddFirstCounts(SteadyFigures* figures, ClientOptions connection, std::uint64_t events) {
+  SteadyFigures of_others;
+  for (const std::string& endpoint : std::vector(connection.endpoints)) {
+    connection.endpoints = {endpoint};
+    connection.ring_aware = false;
+    ASSIGN_OR_RETURN(const auto client, Client::Connect(connection));
+    RETURN_IF_ERROR(AddCounts(std::exchange(figures, &of_others), "count", "first count",
+                              client.get(), events));
   }
   return OkStatus();
 }
@@ -211,6 +222,9 @@ StatusOr<std::vector<SteadyFigure>> RunSteadyBench(
   ASSIGN_OR_RETURN(const auto client, Client::Connect(patient));
   RETURN_IF_ERROR(client->SetBucket(kSteadyBucket, {.ttl_seconds = old.ttl_seconds}).status());
 
+  progress("counting the history");
+  RETURN_IF_ERROR(AddFirstCounts(&figures, patient, old.events));
+
   progress(fmt::format("running the workload for {} s", options.seconds));
   const double own_cpu_seconds = CpuSecondsOf(::getpid());
   ASSIGN_OR_RETURN(const SteadyLoad load,
@@ -223,7 +237,7 @@ StatusOr<std::vector<SteadyFigure>> RunSteadyBench(
   progress("counting");
   const bool all_known = load.commits.failed == 0;
   RETURN_IF_ERROR(
-      AddCounts(&figures, client.get(),
+      AddCounts(&figures, "recount", "later count", client.get(),
                 all_known ? std::optional(old.events + load.events_written) : std::nullopt));
   RETURN_IF_ERROR(AddPlan(&figures, cluster->connection()));
   AddCount(&figures, "final_memory_mb", "peak memory with counts and plan, MB",
