@@ -110,6 +110,7 @@ class Checker {
     std::uint64_t key = 0;  // its hash
     std::string where;
     std::string what;
+    std::pair<SegmentId, std::uint64_t> place;  // segment and offset
   };
 
   void Find(bool damage, std::string where, std::string what) {
@@ -128,14 +129,12 @@ class Checker {
     if (position != positions_.end() && position->second.segment == id) {
       durable = position->second.offset;
     }
+    std::size_t last_suspects = 0;  // those with no good record behind them
     while (true) {
       ASSIGN_OR_RETURN(const ScanItem item, scanner.Next());
       const std::string where = fmt::format("segment {} at {}", id, item.offset);
       if (item.kind == ScanItem::Kind::kEnd) {
-        if (!item.clean && item.offset < durable) Find(true, where, item.reason);
-        if (!item.clean && item.offset >= durable) {
-          Find(false, where, "a torn tail that was never acknowledged; the next start cuts it off");
-        }
+        JudgeTail(item, id, durable, last_suspects);
         bytes_done_ += item.limit - kSegmentHeaderBytes;
         progress_(bytes_done_, report_.segment_bytes);
         return OkStatus();
@@ -146,12 +145,34 @@ class Checker {
       }
       if (item.header.type == RecordType::kSync) durable = std::max(durable, item.offset);
       if (!item.value_status.ok()) {
-        suspects_.push_back({ttl_class, item.header, Hash64(item.key), where + ", " + NameOf(item),
-                             std::string(Message(item.value_status))});
+        suspects_.push_back({ttl_class,
+                             item.header,
+                             Hash64(item.key),
+                             where + ", " + NameOf(item),
+                             std::string(Message(item.value_status)),
+                             {id, item.offset}});
+        ++last_suspects;
         continue;
       }
+      last_suspects = 0;
       RETURN_IF_ERROR(CheckRecord(item, id, ttl_class, where));
       if (++records_ % 1024 == 0) progress_(bytes_done_ + item.offset, report_.segment_bytes);
+    }
+  }
+
+  // As Replayer does: bad bytes at the end that were never known to be on disk are a torn tail,
+  // also if the heads of their records are whole.
+  void JudgeTail(const ScanItem& end, SegmentId id, std::uint64_t durable,
+                 std::size_t last_suspects) {
+    if (end.clean && last_suspects == 0) return;
+    const std::size_t kept = suspects_.size() - last_suspects;
+    const std::uint64_t first = last_suspects == 0 ? end.offset : suspects_[kept].place.second;
+    if (first >= durable) {
+      suspects_.resize(kept);
+      Find(false, fmt::format("segment {} at {}", id, first),
+           "a torn tail that was never acknowledged; the next start cuts it off");
+    } else if (!end.clean) {
+      Find(true, fmt::format("segment {} at {}", id, end.offset), end.reason);
     }
   }
 
@@ -216,8 +237,12 @@ class Checker {
     if (!covered) {
       ++report_.not_indexed_yet;
     } else if (!doomed_.contains(id)) {
-      suspects_.push_back({ttl_class, item.header, Hash64(item.key), where + ", " + NameOf(item),
-                           "is good, and not in the index"});
+      suspects_.push_back({ttl_class,
+                           item.header,
+                           Hash64(item.key),
+                           where + ", " + NameOf(item),
+                           "is good, and not in the index",
+                           {id, item.offset}});
     }
     return OkStatus();
   }
@@ -229,7 +254,11 @@ class Checker {
       for (const PartitionDrop& drop : drops_[suspect.ttl_class]) {
         dropped = dropped || (suspect.header && drop.Covers(*suspect.header));
       }
-      if (!dropped) Find(true, std::move(suspect.where), std::move(suspect.what));
+      if (dropped) {
+        freed_.insert(suspect.place);
+      } else {
+        Find(true, std::move(suspect.where), std::move(suspect.what));
+      }
     }
   }
 
@@ -244,6 +273,8 @@ class Checker {
   void CheckEntry(const ParsedIndexKey& key, const ChunkEntry& entry) {
     const auto segment = segments_.find(entry.location.segment);
     if (segment == segments_.end()) return;  // told already
+    // A crash took the removal from the index. The next start replays it.
+    if (freed_.contains({entry.location.segment, entry.location.offset})) return;
     const auto record = segment->second->Read(entry.location);
     if (record.ok()) return;
     Find(true, fmt::format("index entry {} of bucket {}", ToString(key.key), key.bucket),
@@ -260,6 +291,7 @@ class Checker {
   std::set<SegmentId> doomed_;  // their entries are being removed
   std::map<SegmentId, std::shared_ptr<SegmentReader>> segments_;
   std::vector<Suspect> suspects_;
+  std::set<std::pair<SegmentId, std::uint64_t>> freed_;  // suspects that are explained
   std::map<std::uint32_t, std::vector<PartitionDrop>> drops_;
   std::unordered_map<std::uint64_t, std::uint64_t> removed_;  // by hash of the key: the sequence
   std::uint64_t matched_ = 0;

@@ -352,6 +352,7 @@ Status Disk::ReplaySegment(const SegmentEntry& entry, bool last,
 Status Disk::QuarantineLost(const SegmentEntry& known, SegmentReplay* replay) {
   if (known.sealed || known.bytes <= replay->valid_bytes) return OkStatus();
   replay->damaged = true;
+  replay->torn = false;
   QuarantineEntry lost;
   lost.segment = known.id;
   lost.offset = replay->valid_bytes;
@@ -396,7 +397,8 @@ Status Disk::ResumeStream(SegmentEntry entry, const SegmentReplay& replay) {
 StatusOr<std::unique_ptr<WritableFile>> Disk::PrepareToAppend(const SegmentEntry& entry,
                                                               const SegmentReplay& replay) {
   ASSIGN_OR_RETURN(auto file, options_.files->OpenWritable(directory_.SegmentPath(entry.id)));
-  if (!replay.damaged) RETURN_IF_ERROR(file->Truncate(replay.valid_bytes));
+  // A torn tail goes also behind damage or holes: the scrub would take it for damage.
+  if (!replay.damaged || replay.torn) RETURN_IF_ERROR(file->Truncate(replay.valid_bytes));
   if (const Status status = file->Sync(); !status.ok()) {
     HandleSyncFailure(status, entry.id);
     return status;

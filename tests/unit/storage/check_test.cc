@@ -41,6 +41,23 @@ class CheckTest : public StoreFixture {
     return report.ok() ? *report : CheckReport();
   }
 
+  void Crash() {
+    disk_.StopAfter(disk_.operations());
+    store_.reset();
+    Random random(1);
+    disk_.Crash(CrashManner::kKeepNothing, &random);
+  }
+  // Leaves only zeros from the middle of `value` on, as if its write had been interrupted.
+  void TearLastRecord(const Bytes& value) {
+    const Bytes content = disk_.Content(Segment());
+    const std::size_t at = content.rfind(value);
+    ASSERT_NE(at, Bytes::npos);
+    const auto file = disk_.OpenWritable(Segment());
+    ASSERT_TRUE(file.ok());
+    ASSERT_TRUE((*file)->Truncate(at + value.size() / 2).ok());
+    ASSERT_TRUE((*file)->Allocate(content.size()).ok() && (*file)->Sync().ok());
+  }
+
   // The first record of the type.
   ScanItem FirstRecord(RecordType type) {
     const auto reader = SegmentReader::Open(&disk_, Segment());
@@ -166,14 +183,54 @@ TEST_P(CheckTest, AStrangeFileAmongTheSegmentsIsToldAndIsNoDamage) {
 TEST_P(CheckTest, WhatTheNextStartReplaysIsNoDamage) {
   Open();
   ASSERT_TRUE(Put(TestChunk(100, "late")).status.ok());
-  disk_.StopAfter(disk_.operations());
-  store_.reset();
-  Random random(1);
-  disk_.Crash(CrashManner::kKeepNothing, &random);
+  Crash();
   const CheckReport report = Report();
   EXPECT_TRUE(report.good()) << Damage(report);
   EXPECT_EQ(report.chunks, kChunks + 1);
   EXPECT_EQ(report.not_indexed_yet, 1u);
+}
+
+TEST_P(CheckTest, ARecordThatACrashCutInHalfIsNoDamage) {
+  Open();
+  ASSERT_TRUE(Put(TestChunk(100, Bytes(500, '#'))).status.ok());
+  Crash();
+  TearLastRecord(Bytes(500, '#'));
+  const CheckReport report = Report();
+  EXPECT_TRUE(report.good()) << Damage(report);
+  ASSERT_EQ(report.findings.size(), 1u);
+  EXPECT_NE(report.findings[0].what.find("torn tail"), std::string::npos);
+}
+
+TEST_P(CheckTest, ARecordThatWasFreedJustBeforeACrashIsNoDamage) {
+  const ChunkWrite removed = TestChunk(100, Bytes(20'000, 'r'));
+  const ChunkWrite dropped = TestChunk(101, Bytes(20'000, 'd'));
+  Open();
+  ASSERT_TRUE(Put(removed).status.ok() && Put(dropped).status.ok());
+  Reopen();  // the index on disk has both
+  ASSERT_TRUE(Put(TestChunk(100, "")).status.ok());
+  ASSERT_TRUE(store_->DropPartition(dropped.place.partition).ok());
+  ASSERT_TRUE(Put(TestChunk(102, "its sync makes the holes durable")).status.ok());
+  ASSERT_GT(store_->stats().punched_bytes, 20'000u);
+  Crash();
+  const CheckReport report = Report();
+  EXPECT_TRUE(report.good()) << Damage(report);
+  Open();
+  EXPECT_EQ(store_->stats().records_quarantined, 0u);
+}
+
+TEST_P(CheckTest, ATornTailBehindAFreedRecordIsCutOff) {
+  Open();
+  ASSERT_TRUE(Put(TestChunk(100, Bytes(20'000, 'r'))).status.ok());
+  ASSERT_TRUE(Put(TestChunk(100, "")).status.ok());
+  ChunkWrite last = TestChunk(101, "value");
+  last.key.subtype = "only_in_the_commit";
+  ASSERT_TRUE(Commit(TestCommit({last})).status.ok());
+  Crash();
+  TearLastRecord(last.key.subtype);
+  Open();
+  ASSERT_TRUE(store_->Scrub(0, 1 << 20).ok());
+  EXPECT_EQ(store_->stats().torn_tails, 1u);
+  EXPECT_EQ(store_->stats().records_quarantined, 0u);
 }
 
 TEST_P(CheckTest, TellsOfItsProgressUpToTheEnd) {
