@@ -283,24 +283,36 @@ CatalogService::Parts CatalogPartsOf(ServerCore* core, QueryService* queries,
           .take_batches = std::bind_front(&GroupService::Take, groups)};
 }
 
+Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {
+  return {.address = config.listen, .max_connections = config.max_connections, .tls = door.mode};
+}
+
+// Of a node that talks to others. `network` outlives the result.
+ServerCoreOptions MemberOptions(const ServerConfig& config, const Acceptor& acceptor,
+                                ClusterNetwork* network, const sigset_t& signals,
+                                const TlsDoor& door) {
+  ServerCoreOptions options = CoreOptions(config);
+  options.address = config.advertise.empty() ? acceptor.address() : config.advertise;
+  options.open_peers = [network](const Uuid& cluster) { return network->Open(cluster); };
+  if (config.join.empty()) return options;
+  options.join = [seed = config.join, signals, door](const Member& self) {
+    return Join(seed, self, signals, door);
+  };
+  return options;
+}
+
 // Opens, serves until SIGTERM or SIGINT, stops in order: sockets, node, disk.
 Status Serve(ServerConfig config, const ReadConfig& read_again) {
   const sigset_t signals = BlockSignals();
   ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
   const TlsDoor& door = certificates->door();
   const std::shared_ptr<Metrics> metrics = MakeMetrics();
-  const Acceptor::Options port{
-      .address = config.listen, .max_connections = config.max_connections, .tls = door.mode};
   // The port first: other nodes are told of it before there is a node.
-  ASSIGN_OR_RETURN(auto acceptor, Acceptor::Listen(port, metrics.get()));
+  ASSIGN_OR_RETURN(auto acceptor, Acceptor::Listen(PortOptions(config, door), metrics.get()));
   ClusterNetwork network(acceptor->address(), GossipKeyOf(config), door);
-  ServerCoreOptions core_options = CoreOptions(config);
-  CheckDescriptors(config, core_options.store);
+  ServerCoreOptions core_options = MemberOptions(config, *acceptor, &network, signals, door);
   core_options.metrics = metrics;
-  core_options.address = config.advertise.empty() ? acceptor->address() : config.advertise;
-  core_options.open_peers = [&network](const Uuid& cluster) { return network.Open(cluster); };
-  const auto join = [&](const Member& self) { return Join(config.join, self, signals, door); };
-  if (!config.join.empty()) core_options.join = join;
+  CheckDescriptors(config, core_options.store);
   // These outlive the node: it may hold a request of theirs to its end.
   std::unique_ptr<FrameCalls> calls;
   std::unique_ptr<PeerServer> peers;
@@ -319,8 +331,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
   CopyMonitor copies(core.get(), queries.parts().store, catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
-  RegisterStatus(
-      {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
+  const std::string seed = OtherSeed(config, core_options.address);
+  RegisterStatus({core.get(), &members, &followers, &network, seed});
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
