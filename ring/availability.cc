@@ -122,6 +122,25 @@ void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblem
   }
 }
 
+void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
+  std::size_t partitions = 0;
+  std::size_t fewest = 0;
+  std::size_t of = 0;
+  for (const PartitionHomes& partition : state.placement) {
+    const std::size_t up = CountAble(partition.homes, able.reads);
+    if (up == partition.homes.size()) continue;
+    if (partitions++ > 0 && up >= fewest) continue;
+    fewest = up;
+    of = partition.homes.size();
+  }
+  if (partitions == 0) return;
+  problems->push_back(
+      {.kind = "replicas_down",
+       .text = fmt::format("{} {} down to {} of {} replicas: stop no other node", partitions,
+                           partitions == 1 ? "partition is" : "partitions are", fewest, of),
+       .next = "carillon ring members"});
+}
+
 void AddLostMajority(const ClusterView& view, const Abilities& able, ClusterProblems* problems) {
   const auto responds = [&](const NodeId& voter) {
     const auto index = view.state->IndexOf(voter);
@@ -146,6 +165,7 @@ ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProbl
   if (!Contains(able.writes, false)) return problems;
   AddOutages(*view.state, able, &problems);
   AddLostMajority(view, able, &problems);
+  AddReplicasDown(*view.state, able, &problems);
   return problems;
 }
 

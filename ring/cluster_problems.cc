@@ -191,12 +191,12 @@ ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& repor
   const auto add = [&](std::optional<ClusterProblem> problem) {
     if (problem && !Contains(problems, *problem)) problems.push_back(*std::move(problem));
   };
-  for (ClusterProblem& problem : AvailabilityProblems(view, reported)) add(std::move(problem));
   for (const std::size_t i : ByName(state)) {
     add(DuplicateProblem(view, i));
     add(HealthProblem(view, i));
   }
   for (const ClusterProblem& problem : reported) add(problem);
+  for (ClusterProblem& problem : AvailabilityProblems(view, reported)) add(std::move(problem));
   add(MovesProblem(state));
   add(FewHomesProblem(view));
   add(ClosedBucketsProblem(state));

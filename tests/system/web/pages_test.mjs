@@ -316,8 +316,9 @@ test('the ring page names who is hurt, what is at risk, what moves, and when it 
   await reads('#what-is-at-risk', /^Nothing$/);
 
   await ring.kill('node3');
-  await reads('#who-is-hurt', /node3 has not answered for \d+ s/);
-  await reads('#what-is-at-risk', /64 partitions have 2 of 3 copies/);
+  await reads('#who-is-hurt', /^node3$/);
+  await reads('#what-is-at-risk', /64 partitions are down to 2 of 3 replicas/);
+  await reads('.more', /warning node3 is dead: start it.*Next: systemctl start carillond/);
   await open('#/now');
   await page.waitForSelector('.pages .trouble');
   await reads('.headline', /events a second/);
@@ -387,5 +388,5 @@ test('when the node dies, its page leads to the others', async () => {
   await reads('.headline', /The node does not answer/);
   await page.click('.pages a:has-text("Ring")');
   await page.click('.elsewhere a');
-  await reads('.headline', /node1 has not answered/);
+  await reads('.headline', /node1 is (suspect|degraded|dead)/);
 });

@@ -144,42 +144,27 @@ test('the first question to a view fits its bins', () => {
   assert.equal(asked('epoch'), 'SELECT * FROM "a""b" LIMIT 1000');
 });
 
-const member = (called, health = 'alive') => ({ name: called, health, health_seconds: 42, role: 'normal' });
-const clusterOf = (...members) => ({
-  members,
-  partitions: [{ phase: 'stable', homes: ['a', 'b', 'c'] }],
-  voters: ['a', 'b', 'c'],
-  frozen: '',
-  refusal: '',
-});
+const problem = (severity, node, text, kind = 'some') => ({ kind, severity, node, buckets: [], text, next: '' });
 
-test('the worst trouble of a ring comes first', () => {
-  const well = healthOf(clusterOf(member('a'), member('b'), member('c')), [], []);
-  assert.deepEqual([well.level, well.hurt, well.risk], ['well', [], []]);
-
-  const one = healthOf(clusterOf(member('a'), member('b'), member('c', 'dead')), [], ['c is dead']);
-  assert.equal(one.level, 'look');
-  assert.equal(one.headline, 'c has not answered for 42 s.');
-  assert.deepEqual(one.risk, ['1 partition has 2 of 3 copies. Stop no other node.']);
-  assert.deepEqual(one.other, []);
-
-  const two = healthOf(clusterOf(member('a'), member('b', 'dead'), member('c', 'dead')), [], []);
-  assert.equal(two.level, 'wrong');
-  assert.match(two.headline, /The ring cannot change: 1 of 3 voters/);
-});
-
-test('a ring with too few copies says so under what is at risk', () => {
-  const ringOf = (...homes) => ({
-    ...clusterOf(...homes.map((one) => member(one))),
-    partitions: [{ phase: 'stable', homes }],
-    voters: homes,
+test('the first problem of the list is the headline', () => {
+  assert.deepEqual(healthOf([]), { level: 'well', headline: 'All is well.', hurt: [], risk: [] });
+  const dead = problem('warning', 'c', 'c is dead: start it');
+  const thin = problem('warning', '', '1 partition is down to 2 of 3 replicas: stop no other node');
+  assert.deepEqual(healthOf([dead, thin]), {
+    level: 'look',
+    headline: 'c is dead.',
+    hurt: ['c'],
+    risk: ['1 partition is down to 2 of 3 replicas.'],
   });
-  const alone = healthOf(ringOf('a'), [], []);
-  assert.deepEqual([alone.level, alone.risk], ['well', ['Events have one copy: they are lost with its disk.']]);
-  const two = healthOf(ringOf('a', 'b'), [], ['64 partitions have fewer homes; next: carillond --join a']);
-  assert.equal(two.headline, '64 partitions have fewer homes.');
-  assert.deepEqual(two.other, ['Next: carillond --join a']);
-  assert.deepEqual(two.risk, ['Events have 2 copies, fewer than their bucket wants.']);
+  const full = healthOf([problem('critical', 'c', 'the disk of c is full: add space'), dead]);
+  assert.deepEqual([full.level, full.headline, full.hurt], ['wrong', 'The disk of c is full.', ['c']]);
+  const clock = healthOf([problem('warning', 'c', 'c: its clock is 1 day ahead', 'clock')]);
+  assert.equal(clock.headline, 'c: its clock is 1 day ahead.');
+});
+
+test('a problem that the cluster resolves by itself is shown, and alarms nobody', () => {
+  const moving = healthOf([problem('info', '', '4 partitions move')]);
+  assert.deepEqual(moving, { level: 'well', headline: '4 partitions move.', hurt: [], risk: [] });
 });
 
 test('the command of a new node fits the ring', () => {

@@ -64,6 +64,8 @@ TEST(RingStatusTest, NamesEverythingThatIsDegraded) {
                   "n3`; if its machine is lost, start a new node with --join, then run "
                   "`carillon ring replace n3 NEW`; next: systemctl start carillond, on its "
                   "machine",
+                  "7 partitions are down to 2 of 3 replicas: stop no other node; next: carillon "
+                  "ring members",
                   "1 partition has fewer homes than the 3 a bucket wants, down to 2 (buckets "
                   "events, rollups); next: carillon ring transfers --watch",
                   "2 partitions move (1 wait, 1 dual, 0 read-new); next: carillon ring "
