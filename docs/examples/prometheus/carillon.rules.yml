@@ -1,7 +1,31 @@
 # Prometheus alerts for nodes and collectors. List this file under `rule_files`.
-# Each alert names the next step. docs/operating/MONITORING.md explains the warnings.
+# Each alert names the next step. docs/operating/MONITORING.md explains the problems, and has
+# the scrape job `carillon` that some rules refer to.
 groups:
-  - name: carillon-ring  # the warnings of `carillon ring status`, from any node
+  - name: carillon-problems  # the list of `carillon ring status`; every node reports all of it
+    rules:
+      - alert: CarillonCriticalProblem
+        expr: max by (kind, node) (carillon_problems{severity="critical"}) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Reads or writes fail: {{ $labels.kind }} {{ $labels.node }}"
+          next: "carillon ring status"
+      - alert: CarillonProblem
+        expr: max by (kind, node) (carillon_problems{severity="warning"}) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster needs attention: {{ $labels.kind }} {{ $labels.node }}"
+          next: "carillon ring status"
+      - alert: CarillonAllNodesDown
+        expr: absent(up{job="carillon"} == 1)
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus reaches no node, so no other alert about nodes can fire"
+          next: "carillon ring status"
+  - name: carillon-ring
     rules:
       - alert: CarillonMemberAway
         expr: max(carillon_ring_warnings{kind=~"away|degraded"}) > 0
@@ -38,13 +62,20 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "A disk of {{ $labels.instance }} accepts no writes; other replicas have its data"
-          next: "See the node's log, then carillon ring replace if the disk is gone"
+          next: "See the node's log, then carillon ring readmit if the disk is gone"
       - alert: CarillonDiskFull
         expr: carillon_disk_full > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses new data because its disk is full"
           next: "Check the ttls with carillon bucket list, or add a node and run carillon ring rebalance"
+      - alert: CarillonDiskFillsUp
+        expr: predict_linear(carillon_disk_free_bytes[6h], 2 * 86400) < carillon_disk_reserved_bytes
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "At this rate {{ $labels.directory }} of {{ $labels.instance }} is full in two days"
+          next: "Check the ttls with carillon bucket list, or add a node"
       - alert: CarillonDroppedForSpace
         expr: increase(carillon_segments_dropped_for_space_total[1h]) > 0
         labels: {severity: page}
@@ -85,12 +116,43 @@ groups:
           summary: "{{ $labels.instance }} answers requests slowly; its log says what they wait for"
           next: "carillon top"
       - alert: CarillonConnectionsFull
-        expr: process_open_fds / process_max_fds > 0.9
+        expr: process_open_fds{job=~"carillon.*"} / process_max_fds > 0.9
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is close to its limit of open files"
           next: "Raise LimitNOFILE, or lower max_connections"
+      - alert: CarillonBudgetExhausted
+        expr: rate(carillon_budget_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} refuses queries or readers for want of memory"
+          next: "Find them with carillon top, or raise memory_mib"
+      - alert: CarillonCertificateExpires
+        expr: >-
+          (carillon_certificate_expiry_timestamp_seconds
+          or carillon_collector_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels: {severity: page}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days"
+          next: "Renew it as docs/operating/TLS.md describes"
+  - name: carillon-followers
+    rules:
+      - alert: CarillonFollowerBehind
+        expr: max by (kind, name) (carillon_follower_lag_seconds) > 900
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} is {{ $value | humanizeDuration }} behind"
+          next: "carillon ring status"
+      - alert: CarillonCopyBehind  # each backup and replication has its own limit
+        expr: max by (kind) (carillon_problems{kind=~"copy_behind|copy_failing|copy_silent"}) > 0
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "A backup or a replication does not keep up: {{ $labels.kind }}"
+          next: "carillon ring status"
   - name: carillon-collectors
     rules:
       - alert: CarillonCollectorAlone

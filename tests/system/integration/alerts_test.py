@@ -1,5 +1,6 @@
 """The alerts that we suggest for Prometheus ask for metrics that there are, and verbs that run."""
 
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import unittest
 from harness import collector, support
 
 RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
+DASHBOARD = os.path.join(os.path.dirname(RULES), "carillon.grafana.json")
 PROMTOOL = shutil.which("promtool", path=support.PEERS + os.pathsep + os.environ["PATH"])
 
 # What a member that dies after ten minutes does to the metrics of the two others, and which alerts
@@ -27,7 +29,53 @@ tests:
         values: '1x40'
       - series: 'carillon_slow_requests_total{instance="n1"}'
         values: '0x9 0+60x30'
+      - series: 'carillon_problems{kind="disk_full", severity="critical", node="n2", instance="n1"}'
+        values: '_x10 1x30'
+      - series: 'carillon_disk_free_bytes{directory="/data", instance="n1"}'
+        values: '100000-40x100'
+      - series: 'carillon_disk_reserved_bytes{directory="/data", instance="n1"}'
+        values: '5000x100'
+      - series: 'carillon_certificate_expiry_timestamp_seconds{certificate="node", instance="n1"}'
+        values: '1210800x40'
+      - series: 'process_open_fds{job="other"}'
+        values: '99x40'
+      - series: 'process_max_fds{job="other"}'
+        values: '100x40'
+      - series: 'up{job="carillon", instance="n1"}'
+        values: '1x9 0x30'
     alert_rule_test:
+      - {eval_time: 9m, alertname: CarillonCriticalProblem}
+      - eval_time: 20m
+        alertname: CarillonCriticalProblem
+        exp_alerts:
+          - exp_labels: {severity: page, kind: disk_full, node: n2}
+            exp_annotations:
+              summary: "Reads or writes fail: disk_full n2"
+              next: "carillon ring status"
+      - eval_time: 90m
+        alertname: CarillonDiskFillsUp
+        exp_alerts:
+          - exp_labels: {severity: ticket, directory: /data, instance: n1}
+            exp_annotations:
+              summary: "At this rate /data of n1 is full in two days"
+              next: "Check the ttls with carillon bucket list, or add a node"
+      - {eval_time: 19m, alertname: CarillonCertificateExpires}
+      - eval_time: 21m
+        alertname: CarillonCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: page, certificate: node, instance: n1}
+            exp_annotations:
+              summary: "The node certificate of n1 expires within 14 days"
+              next: "Renew it as docs/operating/TLS.md describes"
+      - {eval_time: 20m, alertname: CarillonConnectionsFull}
+      - {eval_time: 9m, alertname: CarillonAllNodesDown}
+      - eval_time: 20m
+        alertname: CarillonAllNodesDown
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: "Prometheus reaches no node, so no other alert about nodes can fire"
+              next: "carillon ring status"
       - {eval_time: 9m, alertname: CarillonMemberAway}
       - eval_time: 20m
         alertname: CarillonMemberAway
@@ -52,6 +100,9 @@ class AlertsTest(support.NodeTest):
         super().setUp()
         with open(RULES, encoding="utf-8") as file:
             self.rules = file.read()
+        with open(DASHBOARD, encoding="utf-8") as file:
+            self.panels = [target["expr"] for panel in json.load(file)["panels"]
+                           for target in panel["targets"]]
 
     def test_every_metric_is_there(self):
         node = self.start()
@@ -62,9 +113,11 @@ class AlertsTest(support.NodeTest):
         for one in (node, taker):
             with one.client() as client:
                 there += client.get("/metrics").body.decode()
-        asked = set(re.findall(r"\b(?:carillon|process)_[a-z_]+", self.rules))
+        queries = " ".join([self.rules, *self.panels])
+        asked = set(re.findall(r"\b(?:carillon|process)_[a-z_]+", queries))
         self.assertGreater(len(asked), 10, "metrics in the rules")
         told = set(re.findall(r"^# TYPE (\S+)", there, re.MULTILINE))
+        told |= {name + "_bucket" for name in told}  # of histograms
         self.assertEqual(asked - told, set())
 
     def test_every_verb_is_there(self):
@@ -79,6 +132,15 @@ class AlertsTest(support.NodeTest):
         with open(trial, "w", encoding="utf-8") as file:
             file.write(TRIAL.replace("RULES", RULES))
         subprocess.run([PROMTOOL, "test", "rules", trial], check=True)
+
+    @unittest.skipUnless(PROMTOOL, "no promtool: tests/system/install_peers")
+    def test_prometheus_parses_the_queries_of_the_dashboard(self):
+        rules = [{"record": f"panel{number}", "expr": query.replace("$__rate_interval", "1m")}
+                 for number, query in enumerate(self.panels)]
+        path = os.path.join(self.root, "panels.yml")
+        with open(path, "w", encoding="utf-8") as file:
+            json.dump({"groups": [{"name": "panels", "rules": rules}]}, file)
+        subprocess.run([PROMTOOL, "check", "rules", path], check=True)
 
     def test_every_warning_of_the_ring_has_an_alert(self):
         node = self.start()
