@@ -9,9 +9,9 @@ namespace {
 constexpr std::uint64_t kFoundedAgain = 1;
 
 constexpr char kWayOut[] =
-    "Restore these files. If they are lost, replace the node: start a new one with empty data "
-    "directories, another --name, and --join HOST:PORT, and then run `carillon ring replace OLD "
-    "NEW`. Only if it was the cluster's only node: `carillond --init` keeps its data and creates "
+    "Restore these files. If they are lost, run `carillon ring readmit NAME`, and start the node "
+    "with empty data directories and --join HOST:PORT. Only if it was the cluster's only node: "
+    "`carillond --init` keeps its data and creates "
     "the cluster again";
 
 // What a start that founds a ring leaves before it has written IDENTITY.

@@ -109,7 +109,7 @@ class FirstStartTest(shim.ShimTest):
         second.stop()
         for path in glob.glob(second.directory + "/cluster-state.*"):
             os.unlink(path)
-        with self.assertRaisesRegex(support.NodeDidNotStart, "carillon ring replace OLD NEW"):
+        with self.assertRaisesRegex(support.NodeDidNotStart, "carillon ring readmit NAME"):
             second.start()
         second.start(join=first)  # it knows its votes, and the ring gives it the state
         self.await_well()
@@ -118,7 +118,7 @@ class FirstStartTest(shim.ShimTest):
         for name in ("cluster-state.0", "cluster-state.1", "acceptor", "boots"):
             if os.path.exists(os.path.join(second.directory, name)):
                 os.unlink(os.path.join(second.directory, name))
-        with self.assertRaisesRegex(support.NodeDidNotStart, "carillon ring replace OLD NEW"):
+        with self.assertRaisesRegex(support.NodeDidNotStart, "carillon ring readmit NAME"):
             second.start(join=first)
 
     def test_a_removed_node_says_so_and_is_not_ready(self):

@@ -6,6 +6,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <signal.h>
 #include <linux/futex.h>
 #include <stdarg.h>
@@ -208,4 +209,25 @@ long syscall(long number, ...) {
   static long (*real)(long, ...);
   if (!real) real = (long (*)(long, ...))dlsym(RTLD_NEXT, "syscall");
   return real(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+}
+
+// A name that ends in ".test" stands for the address in the file of that name in the directory
+// CARILLON_SHIM_NAMES. No resolver is asked for it.
+int getaddrinfo(const char* name, const char* service, const struct addrinfo* hints,
+                struct addrinfo** found) {
+  int (*next)(const char*, const char*, const struct addrinfo*, struct addrinfo**) =
+      dlsym(RTLD_NEXT, "getaddrinfo");
+  const char* directory = getenv("CARILLON_SHIM_NAMES");
+  const char* suffix = name == NULL ? NULL : strrchr(name, '.');
+  const int is_numeric = hints != NULL && (hints->ai_flags & AI_NUMERICHOST) != 0;
+  if (directory == NULL || suffix == NULL || strcmp(suffix, ".test") != 0 || is_numeric) {
+    return next(name, service, hints, found);
+  }
+  char path[4096], address[64];
+  snprintf(path, sizeof path, "%s/%s", directory, name);
+  FILE* file = fopen(path, "re");
+  if (file == NULL) return EAI_NONAME;
+  const int is_read = fgets(address, sizeof address, file) != NULL;
+  fclose(file);
+  return is_read ? next(address, service, hints, found) : EAI_NONAME;
 }

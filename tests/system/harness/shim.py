@@ -1,4 +1,5 @@
-"""A node under shim.c: its disk fails and its clock jumps when the test says so, while it runs."""
+"""A node under shim.c: its disk fails, its clock jumps, and names get other addresses when the
+test says so, while it runs."""
 
 import mmap
 import os
@@ -24,6 +25,14 @@ def build(folder):
     return library
 
 
+def set_address(root, name, address):
+    """For the shimmed members under `root`, `name` stands for `address`. It ends in ".test"."""
+    path = os.path.join(root, name)
+    with open(path + ".new", "w", encoding="ascii") as file:
+        file.write(address)
+    os.replace(path + ".new", path)
+
+
 class ShimmedMember(cluster.Member):
     """What it is told holds over restarts too."""
 
@@ -41,7 +50,8 @@ class ShimmedMember(cluster.Member):
         """In the new process."""
         support.die_with_parent()
         os.environ.update(LD_PRELOAD=self.library, CARILLON_SHIM_PAGE=self.page_path,
-                          CARILLON_SHIM_PATH=self.path)
+                          CARILLON_SHIM_PATH=self.path,
+                          CARILLON_SHIM_NAMES=os.path.dirname(self.directory))
 
     def fail(self, *kinds):
         """These calls on its segments fail with EIO from now on; the others do not."""

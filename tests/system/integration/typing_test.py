@@ -219,7 +219,7 @@ class LeavingTest(support.NodeTest):
         first, second = self.add_member(nodes), self.add_member(nodes)
         self.change(first)
         status = first.cli("ring", "status").stdout.decode()
-        self.assertIn("the ring has 2 nodes: lower n_val, or start another node; next: ", status)
+        self.assertIn("the ring has 2 nodes: lower n_val, or start another node (buckets", status)
         said = self.change(first, "leave", "node2")
         self.assertIn(b"node2 left the ring and may be stopped\n", said)
         self.assertEqual(first.cli("names", "members").stdout, b"node1\n")

@@ -138,7 +138,7 @@ TEST_F(NodeStartTest, TakesTheNewestStateOfSeveral) {
 TEST_F(NodeStartTest, RefusesWhenTheDiskWithTheStateIsLost) {
   const std::vector<DirectoryFacts> lost = {{.path = "/empty"}, {.path = "/b", .identity = kNamed}};
   for (const char* join : {"", "h10:1"}) {
-    EXPECT_THAT(WhyNot(Begin(lost, join)), HasSubstr("carillon ring replace OLD NEW"));
+    EXPECT_THAT(WhyNot(Begin(lost, join)), HasSubstr("carillon ring readmit NAME"));
   }
 }
 

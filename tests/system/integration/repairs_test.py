@@ -1,0 +1,96 @@
+"""The common repairs of a cluster are short: a new disk, a new machine, and a new IP address."""
+
+import json
+import re
+import shutil
+
+from harness import shim, support
+
+EVENTS = 200
+
+
+class RepairsTest(shim.ShimTest):
+    def load(self, member):
+        lines = "".join(f'{{"type":"T{number}"}}\n' for number in range(EVENTS))
+        self.assert_done(member.cli("load", "--time", "now", "-", stdin=lines.encode()))
+
+    def members_of(self, member):
+        return {one["name"]: one for one in member.view()["members"]}
+
+    def await_health(self, member, name, health):
+        self.wait_until(lambda: self.members_of(member)[name]["health"] == health,
+                        f"{name} is {health}")
+
+    def test_an_empty_disk_returns_with_the_command_that_its_refusal_names(self):
+        first, second, third = self.make_cluster(3)
+        self.load(first)
+        owners = self.owners()
+        self.assertIn(b"node3 is not dead", first.cli("ring", "readmit", "node3").stderr)
+        third.kill()
+        shutil.rmtree(third.directory)
+
+        third.start()  # without --join, by mistake
+        self.await_health(first, "node3", "dead")
+        self.wait_until(lambda: b"another cluster expects a member at its address" in
+                        third.cli("ring", "status").stdout, "the mistake is a problem")
+        third.kill()
+        shutil.rmtree(third.directory)
+
+        with self.assertRaises(support.NodeDidNotStart) as refusal:
+            third.start(join=first)
+        command = re.findall(r"`carillon ([^`]*)`", refusal.exception.log)[-1]
+        self.assert_done(first.cli(*command.split()))
+        third.start(join=second)
+        self.wait_until(lambda: sorted(self.members_of(first)) == ["node1", "node2", "node3"],
+                        "the lost member is forgotten")
+        self.await_well()
+        self.assertEqual(self.owners(), owners)
+        third.stop()
+        report = self.assert_done(support.run_cli("check", "--format", "json", third.directory))
+        self.assertEqual(json.loads(report.stdout)["chunks"], EVENTS)
+
+    def test_a_node_that_is_replaced_right_after_its_death_is_forgotten(self):
+        first, _, third = self.make_cluster(3)
+        self.load(first)
+        new = self.add_node("node4")
+        self.assert_done(first.cli("ring", "replace", "node3", "node4"))
+        third.kill()
+        self.members[2] = new
+        self.change_ring(first)
+        self.await_well()
+        self.assertEqual(sorted(self.members_of(first)), ["node1", "node2", "node4"])
+        self.assertEqual(len(self.assert_done(new.cli("read")).stdout.splitlines()), EVENTS)
+
+    def start_named(self, member, host, join=None):
+        """The others know it as NAME.test, which now stands for `host`."""
+        member.host = host
+        member.arguments = ["--advertise", f"{member.name}.test:{member.grpc_port}"]
+        shim.set_address(self.root, f"{member.name}.test", host)
+        member.start(join=join)
+
+    def test_members_that_return_with_other_ip_addresses_are_found(self):
+        self.members = [self.make_member(f"node{number}") for number in (1, 2, 3)]
+        first, _, third = self.members
+        for number, member in enumerate(self.members, 1):
+            self.start_named(member, f"127.0.1.{number}", None if member is first else first)
+        self.change_ring(first)
+        self.await_well()
+        version = first.view()["version"]
+
+        third.kill()
+        self.await_health(first, "node3", "dead")
+        self.start_named(third, "127.0.2.3")
+        self.await_well()
+
+        # Each of them starts while the names of those after it still have their old addresses.
+        for member in self.members:
+            member.kill()
+        for number, member in enumerate(self.members, 1):
+            self.start_named(member, f"127.0.3.{number}")
+        self.await_well()
+        self.load(third)
+        self.assertEqual(first.view()["version"], version)
+
+
+if __name__ == "__main__":
+    support.main()

@@ -1,0 +1,31 @@
+#include "server/feed/follower_problems.h"
+
+#include <gtest/gtest.h>
+
+namespace carillon {
+namespace {
+
+std::string LinesOfFollower(const FollowerStatus& follower) {
+  return ProblemLines(ProblemsOfFollowers("n1", {follower}));
+}
+
+TEST(FollowerProblemsTest, ALagIsAProblemOnceItLasts) {
+  FollowerStatus group{.name = "group orders", .bucket = "shop", .lag_seconds = 7200};
+  EXPECT_EQ(LinesOfFollower(group), "");
+  group.lagging_for = kFollowerLagsFor;
+  EXPECT_EQ(LinesOfFollower(group),
+            "warning: group orders, which n1 runs, is 2 h 00 min behind (bucket shop); next: "
+            "carillon group show orders\n");
+}
+
+TEST(FollowerProblemsTest, AFailureIsAProblemOnceItLasts) {
+  FollowerStatus hook{.name = "hook alarms", .bucket = "shop", .trouble = "HTTP 500"};
+  EXPECT_EQ(LinesOfFollower(hook), "");
+  hook.failing_for = kFollowerFailsFor;
+  EXPECT_EQ(LinesOfFollower(hook),
+            "warning: hook alarms, which n1 runs, fails: HTTP 500 (bucket shop); next: carillon "
+            "hook status\n");
+}
+
+}  // namespace
+}  // namespace carillon
