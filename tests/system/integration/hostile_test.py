@@ -4,43 +4,19 @@ import itertools
 import os
 import socket
 import ssl
-import struct
 import threading
 import time
 
 from harness import support
+from harness.http2 import (
+    CONTINUATION, DATA, END_HEADERS, HEADERS, PING, PREFACE, RESET, SETTINGS, call_headers, frame,
+    literal,
+)
 
-PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-DATA, HEADERS, RESET, SETTINGS, PING, CONTINUATION = 0, 1, 3, 4, 6, 9
-END_HEADERS = 4
 MEMORY = 128 << 20  # that one of them may cost
 FLOOD_MEMORY = 512 << 20  # until it is cut off
 SECONDS = 3
-
-
-def frame(kind, flags, stream, payload=b""):
-    return struct.pack(">I", len(payload))[1:] + struct.pack(">BBI", kind, flags, stream) + payload
-
-
-def literal(name, value):
-    """A header without a place in the table of HPACK."""
-    def text(of):
-        return (bytes([len(of)]) if len(of) < 127 else b"\x7f" + varint(len(of) - 127)) + of
-    return b"\x00" + text(name) + text(value)
-
-
-def varint(number):
-    out = b""
-    while number >= 128:
-        out += bytes([number % 128 + 128])
-        number //= 128
-    return out + bytes([number])
-
-
-CALL = b"".join(literal(name, value) for name, value in (
-    (b":method", b"POST"), (b":scheme", b"http"), (b":authority", b"localhost"),
-    (b":path", b"/carillon.v1.ClusterService/ListBuckets"), (b"content-type", b"application/grpc"),
-    (b"te", b"trailers")))
+CALL = call_headers("ClusterService/ListBuckets")
 
 
 class Stranger:

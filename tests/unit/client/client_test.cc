@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
+#include "base/retry_hint.h"
 #include "tests/unit/client/map_server.h"
 
 namespace carillon {
@@ -129,6 +130,15 @@ TEST_F(ClientTest, TriesAgainWhileTheNodeIsAway) {
   server_.FailNext({kAway, kAway, {grpc::StatusCode::RESOURCE_EXHAUSTED, "full"}});
   EXPECT_TRUE(Put(Key(5, 1), "value").ok());
   EXPECT_EQ(server_.calls(), 4);
+}
+
+// So many refusals also make the throttle hold attempts back.
+TEST_F(ClientTest, WaitsForABusyNodeBeyondItsAttempts) {
+  const grpc::Status busy(grpc::StatusCode::RESOURCE_EXHAUSTED,
+                          std::string(Message(WithRetryHint(ResourceExhausted("busy"), {}))));
+  server_.FailNext(std::vector<grpc::Status>(30, busy));
+  EXPECT_TRUE(Put(Key(5, 1), "value").ok());
+  EXPECT_EQ(server_.calls(), 31);
 }
 
 TEST_F(ClientTest, GivesUpAfterItsAttemptsAndSaysWhere) {

@@ -51,6 +51,16 @@ TEST(BackoffTest, WaitsAsLongAsTheAnswerSays) {
   }
 }
 
+TEST(BackoffTest, WaitsForABusyNodeUntilTheDeadline) {
+  const Status busy = WithRetryHint(ResourceExhausted("x"), milliseconds(200));
+  Backoff backoff(kPolicy, 1);
+  for (int i = 0; i < 100; ++i) {
+    EXPECT_LE(backoff.Next(busy, seconds(60)).value_or(seconds(60)), milliseconds(300));
+  }
+  EXPECT_FALSE(backoff.Next(busy, milliseconds(200)).has_value());
+  EXPECT_FALSE(Backoff({.max_attempts = 1}, 1).Next(busy, seconds(60)).has_value());
+}
+
 TEST(BackoffTest, GivesUpAfterTheLastAttempt) {
   Backoff backoff(kPolicy, 1);
   for (int i = 1; i < kPolicy.max_attempts; ++i) {

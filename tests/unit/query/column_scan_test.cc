@@ -316,6 +316,17 @@ TestChunk LargeChunk(std::string_view key, std::uint64_t seed) {
   return chunk;
 }
 
+// Together the strings are far more than one row may build, and more than are kept of words.
+TEST(ColumnScanTest, BuildsLongStringsOfManyWordsAsEventsDo) {
+  TestChunk chunk;
+  for (int i = 0; i < 400; ++i) chunk.events += fmt::format("{{\"w\":\"w{}\"}}\n", i % 40);
+  const std::string sql =
+      "SELECT count(DISTINCT replace(lpad(w, 10000, 'x'), 'x', lpad('', 50, 'y'))) FROM events";
+  const Asked asked = AskColumns(sql, {chunk}, MakeColumns({chunk}));
+  EXPECT_EQ(asked.by_events, 0U);
+  EXPECT_EQ(asked.answer, "2:40|\n");
+}
+
 TEST(ColumnScanTest, FindsOneIdWithoutReadingTheOtherChunks) {
   std::vector<TestChunk> chunks;
   for (std::uint64_t i = 0; i < 5; ++i) {

@@ -1,0 +1,52 @@
+#include "base/memory_limit.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+namespace carillon {
+namespace {
+
+class CgroupMemoryLimitTest : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(root_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(root_); }
+
+  void Write(const std::string& name, std::string_view text) const {
+    const std::filesystem::path path = root_ + "/" + name;
+    std::filesystem::create_directories(path.parent_path());
+    std::ofstream(path) << text << '\n';
+  }
+  std::optional<std::uint64_t> Limit() const { return CgroupMemoryLimit(root_ + "/self", root_); }
+
+  std::string root_ = std::filesystem::temp_directory_path() / "carillon-cgroup-XXXXXX";
+};
+
+TEST_F(CgroupMemoryLimitTest, IsTheLowestOfTheGroupAndItsAncestors) {
+  Write("self", "0::/system.slice/carillond.service");
+  Write("system.slice/carillond.service/memory.max", "max");
+  Write("system.slice/other.service/memory.max", "1");
+  EXPECT_EQ(Limit(), std::nullopt);
+  Write("system.slice/memory.max", "3000");
+  EXPECT_EQ(Limit(), 3000U);
+  Write("system.slice/carillond.service/memory.high", "2000");
+  EXPECT_EQ(Limit(), 2000U);
+}
+
+TEST_F(CgroupMemoryLimitTest, IsFoundAtTheMountPointOfAContainer) {
+  Write("self", "5:cpu,cpuacct:/docker/a1\n4:memory:/docker/a1\n0::/");
+  Write("memory/memory.limit_in_bytes", "1073741824");
+  EXPECT_EQ(Limit(), 1U << 30);
+}
+
+TEST_F(CgroupMemoryLimitTest, IsAbsentWithoutCgroups) {
+  EXPECT_EQ(Limit(), std::nullopt);
+  Write("self", "nonsense");
+  EXPECT_EQ(Limit(), std::nullopt);
+  EXPECT_GT(UsableMemory(), 0U);
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,59 @@
+#include "server/query/compute_turns.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <thread>
+#include <vector>
+
+namespace carillon {
+namespace {
+
+class SliceClock final : public Clock {
+ public:
+  Instant Now() const override { return Instant() + slices.load() * ComputeTurns::kSlice; }
+  WallTime WallNow() const override { return {}; }
+
+  std::atomic<int> slices{0};
+};
+
+TEST(ComputeTurnsTest, LetsAllThatWaitGoFirstWhenTheSliceIsOver) {
+  SliceClock clock;
+  ComputeTurns turns(1, &clock);
+  std::vector<std::size_t> order;  // guarded by the one turn
+  std::vector<std::jthread> threads;
+  const ComputeTurns::Turn turn(&turns);
+  for (std::size_t i = 1; i <= 3; ++i) {
+    threads.emplace_back([&, i] {
+      const ComputeTurns::Turn own(&turns);
+      order.push_back(i);
+    });
+    while (turns.waiting() < i) std::this_thread::yield();
+  }
+  ComputeTurns::Yield();
+  EXPECT_TRUE(order.empty());
+  ++clock.slices;
+  ComputeTurns::Yield();
+  EXPECT_EQ(order, (std::vector<std::size_t>{1, 2, 3}));
+}
+
+TEST(ComputeTurnsTest, NeverLetsMoreComputeThanItHasTurns) {
+  SliceClock clock;
+  ComputeTurns turns(2, &clock);
+  std::atomic<int> computing{0};
+  std::vector<std::jthread> threads(6);
+  for (std::jthread& thread : threads) {
+    thread = std::jthread([&] {
+      const ComputeTurns::Turn turn(&turns);
+      for (int i = 0; i < 100; ++i) {
+        EXPECT_LE(++computing, 2);
+        ++clock.slices;
+        --computing;
+        ComputeTurns::Yield();
+      }
+    });
+  }
+}
+
+}  // namespace
+}  // namespace carillon
