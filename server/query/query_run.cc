@@ -449,6 +449,8 @@ Status QueryRun::TakeShare(Share* share, Instant began, Chunks* left) {
     if (progress_ && waits % (kTellEvery / kCheckCancelEvery) == 0) progress_(answer_.progress);
   }
   const StatusOr<ComputeReply> reply = future.get();
+  // After a time-out the member still computes.
+  if (reply.status().code() == StatusCode::kDeadlineExceeded) CancelShare(share);
   share->is_taken = true;
   const std::string& name = places_->MemberOf(share->member).name;
   auto& explained = explanation_.shares[name];
