@@ -97,6 +97,7 @@ Partial::Partial(const Query* query, const Limits& limits)
 }
 
 bool Partial::Passes(std::span<const Value> row, std::size_t conditions) {
+  work_ += scratch_.bytes();  // of the row before
   scratch_.Clear();
   for (std::size_t i = 0; i < conditions; ++i) {
     if (!Evaluate(query_->conditions[i], row, &scratch_).is_true()) return false;
