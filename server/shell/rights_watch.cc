@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/log.h"
-#include "server/access/state_check.h"
 
 namespace carillon {
 namespace {
@@ -14,6 +13,10 @@ namespace {
 // Answers can arrive after the watch has stopped waiting for them.
 struct SharedStateCheck {
   SharedStateCheck(std::size_t voters, bool is_voter) : check(voters, is_voter) {}
+  StateCheck::Verdict VerdictOn(StateVersion own) {
+    const std::lock_guard lock(mutex);
+    return check.VerdictOn(own);
+  }
   std::mutex mutex;
   StateCheck check;
 };
@@ -65,23 +68,42 @@ void RightsWatch::Start() {
   thread_ = std::thread(&RightsWatch::Loop, this, Renew(SystemClock().Now()));
 }
 
+// Voters that refuse the connection are down, and not worth waiting for. Silent ones may be busy.
 void RightsWatch::CatchUp() {
-  constexpr Duration kLookEvery = std::chrono::milliseconds(2);
-  const std::shared_ptr<SharedStateCheck> shared = AskVoters(self_, node_->state(), peers_);
-  std::optional<Instant> deadline;
+  constexpr Duration kSilentAfter = std::chrono::seconds(1);
+  constexpr Duration kRest = std::chrono::milliseconds(50);
+  const bool has_users = !node_->state()->users.users.empty();
+  const Instant deadline = SystemClock().Now() + (has_users ? kPatience : kAskTimeout);
+  bool waits_for_voters = false;
   do {
-    const StateVersion own = node_->state()->version;
-    const std::lock_guard lock(shared->mutex);
-    const StateCheck::Verdict verdict = shared->check.VerdictOn(own);
-    if (verdict == StateCheck::Verdict::kAsking) continue;
-    if (verdict != StateCheck::Verdict::kBehind) return;
+    const Instant asked_at = SystemClock().Now();
+    const StateCheck::Verdict verdict = CheckOnce();
+    if (verdict == StateCheck::Verdict::kCurrent) return;
     const Instant now = SystemClock().Now();
-    if (!deadline) deadline = now + kCatchUpTimeout;
-    if (now >= *deadline) {
-      return LogWarning(
-          "a newer cluster state exists and has not arrived: serving the users of version {}", own);
+    if (verdict == StateCheck::Verdict::kNoMajority) {
+      waits_for_voters = waits_for_voters || (has_users && now - asked_at >= kSilentAfter);
+      if (!waits_for_voters) return;
     }
-  } while (Sleep(kLookEvery));
+    if (now >= deadline) {
+      return LogWarning("cannot fetch the current cluster state: serving the users of version {}",
+                        node_->state()->version);
+    }
+  } while (Sleep(kRest));
+}
+
+// A voter's state comes as a message of its own, which can be lost: then it is asked for again.
+StateCheck::Verdict RightsWatch::CheckOnce() {
+  constexpr Duration kStateArrivesWithin = std::chrono::milliseconds(250);
+  constexpr Duration kLookEvery = std::chrono::milliseconds(2);
+  const Instant ask_again_at = SystemClock().Now() + kStateArrivesWithin;
+  const std::shared_ptr<SharedStateCheck> shared = AskVoters(self_, node_->state(), peers_);
+  while (true) {
+    const StateCheck::Verdict verdict = shared->VerdictOn(node_->state()->version);
+    const bool waits =
+        verdict == StateCheck::Verdict::kAsking ||
+        (verdict == StateCheck::Verdict::kBehind && SystemClock().Now() < ask_again_at);
+    if (!waits || !Sleep(kLookEvery)) return verdict;
+  }
 }
 
 // Without users there are no rights to lose, and the only voter misses no change.

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "server/access/access_gate.h"
+#include "server/access/state_check.h"
 #include "server/shell/node_loop.h"
 #include "server/shell/peer_transport.h"
 
@@ -24,8 +25,9 @@ class RightsWatch {
   // A process whose thread has not run for so long was suspended.
   static constexpr Duration kTrustFor = std::chrono::seconds(4);
   static constexpr Duration kAskTimeout = std::chrono::seconds(3);
-  // For a newer state that a voter has reported. A node that force-recover left out never gets it.
-  static constexpr Duration kCatchUpTimeout = std::chrono::seconds(5);
+  // For voters that are silent, and for a newer state that one has reported. A node that
+  // force-recover left out never gets that state. Without users, kAskTimeout is the limit.
+  static constexpr Duration kPatience = std::chrono::seconds(10);
 
   // Closes the gate: create the watch before the node's ports serve. All outlive it.
   RightsWatch(const NodeId& self, const NodeLoop* node, PeerTransport* peers, AccessGate* gate);
@@ -33,12 +35,14 @@ class RightsWatch {
   RightsWatch(const RightsWatch&) = delete;
   RightsWatch& operator=(const RightsWatch&) = delete;
 
-  // Returns when the gate is open, after both timeouts at most. Requires: the node has started, and
-  // other nodes can reach it.
+  // Returns when the gate is open, after kPatience and kAskTimeout at most. Requires: the node has
+  // started, and other nodes can reach it.
   void Start();
 
  private:
   void CatchUp();
+  // Never kAsking, unless the watch is stopping.
+  StateCheck::Verdict CheckOnce();
   // Returns until when the gate trusts the state.
   Instant Renew(Instant now);
   void Loop(Instant trusted_until);
