@@ -18,6 +18,8 @@ class LoginsTest(postgres.PostgresTest):
         super().setUp()
         self.folder = tempfile.mkdtemp(prefix="carillon-psql-", dir="/tmp")  # see run_psql
         self.addCleanup(shutil.rmtree, self.folder)
+        running = os.path.join(self.folder, "data", "postmaster.pid")
+        self.addCleanup(support.poll, lambda: not os.path.exists(running))
         self.base = {"CARILLON_PROFILE": os.path.join(self.root, "profile.json")}
 
     def write(self, name, text):
