@@ -28,9 +28,9 @@ namespace {
 
 // Batches of raw events that wait for a compressor: each about three chunks large.
 constexpr std::size_t kMaxWaitingBatches = 8;
-// Add waits while the puts in flight have so many bytes. A node always admits twice as much, and a
-// slow disk still writes them before they time out.
-constexpr std::size_t kMaxPutBytes = std::size_t{32} << 20;
+// The next put waits while those in flight have so many bytes, so that a slow disk writes them
+// before they time out.
+constexpr std::size_t kMaxPutBytes = std::size_t{16} << 20;
 constexpr std::size_t kMaxCompressors = 2;
 // At a time. A writer of old events closes thousands of seconds at once: others have their turn,
 // too.
@@ -252,8 +252,8 @@ Status ClientSecondWriter::Carry(BatcherEffects effects) {
 Status ClientSecondWriter::Enqueue(EventBatch batch) {
   std::unique_lock lock(mutex_);
   space_.wait(lock, [this] {
-    return !failure_.ok() || (in_flight_ < options_.max_in_flight &&
-                              jobs_.size() < kMaxWaitingBatches && put_bytes_ < kMaxPutBytes);
+    return !failure_.ok() ||
+           (in_flight_ < options_.max_in_flight && jobs_.size() < kMaxWaitingBatches);
   });
   if (!failure_.ok()) return failure_;
   ++in_flight_;
@@ -288,7 +288,12 @@ void ClientSecondWriter::CompressUntilStopped() {
     encoding_.push_back(&job);
     space_.notify_all();
     lock.unlock();
-    for (Put& put : Pack(job)) SendPut(std::move(put));
+    for (Put& put : Pack(job)) {
+      lock.lock();
+      space_.wait(lock, [this] { return put_bytes_ < kMaxPutBytes; });
+      lock.unlock();
+      SendPut(std::move(put));
+    }
   }
 }
 
@@ -356,6 +361,7 @@ void ClientSecondWriter::SendPut(Put put) {
 void ClientSecondWriter::HandlePut(Put put, const Status& status) {
   {
     const std::lock_guard lock(mutex_);
+    if (put_bytes_ >= kMaxPutBytes) space_.notify_all();
     put_bytes_ -= put.value.size();
   }
   if (const KeyConflict conflict = KeyConflictOf(status); conflict != KeyConflict::kNone) {

@@ -23,7 +23,8 @@
 #include <unistd.h>
 
 struct Page {
-  volatile uint8_t fail_reads, fail_writes, fail_syncs, unused;
+  volatile uint8_t fail_reads, fail_writes, fail_syncs;
+  volatile uint8_t write_mb_per_second;  // 0: as fast as the disk is
   volatile uint32_t failed;         // calls that did
   volatile int64_t ahead_seconds;   // of the wall clock
   volatile uint32_t changes;        // calls that change a file or talk to another process
@@ -88,6 +89,10 @@ ssize_t preadv2(int fd, const struct iovec* into, int count, off_t at, int flags
 ssize_t pwritev(int fd, const struct iovec* from, int count, off_t at) {
   REAL(pwritev);
   CountFd(fd);
+  const uint8_t rate = page->write_mb_per_second;
+  if (rate != 0 && IsWanted(fd)) {
+    for (int i = 0; i < count; ++i) usleep(from[i].iov_len / rate);
+  }
   return Fails(page->fail_writes, fd) ? -1 : real(fd, from, count, at);
 }
 

@@ -11,7 +11,7 @@ from harness import cluster, support
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shim.c")
 PAGE_BYTES = 4096
-READS, WRITES, SYNCS = 0, 1, 2  # as struct Page
+READS, WRITES, SYNCS, WRITE_RATE = 0, 1, 2, 3  # as struct Page
 FAILED_AT, AHEAD_AT, CHANGES_AT, KILL_AT = 4, 8, 16, 20
 WHY_NOT = None if shutil.which("gcc") else "there is no gcc"
 
@@ -57,6 +57,10 @@ class ShimmedMember(cluster.Member):
         """These calls on its segments fail with EIO from now on; the others do not."""
         for kind in (READS, WRITES, SYNCS):
             self.page[kind] = int(kind in kinds)
+
+    def slow_writes(self, mb_per_second):
+        """Its segments take 1 to 255 MB a second from now on; 0: as many as the disk does."""
+        self.page[WRITE_RATE] = mb_per_second
 
     def failed(self):
         """Calls that did, since the beginning."""
