@@ -130,18 +130,20 @@ class FirstStartTest(shim.ShimTest):
         self.assertIn("no member of the ring", member.node.log())
         self.assertIn(b"no member of the ring", member.cli("ring", "status").stdout)
 
-    def test_a_node_replaced_as_it_died_is_named_with_the_command(self):
+    def test_a_node_that_dies_while_it_is_replaced_is_named_with_the_command(self):
         first, _, third = self.make_cluster(3)
         new = self.add_node("node4")
-        third.kill()  # and nobody has noticed yet
-        self.change_ring(first, "replace", "node3", new.name)
+        self.assert_done(first.cli("ring", "pause"))
+        self.change_ring(first, "replace", "node3", new.name, wait=False)
+        third.kill()  # it may hold writes for others, so it is not given up
+        self.assert_done(first.cli("ring", "resume"))
 
         def status():
             return first.cli("ring", "status").stdout
 
         self.wait_until(lambda: b"carillon ring remove node3" in status(), "it is named")
         self.assert_done(first.cli("ring", "remove", "node3"))
-        self.assertIn(b"all is well", status())
+        self.wait_until(lambda: b"all is well" in status(), "it is forgotten")
 
     def ready(self, member):
         with member.client() as client:
