@@ -147,12 +147,16 @@ void Replicator::ChooseBacklog() {
   EpochSet wanted = late_;
   wanted.Erase({.first = std::max(VerifiedLimit(), Epoch(NowSeconds() - kNewSeconds)),
                 .limit = kEveryEpoch.limit});
-  if (wanted.empty() && has_tokens_after_mark_) {
-    wanted = Unverified();
-    for (const EpochRange& range : resting_.ranges()) wanted.Erase(range);
-  }
   if (!wanted.empty()) {
     backlog_ = {.rest = NewestPart(wanted)};
+    return;
+  }
+  if (has_tokens_after_mark_) wanted = Unverified();
+  for (const EpochRange& range : resting_.ranges()) wanted.Erase(range);
+  if (std::optional<EpochRange> newest = wanted.LastIn(kEveryEpoch)) {
+    // A day at a time, so that hours with few events share their round trips.
+    const Epoch day((newest->limit.value() - 1) / kDaySeconds * kDaySeconds);
+    backlog_ = {.rest = {.first = std::max(newest->first, day), .limit = newest->limit}};
     return;
   }
   if (clock_->Now() < hours_at_) return;
@@ -165,7 +169,11 @@ StatusOr<bool> Replicator::CopyBacklog() {
   if (backlog_.is_idle()) return false;
   const Instant began = clock_->Now();
   RETURN_IF_ERROR(Advance(&backlog_));
-  if (!backlog_.task) return true;
+  if (!backlog_.task) {
+    // The next page is chosen anew, so that a late commit waits for one page at most.
+    backlog_.rest = {};
+    return true;
+  }
   const Instant now = clock_->Now();
   if (!backlog_.has_copied) {
     hours_at_ = std::max(hours_at_, began - kComparisonBurst * kTimePerComparison) +

@@ -1,4 +1,4 @@
-"""Replication over a link that is counted, delayed, and cut, while nodes and services are killed."""
+"""Replication over a link that is counted, delayed, and cut, while its processes are killed."""
 
 import base64
 import itertools
@@ -21,11 +21,8 @@ class Site:
         self.test, self.dc = test, dc
         self.nodes = test.cluster(dc, count, partitions)
         self.relays, self.ports = test.link_to(self.nodes)
-        config = os.path.join(test.root, f"{dc}-collector.toml")
-        with open(config, "w", encoding="utf-8") as file:
-            file.write(f'dc = "{dc}"\n')
         self.collector = collector.Collector(os.path.join(test.root, f"{dc}-spool"),
-                                             endpoints(self.nodes), "--config", config)
+                                             endpoints(self.nodes), "--open", "shop", "--dc", dc)
         test.addCleanup(self.collector.kill)
         self.other = self.service = None
 

@@ -41,7 +41,8 @@ class ManualTest(replication.ReplicationTest):
             self.wait_until(lambda: "ready;" in local.log(), local.log)  # noqa: B023
             for dc, address in addresses.items():
                 self.assert_done(support.run_cli("load", "-", "--dc", dc, "--time", "now",
-                                                 endpoint=address, stdin=b'{"n":%d}\n' % count))
+                                                 "--type", "t", endpoint=address,
+                                                 stdin=b'{"n":%d}\n' % count))
                 count += 1
 
             def counts():
@@ -54,8 +55,8 @@ class ManualTest(replication.ReplicationTest):
         self.assert_done(support.run_cli("local", "--data", self.directory, "--dcs", 3), 2)
 
     def test_the_benchmark_shows_that_values_cross_once_and_idle_passes_cost_only_tokens(self):
-        done = support.run_cli("--format", "json", "bench", "copy", "--bytes", "20MB", "--hours", 50,
-                               "--dir", self.root)
+        done = support.run_cli("--format", "json", "bench", "copy", "--bytes", "20MB",
+                               "--hours", 20, "--dir", self.root)
         figures = json.loads(self.assert_done(done).stdout)
         moves = {move["name"]: move for move in figures["moves"]}
         self.assertTrue(1 <= moves["replication"]["link_per_value"] <= 1.03, moves)

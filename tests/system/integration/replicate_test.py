@@ -5,7 +5,7 @@ import os
 import shutil
 import time
 
-from harness import replication, support
+from harness import hook_program, replication, support
 from harness.replication import ids, load, statuses
 
 ALL = ("--from", "-7d", "--to", "now+1m", "--yes")
@@ -144,16 +144,49 @@ class ReplicateTest(replication.ReplicationTest):
         self.assert_done(self.lhr.cli("ring", "status"))
 
 
+class ReaderOfReplicaTest(replication.ReplicationTest):
+    def test_a_dc_without_writers_does_not_hold_back_complete_to(self):
+        node, now = self.start(), int(time.time())
+        with node.client() as client:
+            def seal(dc, epoch, **more):
+                body = json.dumps({"chunks": [], "seal": {"writer": 7, "epoch": epoch, **more}})
+                self.assertLess(client.request("POST", f"/v1/seconds/{now}-{dc}", body).status, 300)
+                sql = "SELECT type FROM events WHERE time >= '-1h' LIMIT 1"
+                return client.request("POST", "/v1/query", json.dumps({"sql": sql}),
+                                      {"Content-Type": "application/json"}).json()["complete_to"]
+
+            self.assertEqual(seal("lhr", now - 10), now - 10)
+            self.assertEqual(seal("ams", now - 50), now - 50)
+            self.assertEqual(seal("ams", now - 50, leaves=True), now - 10)
+            self.assertEqual(seal("lhr", now - 10, leaves=True), now - 10)
+
+    def test_a_hook_with_a_delay_gets_no_second_before_it(self):
+        node, delays = self.start(), []
+
+        def answer(epoch, _):
+            delays.append(time.time() - epoch)
+            return 200, b""
+
+        program = hook_program.Program(answer)
+        self.addCleanup(program.stop)
+        self.assert_done(node.cli("hook", "create", "slow", program.url, "--delay", "2h"), 2)
+        node.output("hook", "create", "slow", program.url, "--events", "--since", "-1m",
+                    "--delay", "3s")
+        load(node, [{"n": 1}], "ams", "--time", "now")
+        self.wait_until(program.numbers, "the delivery")
+        self.assertGreaterEqual(delays[0], 4)
+
+
 class SecureReplicateTest(replication.ReplicationTest):
     def secure_node(self, name, *rights):
         """Returns the node, its admin's environment, a user's certs, and that user's token file."""
         certs = os.path.join(self.root, name + "-certs")
-        self.assert_done(support.run_cli("certs", "init", "--dir", certs))
-        self.assert_done(support.run_cli("certs", "node", name, "--host", "127.0.0.1", "--dir", certs))
+        for words in (["init"], ["node", name, "--host", "127.0.0.1"]):
+            self.assert_done(support.run_cli("certs", *words, "--dir", certs))
         one = self.start(os.path.join(self.root, name),
                          arguments=["--name", name, "--certs", os.path.join(certs, name)])
         admin = {"CARILLON_CERTS": os.path.join(certs, "user-admin")}
-        one.output("user", "create", "admin", "--no-password", environment=admin)
+        one.output("user", "create", "admin", stdin=b"correct horse\n", environment=admin)
         one.output("user", "create", "copier", "--no-password", *rights, environment=admin)
         public = os.path.join(self.root, name + "-ca")
         os.mkdir(public)

@@ -142,6 +142,13 @@ test('Data says what buckets hold, how collectors fare, and what is used of a qu
   await reads('#tenants tbody', /^shop\s+none\s+[1-9][\d,]* events of 1,000,000 events/);
 });
 
+test('Data lists a backup that reports to the cluster', async () => {
+  const place = join(ring.directory, 'backup');
+  await ring.carillon('backup', place, '--once', '--max-lag', '1h');
+  await open('#/data');
+  await reads('[aria-label="Replications and backups"] tbody', /^all buckets to \S*backup\s+ok\s/);
+});
+
 test('a view is listed under Data, and read by Query', async () => {
   const select = "SELECT date_bin('10 s', time) AS t, type, count(*) AS n FROM events GROUP BY 1, 2";
   await ring.carillon('view', 'create', 'kinds', select, '--since', '-1h');
