@@ -294,10 +294,15 @@ Status Copier::MoveValues(Batch* batch) {
 
 Status Copier::CommitBatch(Batch* batch) {
   std::erase_if(batch->commits, [](const Commit& commit) { return commit.chunks.empty(); });
-  const std::vector<Status> results = target_->CommitAll(batch->commits);
+  std::vector<Status> results = target_->CommitAll(batch->commits);
   Status failure;
   for (std::size_t i = 0; i < results.size(); ++i) {
     Commit& commit = batch->commits[i];
+    // Another copier has removed a chunk. One replica may have taken the commit all the same, and
+    // then the next list would show lines that are not durable.
+    while (TakeRemovedChunk(results[i], &commit)) {
+      results[i] = commit.chunks.empty() ? OkStatus() : target_->CommitAll({commit}).front();
+    }
     if (!results[i].ok()) {
       const ChunkKey first = RemovedBy(commit.chunks.front().key);
       failure.Update(HandleRefusal(first, results[i], &commit, batch));

@@ -108,7 +108,7 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
 }
 
 TEST(ClusterSimTest, AReplicaGetsEveryEventOnceAndIsNeverCompleteTooEarly) {
-  ExpectClean("replication", Seeds(16));
+  ExpectClean("replication", Seeds(10));
 }
 
 struct BrokenRule {

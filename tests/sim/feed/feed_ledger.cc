@@ -198,12 +198,14 @@ std::string FeedLedger::Check(const EventIds& stored) const {
   return "";
 }
 
-std::string FeedLedger::CheckCopy(const EventIds& stored, Epoch mark) const {
+std::string FeedLedger::CheckCopy(const EventIds& stored, Epoch mark,
+                                  const std::set<Epoch>& excused) const {
   for (std::size_t id = 0; id < events_.size(); ++id) {
     const Event& event = events_[id];
     const std::size_t count = stored.count(id);
     if (count > 1) return fmt::format("I31: event {} is in the copy {} times", id, count);
-    if (count == 0 && event.is_promised && event.epoch <= mark && !event.may_be_deleted) {
+    if (count == 0 && event.is_promised && event.epoch <= mark && !event.may_be_deleted &&
+        !excused.contains(event.epoch)) {
       return fmt::format("I32: second {} is complete without event {}", event.epoch, id);
     }
   }

@@ -39,8 +39,9 @@ class FeedLedger {
 
   // I25: a deleted event never returns. I26: every other one is there exactly once. Empty if so.
   std::string Check(const EventIds& stored) const;
-  // I31 and I32 of a copy that may be behind, and is complete up to `mark`. Empty if they hold.
-  std::string CheckCopy(const EventIds& stored, Epoch mark) const;
+  // I31 and I32 of a copy that may be behind, and is complete up to `mark` but for the seconds
+  // `excused`. Empty if they hold.
+  std::string CheckCopy(const EventIds& stored, Epoch mark, const std::set<Epoch>& excused) const;
 
   std::uint64_t events() const { return events_.size(); }
   std::uint64_t deleted() const;

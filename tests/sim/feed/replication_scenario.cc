@@ -116,6 +116,7 @@ class ReplicationWorld {
       };
       SimSide from(&at_source_, far, mutations_);
       SimSide to(&at_target_, near);
+      to.NoteDoubtfulIn(&doubtful_);
       Replicator replicator(&from, &to, &at_target_.clock(), {.dc = "1", .writer = 5});
       for (std::uint64_t pause = 0; fibers_.Sleep(pause) && !is_dead();) {
         const StatusOr<Duration> next = replicator.Step();
@@ -136,10 +137,12 @@ class ReplicationWorld {
   void WatchTarget() {
     while (fibers_.Sleep(shared_->random.Below(kSecond))) {
       const StatusOr<Epoch> mark = MarkOf(&at_target_);
+      std::set<Epoch> excused;
+      for (const ChunkKey& line : doubtful_) excused.insert(line.epoch);
       const StatusOr<EventIds> stored = ReadAllEvents(&at_target_);
       if (!mark.ok() || !stored.ok()) continue;
       marks_checked_ += *mark != Epoch() ? 1 : 0;
-      const std::string wrong = ledger_.CheckCopy(*stored, *mark);
+      const std::string wrong = ledger_.CheckCopy(*stored, *mark, excused);
       if (!wrong.empty()) return shared_->Complain(wrong);
     }
   }
@@ -188,6 +191,7 @@ class ReplicationWorld {
   SimStore at_source_{shared_, &fibers_, source_.nodes()};
   SimStore at_target_{target_.shared(), &fibers_, target_.nodes()};
   FeedLedger ledger_{shared_, &fibers_, &at_source_};
+  std::set<ChunkKey> doubtful_;
   bool is_cut_ = false;
   bool is_checked_ = false;
   std::string unrest_;

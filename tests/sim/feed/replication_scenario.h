@@ -9,6 +9,7 @@ namespace carillon {
 // replicator is killed.
 //   I31 no event is in the target twice at any time.
 //   I32 a second is complete in the target only with every event that the source's seal promised.
+//       A second with an unacknowledged commit is excused: docs/design/0023-copier.md, Limits.
 //   I33 in the end the target lists what the source lists, and a pass in either direction copies
 //       nothing.
 Scenario ReplicationScenario();

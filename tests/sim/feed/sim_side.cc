@@ -69,7 +69,14 @@ std::vector<Status> SimSide::CommitAll(const std::vector<Commit>& commits) {
   std::vector<Status> results;
   for (const Commit& commit : commits) {
     const Status reached = reach_();
+    const bool is_noted = reached.ok() && doubtful_ != nullptr;
+    for (const ChunkInfo& line : commit.chunks) {
+      if (is_noted) doubtful_->insert(line.key);
+    }
     results.push_back(reached.ok() ? store_->CommitSecond(commit) : reached);
+    for (const ChunkInfo& line : commit.chunks) {
+      if (is_noted && results.back().ok()) doubtful_->erase(line.key);
+    }
   }
   return results;
 }

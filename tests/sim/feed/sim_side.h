@@ -26,6 +26,9 @@ class SimSide final : public CopySide {
   SimSide(SimStore* store, std::function<Status()> reach, SideMutations mutations = {})
       : store_(store), reach_(std::move(reach)), mutations_(mutations) {}
 
+  // From now on `lines` has the lines that were sent and not acknowledged. It outlives the side.
+  void NoteDoubtfulIn(std::set<ChunkKey>* lines) { doubtful_ = lines; }
+
   const std::string& bucket() const override { return bucket_; }
   StatusOr<BucketProperties> GetProperties() override;
   StatusOr<SideHours> ListHours(const EpochRange& range) override;
@@ -49,6 +52,7 @@ class SimSide final : public CopySide {
   SimStore* const store_;
   const std::function<Status()> reach_;
   const SideMutations mutations_;
+  std::set<ChunkKey>* doubtful_ = nullptr;
   ChangeCursor cursor_;
   std::vector<Status> puts_;
 };

@@ -75,6 +75,16 @@ TEST_F(CopierTest, ALostChunkHoldsBackOnlyItsStreamUntilItReturns) {
   EXPECT_EQ(target_.Visible(), source_.Visible());
 }
 
+TEST_F(CopierTest, ACommitIsRepeatedWithoutAChunkThatAnotherCopierHasRemoved) {
+  const ChunkKey removed = source_.Add(kNow, 1);
+  const ChunkKey kept = source_.Add(kNow, 2);
+  CopyPlan plan = copier_.Compare(kEveryEpoch).value();
+  target_.Remove(removed);
+  ASSERT_EQ(copier_.Apply(&plan, 100), OkStatus());
+  EXPECT_TRUE(plan.is_whole);
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(kept)));
+}
+
 TEST_F(CopierTest, ADictionaryGoesFirstUnderTheTargetsBucket) {
   // The header of a zstd frame that names the dictionary 9.
   const ChunkKey chunk = source_.Add(kNow, 1, Bytes("\x28\xb5\x2f\xfd\x21\x09\x01\x09\0\0a", 11));

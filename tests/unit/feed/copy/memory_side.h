@@ -11,6 +11,7 @@
 #include "base/checksum.h"
 #include "base/clock.h"
 #include "base/epoch_set.h"
+#include "base/removed_chunk.h"
 #include "base/second_digest.h"
 #include "feed/copy/side.h"
 
@@ -132,6 +133,10 @@ class MemorySide final : public CopySide {
     for (const Commit& commit : commits) {
       results.push_back(Validate(commit));
       results.back().Update(before_call());
+      for (const ChunkInfo& line : commit.chunks) {
+        if (IsRemoval(line.key) || !lines.contains(RemovalOf(line.key))) continue;
+        results.back().Update(FailedPrecondition("{}", Message(IsNumberOfRemoved(line.key))));
+      }
       if (!results.back().ok()) continue;
       for (const ChunkInfo& line : commit.chunks) lines[line.key] = line;
       if (commit.seal) watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
