@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/epoch_set.h"
-#include "base/event_time.h"
 
 namespace carillon::backup {
 namespace {
@@ -43,9 +42,11 @@ std::uint64_t NumberAt(std::string_view text, std::size_t at, std::size_t digits
 
 std::uint64_t SecondsOfDate(std::uint64_t year, std::uint64_t month, std::uint64_t day) {
   if (year < 1970 || month < 1 || month > 12 || day < 1 || day > 31) return 0;
-  const std::int64_t days = DaysSince1970(static_cast<std::int64_t>(year),
-                                          static_cast<unsigned>(month), static_cast<unsigned>(day));
-  return static_cast<std::uint64_t>(days) * kDaySeconds;
+  std::tm parts{};
+  parts.tm_year = static_cast<int>(year) - 1900;
+  parts.tm_mon = static_cast<int>(month) - 1;
+  parts.tm_mday = static_cast<int>(day);
+  return static_cast<std::uint64_t>(::timegm(&parts));
 }
 
 std::optional<std::uint64_t> ParseHour(std::string_view text) {
