@@ -60,9 +60,11 @@ class ManualTest(replication.ReplicationTest):
         figures = json.loads(self.assert_done(done).stdout)
         moves = {move["name"]: move for move in figures["moves"]}
         self.assertTrue(1 <= moves["replication"]["link_per_value"] <= 1.03, moves)
-        few, many = figures["idle_passes"]
-        self.assertEqual((few["compared_hours"], many["compared_hours"]), (0, 0))
-        self.assertLess(many["link_bytes"] - few["link_bytes"], 32 * (many["hours"] - few["hours"]))
+        for name in ("replication", "backup"):
+            few, many = (one for one in figures["idle_passes"] if one["name"] == name)
+            self.assertEqual((few["compared_hours"], many["compared_hours"]), (0, 0))
+            self.assertLess(many["link_bytes"] - few["link_bytes"],
+                            32 * (many["hours"] - few["hours"]))
 
 
 if __name__ == "__main__":

@@ -6,6 +6,8 @@
 
 #include "base/checksum.h"
 #include "base/random.h"
+#include "client/rewrite_store.h"
+#include "feed/backup/bucket_restore.h"
 #include "feed/copy/copier.h"
 #include "tools/carillon/bench/local_cluster.h"
 #include "tools/carillon/bench/measurement.h"
@@ -31,6 +33,27 @@ struct BenchCluster {
 
   std::unique_ptr<LocalCluster> nodes;
   std::unique_ptr<Client> client;
+};
+
+// A backup of one bucket in a temporary directory.
+struct BenchBackup {
+  static StatusOr<std::unique_ptr<BenchBackup>> Open(const std::string& parent,
+                                                     const std::string& bucket) {
+    ASSIGN_OR_RETURN(auto directory, TemporaryDirectory::Make(parent));
+    ASSIGN_OR_RETURN(auto destination, Destination::Open(directory->path()));
+    return std::make_unique<BenchBackup>(std::move(directory), std::move(destination), bucket);
+  }
+  BenchBackup(std::unique_ptr<TemporaryDirectory> own_directory,
+              std::unique_ptr<Destination> own_destination, const std::string& bucket)
+      : directory(std::move(own_directory)),
+        destination(std::move(own_destination)),
+        side(&repository, &packs, {.name = bucket}) {}
+
+  std::unique_ptr<TemporaryDirectory> directory;
+  std::unique_ptr<Destination> destination;
+  backup::Repository repository{destination.get(), &SystemClock(), Duration(0)};
+  backup::PackWriter packs{&repository};
+  backup::BackupSide side;
 };
 
 // Stores the first `chunks` chunks of a SteadySecond in each of `epochs`, all with one value.
@@ -80,9 +103,11 @@ class CopyBench {
     RETURN_IF_ERROR(Measure("range read", [&] { return ReadAll(); }));
     const double range_read = result_.moves.back().mb_per_second;
     RETURN_IF_ERROR(Measure("replication", [&] { return CopyAll(&from, &to); }));
+    RETURN_IF_ERROR(MeasureBackup(&from));
     for (CopyBenchMove& move : result_.moves) move.of_range_read = move.mb_per_second / range_read;
-    RETURN_IF_ERROR(MeasureIdlePass(options_.hours / 10));
-    RETURN_IF_ERROR(MeasureIdlePass(options_.hours));
+    RETURN_IF_ERROR(MeasureIdlePasses(options_.hours / 10));
+    RETURN_IF_ERROR(MeasureIdlePasses(options_.hours));
+    std::ranges::stable_sort(result_.idle_passes, {}, &CopyBenchIdlePass::name);
     return result_;
   }
 
@@ -141,8 +166,32 @@ class CopyBench {
     return CheckMoved(copier.totals().value_bytes);
   }
 
-  Status MeasureIdlePass(std::uint64_t hours) {
-    constexpr std::uint64_t kPasses = 100;  // the nodes' CPU time has steps of 10 ms
+  Status MeasureBackup(ClusterSide* from) {
+    ASSIGN_OR_RETURN(const auto saved, BenchBackup::Open(options_.directory, kCopyBenchBucket));
+    RETURN_IF_ERROR(Measure("backup", [&] { return CopyAll(from, &saved->side); }));
+    saved->packs.FreeMemory();
+    for (const bool reads_first : {true, false}) {
+      const std::string bucket = reads_first ? "restored" : "restored-partial";
+      RETURN_IF_ERROR(target_.CreateBucket(bucket));
+      RETURN_IF_ERROR(Measure(reads_first ? "restore" : "restore --partial",
+                              [&] { return RestoreAll(&saved->repository, bucket, reads_first); }));
+    }
+    return OkStatus();
+  }
+
+  Status RestoreAll(backup::Repository* repository, const std::string& bucket,
+                    bool reads_first) const {
+    ClusterSide to(target_.client.get(), nullptr, bucket);
+    ClientRewriteStore store(target_.client.get(), bucket);
+    backup::BucketRestore restore(
+        repository, {.bucket = {.name = kCopyBenchBucket}, .reads_first = reads_first},
+        [](std::uint64_t) { return OkStatus(); });
+    RETURN_IF_ERROR(restore.Prepare(&to, bucket, {.ttl_seconds = 0}).status());
+    RETURN_IF_ERROR(restore.Run(&to, &store));
+    return CheckMoved(restore.result().value_bytes);
+  }
+
+  Status MeasureIdlePasses(std::uint64_t hours) {
     const std::string bucket = fmt::format("idle{}", hours);
     RETURN_IF_ERROR(source_.CreateBucket(bucket));
     RETURN_IF_ERROR(target_.CreateBucket(bucket));
@@ -155,7 +204,15 @@ class CopyBench {
       }
     }
     RETURN_IF_ERROR(FillSeconds(&from, epochs, /*chunks=*/4, /*chunk_bytes=*/100));
-    Copier copier(&from, &to, &SystemClock(), {});
+    RETURN_IF_ERROR(MeasureIdlePass("replication", hours, &from, &to));
+    ASSIGN_OR_RETURN(const auto saved, BenchBackup::Open(options_.directory, bucket));
+    return MeasureIdlePass("backup", hours, &from, &saved->side);
+  }
+
+  Status MeasureIdlePass(const std::string& name, std::uint64_t hours, CopySide* from,
+                         CopySide* to) {
+    constexpr std::uint64_t kPasses = 100;  // the nodes' CPU time has steps of 10 ms
+    Copier copier(from, to, &SystemClock(), {});
     HourSchedule schedule;
     // The first pass changes the target's tokens, so the second one compares again.
     for (int pass = 0; pass < 2; ++pass) RETURN_IF_ERROR(copier.RunPass(&schedule));
@@ -165,7 +222,8 @@ class CopyBench {
       return OkStatus();
     };
     ASSIGN_OR_RETURN(const Usage usage, UsageOfWork(passes));
-    result_.idle_passes.push_back({.hours = hours,
+    result_.idle_passes.push_back({.name = name,
+                                   .hours = hours,
                                    .compared_hours = copier.totals().compared_hours - compared,
                                    .link_bytes = usage.link_bytes / kPasses,
                                    .cpu_ms = usage.cpu_seconds * 1000 / kPasses});

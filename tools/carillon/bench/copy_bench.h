@@ -28,6 +28,7 @@ struct CopyBenchMove {
 
 // A pass that finds nothing to do.
 struct CopyBenchIdlePass {
+  std::string name;
   std::uint64_t hours = 0;
   std::uint64_t compared_hours = 0;
   std::uint64_t link_bytes = 0;

@@ -12,11 +12,10 @@ namespace {
 const VerbText kBenchCopyText = {
     .name = "copy",
     .group = "",
-    .description = "Measure the copier against a range read of the same chunks",
+    .description = "Measure replication, backup, and restore against a range read",
     .examples =
         "  carillon bench copy --bytes 2GB\n\n"
-        "Starts its own clusters of one node on loopback. The disk needs room for --bytes in "
-        "each.\n"
+        "Starts two clusters of one node on loopback. The disk needs room for five times --bytes.\n"
         "The link is the TCP payload to and from the source. The second table shows a pass that\n"
         "has nothing to copy.",
 };
@@ -46,7 +45,8 @@ std::string CopyBenchInJson(const CopyBenchResult& result) {
   }
   json.EndArray().Key("idle_passes").BeginArray();
   for (const CopyBenchIdlePass& pass : result.idle_passes) {
-    json.BeginObject().Field("hours", pass.hours).Field("compared_hours", pass.compared_hours);
+    json.BeginObject().Field("name", pass.name);
+    json.Field("hours", pass.hours).Field("compared_hours", pass.compared_hours);
     json.Field("link_bytes", pass.link_bytes).Key("cpu_ms").Decimal(pass.cpu_ms).EndObject();
   }
   return json.EndArray().EndObject().Take() + "\n";
@@ -65,10 +65,13 @@ std::string CopyBenchInTables(const CopyBenchResult& result) {
                fmt::format("{:.2f}", move.cpu_seconds_per_gb), fmt::format("{:.0f}", move.peak_mb),
                fmt::format("{:.4f}", move.link_per_value)});
   }
-  Table passes(
-      {{"hours", kRight}, {"compared", kRight}, {"link bytes", kRight}, {"CPU ms", kRight}});
+  Table passes({{"idle pass"},
+                {"hours", kRight},
+                {"compared", kRight},
+                {"link bytes", kRight},
+                {"CPU ms", kRight}});
   for (const CopyBenchIdlePass& pass : result.idle_passes) {
-    passes.Add({FormatCount(pass.hours), FormatCount(pass.compared_hours),
+    passes.Add({pass.name, FormatCount(pass.hours), FormatCount(pass.compared_hours),
                 FormatCount(pass.link_bytes), fmt::format("{:.1f}", pass.cpu_ms)});
   }
   return moves.Render() + "\n" + passes.Render();
