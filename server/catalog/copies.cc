@@ -138,6 +138,17 @@ Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const st
   return OkStatus();
 }
 
+StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
+  std::vector<std::string> warnings;
+  for (const v1::Copy& copy : all) {
+    if (copy.kind() != kBackupKind || (!copy.bucket().empty() && copy.bucket() != bucket)) continue;
+    // The caller may not be allowed to see the destination.
+    warnings.push_back(copy.name() + " keeps the events until carillon backup prune erases them");
+  }
+  return warnings;
+}
+
 Status CheckNoReplication(CatalogHost* host, const std::string& bucket) {
   ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
   for (const v1::Copy& copy : all) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "carillon/v1/catalog.pb.h"
 #include "server/catalog/catalog_host.h"
@@ -24,6 +25,8 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
 // a part of `range`. An empty `dc` means all.
 Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
                           const EpochRange& range);
+// For each backup of `bucket` that reports to the cluster: what to tell a user who deletes events.
+StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const std::string& bucket);
 // FAILED_PRECONDITION: a replication writes to `bucket`, so the bucket must stay.
 Status CheckNoReplication(CatalogHost* host, const std::string& bucket);
 

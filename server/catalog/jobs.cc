@@ -151,6 +151,8 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   }
   ASSIGN_OR_RETURN(const auto warnings, WarningsOfDeletion(store, deletion, views));
   for (const std::string& warning : warnings) response->add_warnings(warning);
+  ASSIGN_OR_RETURN(const auto backups, WarningsOfBackups(call.host, deletion.bucket));
+  for (const std::string& warning : backups) response->add_warnings(warning);
   if (request.dry_run()) return OkStatus();
   ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Submit({.request = std::move(deletion)}));
   FillJob(job, response->mutable_job());
@@ -169,6 +171,8 @@ Status StartBucketRemoval(const CatalogCall& call, const v1::StartBucketRemovalR
       const std::string dictionaries,
       DescribeKeptDictionaries(call.store(), {.bucket = bucket}, /*removes_bucket=*/true));
   if (!dictionaries.empty()) response->add_warnings(dictionaries);
+  ASSIGN_OR_RETURN(const auto backups, WarningsOfBackups(call.host, bucket));
+  for (const std::string& warning : backups) response->add_warnings(warning);
   if (request.dry_run()) return OkStatus();
   ASSIGN_OR_RETURN(const Job job, SubmitRemoval(call.host, bucket));
   FillJob(job, response->mutable_job());
