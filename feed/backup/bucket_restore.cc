@@ -203,6 +203,9 @@ Status BucketRestore::RunStep(const Step& step, CopySide* target, RewriteStore* 
     for (std::size_t i = 0; i < second.fates.size(); ++i) {
       const ChunkInfo& chunk = second.saved.chunks[i];
       const Fate& fate = second.fates[i];
+      if (fate.kind == Fate::Kind::kDeleted && !undoes() && !step.shown) {
+        result_.events_staying_deleted += chunk.events;
+      }
       const bool is_compared = fate.kind == Fate::Kind::kOtherBytes;
       if (fate.kind == Fate::Kind::kBlocked && undoes()) {
         LeaveOut(chunk.key, Aborted("it has several remainders, or was deleted too often"));

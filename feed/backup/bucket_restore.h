@@ -50,6 +50,8 @@ struct RestoreResult {
   std::uint64_t chunks = 0;
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
+  // Prepare could not see that a removed bucket with the same name had them.
+  std::uint64_t events_staying_deleted = 0;
   bool has_stored_dictionaries = false;
   std::uint64_t left_out = 0;  // chunks
   Status last_left_out = {};   // names one of them, and the reason

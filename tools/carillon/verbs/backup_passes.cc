@@ -78,8 +78,16 @@ Status BackupPasses::Begin() {
 
 Status BackupPasses::SaveState(BackupPassResult* result) {
   RETURN_IF_ERROR(ReadCluster());
-  if (saved_version_ == seen_->version) return OkStatus();
-  // Another process may have saved a state since.
+  // A directory may have been unmounted or emptied. What this process remembers would then be
+  // wrong.
+  const StatusOr<Uuid> owner = repository_->ReadIdentity();
+  if (owner.status().code() == StatusCode::kNotFound || (owner.ok() && *owner != seen_->cluster)) {
+    return DataLoss("the backup in {} is gone: bring it back, or restart to begin a new one",
+                    repository_->place());
+  }
+  RETURN_IF_ERROR(owner.status());
+  if (saved_version_ == seen_->version && SystemClock().Now() < check_state_at_) return OkStatus();
+  // Another process may have saved a state since, or a prune removed a damaged one.
   ASSIGN_OR_RETURN(auto found, repository_->FindState());
   auto [last_id, last] = std::move(found).value_or(std::pair<backup::FileId, backup::SavedState>());
   // As in catalogs, a removal gets the next second.
@@ -94,6 +102,7 @@ Status BackupPasses::SaveState(BackupPassResult* result) {
   }
   state_ = std::move(next).value_or(std::move(last));
   saved_version_ = seen_->version;
+  check_state_at_ = SystemClock().Now() + std::chrono::hours(1);
   std::erase_if(buckets_, [&](const auto& one) {
     const backup::SavedBucket* const bucket = state_.FindLife(one.first);
     return bucket == nullptr || bucket->removed_at != 0;
@@ -120,7 +129,9 @@ Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassRes
     status = copy->copier.RunPass(&copy->schedule);
   }
   // The next pass notes the removal of a bucket.
-  if (IsSourceRemoved(status) || status.code() == StatusCode::kNotFound) status = OkStatus();
+  const bool is_gone = status.code() == StatusCode::kNotFound &&
+                       copy->source.GetProperties().status().code() == StatusCode::kNotFound;
+  if (is_gone || IsSourceRemoved(status)) status = OkStatus();
   status.Update(copy->target.Flush());
 
   const CopyTotals& totals = copy->copier.totals();

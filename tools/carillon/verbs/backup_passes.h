@@ -62,6 +62,7 @@ class BackupPasses {
   backup::PackWriter packs_;
   std::optional<backup::SeenState> seen_;
   std::optional<backup::ClusterVersion> saved_version_;  // `state_` is right for it
+  Instant check_state_at_;
   backup::SavedState state_;
   std::map<backup::BucketLife, std::unique_ptr<BucketCopy>> buckets_;
 };

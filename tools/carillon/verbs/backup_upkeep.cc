@@ -98,10 +98,14 @@ StatusOr<std::vector<SavedFiles>> ListSavedFiles(backup::Repository* repository,
 // None if the cluster is another one, or does not answer.
 std::vector<v1::Copy> ReportsOfBackup(Session* session, const std::string& place,
                                       const Uuid& cluster) {
-  const auto admin = session->AdminOf(ParseEndpoints(session->options.endpoint)->front());
-  const StatusOr<ClusterView> view = admin.ok() ? (*admin)->View() : admin.status();
+  const auto is_of_cluster = [&](const std::string& endpoint) {
+    const auto admin = session->AdminOf(endpoint);
+    const StatusOr<ClusterView> view = admin.ok() ? (*admin)->View() : admin.status();
+    return view.ok() && view->state->cluster == cluster;
+  };
+  if (std::ranges::none_of(*ParseEndpoints(session->options.endpoint), is_of_cluster)) return {};
   const StatusOr<Catalog*> catalog = session->catalog();
-  if (!view.ok() || view->state->cluster != cluster || !catalog.ok()) return {};
+  if (!catalog.ok()) return {};
   std::vector<v1::Copy> copies = (*catalog)->ListCopies().value_or(std::vector<v1::Copy>());
   std::erase_if(copies,
                 [&](const v1::Copy& one) { return one.kind() != "backup" || one.peer() != place; });

@@ -227,6 +227,11 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
     done.chunks += one.chunks;
     done.value_bytes += one.value_bytes;
     done.left_out += one.left_out;
+    done.events_staying_deleted += one.events_staying_deleted;
+    if (one.events_staying_deleted > 0) {
+      PrintError(fmt::format("left out {} that went with an earlier bucket {}: see --as-of",
+                             Counted(one.events_staying_deleted, "event"), bucket.name));
+    }
     if (one.left_out == 0) continue;
     PrintError(fmt::format("bucket {}: left out {}; the last: {}", bucket.name,
                            Counted(one.left_out, "chunk"), Explain(one.last_left_out)));
@@ -240,7 +245,8 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
     return ExitCode::kPartial;
   }
   RETURN_IF_ERROR(has_accounts.status());
-  return done.left_out == 0 && outlook.damage.empty() ? ExitCode::kDone : ExitCode::kPartial;
+  const bool is_whole = done.left_out + done.events_staying_deleted == 0 && outlook.damage.empty();
+  return is_whole ? ExitCode::kDone : ExitCode::kPartial;
 }
 
 Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_bucket) {

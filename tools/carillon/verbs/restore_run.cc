@@ -37,6 +37,19 @@ StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
   return hours.tokens.empty();
 }
 
+// As with a deletion, two clusters must not give one chunk different successors.
+Status CheckUndoesNoReplica(Catalog* catalog, const std::string& bucket, const std::string& dc) {
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies(bucket));
+  for (const v1::Copy& copy : copies) {
+    if (copy.kind() != "replication" || (!dc.empty() && dc != copy.dc())) continue;
+    return FailedPrecondition(
+        "dc {} of bucket {} is replicated from {}: undo its deletions there, and this cluster "
+        "follows. Here, select another dc with --dc",
+        copy.dc(), bucket, copy.peer());
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 RestoreRun::RestoreRun(Session* session, backup::Repository* repository, RestoreChoice choice,
@@ -165,7 +178,12 @@ Status RestoreRun::Prepare() {
   RETURN_IF_ERROR(ChooseBuckets());
   ASSIGN_OR_RETURN(Client* const client, session_->client());
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> present, client->ListBuckets());
-  for (Bucket& bucket : buckets_) RETURN_IF_ERROR(PrepareBucket(&bucket, present));
+  for (Bucket& bucket : buckets_) {
+    RETURN_IF_ERROR(PrepareBucket(&bucket, present));
+    if (bucket.preview.returning.empty()) continue;
+    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
+    RETURN_IF_ERROR(CheckUndoesNoReplica(catalog, bucket.name, choice_.filter.dc));
+  }
   return OkStatus();
 }
 
