@@ -143,6 +143,15 @@ exec setpriv --pdeathsig KILL {program} "$@"
             self.assert_shown(shown, self.type(commands), commands)
         self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
 
+    def test_the_drill_of_a_restore_prints_what_it_shows(self):
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        found = all_blocks("docs/operating/BACKUP.md")
+        steps = [(text, shown) for (mark, text), (_, shown) in zip(found, found[1:])
+                 if mark == "sh" and "drill" in text]
+        self.assertEqual(len(steps), 3)
+        for commands, shown in steps:
+            self.assert_shown(shown, self.type(commands), commands)
+
     def test_the_scripts_that_a_newcomer_runs_exist(self):
         commands = "".join(blocks("README.md", "sh") + blocks(TUTORIAL, "sh", BUILD))
         scripts = re.findall(r"^tools/\w+", commands, re.MULTILINE)
