@@ -1,11 +1,13 @@
 #include "tools/carillon/tls_diagnosis.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <cerrno>
 #include <memory>
 #include <utility>
 
+#include "net/frames/frame.h"
 #include "net/http/curl_request.h"
 #include "net/tls/tls_door.h"
 #include "net/tls/tls_stream.h"
@@ -43,6 +45,10 @@ Status TryHandshake(std::shared_ptr<const TlsContext> context, const std::string
   if (curl_easy_perform(curl.get()) != CURLE_OK) return Unavailable("no connection");
   curl_socket_t socket = CURL_SOCKET_BAD;
   curl_easy_getinfo(curl.get(), CURLINFO_ACTIVESOCKET, &socket);
+  // As for frames: gRPC's side of the port closes a connection without saying why.
+  if (::send(socket, TlsMark().data(), TlsMark().size(), MSG_NOSIGNAL) < 0) {
+    return Unavailable("no connection");
+  }
   std::string host = address.substr(0, address.rfind(':'));
   if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
   const auto tls = TlsStream::Connect(std::move(context), socket, host);

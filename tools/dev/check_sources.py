@@ -52,8 +52,8 @@ LAYERS = {
                   "collector/tenant", "collector/copies", "collector/pipeline",
                   "collector/formats", "collector/tail", "collector/edge", "collector/archive"],
     "tools/postgres": ["base", "query"],
-    "tools": ["base", "proto", "net/tls", "net/login", "net/http", "ring", "storage", "query",
-              "client", "feed", "collector/formats", "collector/host", "collector/tenant"],
+    "tools": ["base", "proto", "net/tls", "net/login", "net/frames", "net/http", "ring", "storage",
+              "query", "client", "feed", "collector/formats", "collector/host", "collector/tenant"],
 }
 # Decisions only: they take time and chance as arguments.
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",

@@ -100,7 +100,7 @@ class TlsTest(cluster.ClusterTest):
             self.assert_done(support.run_cli(*load, endpoint=every, stdin=lines))
 
     def test_a_user_is_no_node(self):
-        """His certificate is of the same authority, and opens no door between nodes."""
+        """A user's certificate is of the same authority, but a node does not join with it."""
         self.speak_tls()
         first = self.make_member("node1").start()
         folder = os.path.join(self.certs, "node9")
