@@ -102,7 +102,11 @@ Status ExportFiles::Claim() {
   if (!written.ok() && written.code() != StatusCode::kAlreadyExists) return written;
   ASSIGN_OR_RETURN(const Ownership after, ReadOwner());
   if (after == Ownership::kOurs) return OkStatus();
-  if (after != Ownership::kUnreadable) {
+  // A server that only takes uploads answers each read with 404. Once could be a removal, but not
+  // a second time after a write of ours.
+  const bool is_upload_only = after == Ownership::kNobodys && TakeWritten(path);
+  if (after != Ownership::kUnreadable && !is_upload_only) {
+    if (written.ok()) NoteWritten(path);
     return Unavailable("{} in {} has just changed", path, destination_->place());
   }
   if (!written.ok() && options_.is_new && is_first && !options_.overwrite) {
