@@ -29,6 +29,23 @@ def sign(secret, method, path, query, headers, names, payload_hash, scope):
     return hmac.new(key, text.encode(), hashlib.sha256).hexdigest()
 
 
+def signer(request, payload_hash, service, keys):
+    """The id of the key that has signed a request, or None. `keys`: (secret, token) by id."""
+    headers = {name.lower(): value for name, value in request.headers.items()}
+    algorithm, _, rest = headers.get("authorization", "").partition(" ")
+    fields = dict(part.strip().split("=", 1) for part in rest.split(",") if "=" in part)
+    if algorithm != "AWS4-HMAC-SHA256" or len(fields) != 3:
+        return None
+    key_id, *scope = fields["Credential"].split("/")
+    secret, token = keys.get(key_id, ("", ""))
+    path, _, query = request.path.partition("?")
+    expected = sign(secret, request.command, path, query, headers,
+                    fields["SignedHeaders"].split(";"), payload_hash, scope)
+    is_right = (expected == fields["Signature"] and scope[2] == service and
+                headers.get("x-amz-security-token") == token)
+    return key_id if is_right else None
+
+
 class S3Server:
     """`objects` are what it keeps. `faults` is asked for each request: None, or one of FAULTS."""
 
@@ -40,6 +57,10 @@ class S3Server:
         self.refused = 0
         self.faults = faults
         self.may_read = True
+        self.returns_objects = True
+        self.takes_checksums = True
+        self.keys = {KEY_ID: (SECRET, None)}  # see signer
+        self.writers = []  # the key of each put
         server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -58,14 +79,17 @@ class S3Server:
             def store(self, body):
                 if self.headers["If-None-Match"] == "*" and self.path in server.objects:
                     return 412, "PreconditionFailed"
+                if self.headers["x-amz-checksum-sha256"] and not server.takes_checksums:
+                    return 400, "InvalidArgument", "Unsupported header x-amz-checksum-sha256"
                 server.objects[self.path] = body
+                server.writers.append(self.key_id())
                 return (200,)
 
             def fetch(self):
                 if not server.may_read:
                     return 403, "AccessDenied"
                 body = server.objects.get(self.path)
-                if body is None:
+                if body is None or not server.returns_objects:
                     return 404, "NoSuchKey"
                 if self.headers["Range"] == "bytes=0-0":
                     return 206, "", "", body[:1], {"Content-Range": f"bytes 0-0/{len(body)}"}
@@ -84,8 +108,12 @@ class S3Server:
                     return self.break_off()
                 if fault == "slow":
                     server.pause.wait(1)
-                if not self.is_signed(body):
+                payload_hash = hashlib.sha256(body).hexdigest()
+                if (not signer(self, payload_hash, "s3", server.keys) or
+                        self.headers["x-amz-content-sha256"] != payload_hash):
                     server.refused += 1
+                    if self.key_id() not in server.keys:
+                        return self.say(403, "AccessDenied")  # as Ceph says of an expired key
                     return self.say(403, "SignatureDoesNotMatch",
                                     "The request signature we calculated does not match.")
                 response = do()
@@ -93,19 +121,8 @@ class S3Server:
                     return self.break_off()
                 return self.say(*response)
 
-            def is_signed(self, body):
-                headers = {name.lower(): value for name, value in self.headers.items()}
-                algorithm, _, rest = headers.get("authorization", "").partition(" ")
-                fields = dict(part.strip().split("=", 1) for part in rest.split(",") if "=" in part)
-                if algorithm != "AWS4-HMAC-SHA256" or len(fields) != 3:
-                    return False
-                key_id, *scope = fields["Credential"].split("/")
-                path, _, query = self.path.partition("?")
-                expected = sign(SECRET, self.command, path, query, headers,
-                                fields["SignedHeaders"].split(";"),
-                                hashlib.sha256(body).hexdigest(), scope)
-                return (key_id == KEY_ID and expected == fields["Signature"] and
-                        headers["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest())
+            def key_id(self):
+                return self.headers["Authorization"].partition("Credential=")[2].partition("/")[0]
 
             def break_off(self):
                 self.close_connection = True

@@ -270,8 +270,9 @@ class UserAgentTest(WithCollector):
         path, rules = os.path.join(self.root, "ua.toml"), os.path.join(self.root, "regexes.yaml")
         with open(path, "w", encoding="utf-8") as file:
             file.write(f"user_agent_rules = '{rules}'\n[tenants.acme]\nuser_agent = true\n")
-        checked = subprocess.run([programs.COLLECTOR, "config", "check", "--config", path],
-                                 capture_output=True, text=True, check=True)
+        checked = subprocess.run(
+            [programs.COLLECTOR, "config", "check", "--config", path, "--spool", self.spool()],
+            capture_output=True, text=True, check=True)
         self.assertIn(rules, checked.stderr)
         running = self.start_collector("--config", path)
         self.assertIn(rules, running.log())
