@@ -108,7 +108,8 @@ class CountsTest(support.NodeTest):
                      "--where", f"n % 200 = {rest}")
             self.events = [one for one in self.events if one["n"] % 200 != rest]
             for path, content in old.items():
-                path.write_bytes(content[:self.random.randrange(len(content)) if rest == 2 else None])
+                size = self.random.randrange(len(content)) if rest == 2 else len(content)
+                path.write_bytes(content[:size])
             self.node = nodes[2] = self.start(directory, arguments=["--name", "node3"])
             self.wait_until(lambda: not self.ask(BY_MINUTE)["partial"], "all nodes answer")
             self.assert_counts()
