@@ -3,6 +3,8 @@
 #include <sstream>
 #include <string_view>
 
+#include <fmt/format.h>
+
 #include "base/ascii.h"
 
 namespace carillon {
@@ -49,7 +51,8 @@ void ReadSection(const std::string& file, const std::string& name, AwsSection* s
     if (!is_ours || equals == std::string_view::npos) continue;
     const std::string key = LowerCase(Trim(text.substr(0, equals)));
     const bool is_indented = line[0] == ' ' || line[0] == '\t';
-    section->keys[is_indented ? parent + "." + key : key] = Trim(text.substr(equals + 1));
+    section->keys[is_indented ? fmt::format("{}.{}", parent, key) : key] =
+        Trim(text.substr(equals + 1));
     if (!is_indented) parent = key;
   }
 }

@@ -122,9 +122,10 @@ class S3 final : public Destination {
 
   void Stop() override { is_stopping_ = true; }
 
- private:
+ protected:
   Status FindCredentials() override { return session_.Get().status(); }
 
+ private:
   static constexpr std::string_view kIfAbsent = "If-None-Match: *";
 
   struct Request {
