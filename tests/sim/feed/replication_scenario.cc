@@ -115,7 +115,7 @@ class ReplicationWorld {
         return is_cut_ ? Unavailable("the link is cut") : near();
       };
       SimSide from(&at_source_, far, mutations_);
-      SimSide to(&at_target_, near);
+      SimSide to(&at_target_, near, {.hides_late = mutations_.hides_late});
       to.NoteDoubtfulIn(&doubtful_);
       Replicator replicator(&from, &to, &at_target_.clock(), {.dc = "1", .writer = 5});
       for (std::uint64_t pause = 0; fibers_.Sleep(pause) && !is_dead();) {

@@ -11,7 +11,7 @@
 
 namespace carillon {
 
-// Ways in which a source can lie, to prove that the checks would notice.
+// Ways in which a side can lie, to prove that the checks would notice.
 struct SideMutations {
   bool hides_removals = false;  // a removed chunk is just missing
   bool marks_early = false;     // the watermark is ahead of the seals
