@@ -236,6 +236,9 @@ bool Confirm(std::string_view question) {
 
 std::string Explain(const Status& status) {
   if (status.code() == StatusCode::kCancelled) return std::string(Message(status));  // by the user
+  if (status.code() == StatusCode::kUnimplemented && Message(status).empty()) {  // as gRPC has it
+    return "the node runs an older version, which lacks this call (UNIMPLEMENTED)";
+  }
   return fmt::format("{} ({})", Message(status), CodeName(status.code()));
 }
 
