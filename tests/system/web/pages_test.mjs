@@ -369,7 +369,7 @@ test('Data shows a user without all rights the parts that the user may see', asy
   );
   await limited.goto(`${home}#/data`);
   await limited.waitForSelector('text=Sizes need the right read on all buckets');
-  assert.match(await limited.innerText('#buckets tbody'), /^events\s+[\d.]+\s+–\s+–\s+–/);
+  assert.match(await limited.innerText('#buckets tbody'), /^events\s+[\d.,]+\s+–\s+–\s+–/m);
   assert.match(await limited.innerText('.data-body'), /Tenants\s+This part needs the right admin/);
   await limited.close();
 });
