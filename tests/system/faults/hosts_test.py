@@ -11,16 +11,15 @@ from harness import cluster, namespaces, support
 
 COMPOSE = os.path.join(support.REPOSITORY, "compose.yaml")
 PAGE = os.path.join(support.REPOSITORY, "docs/operating/CLUSTER.md")
-START_SECONDS = 20
-MOST_COMMANDS = 9
+UNIT = os.path.join(support.REPOSITORY, "cluster-config/carillond.service")
 
 
-def commands():
-    """The commands of the section "Three machines", with the addresses of the namespaces."""
+def blocks():
+    """The code of the section "Three machines", with the addresses of the namespaces."""
     with open(PAGE, encoding="utf-8") as file:
-        block = re.search(r"## Three machines.*?```sh\n(.*?)```", file.read(), re.DOTALL)[1]
-    lines = [line.partition("#")[0].strip() for line in block.splitlines()]
-    return [line.replace("10.0.0.", namespaces.PREFIX) for line in lines if line]
+        section = file.read().partition("## Three machines")[2].partition("\n#")[0]
+    return re.findall(r"^```\w+\n(.*?)^```$", section.replace("10.0.0.", namespaces.PREFIX),
+                      re.MULTILINE | re.DOTALL)
 
 
 def services():
@@ -47,12 +46,24 @@ class HostsTest(support.NodeTest):
             **os.environ, "HOME": self.root,
             "PATH": support.BINARIES + os.pathsep + os.environ["PATH"]}
 
-    def start_node(self, words):
-        """With what was copied to its folder."""
-        name = words[words.index("--name") + 1]
-        shutil.copytree(os.path.join(self.root, "certs", name),
-                        os.path.join(self.root, name, "certs"))
-        self.serve(name, words, words[words.index("--listen") + 1].partition(":")[0])
+    def start_node(self, number, install, config):
+        """As the package's unit does, with /etc and /var in the node's folder."""
+        name, address = f"node{number}", f"{namespaces.PREFIX}{number}"
+        machine = os.path.join(self.root, name)
+
+        def there(text):
+            text = text.replace("node2", name).replace(f"{namespaces.PREFIX}2:", f"{address}:")
+            return re.sub(r"/(etc|var)/", rf"{machine}/\1/", text)
+
+        shutil.copytree(os.path.join(self.root, "certs", name), os.path.join(machine, name))
+        copy_certs = re.sub(r"sudo | -[og] carillon", "", install.splitlines()[1])
+        self.run_at_admin(f"cd {machine} && {there(copy_certs)}")
+        with open(there("/etc/carillon/carillond.toml"), "w", encoding="utf-8") as file:
+            file.write(there(re.sub(r"(?m)^join.*", "", config) if number == 1 else config))
+        with open(UNIT, encoding="utf-8") as file:
+            check, start = re.findall(r"(?m)^ExecStart\w*=/usr/local/bin/(.*)", file.read())
+        self.run_at_admin(there(check))
+        self.serve(name, there(start).split(), address)
 
     def serve(self, name, words, address):
         """In a folder of its own."""
@@ -76,16 +87,15 @@ class HostsTest(support.NodeTest):
         return done.stdout + done.stderr
 
     def test_the_commands_of_the_page_make_a_ring(self):
-        typed = [line for line in commands() if not line.startswith("export ")]
-        self.assertLessEqual(len(typed), MOST_COMMANDS)
-        for line in commands():
-            if line.startswith("export "):
-                self.environment.update(one.split("=", 1) for one in line.split()[1:])
-            elif line.startswith("carillond "):
-                self.start_node(line.split())
-            else:
-                self.run_at_admin(line + (" --yes" if " commit " in line else ""))
-        self.assertIn("all is well", self.run_at_admin("carillon ring status"))
+        make_certs, install, config, _, make_ring = blocks()
+        self.run_at_admin("set -e\n" + make_certs)
+        for number in (1, 2, 3):
+            self.start_node(number, install, config)
+        export, plan, commit, status = make_ring.splitlines()
+        self.environment.update(one.split("=", 1) for one in export.split()[1:])
+        self.run_at_admin(plan)
+        self.run_at_admin(commit.replace("--wait", "--wait --yes"))
+        self.assertIn("all is well", self.run_at_admin(status))
         self.run_at_admin("echo '{\"a\":1}' | carillon load --type t --time now -")
         stranger = "env -u CARILLON_CERTS carillon --timeout 2 "
         self.assertIn("speaks TLS only", self.run_at_admin(stranger + "ring status", 1))

@@ -1,16 +1,16 @@
-"""What the Debian packages consist of, without building them: maintainer scripts, systemd units,
-and the manual's three machines. tests/system/packages installs the real packages under systemd.
+"""The maintainer scripts and systemd units of the Debian packages, without building those.
+
+faults/hosts_test.py follows the manual's three machines, and tests/system/packages installs the
+real packages under systemd.
 """
 
 import glob
-import json
 import os
 import re
-import shutil
 import subprocess
 import tomllib
 
-from harness import process, support
+from harness import support
 
 # For each unit, the files that hold its configuration or examples of it.
 CONFIGURED_IN = {
@@ -84,48 +84,6 @@ class PackagesTest(support.NodeTest):
         self.assertEqual(glob.glob(f"{self.root}/etc/systemd/system/*/*"), [], "it is not enabled")
         self.assertIn("systemctl enable --now carillond", fresh)
         self.assertIn("> deb-systemd-invoke restart carillond", self.configure_package("0.2.0-1"))
-
-    def test_three_machines_of_the_manual_become_one_cluster(self):
-        section = read("docs/operating/CLUSTER.md").partition("## Three machines")[2]
-        ports = {"7480": str(support.free_port()), "7481": str(support.free_port())}
-        section = re.sub(r"\b748[01]\b", lambda port: ports[port[0]], section)
-        section = section.replace("10.0.0.", "127.0.0.")
-        make_certs, install, config, _, make_ring, *_ = re.findall(
-            r"^```\w+\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
-
-        def type_in(commands, directory=self.root):
-            environment = dict(os.environ, PATH=f"{support.BINARIES}:{os.environ['PATH']}")
-            return self.assert_done(subprocess.run(["bash", "-ec", commands], cwd=directory,
-                                                   env=environment, capture_output=True))
-
-        type_in(make_certs)
-        for number in (1, 2, 3):
-            machine = f"{self.root}/machine{number}"
-
-            def there(text):
-                text = text.replace("node2", f"node{number}").replace(".0.2:", f".0.{number}:")
-                return re.sub(r"/(etc|var)/", rf"{machine}/\1/", text)
-
-            shutil.copytree(f"{self.root}/certs/node{number}", f"{machine}/node{number}")
-            copy_certs = install.splitlines()[1]
-            type_in(there(re.sub(r"sudo | -[og] carillon", "", copy_certs)), machine)
-            write(f"{machine}/etc/carillon/carillond.toml", support.SMALL_SEGMENTS + there(
-                re.sub(r"(?m)^join.*", "", config) if number == 1 else config))
-            unit = {key: there(value).replace("/usr/local/bin", support.BINARIES)
-                    for key, value in settings_of("carillond").items()}
-            type_in(unit["ExecStartPre"])
-            self.addCleanup(process.Server(unit["ExecStart"].split(), f"{machine}/log").kill)
-
-        export, plan, commit, status = make_ring.splitlines()
-
-        def cli(command):
-            return type_in(f"{export}\n{command}").stdout
-
-        self.wait_until(lambda: ["alive"] * 3 == [one["health"] for one in json.loads(
-            cli("carillon ring members --format json"))["members"]], "three members are alive")
-        cli(plan + "\n" + commit.replace("--wait", "--wait --yes"))
-        self.wait_until(lambda: b"all is well" in cli(status.partition("#")[0] + "|| true"),
-                        lambda: cli("carillon ring status || true"))
 
 
 if __name__ == "__main__":
