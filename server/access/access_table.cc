@@ -69,6 +69,7 @@ constexpr AccessRule kCalls[] = {
 
     // Frames between nodes
     {"ComputeChunks", Need::kMember},
+    {"CancelCompute", Need::kMember},
     {"DescribeMember", Need::kMember},
     {"ShareBatches", Need::kMember},
     {"HoursChanged", Need::kMember},

@@ -122,9 +122,7 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
                             const FrameCaller& caller, const Shown& shown, Done done) {
   const Pending pending(ToString(method), metrics_, std::move(done));
   if (!caller.is_node) {
-    const bool cancels = method == CallMethod::kCancelCompute;  // needs the right to compute
-    const Status may =
-        gate_->Enter(shown, ToString(cancels ? CallMethod::kComputeChunks : method), {}).status();
+    const Status may = gate_->Enter(shown, ToString(method), {}).status();
     if (!may.ok()) return pending.Answer(may);
   }
   if (method == CallMethod::kComputeChunks && queries_ != nullptr) {
