@@ -82,7 +82,7 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
   };
   if (of_node.budget == nullptr) return limits;
   const std::size_t most = of_node.budget->limit() / 4 * 3;
-  limits.budget.reset(
+  limits.budget = std::shared_ptr<Budget>(
       new Budget({.limit = most,
                   .refusal = InvalidArgument("the query needs more than {} MiB of memory on one "
                                              "node: narrow it with WHERE or LIMIT, or group more "
