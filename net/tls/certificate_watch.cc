@@ -9,9 +9,11 @@ namespace carillon {
 namespace {
 
 constexpr char kRenewCertificate[] =
-    "issue a new one (carillon certs node|user NAME --again), and copy it over the old one";
+    "get a new one from your CA, or from carillon certs node|user NAME --again, and copy it over "
+    "the old one";
 constexpr char kRenewAuthority[] =
-    "renew the CA certificate (carillon certs renew-ca), and copy it over the old one";
+    "get a new CA certificate from its issuer, or from carillon certs renew-ca if Carillon made "
+    "it, and copy it over the old one";
 
 }  // namespace
 
