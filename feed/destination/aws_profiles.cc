@@ -38,7 +38,8 @@ std::string ProfileOf(std::string_view section) {
 void ReadSection(const std::string& file, const std::string& name, AwsSection* section) {
   std::istringstream lines(file);
   bool is_ours = false;
-  std::string parent;  // of indented lines
+  std::string parent;  // of the lines that are indented further than its own
+  std::size_t parent_indent = 0;
   for (std::string line; std::getline(lines, line);) {
     const std::string_view text = Trim(line);
     if (text.empty() || text[0] == '#' || text[0] == ';') continue;
@@ -47,13 +48,16 @@ void ReadSection(const std::string& file, const std::string& name, AwsSection* s
       parent.clear();
       continue;
     }
-    const std::size_t equals = text.find('=');
+    const std::size_t equals = text.find_first_of("=:");
     if (!is_ours || equals == std::string_view::npos) continue;
     const std::string key = LowerCase(Trim(text.substr(0, equals)));
-    const bool is_indented = line[0] == ' ' || line[0] == '\t';
-    section->keys[is_indented ? fmt::format("{}.{}", parent, key) : key] =
+    const std::size_t indent = line.find_first_not_of(" \t");
+    const bool is_nested = !parent.empty() && indent > parent_indent;
+    section->keys[is_nested ? fmt::format("{}.{}", parent, key) : key] =
         Trim(text.substr(equals + 1));
-    if (!is_indented) parent = key;
+    if (is_nested) continue;
+    parent = key;
+    parent_indent = indent;
   }
 }
 

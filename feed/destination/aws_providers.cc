@@ -1,6 +1,7 @@
 #include "feed/destination/aws_providers.h"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include <simdjson.h>
@@ -41,10 +42,22 @@ StatusOr<AwsCredentials> CredentialsInJson(const std::string& provider, const st
   });
 }
 
+bool IsTransient(const AwsReply& reply) {
+  const std::string code = XmlText(reply.body, "Code");
+  return reply.code >= 500 || reply.code == 429 || code == "Throttling" ||
+         code == "IDPCommunicationError";
+}
+
 // The body of a success.
 StatusOr<std::string> Fetch(const AwsEnvironment& around, const std::string& provider,
                             const AwsCall& call) {
+  constexpr int kRetries = 2;
+  constexpr auto kRetryPause = std::chrono::milliseconds(100);
   StatusOr<AwsReply> reply = around.call(call);
+  for (int retry = 1; retry <= kRetries && reply.ok() && IsTransient(*reply); ++retry) {
+    std::this_thread::sleep_for(kRetryPause * retry);
+    reply = around.call(call);
+  }
   if (!reply.ok()) return Annotate(reply.status(), provider);
   if (reply->code == 200) return std::move(reply->body);
   std::string text = fmt::format("{}: {} answered {}", provider, call.url, reply->code);

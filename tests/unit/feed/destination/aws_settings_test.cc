@@ -115,6 +115,30 @@ TEST(AwsSettingsTest, ReadsWhatOtherToolsRead) {
   EXPECT_EQ(settings->ca_file, "/ca.pem");
 }
 
+TEST(AwsSettingsTest, ReadsIndentedKeysAndColons) {
+  Machine machine;
+  machine.files[kConfig] =
+      "[default]\n  aws_access_key_id: id\n  s3 =\n    aws_access_key_id = nested\n"
+      "  aws_secret_access_key = a:b\n";
+  EXPECT_EQ(machine.Key(), "id");
+  EXPECT_EQ(machine.Find().value().credentials.secret, "a:b");
+}
+
+TEST(AwsSettingsTest, AsksAgainOnlyAfterATransientFailure) {
+  const auto calls_after = [](const AwsReply& reply) {
+    Machine machine;
+    machine.environment["AWS_WEB_IDENTITY_TOKEN_FILE"] = "/token";
+    machine.environment["AWS_ROLE_ARN"] = "arn:role/x";
+    machine.files["/token"] = "a";
+    machine.replies[kSts] = reply;
+    EXPECT_FALSE(machine.Find().ok());
+    return machine.calls.size();
+  };
+  EXPECT_EQ(calls_after({503, ""}), 3U);
+  EXPECT_EQ(calls_after({400, "<Code>IDPCommunicationError</Code>"}), 3U);
+  EXPECT_EQ(calls_after({403, "<Code>AccessDenied</Code>"}), 1U);
+}
+
 TEST(AwsSettingsTest, RefusesWhatWouldGoWrongLater) {
   const auto refusal = [](const char* name, const char* value) {
     Machine machine;
