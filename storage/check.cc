@@ -129,12 +129,14 @@ class Checker {
     if (position != positions_.end() && position->second.segment == id) {
       durable = position->second.offset;
     }
+    // No start replays a segment that the index has passed, so none cuts its records off.
+    const bool is_passed = position != positions_.end() && id < position->second.segment;
     std::size_t last_suspects = 0;  // those with no good record behind them
     while (true) {
       ASSIGN_OR_RETURN(const ScanItem item, scanner.Next());
       const std::string where = fmt::format("segment {} at {}", id, item.offset);
       if (item.kind == ScanItem::Kind::kEnd) {
-        JudgeTail(item, id, durable, last_suspects);
+        JudgeTail(item, id, durable, is_passed ? 0 : last_suspects);
         bytes_done_ += item.limit - kSegmentHeaderBytes;
         progress_(bytes_done_, report_.segment_bytes);
         return OkStatus();
