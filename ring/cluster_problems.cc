@@ -78,7 +78,7 @@ std::optional<ClusterProblem> HealthProblem(const ClusterView& view, std::size_t
     case Health::kDegraded:
       return ClusterProblem{.kind = "degraded",
                             .node = name,
-                            .text = name + " is degraded: it is alive, but requests to it fail",
+                            .text = name + " is degraded: requests to it fail",
                             .next = kShowMembers};
     case Health::kDead:
     case Health::kLeft:

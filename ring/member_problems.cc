@@ -149,24 +149,28 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
 ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,
                                    const SolitudeFacts& facts) {
   if (state.members.size() != 1) return {};
-  if (!facts.ignored_join.empty()) {
+  constexpr std::string_view kWayBack =
+      "export the events that it has accepted since, stop it, empty its data directories, and "
+      "start it with `join`";
+  // The node stays ready: anybody can send it packets that look like another cluster's gossip.
+  if (facts.hears_strangers) {
     return {{.kind = "alone",
+             .severity = Severity::kCritical,
              .node = node,
-             .text = fmt::format("{} is alone in a cluster of its own, although `join` names {}: "
-                                 "stop it, empty its data directories, and start it; or remove "
-                                 "`join`",
-                                 node, facts.ignored_join),
-             .next = fmt::format("carillon --endpoint {} ring status", facts.ignored_join)}};
+             .text = fmt::format(
+                 "{} is alone in a cluster of its own, but another cluster expects a member at its "
+                 "address: if it started on an empty data directory by mistake, {}",
+                 node, kWayBack),
+             .next = "carillon help ring readmit"}};
   }
-  if (!facts.hears_strangers) return {};
-  return {{.kind = "alone",
-           .node = node,
-           .text = fmt::format("{} is alone in a cluster of its own, but another cluster expects a "
-                               "member at its address: if it started on an empty data directory "
-                               "by mistake, stop it; then restore its disk, or empty the directory "
-                               "and start it with --join",
-                               node),
-           .next = "carillon help ring readmit"}};
+  if (facts.ignored_join.empty()) return {};
+  return {
+      {.kind = "alone",
+       .node = node,
+       .text = fmt::format(
+           "{} is alone in a cluster of its own, although `join` names {}: remove `join`; or {}",
+           node, facts.ignored_join, kWayBack),
+       .next = fmt::format("carillon --endpoint {} ring status", facts.ignored_join)}};
 }
 
 }  // namespace carillon

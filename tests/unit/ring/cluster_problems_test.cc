@@ -233,7 +233,7 @@ TEST(ClusterProblemsTest, NamesTheOtherReasonsForRefusals) {
        },
        {"info moves"}},
       {"a join that was ignored", 1, alone({.ignored_join = "h:1"}), {"warning alone of n10"}},
-      {"an emptied directory", 1, alone({.hears_strangers = true}), {"warning alone of n10"}},
+      {"an emptied directory", 1, alone({.hears_strangers = true}), {"critical alone of n10"}},
       {"a join that was followed", 3, alone({.ignored_join = "h:1", .hears_strangers = true}), {}},
   });
 }

@@ -25,7 +25,9 @@ double InSeconds(Duration duration) {
 std::string HealthText(const MemberHealth& health) {
   std::string text(ToString(health.health));
   if (health.duplicate) text += ", twice";
-  if (IsWell(health) || health.since == Duration::zero()) return text;
+  // Of a degraded member, `since` is the time for which gossip has called it alive.
+  const bool has_time = !IsWell(health) && health.health != Health::kDegraded;
+  if (!has_time || health.since == Duration::zero()) return text;
   return fmt::format("{} {}", text, FormatSeconds(InSeconds(health.since)));
 }
 
@@ -85,7 +87,10 @@ std::string HintForOneNode(const ClusterState& state) {
 }
 
 std::string LeavingText(const ClusterView& view) {
-  const Leaving leaving = LeavingOf(view);
+  Leaving leaving = LeavingOf(view);
+  for (const Member& member : view.state->members) {
+    if (IsGoneForGood(member)) std::erase(leaving.busy, member.name);  // nothing is to be stopped
+  }
   if (leaving.busy.empty()) return {};
   return fmt::format("{} {}: stop it when it is listed here no more; next: {}\n",
                      fmt::join(leaving.busy, ", "), leaving.busy.size() == 1 ? "leaves" : "leave",

@@ -148,6 +148,20 @@ TEST(RingStatusTest, SaysWhoLeavesAndWhenItMayBeStopped) {
               HasSubstr("n1 leaves: stop it when it is listed here no more; next: carillon ring "));
 }
 
+TEST(RingStatusTest, DoesNotAdviseToStopAMemberThatIsGivenUp) {
+  ClusterState state = SampleState();
+  state.members[2].role = MemberRole::kLeaving;
+  state.members[2].weight = 0;
+  EXPECT_THAT(TextOf(ViewOfState(std::move(state)), {}), Not(HasSubstr("stop it")));
+}
+
+TEST(RingStatusTest, DoesNotTakeTheTimeAliveForTheTimeDegraded) {
+  ClusterView view = ViewOfState(SampleState());
+  view.health[2].health = Health::kDegraded;
+  view.health[2].since = std::chrono::seconds(200);
+  EXPECT_THAT(TextOf(view, {}), Not(HasSubstr("3 min")));
+}
+
 TEST(RingStatusTest, ShowsThatTwoRunAsOneMemberAndThatTheViewerIsRefused) {
   ClusterView view = ViewOfState(SampleState());
   EXPECT_THAT(JsonOf(view), HasSubstr("\"duplicate\":false"));
