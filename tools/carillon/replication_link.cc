@@ -1,15 +1,18 @@
 #include "tools/carillon/replication_link.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <fmt/ranges.h>
 
+#include "base/backoff.h"
 #include "base/contains.h"
 #include "base/hash.h"
 #include "base/random.h"
 #include "base/system_buckets.h"
+#include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/session.h"
 
@@ -70,9 +73,24 @@ ReplicationLink::ReplicationLink(const LinkOptions& options, std::unique_ptr<Cli
       source_(std::move(source), std::move(source_catalog), options.bucket, "source"),
       target_(std::move(target), std::move(target_catalog), options.bucket, "target") {}
 
+Status ReplicationLink::ExplainSourceFailure(const Status& status) const {
+  if (status.code() == StatusCode::kUnauthenticated) {
+    return carillon::MakeStatus(status.code(),
+                                fmt::format("{}; see --source-token-file", Message(status)));
+  }
+  const auto wants_tls = [](const std::string& one) {
+    return WantsTls(one, std::chrono::seconds(1));
+  };
+  if (IsAway(status) && options_.source.login.certs.empty() &&
+      std::ranges::any_of(options_.source.endpoints, wants_tls)) {
+    return FailedPrecondition("the source requires TLS: give --source-certs DIR with its ca.crt");
+  }
+  return status;
+}
+
 Status ReplicationLink::CheckClusters() {
   RETURN_IF_ERROR(target_.CheckId());
-  RETURN_IF_ERROR(source_.CheckId());
+  RETURN_IF_ERROR(ExplainSourceFailure(source_.CheckId()));
   if (source_.id != target_.id) return OkStatus();
   return FailedPrecondition(
       "the source and the target are the same cluster: --endpoint names the target");
@@ -163,6 +181,28 @@ Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
   ASSIGN_OR_RETURN(const BucketProperties properties, source_.OtherSide().GetProperties());
   link->set_source_ttl_seconds(properties.ttl_seconds);
   return OkStatus();
+}
+
+StatusOr<std::string> ReplicationLink::DescribeMissingDc() {
+  constexpr std::uint64_t kRecentSeconds = 60;
+  std::set<std::string> dcs;
+  for (const std::uint64_t first : {Now().value() - kRecentSeconds, std::uint64_t{0}}) {
+    ASSIGN_OR_RETURN(const SidePage page,
+                     source_.OtherSide().ListSeconds({Epoch(first), kEveryEpoch.limit}, {},
+                                                     CopySide::Detail::kDigests));
+    for (const auto& [dc, mark] : page.watermarks) dcs.insert(dc);
+    for (const SideSecond& second : page.seconds) dcs.insert(second.dc);
+    if (dcs.contains(options_.dc)) return "";
+  }
+  for (const End* end : {&source_, &target_}) {
+    ASSIGN_OR_RETURN(const auto copies, end->catalog->ListCopies(options_.bucket));
+    for (const v1::Copy& copy : copies) {
+      if (copy.has_replication()) dcs.erase(copy.dc());
+    }
+  }
+  if (dcs.empty()) return "";
+  return fmt::format("found no events of dc {} in the source, which has dc {}: check --dc",
+                     options_.dc, fmt::join(dcs, ", "));
 }
 
 StatusOr<bool> ReplicationLink::IsSourceBucketRemoved(const v1::Copy& status) {

@@ -45,6 +45,9 @@ class ReplicationLink {
   // Reads from the source what `status` says of it. FAILED_PRECONDITION: the dc would come back to
   // the cluster where it is written.
   Status UpdateFromSource(v1::Copy* status);
+  // The dcs of the source that nothing replicates, if they suggest a mistake: a sample of the
+  // source has them, and lacks this replication's dc. Empty: there is no such sign.
+  StatusOr<std::string> DescribeMissingDc();
   // Whether the source's bucket was removed after `status` was made.
   StatusOr<bool> IsSourceBucketRemoved(const v1::Copy& status);
   // ABORTED: another cluster answers at one end than at the first call. Connect again.
@@ -68,6 +71,7 @@ class ReplicationLink {
   ReplicationLink(const LinkOptions& options, std::unique_ptr<Client> source,
                   std::unique_ptr<Catalog> source_catalog, std::unique_ptr<Client> target,
                   std::unique_ptr<Catalog> target_catalog);
+  Status ExplainSourceFailure(const Status& status) const;
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
   const LinkOptions options_;

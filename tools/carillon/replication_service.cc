@@ -106,6 +106,7 @@ class ReplicationRun {
   Instant report_at_ = Instant::min();
   Instant earliest_report_at_ = Instant::min();
   bool has_checked_ = false;
+  std::string missing_dc_;  // why --dc looks mistaken
 };
 
 Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
@@ -147,10 +148,14 @@ Status ReplicationRun::RefuseRemovedSource() {
 
 Status ReplicationRun::Check(const Status& failure) {
   if (!has_checked_ || failure.code() == StatusCode::kNotFound) {
+    RETURN_IF_ERROR(link_->CheckClusters());
     ASSIGN_OR_RETURN(const bool is_removed, link_->IsSourceBucketRemoved(report_));
     if (is_removed) return RefuseRemovedSource();
   }
   RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
+  if (!has_checked_ || !missing_dc_.empty()) {
+    ASSIGN_OR_RETURN(missing_dc_, link_->DescribeMissingDc());
+  }
   has_checked_ = true;
   return OkStatus();
 }
@@ -224,6 +229,8 @@ Status ReplicationRun::Run() {
     Status trouble = state.failure;
     trouble.Update(checked);
     trouble.Update(state.progress.left_out);
+    if (state.chunks != 0) missing_dc_.clear();
+    if (!missing_dc_.empty()) trouble.Update(NotFound("{}", missing_dc_));
     NoteTrouble(trouble);
     Report(state);
   } while (!stop_->WaitUntil(SystemClock().Now() + kReplicationTick));

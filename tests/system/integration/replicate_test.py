@@ -120,6 +120,16 @@ class ReplicateTest(replication.ReplicationTest):
         service = self.serve([self.ams], [self.lhr], "ams", "--bucket", bucket, "--from", since)
         self.await_events(self.lhr, range(21), service, bucket=bucket)
 
+    def test_a_mistyped_dc_is_named(self):
+        load(self.ams, orders([1]), "ams")
+        text = "found no events of dc asm in the source, which has dc ams"
+        self.assertIn(text.encode(), self.lhr.cli("replicate", self.ams.grpc, "--dc", "asm",
+                                                  "--once").stderr)
+        self.serve([self.ams], [self.lhr], "asm")
+        self.assertIn(text, self.await_state(self.lhr, "failing")["trouble"])
+        load(self.ams, orders([2]), "asm")
+        self.await_state(self.lhr, "ok")
+
     def test_conflicts_and_a_stopped_service_are_problems(self):
         key = f"{int(time.time())}:ams:cell0:order::chunk1"
         for number, one in enumerate((self.ams, self.lhr)):
@@ -207,7 +217,10 @@ class SecureReplicateTest(replication.ReplicationTest):
         copier = {"CARILLON_CERTS": lhr_certs, "CARILLON_TOKEN_FILE": lhr_token}
         anonymous = lhr.cli("replicate", ams.grpc, "--dc", "ams", "--source-certs", ams_certs,
                             environment=copier)
-        self.assertIn(b"source: unauthorized: log in", self.assert_done(anonymous, 1).stderr)
+        self.assertRegex(self.assert_done(anonymous, 1).stderr,
+                         b"source: unauthorized: log in.*--source-token-file")
+        plain = lhr.cli("replicate", ams.grpc, "--dc", "ams", "--once", environment=copier)
+        self.assertIn(b"source", self.assert_done(plain, 1).stderr)
         service = self.serve([ams], [lhr], "ams", "--source-certs", ams_certs,
                              "--source-token-file", ams_token, environment=copier)
         self.await_events(lhr, range(4500), service, environment=lhr_admin)

@@ -112,6 +112,10 @@ Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
   Copier copier(link->source(), link->target(), &SystemClock(), copy);
   HourSchedule hours;
   RETURN_IF_ERROR(copier.RunPass(&hours));
+  if (copier.totals().chunks == 0) {
+    ASSIGN_OR_RETURN(const std::string missing, link->DescribeMissingDc());
+    if (!missing.empty()) PrintWarning(missing);
+  }
   RETURN_IF_ERROR(PrintCopied(session, copier.totals()));
   const bool is_whole = copier.totals().conflicts.empty() && copier.totals().left_out == 0;
   return is_whole ? ExitCode::kDone : ExitCode::kPartial;
