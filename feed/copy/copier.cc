@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/event_origin.h"
 #include "base/removed_chunk.h"
 #include "feed/copy/difference.h"
 
@@ -54,6 +55,23 @@ std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
     equal = 0;
   }
   return ranges;
+}
+
+// The source's remainders that the target has rewritten further. The target may have got there by
+// other deletions, and then it keeps events that the source has deleted.
+std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSecond& target) {
+  std::vector<ChunkKey> overtaken;
+  if (source.removed.empty()) return overtaken;
+  const std::set<ChunkKey> removed(target.removed.begin(), target.removed.end());
+  for (const ChunkInfo& chunk : source.chunks) {
+    const auto is_before = [&](const ChunkKey& key) { return IsRemainderOf(chunk.key, key); };
+    const auto is_after = [&](const ChunkInfo& one) { return IsRemainderOf(one.key, chunk.key); };
+    if (removed.contains(chunk.key) && std::ranges::any_of(source.removed, is_before) &&
+        std::ranges::any_of(target.chunks, is_after)) {
+      overtaken.push_back(chunk.key);
+    }
+  }
+  return overtaken;
 }
 
 bool RemovesChunks(const Commit& commit) {
@@ -204,6 +222,9 @@ Status Copier::AddDifferences(const EpochRange& range, CopyPlan* plan) {
         Difference(second, same == nullptr ? empty : *same, target_->bucket());
     std::ranges::move(difference.commits, std::back_inserter(plan->commits));
     for (const ChunkKey& key : difference.conflicts) NoteConflict(key);
+    // Only a cluster has a removal time. A backup as the source is simply older than its target.
+    if (same == nullptr || !options_.source_removed_at) continue;
+    for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
   }
   return OkStatus();
 }

@@ -85,6 +85,17 @@ TEST_F(CopierTest, ACommitIsRepeatedWithoutAChunkThatAnotherCopierHasRemoved) {
   EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(kept)));
 }
 
+TEST_F(CopierTest, ADeletionInASourceThatHasLostLaterOnesIsAConflict) {
+  const ChunkKey remainder = Replace(source_.Add(kNow, 1));
+  const MemorySide earlier = source_;
+  Replace(remainder);
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_TRUE(copier_.totals().conflicts.empty());
+  source_.lines = earlier.lines;
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(copier_.totals().conflicts, testing::ElementsAre(remainder));
+}
+
 TEST_F(CopierTest, ADictionaryGoesFirstUnderTheTargetsBucket) {
   // The header of a zstd frame that names the dictionary 9.
   const ChunkKey chunk = source_.Add(kNow, 1, Bytes("\x28\xb5\x2f\xfd\x21\x09\x01\x09\0\0a", 11));
