@@ -1,6 +1,9 @@
 #include "tools/carillon/bench/copy_bench.h"
 
+#include <malloc.h>
+
 #include <algorithm>
+#include <fstream>
 #include <functional>
 #include <memory>
 
@@ -134,6 +137,9 @@ class CopyBench {
   }
 
   Status Measure(const std::string& name, const std::function<Status()>& move) {
+    // Each move is a process of its own in use, so it does not count what the others have left.
+    ::malloc_trim(0);
+    std::ofstream("/proc/self/clear_refs") << "5";  // resets the peak; see proc(5)
     ASSIGN_OR_RETURN(const Usage usage, UsageOfWork(move));
     const auto bytes = static_cast<double>(value_bytes_);
     result_.moves.push_back({.name = name,

@@ -22,7 +22,7 @@ struct CopyBenchMove {
   double mb_per_second = 0;
   double of_range_read = 0;
   double cpu_seconds_per_gb = 0;  // of this process and the nodes
-  double peak_mb = 0;             // resident in this process, at any time until the move's end
+  double peak_mb = 0;             // resident in this process, during the move
   double link_per_value = 0;      // TCP payload to and from the source, per byte of the values
 };
 
