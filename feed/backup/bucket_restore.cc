@@ -207,8 +207,9 @@ Status BucketRestore::RunStep(const Step& step, CopySide* target, RewriteStore* 
         result_.events_staying_deleted += chunk.events;
       }
       const bool is_compared = fate.kind == Fate::Kind::kOtherBytes;
-      if (fate.kind == Fate::Kind::kBlocked && undoes()) {
-        LeaveOut(chunk.key, Aborted("it has several remainders, or was deleted too often"));
+      if (fate.kind == Fate::Kind::kBlocked) {
+        LeaveOut(chunk.key,
+                 Aborted("the bucket has deleted other events of it, or deleted it too often"));
       } else if ((is_compared || Stores(fate)) && !catalog.Find(chunk.key)->has_value()) {
         LeaveOut(chunk.key, NotFound("a prune has removed it from the backup"));
       } else if (is_compared || (Stores(fate) && fate.kind == Fate::Kind::kPartlyDeleted)) {

@@ -40,6 +40,11 @@ struct RestorePreview {
   std::uint64_t saved_hours = 0;     // of the bucket, in any range
   std::uint64_t older_hours = 0;     // left out, because the target's ttl does not keep them
 
+  std::uint64_t events_present = 0;   // the target has them already
+  std::uint64_t last_written = 0;     // the time of the bucket's newest catalog
+  bool has_matching_streams = false;  // in the hours of the range
+  bool has_deleted_values = false;    // that an earlier `as_of` would bring back
+
   std::vector<Damage> damage;
   // Events that a prune has removed, and the first `as_of` that needs none of them.
   std::uint64_t pruned_events = 0;

@@ -3,6 +3,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/event_origin.h"
 #include "base/hash.h"
 #include "base/system_buckets.h"
 #include "feed/backup/bucket_restore.h"
@@ -28,6 +29,29 @@ void AddReturning(const EventsByDeletion& undone, Epoch second, RestorePreview* 
     RestorePreview::Returning& row = preview->returning.try_emplace(time, first).first->second;
     row.events += events;
     row.seconds = {std::min(row.seconds.first, second), std::max(row.seconds.limit, limit)};
+  }
+}
+
+// A saved remainder can have a free key although the target has deleted its events: the two have
+// deleted from one chunk, and the backup's chain is the longer one. So a remainder is missing only
+// if the target lists an earlier one that came from the backup, or knows nothing of the deletions.
+void FindOwnDeletions(const Catalog& catalog, const SideSecond& target, SideSecond* saved,
+                      std::vector<Fate>* fates) {
+  for (std::size_t i = 0; i < fates->size(); ++i) {
+    Fate& fate = (*fates)[i];
+    const ChunkKey& key = saved->chunks[i].key;
+    const auto is_earlier = [&](const ChunkKey& other) { return IsRemainderOf(key, other); };
+    if (fate.kind != Fate::Kind::kMissing) continue;
+    if (std::ranges::none_of(target.removed, is_earlier)) continue;
+    const auto listed = std::ranges::find_if(target.chunks, is_earlier, &ChunkInfo::key);
+    if (listed == target.chunks.end()) {
+      fate = {.kind = Fate::Kind::kDeleted, .chunk = {.key = key}};
+      continue;
+    }
+    const Line* const line = catalog.Find(listed->key);
+    if (line != nullptr && line->has_value() && line->value_crc == listed->value_crc) continue;
+    fate = {.kind = Fate::Kind::kBlocked};
+    std::erase(saved->removed, listed->key);  // the target keeps its own remainder
   }
 }
 
@@ -70,6 +94,7 @@ StatusOr<BucketRestore::Compared> BucketRestore::Compare(const Catalog& catalog,
     one.target = std::move(there[{second.epoch, second.dc}]);
     one.saved = std::move(second);
     one.fates = FatesOf(one.saved, one.target, HasDefinitions(request_.bucket.name));
+    FindOwnDeletions(catalog, one.target, &one.saved, &one.fates);
     for (std::size_t i = 0; i < one.fates.size() && undoes(); ++i) {
       if (!IsDeleted(one.fates[i])) continue;
       compared.deletions +=
@@ -93,7 +118,10 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
   }
   for (std::size_t i = 0; i < second.fates.size(); ++i) {
     const Fate& fate = second.fates[i];
-    if (fate.kind == Fate::Kind::kPresent) continue;
+    if (fate.kind == Fate::Kind::kPresent) {
+      preview->events_present += second.saved.chunks[i].events;
+      continue;
+    }
     const Line& line = *catalog.Find(second.saved.chunks[i].key);
     const std::uint64_t events = line.events - std::min(line.events, fate.chunk.events);
     if (IsDeleted(fate) && !undoes()) {
@@ -148,6 +176,11 @@ Status BucketRestore::PrepareHour(std::uint64_t hour, CopySide* target, RestoreP
   std::ranges::copy(loaded->damage, std::back_inserter(preview->damage));
   EpochRange rest = Intersection(request_.range, EpochsOfHour(hour));
   rest.first = std::max(rest.first, FirstTaken(limits_.ttl_seconds, repository_->Now()));
+  for (const Line& line : catalog.LinesIn(rest)) {
+    if (!request_.filter.Matches(catalog.streams[line.stream])) continue;
+    preview->has_matching_streams = true;
+    preview->has_deleted_values |= line.has_value() && line.IsRemovedAt(request_.filter.as_of);
+  }
   std::vector<const Line*> needed;
   while (rest.first < rest.limit) {
     RETURN_IF_ERROR(progress_(0));
@@ -180,6 +213,9 @@ StatusOr<RestorePreview> BucketRestore::Prepare(CopySide* target, const std::str
   ASSIGN_OR_RETURN(const auto hours, repository_->ListHours(request_.bucket));
   preview.saved_hours = hours.size();
   for (auto hour = hours.rbegin(); hour != hours.rend(); ++hour) {
+    for (const FileId& id : hour->second.files) {
+      preview.last_written = std::max(preview.last_written, id.time);
+    }
     const EpochRange wanted = Intersection(request_.range, EpochsOfHour(hour->first));
     if (wanted.first >= wanted.limit) continue;
     if (wanted.limit <= first) {

@@ -50,6 +50,9 @@ class Pruner {
   StatusOr<SavedState> PruneStates() {
     ASSIGN_OR_RETURN(FileSet files, repository_->ListStates());
     ASSIGN_OR_RETURN(CheckedStates checked, CheckStates(repository_, files));
+    if (!checked.damage.empty()) {
+      ASSIGN_OR_RETURN(checked, CheckStates(repository_, files));  // as in PruneHour
+    }
     std::set<FileId> intact = files.files;
     std::set<FileId> unneeded;
     for (const auto& [id, damage] : checked.damage) {
@@ -142,15 +145,20 @@ class Pruner {
     return OkStatus();
   }
 
-  Status PruneHour(const BucketHour& which) {
+  // Damage is given up only when a second read confirms it: a proxy may garble one answer.
+  Status PruneHour(const BucketHour& which, bool is_second_read = false) {
     ASSIGN_OR_RETURN(LoadedHour hour, repository_->LoadHour(which));
     Catalog& catalog = hour.catalog;
     ASSIGN_OR_RETURN(const CheckedLines checked,
                      CheckLines(repository_, catalog, LinesWithValues(catalog),
                                 options_.drops_damage, options_.progress));
     std::ranges::copy(checked.damage, std::back_inserter(hour.damage));
-    std::ranges::copy(hour.damage, std::back_inserter(pruned_.damage));
     const bool is_damaged = !hour.damage.empty();
+    if (is_damaged && options_.drops_damage && !is_second_read) {
+      hour = {};
+      return PruneHour(which, /*is_second_read=*/true);
+    }
+    std::ranges::copy(hour.damage, std::back_inserter(pruned_.damage));
     if (is_damaged && !options_.drops_damage) return OkStatus();
 
     const DroppedValues dropped = DropValues(rules(), checked.lost, &catalog);

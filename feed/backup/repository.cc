@@ -21,6 +21,20 @@ Status DamageOf(const std::string& file, const Status& why) {
   return DataLoss("{}: damaged: {}", file, Message(why));
 }
 
+// Whoever owns the other files, such as a node, may one day empty the directory.
+Status CheckHasNoOtherFiles(const std::string& place, const FilePage& top) {
+  const std::set<std::string> expected = {kIdentityName, kStatesRoot,   kPacksRoot,
+                                          kCatalogsRoot, kReceiptsRoot, "lost+found/"};
+  std::vector<std::string> names = top.directories;
+  for (const ListedFile& file : top.files) names.push_back(file.name);
+  for (const std::string& name : names) {
+    if (name.empty() || name.starts_with('.') || expected.contains(name)) continue;
+    return FailedPrecondition("{} has no backup, but other files, such as {}: use an empty one",
+                              place, name);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 std::string ToString(const Damage& damage) {
@@ -46,7 +60,7 @@ Bytes FileSet::Token() const {
 
 template <typename Request>
 auto Repository::Repeat(const Request& request) -> decltype(request()) {
-  const Instant give_up = clock_->Now() + patience_;
+  Instant give_up;  // from the first failure on, because one write of a pack may take minutes
   for (std::uint64_t failures = 1;; ++failures) {
     auto result = request();
     Status status;
@@ -55,6 +69,7 @@ auto Repository::Repeat(const Request& request) -> decltype(request()) {
     } else {
       status = result.status();
     }
+    if (failures == 1) give_up = clock_->Now() + patience_;
     if (status.code() != StatusCode::kUnavailable || clock_->Now() >= give_up) return result;
     std::this_thread::sleep_for(BackoffAfter(failures, 20ms, 2000ms));
   }
@@ -67,7 +82,11 @@ FileId Repository::NewId(const FileId& after) const {
 Status Repository::Create(const std::string& name, const FileContent& content) {
   const Status status =
       Repeat([&] { return destination_->Create(name, content, [] { return true; }); });
-  return status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;  // an earlier try's
+  if (status.code() != StatusCode::kAlreadyExists) return status;
+  // It must be the file of an earlier try.
+  ASSIGN_OR_RETURN(const auto size, Repeat([&] { return destination_->SizeOf(name); }));
+  if (size == content.bytes().size()) return OkStatus();
+  return Unavailable("{} refuses to create {}, but does not have it", place(), name);
 }
 
 StatusOr<std::optional<Bytes>> Repository::Get(const std::string& name, FileRange range) {
@@ -116,6 +135,9 @@ StatusOr<Uuid> Repository::ReadIdentity() {
 Status Repository::Claim(const Uuid& cluster) {
   StatusOr<Uuid> owner = ReadIdentity();
   if (owner.status().code() == StatusCode::kNotFound) {
+    const FileQuery top{.is_shallow = true};
+    ASSIGN_OR_RETURN(const FilePage page, Repeat([&] { return destination_->ListAll(top); }));
+    RETURN_IF_ERROR(CheckHasNoOtherFiles(place(), page));
     RETURN_IF_ERROR(Create(kIdentityName, FileContent(EncodeIdentity(cluster))));
     owner = ReadIdentity();
   }

@@ -62,7 +62,8 @@ class Repository {
   // The cluster whose backup it is. NOT_FOUND: it is no backup. DATA_LOSS: the identity is damaged
   // or lost. FAILED_PRECONDITION: its format is newer.
   StatusOr<Uuid> ReadIdentity();
-  // Makes it a backup of `cluster`, unless it is one. FAILED_PRECONDITION: it is another cluster's.
+  // Makes it a backup of `cluster`, unless it is one. FAILED_PRECONDITION: it is another cluster's,
+  // or has other files.
   Status Claim(const Uuid& cluster);
 
   StatusOr<FileSet> ListStates();

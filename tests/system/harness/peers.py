@@ -39,7 +39,7 @@ class SeaweedFs:
 
     PARTS = ("master", "volume", "filer", "s3")
 
-    def __init__(self, test):
+    def __init__(self, test, volume_mb=64):
         config = os.path.join(test.root, "s3.json")
         rights = {"name": "test", "actions": ["Admin", "Read", "List", "Write"], "credentials": [
             {"accessKey": s3_server.KEY_ID, "secretKey": s3_server.SECRET}]}
@@ -56,7 +56,7 @@ class SeaweedFs:
                     test.addCleanup(socket_file.unlink, missing_ok=True)
         test.spawn(
             WEED, "server", f"-dir={folder}", "-s3", f"-s3.config={config}", "-ip=127.0.0.1",
-            "-ip.bind=127.0.0.1", "-volume.max=8", "-master.volumeSizeLimitMB=64",
+            "-ip.bind=127.0.0.1", "-volume.max=8", f"-master.volumeSizeLimitMB={volume_mb}",
             "-master.telemetry=false", "-s3.port.iceberg=0",
             *(f"-{name}={port}" for name, port in ports.items()),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=test.root)

@@ -114,6 +114,8 @@ class DirectoryTest(Scenarios):
         self.run_on(node, destination, "backup", "--once", "--bucket", "none", code=1)
         self.run_on(node, destination, "backup", "--once", "--every", "1s", code=2)
         self.assertEqual(destination.names(), [])
+        said = self.run_on(node, backups.Directory(node.directory), "backup", "--once", code=1)
+        self.assertIn("other files", said)
         self.load(node, visits(past_hour(1), 3))
         self.load(other, visits(past_hour(2), 3))
         self.back_up(node, destination)
@@ -194,7 +196,7 @@ class DirectoryTest(Scenarios):
 @unittest.skipUnless(peers.WEED, "SeaweedFS is not installed: run tests/system/install_peers")
 class S3Test(Scenarios):
     def test_damage_erasure_and_the_number_of_requests(self):
-        server = peers.SeaweedFs(self)
+        server = peers.SeaweedFs(self, volume_mb=1024)
         for name in ("damage_is_named_refused_and_repaired", "prune_erases_what_was_deleted",
                      "packs_are_large_and_an_idle_pass_writes_nothing"):
             with self.subTest(name):

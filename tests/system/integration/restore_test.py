@@ -137,8 +137,8 @@ class Scenarios(backups.BackupTest):
                 self.assertIn("add --yes", said)
                 if events:
                     self.assertRegex(said, rf"that return:\n.*\nshop +\S+ +{events} ")
-                    self.assertIn("restored 0 events",
-                                  self.run_on(node, destination, "restore", "--bucket", "shop"))
+                    self.assertRegex(self.run_on(node, destination, "restore", "--bucket", "shop"),
+                                     "see --as-of\nrestored 0 events")
                 self.run_on(node, destination, "restore", *undo, "--yes")
                 self.assertIn("restored 0 events", self.run_on(node, destination, "restore", *undo))
                 written = stop()
@@ -169,6 +169,10 @@ class DirectoryTest(Scenarios):
         self.run_on(other, destination, "restore", "--type", "API", "--from", first + 1,
                     "--to", first + 2 * HOUR)
         self.assert_events(other, [line for line in lines[4:16] if "API" in line])
+        said = self.run_on(other, destination, "restore", "--type", "APi", code=1)
+        self.assertIn("no events of bucket 'events' with this --type", said)
+        said = self.run_on(other, destination, "restore", "--dry-run")
+        self.assertIn("already has 3 events", said)
         for bad in (("--as-of", "now+1h"), ("--with", "jobs"), ("--into", "views"), ("--type", "")):
             self.run_on(other, destination, "restore", *bad, code=2)
         said = self.run_on(other, destination, "restore", "--as-of", "-1h", code=1)
@@ -186,6 +190,31 @@ class DirectoryTest(Scenarios):
         self.back_up(node, destination)
         self.assertIn(key, self.run_on(other, destination, "restore", code=3))
         self.assert_events(other, [*lines, '{"b":2}'])
+
+    def test_a_longer_chain_of_remainders_in_the_backup_undoes_no_deletion_of_the_target(self):
+        node, destination = self.start(), self.directory_destination()
+        lines = self.load(node, visits(past_hour(1), 1, each=12)[3:])  # one chunk
+
+        def erase(user, bucket="events"):
+            self.delete(node, "--where", f"user = '{user}'", bucket=bucket)
+
+        def without(*users):
+            return [line for line in lines if json.loads(line)["user"] not in users]
+
+        self.back_up(node, destination)
+        for bucket in ("emptied", "erased"):
+            self.run_on(node, destination, "restore", "--into", bucket)
+        self.delete(node, bucket="emptied")
+        erase("cat", "erased")
+        for user in ("ann", "bob"):
+            erase(user)
+            self.back_up(node, destination)
+            self.run_on(node, destination, "restore", "--into", "follower", "--yes")
+        self.assert_events(node, without("ann", "bob"), "follower")
+        self.assertIn("--as-of", self.run_on(node, destination, "restore", "--into", "emptied"))
+        self.assert_events(node, [], "emptied")
+        self.run_on(node, destination, "restore", "--into", "erased", "--yes", code=3)
+        self.assert_events(node, without("cat"), "erased")
 
     def test_a_removed_bucket_stays_empty_without_as_of_and_the_command_says_why(self):
         node, destination = self.start(), self.directory_destination()

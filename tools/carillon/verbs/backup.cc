@@ -227,10 +227,11 @@ Outcome RunBackup(Session* session, const BackupOptions& options, bool names_buc
     return UsageError(InvalidArgument("give a destination, or one of status, verify, and prune"));
   }
   ASSIGN_OR_USAGE(const BackupTimes times, BackupTimesOf(options));
-  ASSIGN_OR_USAGE(const OpenedBackup opened, OpenBackup(*session, options.destination));
+  const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.destination);
+  if (!opened.ok()) return OutcomeOfRequest(opened.status());
   session->BePatient();
   BackupRun run(
-      session, opened.repository.get(),
+      session, opened->repository.get(),
       {.only_bucket = names_bucket ? std::optional(session->options.bucket) : std::nullopt,
        .saves_accounts = !options.no_accounts},
       times);

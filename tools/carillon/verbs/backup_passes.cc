@@ -73,7 +73,11 @@ Status BackupPasses::Begin() {
       return InvalidArgument("a backup does not save the system bucket '{}'", *name);
     }
   }
-  return repository_->Claim(seen_->cluster);
+  const bool is_new = repository_->ReadIdentity().status().code() == StatusCode::kNotFound;
+  RETURN_IF_ERROR(repository_->Claim(seen_->cluster));
+  // The directory may be a mount point whose disk is missing.
+  if (is_new && !session_->json()) PrintError("began a new backup in " + repository_->place());
+  return OkStatus();
 }
 
 Status BackupPasses::SaveState(BackupPassResult* result) {

@@ -140,11 +140,12 @@ std::string BackupStatusText(const Uuid& cluster, const backup::SavedState& stat
   std::string notes;
   for (const SavedFiles& files : all) {
     const backup::SavedBucket& bucket = files.bucket;
-    table.Add({bucket.life.name, FormatTime(files.range.first), FormatTime(files.range.limit),
+    table.Add({bucket.life.name + (bucket.removed_at == 0 ? "" : " (removed)"),
+               FormatTime(files.range.first), FormatTime(files.range.limit),
                FormatCount(files.hours), FormatBytes(files.pack_bytes),
                FormatTime(Epoch(files.last_written))});
     if (bucket.removed_at == 0) continue;
-    notes += fmt::format("bucket {} was removed before {}\n", bucket.life.name,
+    notes += fmt::format("the removed bucket {} needs an --as-of before {}\n", bucket.life.name,
                          FormatTime(Epoch(bucket.removed_at)));
   }
   for (const v1::Copy& report : reports) {
@@ -267,8 +268,9 @@ void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* sess
     verb.Positional("DEST", &options->destination, kBackupDestinationHelp);
     verb.OnRun([=]() -> Outcome {
       if (parser->IsGiven("--bucket")) options->bucket = session->options.bucket;
-      ASSIGN_OR_USAGE(const OpenedBackup opened, OpenBackup(*session, options->destination));
-      return run(session, opened.repository.get(), *options);
+      const StatusOr<OpenedBackup> opened = OpenBackup(*session, options->destination);
+      if (!opened.ok()) return OutcomeOfRequest(opened.status());
+      return run(session, opened->repository.get(), *options);
     });
     return verb;
   };

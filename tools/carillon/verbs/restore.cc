@@ -143,6 +143,14 @@ std::string NotesOfRestore(const RestoreRun::Bucket& bucket) {
                     FormatTime(Epoch(bucket.saved.removed_at)),
                     preview.saved_hours == 0 ? "; it was empty, or a prune has erased it" : "");
   }
+  if (preview.events_present > 0 && !IsSystemBucket(name)) {
+    notes += fmt::format("bucket {} already has {} of the backup\n", name,
+                         Counted(preview.events_present, "event"));
+  }
+  if (preview.has_deleted_values && preview.events_staying_deleted == 0 &&
+      bucket.request.filter.as_of == backup::kLatest && !IsSystemBucket(name)) {
+    notes += fmt::format("leaves out the deleted chunks of bucket {}: see --as-of\n", name);
+  }
   if (preview.older_hours > 0) {
     notes += fmt::format("leaves out {} that the ttl of bucket {} does not keep\n",
                          Counted(preview.older_hours, "hour"), name);
@@ -163,9 +171,11 @@ std::string RestorePreviewText(const RestoreRun& run) {
   Table missing({{"bucket"}, {"events", kRight}, {"chunks", kRight}, {"stored", kRight}});
   Table returning({{"bucket"}, {"deleted before"}, {"events", kRight}, {"from"}, {"to"}});
   std::string notes;
+  std::uint64_t last_written = 0;
   for (const RestoreRun::Bucket& bucket : run.buckets()) {
     const backup::RestorePreview& preview = bucket.preview;
     notes += NotesOfRestore(bucket);
+    last_written = std::max(last_written, preview.last_written);
     if (preview.chunks == 0) continue;
     missing.Add({bucket.name, FormatCount(preview.events), FormatCount(preview.chunks),
                  FormatBytes(preview.value_bytes)});
@@ -178,7 +188,11 @@ std::string RestorePreviewText(const RestoreRun& run) {
   std::string text = missing.rows() == 0 ? "no events to restore\n" : missing.Render();
   if (returning.rows() > 0)
     text += "\nof these, deleted events that return:\n" + returning.Render();
-  return text + notes;
+  if (run.WantsAccounts() && run.has_saved_accounts()) {
+    notes += "adds the backup's users and tenants that the cluster lacks\n";
+  }
+  return fmt::format("backup of cluster {}; events last saved: {}\n{}{}", run.saved_cluster(),
+                     last_written == 0 ? "never" : FormatTime(Epoch(last_written)), text, notes);
 }
 
 // Refuses a backup that cannot give what was asked for, unless the user takes a part.
@@ -252,10 +266,11 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
 Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_bucket) {
   ASSIGN_OR_USAGE(RestoreChoice choice,
                   RestoreChoiceOf(options, session->options.bucket, names_bucket));
-  ASSIGN_OR_USAGE(const OpenedBackup opened, OpenBackup(*session, options.source));
+  const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.source);
+  if (!opened.ok()) return OutcomeOfRequest(opened.status());
   session->BePatient();
   std::optional<ByteMeter> meter(std::in_place, "checking");
-  RestoreRun run(session, opened.repository.get(), std::move(choice), [&](std::uint64_t bytes) {
+  RestoreRun run(session, opened->repository.get(), std::move(choice), [&](std::uint64_t bytes) {
     meter->Add(bytes);
     return OkStatus();
   });
@@ -267,6 +282,9 @@ Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_b
     RETURN_IF_ERROR(session->out().Write(RestorePreviewText(run)));
     RETURN_IF_ERROR(session->out().Flush());
   }
+  if (run.WantsAccounts() && !run.has_saved_accounts()) {
+    PrintWarning("the backup was made with --no-accounts: create the users and tenants yourself");
+  }
   if (options.dry_run) {
     if (!session->json()) return ExitCode::kDone;
     const backup::RestoreResult planned{outlook.chunks, outlook.events, outlook.value_bytes};
@@ -274,7 +292,11 @@ Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_b
   }
   RETURN_IF_ERROR(ConfirmRestore(outlook, options));
   meter.emplace("restoring", outlook.value_bytes);
-  RETURN_IF_ERROR(run.RestoreBuckets());
+  const Status restored = run.RestoreBuckets();
+  if (restored.code() == StatusCode::kPermissionDenied) {
+    return Annotate(restored, "a restore needs 'admin' on its buckets, and must read the backup");
+  }
+  RETURN_IF_ERROR(restored);
   meter.reset();
   return FinishRestore(session, &run, outlook);
 }

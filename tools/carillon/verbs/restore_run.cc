@@ -60,7 +60,7 @@ RestoreRun::RestoreRun(Session* session, backup::Repository* repository, Restore
       progress_(std::move(progress)) {}
 
 Status RestoreRun::ReadStates() {
-  ASSIGN_OR_RETURN(const Uuid saved_cluster, repository_->ReadIdentity());
+  ASSIGN_OR_RETURN(saved_cluster_, repository_->ReadIdentity());
   ASSIGN_OR_RETURN(auto newest, repository_->FindState());
   if (!newest) return NotFound("the backup in {} is empty", repository_->place());
   state_ = newest_ = std::move(newest->second);
@@ -75,7 +75,7 @@ Status RestoreRun::ReadStates() {
   }
   ASSIGN_OR_RETURN(Client* const client, session_->client());
   ASSIGN_OR_RETURN(const Uuid cluster, client->GetClusterId());
-  is_own_cluster_ = cluster == saved_cluster;
+  is_own_cluster_ = cluster == saved_cluster_;
   return OkStatus();
 }
 
@@ -143,6 +143,9 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
   const std::uint64_t wanted_ttl = bucket->properties.ttl_seconds;
   if (there == present.end()) {
+    // The list lacks the buckets on which the user has no right.
+    const Status absent = side.GetProperties().status();
+    if (absent.code() != StatusCode::kNotFound) RETURN_IF_ERROR(absent);
     bucket->change = Bucket::Change::kCreate;
   } else if (IsClosed(there->properties)) {
     return FailedPrecondition("bucket '{}' is being removed: wait for it (carillon job list)",
@@ -180,6 +183,13 @@ Status RestoreRun::Prepare() {
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> present, client->ListBuckets());
   for (Bucket& bucket : buckets_) {
     RETURN_IF_ERROR(PrepareBucket(&bucket, present));
+    const bool is_filtered =
+        !bucket.request.filter.type.empty() || !bucket.request.filter.dc.empty();
+    if (is_filtered && !bucket.preview.has_matching_streams && bucket.preview.damage.empty()) {
+      return NotFound(
+          "the backup has no events of bucket '{}' with this --type and --dc in the range",
+          bucket.saved.life.name);
+    }
     if (bucket.preview.returning.empty()) continue;
     ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
     RETURN_IF_ERROR(CheckUndoesNoReplica(catalog, bucket.name, choice_.filter.dc));
@@ -220,12 +230,15 @@ Status RestoreRun::RestoreBuckets() {
   return OkStatus();
 }
 
+// In the backup's own cluster, they would bring back users and keys that were removed on purpose.
+bool RestoreRun::WantsAccounts() const {
+  return choice_.with.contains("accounts") || choice_.is_only_accounts ||
+         (!choice_.bucket && !is_own_cluster_);
+}
+
 StatusOr<bool> RestoreRun::RestoreAccounts() {
+  if (!WantsAccounts() || !state_.accounts) return false;
   const bool merges = choice_.with.contains("accounts");
-  // In the backup's own cluster, it would bring back users and keys that were removed on purpose.
-  const bool is_wanted =
-      merges || choice_.is_only_accounts || (!choice_.bucket && !is_own_cluster_);
-  if (!is_wanted || !state_.accounts) return false;
   ASSIGN_OR_RETURN(const UserSection users, DecodeUserSection(state_.accounts->users));
   ASSIGN_OR_RETURN(const TenantSection tenants, DecodeTenantSection(state_.accounts->tenants));
   if (users.users.empty() && tenants.tenants.empty()) return false;

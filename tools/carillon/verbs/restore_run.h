@@ -49,6 +49,10 @@ class RestoreRun {
   Status Prepare();
   // In the order of their restore.
   const std::vector<Bucket>& buckets() const { return buckets_; }
+  const Uuid& saved_cluster() const { return saved_cluster_; }
+  // Whether the choice includes users and tenants, and whether the backup has saved them.
+  bool WantsAccounts() const;
+  bool has_saved_accounts() const { return state_.accounts.has_value(); }
 
   // Both require that Prepare was OK.
   Status RestoreBuckets();
@@ -68,6 +72,7 @@ class RestoreRun {
   backup::Repository* const repository_;
   const RestoreChoice choice_;
   const backup::Progress progress_;
+  Uuid saved_cluster_;
   bool is_own_cluster_ = false;
   backup::SavedState state_;  // as of the chosen time
   backup::SavedState newest_;

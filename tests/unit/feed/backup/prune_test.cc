@@ -18,6 +18,7 @@ namespace {
 class MemoryDestination final : public Destination {
  public:
   std::map<std::string, Bytes> files;
+  std::set<std::string> garbled_once;
   int changes_left = std::numeric_limits<int>::max();
 
   Status Check() override { return OkStatus(); }
@@ -41,6 +42,7 @@ class MemoryDestination final : public Destination {
   StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
     const std::lock_guard lock(mutex_);
     if (!files.contains(name)) return std::nullopt;
+    if (garbled_once.erase(name) > 0) return Bytes("<Error/>");
     return files[name].substr(std::min(range.offset, files[name].size()), range.length);
   }
   StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string&) override {
@@ -232,6 +234,16 @@ TEST_F(PruneTest, ADamagedNewestStateExpiresNothingByAnOlderTtl) {
   EXPECT_THAT(pruned->damage, testing::SizeIs(1));
   EXPECT_EQ(Listed(), "1");
   EXPECT_EQ(repository_.FindState().status().code(), StatusCode::kDataLoss);
+}
+
+TEST_F(PruneTest, GivesUpNoFileForOneGarbledAnswer) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  const auto before = destination_.files;
+  for (const auto& [name, bytes] : before) {
+    destination_.garbled_once = {name};
+    (void)Prune(&repository_, {.rules = {.now = kStart}, .drops_damage = true});  // it may fail
+    EXPECT_EQ(destination_.files, before) << name;
+  }
 }
 
 TEST_F(PruneTest, AClockThatGoesBackNeverShowsAChunkBesideItsRemainder) {
