@@ -25,7 +25,7 @@ inline constexpr RingLevel kLevel1 = 1;
 inline constexpr RingLevel kLevel2 = 2;
 
 // Version 0.3 switches on:
-// - ReplicaChanges and ReplicaHours between nodes, and the checkpoints of subscriptions
+// - ReplicaChanges, ReplicaHours, and CancelCompute between nodes; checkpoints of subscriptions
 // - stored jobs, the marks of retired dictionaries, and format 2 of partial results
 inline constexpr RingLevel kLevel3 = 3;
 
