@@ -237,6 +237,10 @@ class S3 final : public Destination {
     const std::string what = Describe(name);
     const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
+    // A gateway may report a failed write in the body of a 200.
+    if (code / 100 == 2 && method == "PUT" && answer.body.find("<Error>") != std::string::npos) {
+      return Unavailable("{}: {}", what, S3ErrorText(answer.body));
+    }
     if (code / 100 == 2) {
       return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
     }
