@@ -8,6 +8,7 @@
 #include "base/event_origin.h"
 #include "base/removed_chunk.h"
 #include "feed/copy/difference.h"
+#include "feed/copy/divergence.h"
 
 namespace carillon {
 namespace {
@@ -57,21 +58,15 @@ std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
   return ranges;
 }
 
-// The source's remainders that the target has rewritten further. The target may have got there by
-// other deletions, and then it keeps events that the source has deleted.
-std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSecond& target) {
-  std::vector<ChunkKey> overtaken;
-  if (source.removed.empty()) return overtaken;
-  const std::set<ChunkKey> removed(target.removed.begin(), target.removed.end());
-  for (const ChunkInfo& chunk : source.chunks) {
-    const auto is_before = [&](const ChunkKey& key) { return IsRemainderOf(chunk.key, key); };
-    const auto is_after = [&](const ChunkInfo& one) { return IsRemainderOf(one.key, chunk.key); };
-    if (removed.contains(chunk.key) && std::ranges::any_of(source.removed, is_before) &&
-        std::ranges::any_of(target.chunks, is_after)) {
-      overtaken.push_back(chunk.key);
-    }
+// Takes out a remainder, and the removals of its predecessors.
+void WithholdChain(const ChunkKey& remainder, std::vector<Commit>* commits) {
+  for (Commit& commit : *commits) {
+    std::erase_if(commit.chunks, [&](const ChunkInfo& line) {
+      return line.key == remainder ||
+             (IsRemoval(line.key) && IsRemainderOf(remainder, RemovedBy(line.key)));
+    });
   }
-  return overtaken;
+  std::erase_if(*commits, [](const Commit& commit) { return commit.chunks.empty(); });
 }
 
 bool RemovesChunks(const Commit& commit) {
@@ -205,6 +200,9 @@ StatusOr<CopyPlan> Copier::Compare(const EpochRange& range) {
 
   listed = EpochsFrom(page.seconds.front().epoch.value(), page.seconds.back().epoch.value() + 1);
   ASSIGN_OR_RETURN(const auto there, ListAll(target_, listed, CopySide::Detail::kDigests));
+  // Those that are not resolved are found again.
+  totals_.conflicts.erase(totals_.conflicts.lower_bound({.epoch = listed.first}),
+                          totals_.conflicts.lower_bound({.epoch = listed.limit}));
   for (const EpochRange& differs : RangesThatDiffer(page.seconds, there)) {
     RETURN_IF_ERROR(AddDifferences(differs, &plan));
   }
@@ -220,11 +218,18 @@ Status Copier::AddDifferences(const EpochRange& range, CopyPlan* plan) {
     const SideSecond* const same = FindSame(there, second);
     SecondDifference difference =
         Difference(second, same == nullptr ? empty : *same, target_->bucket());
-    std::ranges::move(difference.commits, std::back_inserter(plan->commits));
     for (const ChunkKey& key : difference.conflicts) NoteConflict(key);
     // Only a cluster has a removal time. A backup as the source is simply older than its target.
-    if (same == nullptr || !options_.source_removed_at) continue;
-    for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
+    if (same != nullptr && options_.source_removed_at) {
+      for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
+      ASSIGN_OR_RETURN(const auto diverged,
+                       FindDivergedRemainders(source_, second, target_, *same));
+      for (const ChunkKey& key : diverged) {
+        NoteConflict(key);
+        WithholdChain(key, &difference.commits);
+      }
+    }
+    std::ranges::move(difference.commits, std::back_inserter(plan->commits));
   }
   return OkStatus();
 }

@@ -64,8 +64,8 @@ std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes);
 bool IsSourceRemoved(const Status& status);
 
 // Brings to a target what it lacks of a source: it compares hours by their tokens, seconds by their
-// digests, and then lines. Values are never decoded. It keeps no position, so any call may be
-// interrupted and repeated, and two copiers may work on one target.
+// digests, and then lines. It decodes only the remainders of divergence.h. It keeps no position, so
+// any call may be interrupted and repeated, and two copiers may work on one target.
 //
 // It reaches the outside only through its sides and its clock, so the simulator runs it.
 // Threads: one caller at a time. Memory: a page of lines of each side.

@@ -66,6 +66,18 @@ class ReplicateTest(replication.ReplicationTest):
         self.lhr.output("delete", *ALL)
         self.await_events(self.lhr, [])
 
+    def test_deletions_on_both_sides_of_an_outage_are_not_undone(self):
+        second = int(time.time()) - 100
+        load(self.ams, [{"id": number, "timestamp": second} for number in range(6)], "ams")
+        self.once(self.ams, self.lhr)
+        for cluster, number in ((self.ams, 1), (self.lhr, 2), (self.lhr, 3)):
+            cluster.output("delete", "--where", f"id = {number}", *ALL)
+        self.assertEqual(self.once(self.lhr, self.ams, code=3)["conflicts"], 1)
+        self.await_events(self.ams, [0, 2, 3, 4, 5])
+        self.lhr.output("delete", "--where", "id = 1", *ALL)
+        self.assertEqual(self.once(self.lhr, self.ams)["conflicts"], 0)
+        self.await_events(self.ams, [0, 4, 5])
+
     def test_setups_that_cannot_work_are_refused_and_change_nothing(self):
         def attempt(*more, source=self.ams, target=self.lhr):
             return target.cli("replicate", source.grpc, *more)

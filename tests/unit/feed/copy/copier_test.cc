@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary.h"
 #include "base/event_origin.h"
 #include "tests/unit/feed/copy/memory_side.h"
@@ -94,6 +95,27 @@ TEST_F(CopierTest, ADeletionInASourceThatHasLostLaterOnesIsAConflict) {
   source_.lines = earlier.lines;
   ASSERT_EQ(Pass(), OkStatus());
   EXPECT_THAT(copier_.totals().conflicts, testing::ElementsAre(remainder));
+}
+
+TEST_F(CopierTest, ALongerChainOfOtherDeletionsIsAConflictUntilTheSourceRepeatsTheTargets) {
+  const auto rewrite = [](MemorySide* side, const ChunkKey& key, const char* lines) {
+    side->Remove(key);
+    return side->Add(kNow, NextChunkNumber(key.number), EncodeChunkValue(lines));
+  };
+  const ChunkKey whole = source_.Add(kNow, 1, EncodeChunkValue("a\nb\nc\nd\n"));
+  ASSERT_EQ(Pass(), OkStatus());
+  const ChunkKey own = rewrite(&target_, whole, "b\nc\nd\n");
+  const ChunkKey other = rewrite(&source_, rewrite(&source_, whole, "a\nc\nd\n"), "a\nd\n");
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(copier_.totals().conflicts, testing::ElementsAre(other));
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(own)));
+
+  for (const char* lines : {"d\n", "a\nb\nc\nd\n"}) {  // a deletion, and then its undoing
+    const ChunkKey next = rewrite(&source_, source_.Visible().begin()->first, lines);
+    ASSERT_EQ(Pass(), OkStatus());
+    EXPECT_TRUE(copier_.totals().conflicts.empty());
+    EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(next)));
+  }
 }
 
 TEST_F(CopierTest, ADictionaryGoesFirstUnderTheTargetsBucket) {
