@@ -6,7 +6,6 @@ import json
 import os
 import threading
 import time
-import unittest
 
 from harness import collector, replication, support
 from harness.replication import endpoints, ids, load
@@ -130,8 +129,11 @@ class LinkTest(replication.ReplicationTest):
         self.assertLess(relays.bytes(ports[0]), 1.03 * 60 * 100_000)
         self.assertGreater(time.monotonic() - began, 2.4)  # the limit lets 1 MB go at once
 
-    @unittest.skipUnless(support.LONG, "it takes minutes, and asserts times")
-    def test_an_idle_link_is_quiet_and_late_and_new_events_arrive_in_time(self):
+    if support.LONG:  # it takes minutes, and asserts times
+        def test_an_idle_link_is_quiet_and_late_and_new_events_arrive_in_time(self):
+            self.check_idle_link_and_times()
+
+    def check_idle_link_and_times(self):
         ams, (lhr,) = self.cluster("ams"), self.cluster("lhr")
         relays, ports = self.link_to(ams)
         relays.delay(ports[0], 0.05, 0.05)
