@@ -11,10 +11,11 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 class AwsSessionTest : public testing::Test, public Clock {
- protected:
+ public:
   Instant Now() const override { return Instant(elapsed_); }
   WallTime WallNow() const override { return WallTime(elapsed_); }
 
+ protected:
   // The keys are "1", "2", and so on.
   StatusOr<AwsSettings> Find() {
     ++attempts_;

@@ -51,9 +51,8 @@ TEST(TokenTest, IsTextForUrlsAndKnownByItsHash) {
 }
 
 TEST(TokenTest, IsTakenWithoutWhatSurroundsItInFilesAndVariables) {
-  for (const char* text : {"ct_a-b", "ct_a-b\n", "ct_a-b\r", " \tct_a-b \r\n",
-                           "\xef\xbb\xbf"
-                           "ct_a-b"}) {
+  for (const char* text :
+       {"ct_a-b", "ct_a-b\n", "ct_a-b\r", " \tct_a-b \r\n", "\357\273\277ct_a-b"}) {
     EXPECT_EQ(TrimToken(text).value_or("refused"), "ct_a-b") << text;
   }
 }
