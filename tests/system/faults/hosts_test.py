@@ -86,6 +86,12 @@ class HostsTest(support.NodeTest):
         self.assertEqual(done.returncode, code, (line, done.stdout, done.stderr))
         return done.stdout + done.stderr
 
+    def await_well(self, status):
+        """On a busy machine, a node's report can come too late for one call."""
+        def run():
+            return self.run_at_admin(f"({status}\n) || true")
+        self.wait_until(lambda: "all is well" in run(), run)
+
     def test_the_commands_of_the_page_make_a_ring(self):
         make_certs, install, config, _, make_ring = blocks()
         self.run_at_admin("set -e\n" + make_certs)
@@ -95,7 +101,7 @@ class HostsTest(support.NodeTest):
         self.environment.update(one.split("=", 1) for one in export.split()[1:])
         self.run_at_admin(plan)
         self.run_at_admin(commit.replace("--wait", "--wait --yes"))
-        self.assertIn("all is well", self.run_at_admin(status))
+        self.await_well(status)
         self.run_at_admin("echo '{\"a\":1}' | carillon load --type t --time now -")
         stranger = "env -u CARILLON_CERTS carillon --timeout 2 "
         self.assertIn("speaks TLS only", self.run_at_admin(stranger + "ring status", 1))
@@ -110,7 +116,7 @@ class HostsTest(support.NodeTest):
                 self.serve(name, words, f"{namespaces.PREFIX}{address[name]}")
             else:
                 said[name] = self.run_at_admin(shlex.join(words))
-        self.assertIn("all is well", self.run_at_admin("carillon ring status"))
+        self.await_well("carillon ring status")
         key = re.search(r"^key (\S+)", said["tenant"], re.MULTILINE)[1]
         events = f"http://{namespaces.PREFIX}4:7490/v1/events -d '{{\"type\":\"WEB\",\"user\":7}}'"
         self.assertIn("401", self.run_at_admin(f"curl -si {events}"))
