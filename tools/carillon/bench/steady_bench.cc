@@ -140,14 +140,15 @@ Status AddCounts(SteadyFigures* figures, const std::string& key, const std::stri
 }
 
 // Each node counts the history once, as it would have done hour by hour. Reports the first node.
-Status AddFirstCounts(SteadyFigures* figures, ClientOptions connection, std::uint64_t events) {
+// The sum is not checked, because it includes events that are about to expire.
+Status AddFirstCounts(SteadyFigures* figures, ClientOptions connection) {
   SteadyFigures of_others;
   for (const std::string& endpoint : std::vector(connection.endpoints)) {
     connection.endpoints = {endpoint};
     connection.ring_aware = false;
     ASSIGN_OR_RETURN(const auto client, Client::Connect(connection));
     RETURN_IF_ERROR(AddCounts(std::exchange(figures, &of_others), "count", "first count",
-                              client.get(), events));
+                              client.get(), std::nullopt));
   }
   return OkStatus();
 }
@@ -223,7 +224,7 @@ StatusOr<std::vector<SteadyFigure>> RunSteadyBench(
   RETURN_IF_ERROR(client->SetBucket(kSteadyBucket, {.ttl_seconds = old.ttl_seconds}).status());
 
   progress("counting the history");
-  RETURN_IF_ERROR(AddFirstCounts(&figures, patient, old.events));
+  RETURN_IF_ERROR(AddFirstCounts(&figures, patient));
 
   progress(fmt::format("running the workload for {} s", options.seconds));
   const double own_cpu_seconds = CpuSecondsOf(::getpid());
