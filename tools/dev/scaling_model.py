@@ -6,9 +6,10 @@ slow cores with everything on one machine; change them here when they change the
 """
 import math
 
-# CPU seconds of all nodes per GB of values (docs/MEASUREMENTS.md).
-CPU_PUT_N3 = 10.0
-CPU_READ = 1.1
+# `carillon bench steady --tls` (docs/MEASUREMENTS.md): the cores of all nodes, with expiry, six
+# readers, and followers, at this rate of writes.
+STEADY_CORES = 1.10
+STEADY_WRITE_GB_S = 0.025
 # Bytes of the index for a chunk: its entry, its line of the manifest, its line for syncs.
 INDEX_BYTES = 200
 CHUNK_BYTES = 100e3
@@ -33,7 +34,7 @@ def need(gb_per_hour, read_gb_s):
     return {
         "write GB/s": write,
         "disk TB": stored / 1e3,
-        "cores": write * CPU_PUT_N3 + read_gb_s * CPU_READ,
+        "cores": write / STEADY_WRITE_GB_S * STEADY_CORES,
         # Each byte comes in once and goes on twice; out is the larger direction of a node's NIC.
         "NIC out GB/s": inside + read_gb_s,
         "NIC in GB/s": write + inside,
