@@ -18,7 +18,7 @@
 //
 // The successor of a chunk has one key, the next on its NextChunkNumber chain. A key keeps the
 // first bytes that it gets, so the put to that key decides between rivals. Removing a whole chunk
-// removes that key too. Design: docs/design/0015-deleting-events.md.
+// removes that key too. Design: docs/design/0015-removal.md.
 namespace carillon {
 
 // One bucket. Each call returns when it has its answer, with the errors of the RPC.

@@ -10,7 +10,7 @@
 // What has become of saved chunks in the cluster that a restore writes to. Pure.
 //
 // A removed key is never used again, and a deletion of single events leaves a remainder under a
-// later key of the chunk's chain (docs/design/0015-deleting-events.md). So the chain decides.
+// later key of the chunk's chain (docs/design/0015-removal.md). So the chain decides.
 namespace carillon::backup {
 
 struct Fate {
