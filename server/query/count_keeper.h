@@ -20,7 +20,7 @@ struct BucketSizes {
 
 // Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
 // bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
-// Threads: any, at once. It works on one of its own, for a tenth of the time at most.
+// Threads: any, at once. It works on one of its own, and pauses between the pages of a list.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;
