@@ -118,14 +118,16 @@ std::uint64_t RevisionOf(const std::vector<ChunkInfo>& chunks) {
   return revision;
 }
 
-void LeaveOutRemoved(std::vector<ChunkInfo>* chunks) {
+void LeaveOutRemoved(std::vector<ChunkInfo>* chunks, RemovedCrcs* crcs) {
   std::set<ChunkKey> removed;
   for (const ChunkInfo& chunk : *chunks) {
     if (IsRemoval(chunk.key)) removed.insert(RemovedBy(chunk.key));
   }
   if (removed.empty()) return;
   std::erase_if(*chunks, [&](const ChunkInfo& chunk) {
-    return IsRemoval(chunk.key) || removed.contains(chunk.key);
+    if (!removed.contains(chunk.key)) return IsRemoval(chunk.key);
+    if (crcs != nullptr) crcs->emplace(chunk.key, chunk.value_crc);
+    return true;
   });
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -89,7 +90,11 @@ struct Second {
 // same wherever the same lines are listed, in any order. Cost: a hash of 100 bytes a chunk.
 std::uint64_t RevisionOf(const std::vector<ChunkInfo>& chunks);
 
+// The CRCs that removed chunks had. A key that was removed without ever being listed has none.
+using RemovedCrcs = std::map<ChunkKey, std::uint32_t>;
+
 // Takes out removed chunks and the lines that remove them; the order of the others is kept.
-void LeaveOutRemoved(std::vector<ChunkInfo>* chunks);
+// Adds the removed chunks to `crcs`, unless that is null.
+void LeaveOutRemoved(std::vector<ChunkInfo>* chunks, RemovedCrcs* crcs = nullptr);
 
 }  // namespace carillon

@@ -32,6 +32,7 @@ struct SecondsAnswer {
   // Removals that some of the replicas that were asked do not have, by time. Their commit may not
   // be acknowledged, and the next list may show the chunk again.
   std::vector<ChunkKey> unconfirmed = {};
+  RemovedCrcs removed_crcs = {};  // of `removed`
 };
 
 // SecondsAnswer::removed has the order of the seconds, so this finds the keys of each in one pass.

@@ -232,11 +232,9 @@ Status Catalog::RemoveCopy(const std::string& name) {
       .status();
 }
 
-StatusOr<std::uint64_t> Catalog::GetBucketRemovalTime(const std::string& bucket) {
-  ASSIGN_OR_RETURN(const auto response, Ask<v1::GetBucketRemovalResponse>(
-                                            "/carillon.v1.CatalogService/GetBucketRemoval",
-                                            RequestFor<v1::GetBucketRemovalRequest>(bucket)));
-  return response.removed_at();
+StatusOr<v1::GetBucketRemovalResponse> Catalog::GetBucketRemoval(const std::string& bucket) {
+  return Ask<v1::GetBucketRemovalResponse>("/carillon.v1.CatalogService/GetBucketRemoval",
+                                           RequestFor<v1::GetBucketRemovalRequest>(bucket));
 }
 
 }  // namespace carillon

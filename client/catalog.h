@@ -68,7 +68,7 @@ class Catalog {
   // `bucket`: empty for all copies.
   StatusOr<std::vector<v1::Copy>> ListCopies(const std::string& bucket = {});
   Status RemoveCopy(const std::string& name);
-  StatusOr<std::uint64_t> GetBucketRemovalTime(const std::string& bucket);
+  StatusOr<v1::GetBucketRemovalResponse> GetBucketRemoval(const std::string& bucket);
 
  private:
   Catalog(ClientOptions options, std::unique_ptr<AdminCalls> calls);

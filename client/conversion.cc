@@ -184,6 +184,8 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
     for (const std::string& text : listed.removed()) {
       auto key = ParseChunkKey(text);
       if (!key.ok()) return Internal("the node listed a malformed key: {}", Message(key.status()));
+      const auto crc = listed.removed_crc32c().find(text);
+      if (crc != listed.removed_crc32c().end()) page.removed_crcs.emplace(*key, crc->second);
       page.removed.push_back(*std::move(key));
     }
     page.seconds.push_back(std::move(second));

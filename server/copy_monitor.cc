@@ -37,6 +37,11 @@ void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
     add("copy_conflicts", fmt::format("found {} with other bytes at the target, such as {}",
                                       Counted(copy.conflicts(), "key"), copy.first_conflict()));
   }
+  if (const int count = copy.replication().deletions_to_repeat_size(); count != 0) {
+    add("copy_deletions",
+        fmt::format("cannot follow {} of events that only this cluster still keeps",
+                    Counted(static_cast<std::uint64_t>(count), "deletion")));
+  }
 }
 
 void AddCopyMetric(Metrics* metrics, const std::shared_ptr<CopyReports>& reports,
@@ -65,7 +70,7 @@ CopyMonitor::CopyMonitor(ServerCore* core, BucketStore* store, std::shared_ptr<C
   Metrics* const metrics = core->metrics();
   AddCopyMetric(metrics, reports_, "copy_lag_seconds",
                 "How far a replication or a backup is behind its source.", &v1::Copy::lag_seconds);
-  AddCopyMetric(metrics, reports_, "copy_pending_hours",
+  AddCopyMetric(metrics, reports_, "copy_pending_comparisons",
                 "Hours that a replication or a backup has still to compare.",
                 &v1::Copy::pending_hours);
   AddCopyMetric(metrics, reports_, "copy_copied_bytes",

@@ -20,6 +20,8 @@ struct RestoreRequest {
   LineFilter filter = {};
   // Saved events from here on must fit the target's ttl. Older ones are left out.
   Epoch must_fit_from = {};
+  // The backup's cluster has let the seconds before it expire.
+  Epoch expired_before = {};
   // Prepare reads the values that are needed, and not only the sizes of their packs.
   bool reads_first = true;
 };
@@ -35,10 +37,12 @@ struct RestorePreview {
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
   std::map<std::uint64_t, Returning> returning;  // of `events`, as EventsByDeletion
-  std::uint64_t events_staying_deleted = 0;      // without an `as_of`
-  std::uint64_t events_removed = 0;  // of the target's chunks whose removal the backup has
-  std::uint64_t saved_hours = 0;     // of the bucket, in any range
-  std::uint64_t older_hours = 0;     // left out, because the target's ttl does not keep them
+  // Of `events`, before `expired_before`. A deletion may have missed them.
+  std::uint64_t events_expired = 0;
+  std::uint64_t events_staying_deleted = 0;  // without an `as_of`
+  std::uint64_t events_removed = 0;          // of the target's chunks whose removal the backup has
+  std::uint64_t saved_hours = 0;             // of the bucket, in any range
+  std::uint64_t older_hours = 0;  // left out, because the target's ttl does not keep them
 
   std::uint64_t events_present = 0;   // the target has them already
   std::uint64_t last_written = 0;     // the time of the bucket's newest catalog

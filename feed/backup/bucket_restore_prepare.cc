@@ -3,10 +3,10 @@
 #include <tuple>
 #include <utility>
 
-#include "base/event_origin.h"
 #include "base/hash.h"
 #include "base/system_buckets.h"
 #include "feed/backup/bucket_restore.h"
+#include "feed/copy/divergence.h"
 
 namespace carillon::backup {
 namespace {
@@ -35,23 +35,16 @@ void AddReturning(const EventsByDeletion& undone, Epoch second, RestorePreview* 
 // A saved remainder can have a free key although the target has deleted its events: the two have
 // deleted from one chunk, and the backup's chain is the longer one. So a remainder is missing only
 // if the target lists an earlier one that came from the backup, or knows nothing of the deletions.
-void FindOwnDeletions(const Catalog& catalog, const SideSecond& target, SideSecond* saved,
-                      std::vector<Fate>* fates) {
-  for (std::size_t i = 0; i < fates->size(); ++i) {
-    Fate& fate = (*fates)[i];
-    const ChunkKey& key = saved->chunks[i].key;
-    const auto is_earlier = [&](const ChunkKey& other) { return IsRemainderOf(key, other); };
+void FindOwnDeletions(const SideSecond& target, SideSecond* saved, std::vector<Fate>* fates) {
+  for (const Successor& successor : FindSuccessors(*saved, target)) {
+    Fate& fate = (*fates)[successor.index];
     if (fate.kind != Fate::Kind::kMissing) continue;
-    if (std::ranges::none_of(target.removed, is_earlier)) continue;
-    const auto listed = std::ranges::find_if(target.chunks, is_earlier, &ChunkInfo::key);
-    if (listed == target.chunks.end()) {
-      fate = {.kind = Fate::Kind::kDeleted, .chunk = {.key = key}};
-      continue;
+    if (successor.kept == nullptr) {
+      fate = {.kind = Fate::Kind::kDeleted, .chunk = {.key = saved->chunks[successor.index].key}};
+    } else if (!successor.continues_target) {
+      fate = {.kind = Fate::Kind::kBlocked};
+      std::erase(saved->removed, successor.kept->key);  // the target keeps its own remainder
     }
-    const Line* const line = catalog.Find(listed->key);
-    if (line != nullptr && line->has_value() && line->value_crc == listed->value_crc) continue;
-    fate = {.kind = Fate::Kind::kBlocked};
-    std::erase(saved->removed, listed->key);  // the target keeps its own remainder
   }
 }
 
@@ -94,7 +87,7 @@ StatusOr<BucketRestore::Compared> BucketRestore::Compare(const Catalog& catalog,
     one.target = std::move(there[{second.epoch, second.dc}]);
     one.saved = std::move(second);
     one.fates = FatesOf(one.saved, one.target, HasDefinitions(request_.bucket.name));
-    FindOwnDeletions(catalog, one.target, &one.saved, &one.fates);
+    FindOwnDeletions(one.target, &one.saved, &one.fates);
     for (std::size_t i = 0; i < one.fates.size() && undoes(); ++i) {
       if (!IsDeleted(one.fates[i])) continue;
       compared.deletions +=
@@ -136,6 +129,7 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
     } else {
       preview->chunks += 1;
       preview->events += events;
+      if (second.saved.epoch < request_.expired_before) preview->events_expired += events;
       preview->value_bytes += line.value_bytes;
       AddReturning(DeletionsUndone(catalog, line, fate), second.saved.epoch, preview);
       needed->push_back(&line);

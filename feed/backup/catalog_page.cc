@@ -29,7 +29,8 @@ SidePage PageOf(const Catalog& catalog, const EpochRange& range, const LineFilte
       seconds.push_back({.epoch = epoch, .dc = stream.dc});
     }
     if (is_removed) {
-      seconds.back().removed.push_back(catalog.KeyOf(line));
+      const ChunkKey& key = seconds.back().removed.emplace_back(catalog.KeyOf(line));
+      if (line.saved_at != 0) seconds.back().removed_crcs.emplace(key, line.value_crc);
     } else {
       seconds.back().chunks.push_back(catalog.InfoOf(line));
     }

@@ -31,6 +31,7 @@ struct SideSecond {
   std::uint64_t digest = 0;            // DigestOfListed(chunks, removed)
   std::vector<ChunkInfo> chunks = {};  // in any order; none of them is in `removed`
   std::vector<ChunkKey> removed = {};  // without kRemovalBit
+  RemovedCrcs removed_crcs = {};       // of `removed`; not part of the digest
 };
 
 struct SidePage {

@@ -124,7 +124,12 @@ void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsRespo
       continue;
     }
     for (const ChunkInfo& chunk : second.chunks) ToProto(chunk, one->add_chunks());
-    for (const ChunkKey& key : keys) one->add_removed(ToString(key));
+    for (const ChunkKey& key : keys) {
+      one->add_removed(ToString(key));
+      const auto crc = answer.removed_crcs.find(key);
+      if (crc == answer.removed_crcs.end()) continue;
+      (*one->mutable_removed_crc32c())[ToString(key)] = crc->second;
+    }
   }
   if (answer.next_from) message->set_next_from(answer.next_from->value());
   message->set_partial(answer.partial);

@@ -112,8 +112,20 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
   RETURN_IF_ERROR(call.require(Right::kRead, request.name()));
   ASSIGN_OR_RETURN(const std::vector<Job> jobs, ReadJobs(call.store()));
   for (const Job& job : jobs) {
-    if (job.kind != Job::Kind::kRemoveBucket || job.request.bucket != request.name()) continue;
-    response->set_removed_at(JobKeyOf(job.name).value_or(ChunkKey()).epoch.value());
+    if (job.request.bucket != request.name()) continue;
+    const std::uint64_t created_at = JobKeyOf(job.name).value_or(ChunkKey()).epoch.value();
+    if (job.kind == Job::Kind::kRemoveBucket) {
+      response->set_removed_at(created_at);
+      continue;
+    }
+    if (job.state == Job::State::kFailed && job.deleted.chunks == 0) continue;
+    v1::Deletion* const deletion = response->add_deletions();
+    deletion->set_job(job.name);
+    deletion->set_from(job.request.range.first.value());
+    deletion->set_to(job.request.range.limit.value());
+    deletion->set_dc(job.request.filter.dc.value_or(""));
+    deletion->set_created_at(created_at);
+    deletion->set_finished_at(job.finished_at);
   }
   return OkStatus();
 }

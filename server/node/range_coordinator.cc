@@ -18,7 +18,8 @@ StatusOr<EpochRange> CheckRead(const Scene& scene, const std::string& bucket, Ep
 // Keeps the chunks that match and are not removed; seconds without any go. One whose matching
 // chunks were all removed stays, so that whoever keeps what it was sees its new revision.
 // Returns the keys of matching chunks that were removed.
-std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>* seconds) {
+std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>* seconds,
+                                  RemovedCrcs* crcs = nullptr) {
   for (Second& second : *seconds) {
     std::erase_if(second.chunks,
                   [&](const ChunkInfo& chunk) { return !filter.Matches(chunk.key); });
@@ -29,7 +30,7 @@ std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>
     for (const ChunkInfo& line : second.chunks) {
       if (IsRemoval(line.key)) removed.push_back(RemovedBy(line.key));
     }
-    LeaveOutRemoved(&second.chunks);
+    LeaveOutRemoved(&second.chunks, crcs);
   }
   return removed;
 }
@@ -85,7 +86,8 @@ void ListCoordinator::Conclude(Outbox* out) {
   Status status = page_.StatusUnlessPartial(input_.allow_partial);
   if (!status.ok()) return Fail(std::move(status), out);
   std::vector<Second> seconds = page_.TakeSeconds();
-  std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds);
+  RemovedCrcs crcs;
+  std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds, &crcs);
   std::vector<ChunkKey> unconfirmed = page_.unconfirmed();
   std::erase_if(unconfirmed, [&](const ChunkKey& key) { return !input_.filter.Matches(key); });
   std::vector<std::string> idle_dcs;
@@ -99,7 +101,8 @@ void ListCoordinator::Conclude(Outbox* out) {
                                 .partial = page_.partial(),
                                 .removed = std::move(removed),
                                 .idle_dcs = std::move(idle_dcs),
-                                .unconfirmed = std::move(unconfirmed)});
+                                .unconfirmed = std::move(unconfirmed),
+                                .removed_crcs = std::move(crcs)});
   done_ = true;
 }
 

@@ -68,6 +68,7 @@ StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyF
     Second& second = listed.seconds[i];
     SideSecond one{.epoch = second.epoch, .dc = second.dc, .chunks = std::move(second.chunks)};
     for (; removed != listed.removed.end() && IsOfSecond(*removed, second); ++removed) {
+      one.removed_crcs.insert(listed.removed_crcs.extract(*removed));
       one.removed.push_back(std::move(*removed));
     }
     one.digest = query.omit_chunks ? listed.digests[i] : DigestOfListed(one.chunks, one.removed);
@@ -93,7 +94,8 @@ StatusOr<Bytes> ClusterSide::ReadDictionary(const ChunkKey& key) {
 
 StatusOr<std::uint64_t> ClusterSide::GetRemovalTime() {
   if (catalog_ == nullptr) return 0;
-  return Labelled(catalog_->GetBucketRemovalTime(bucket_));
+  ASSIGN_OR_RETURN(const auto removal, Labelled(catalog_->GetBucketRemoval(bucket_)));
+  return removal.removed_at();
 }
 
 StatusOr<BucketChanges> ClusterSide::ListChanges(const std::string& cursor) {

@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/random.h"
 #include "base/system_buckets.h"
+#include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/session.h"
@@ -130,22 +131,52 @@ StatusOr<v1::Copy> ReplicationLink::MakeStatus() {
   return status;
 }
 
-// The source lists a removal for each chunk of its earlier bucket.
-Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
-  EpochRange range = EpochsFrom(options_.since.value_or(Epoch()).value(), removed_at + 1);
-  while (removed_at != 0 && range.first < range.limit) {
+StatusOr<bool> ReplicationLink::TargetHasEvents(EpochRange range) {
+  while (range.first < range.limit) {
     ASSIGN_OR_RETURN(
         const SidePage page,
         target_.OtherSide().ListSeconds(range, {.dc = options_.dc}, CopySide::Detail::kLines));
     if (std::ranges::any_of(page.seconds, [](const auto& one) { return !one.chunks.empty(); })) {
-      return FailedPrecondition(
-          "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
-          "events here: add --from {} to keep them, or delete them first",
-          options_.bucket, FormatTime(Epoch(removed_at)), removed_at + 1);
+      return true;
     }
     range.first = page.next_from.value_or(range.limit);
   }
-  return OkStatus();
+  return false;
+}
+
+// The source lists a removal for each chunk of its earlier bucket.
+Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
+  if (removed_at == 0) return OkStatus();
+  ASSIGN_OR_RETURN(
+      const bool has_events,
+      TargetHasEvents(EpochsFrom(options_.since.value_or(Epoch()).value(), removed_at + 1)));
+  if (!has_events) return OkStatus();
+  return FailedPrecondition(
+      "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
+      "events here: add --from {} to keep them, or delete them first",
+      options_.bucket, FormatTime(Epoch(removed_at)), removed_at + 1);
+}
+
+Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
+  const auto first_kept = [now = Now().value()](const End& end) -> StatusOr<Epoch> {
+    ASSIGN_OR_RETURN(const BucketProperties bucket, end.OtherSide().GetProperties());
+    return Epoch(bucket.ttl_seconds == 0 ? 0 : now - std::min(now, bucket.ttl_seconds));
+  };
+  const auto deletions = [&](const End& end) -> StatusOr<Deletions> {
+    const auto removal = end.catalog->GetBucketRemoval(options_.bucket);
+    RETURN_IF_ERROR(Annotate(removal.status(), end.label));
+    return removal->deletions();
+  };
+  DeletionsOfClusters clusters;
+  clusters.has_events = [this](const EpochRange& range) { return TargetHasEvents(range); };
+  EpochRange& only = clusters.only_in_target;
+  ASSIGN_OR_RETURN(only.first, first_kept(target_));
+  ASSIGN_OR_RETURN(only.limit, first_kept(source_));
+  if (only.first < only.limit || !status->replication().deletions_to_repeat().empty()) {
+    ASSIGN_OR_RETURN(clusters.source, deletions(source_));
+    ASSIGN_OR_RETURN(clusters.target, deletions(target_));
+  }
+  return UpdateDeletionsToRepeat(clusters, status);
 }
 
 Status ReplicationLink::CheckNotWrittenHere() {

@@ -48,6 +48,8 @@ class ReplicationLink {
   // The dcs of the source that nothing replicates, if they suggest a mistake: a sample of the
   // source has them, and lacks this replication's dc. Empty: there is no such sign.
   StatusOr<std::string> DescribeMissingDc();
+  // As UpdateDeletionsToRepeat. Cost: little, unless the target has the longer ttl.
+  Status FindDeletionsToRepeat(v1::Copy* status);
   // Whether the source's bucket was removed after `status` was made.
   StatusOr<bool> IsSourceBucketRemoved(const v1::Copy& status);
   // ABORTED: another cluster answers at one end than at the first call. Connect again.
@@ -72,6 +74,7 @@ class ReplicationLink {
                   std::unique_ptr<Catalog> source_catalog, std::unique_ptr<Client> target,
                   std::unique_ptr<Catalog> target_catalog);
   Status ExplainSourceFailure(const Status& status) const;
+  StatusOr<bool> TargetHasEvents(EpochRange range);
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
   const LinkOptions options_;

@@ -6,6 +6,7 @@
 
 #include "base/backoff.h"
 #include "base/mailbox_thread.h"
+#include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/replication_link.h"
 #include "tools/carillon/session.h"
 #include "tools/carillon/stop_signal.h"
@@ -96,6 +97,10 @@ class ReplicationRun {
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
   void Report(const ReplicationWorker::State& state);
+  Duration ReportPause() const {
+    return std::min(kLongestReportPause,
+                    Duration(std::chrono::seconds(options_.max_lag_seconds)) / 4);
+  }
 
   const LinkOptions& options_;
   ReplicationLink* const link_;
@@ -153,6 +158,12 @@ Status ReplicationRun::Check(const Status& failure) {
     if (is_removed) return RefuseRemovedSource();
   }
   RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
+  const Deletions known = report_.replication().deletions_to_repeat();
+  RETURN_IF_ERROR(link_->FindDeletionsToRepeat(&report_));
+  for (const v1::Deletion& deletion : report_.replication().deletions_to_repeat()) {
+    if (std::ranges::count(known, deletion.job(), &v1::Deletion::job) != 0) continue;
+    PrintWarning(DescribeDeletionToRepeat(report_, deletion));
+  }
   if (!has_checked_ || !missing_dc_.empty()) {
     ASSIGN_OR_RETURN(missing_dc_, link_->DescribeMissingDc());
   }
@@ -201,8 +212,7 @@ void ReplicationRun::Report(const ReplicationWorker::State& state) {
   // The worker meets the target's failures too, and the nodes notice missing reports.
   if (!link_->target_catalog()->ReportCopy(report_).ok()) return;
   reported_ = report_;
-  const Duration max_lag = std::chrono::seconds(options_.max_lag_seconds);
-  report_at_ = now + std::min(kLongestReportPause, max_lag / 4);
+  report_at_ = now + ReportPause();
 }
 
 Status ReplicationRun::Run() {
@@ -218,7 +228,7 @@ Status ReplicationRun::Run() {
     const ReplicationWorker::State state = worker.state();
     if (IsSourceRemoved(state.failure)) return RefuseRemovedSource();
     const bool is_well = checked.ok() && state.failure.ok();
-    const Duration pause = is_well ? kLongestReportPause : kLongestRetry;
+    const Duration pause = is_well ? ReportPause() : kLongestRetry;
     if (!checked_at || SystemClock().Now() >= *checked_at + pause) {
       checked = Check(state.failure);
       checked_at = SystemClock().Now();

@@ -33,7 +33,9 @@ StatusOr<SidePage> SimSide::ListSeconds(const EpochRange& range, const CopyFilte
   for (const Second& second : answer.seconds) {
     SideSecond one{.epoch = second.epoch, .dc = second.dc, .chunks = second.chunks};
     for (const ChunkKey& key : answer.removed) {
-      if (IsOfSecond(key, second) && !mutations_.hides_removals) one.removed.push_back(key);
+      if (!IsOfSecond(key, second) || mutations_.hides_removals) continue;
+      one.removed.push_back(key);
+      if (answer.removed_crcs.contains(key)) one.removed_crcs[key] = answer.removed_crcs.at(key);
     }
     one.digest = DigestOfListed(one.chunks, one.removed);
     if (detail == Detail::kDigests) one = {.epoch = one.epoch, .dc = one.dc, .digest = one.digest};

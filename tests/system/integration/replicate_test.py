@@ -78,6 +78,37 @@ class ReplicateTest(replication.ReplicationTest):
         self.assertEqual(self.once(self.lhr, self.ams)["conflicts"], 0)
         self.await_events(self.ams, [0, 4, 5])
 
+    def test_a_chunk_that_the_target_has_deleted_does_not_return_as_the_sources_remainder(self):
+        second = int(time.time()) - 100
+        load(self.ams, [{"id": number, "timestamp": second} for number in range(6)], "ams")
+        self.once(self.ams, self.lhr)
+        self.lhr.output("delete", *ALL)
+        for number in (1, 2):
+            self.ams.output("delete", "--where", f"id = {number}", *ALL)
+        for source, target in ((self.ams, self.lhr), (self.lhr, self.ams)):
+            self.assertEqual(self.once(source, target, code=3)["conflicts"], 1)
+        self.await_events(self.lhr, [])
+        self.ams.output("delete", *ALL)
+        self.assertEqual(self.once(self.ams, self.lhr)["conflicts"], 0)
+
+    def test_a_deletion_that_the_sources_ttl_hides_is_a_problem_until_it_is_repeated(self):
+        load(self.ams, orders(range(10), age=3 * 86400) + orders([10]), "ams")
+        service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
+        self.await_events(self.lhr, range(11), service)
+        self.assertEqual(service.stop(), 0, service.log())
+        self.ams.output("delete", "--where", "id = 1", *ALL)
+        self.ams.output("bucket", "set", "events", "--ttl", "1d")
+        self.once(self.ams, self.lhr, code=3)
+
+        service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
+        self.wait_until(lambda: b"cannot follow 1 deletion" in self.lhr.cli("ring", "status").stdout,
+                        service.log)
+        advice = self.assert_done(self.lhr.cli("replicate", "status"), 3).stdout.decode()
+        options = advice.split("repeat it here, with ")[1].split()
+        self.lhr.output("delete", "--where", "id = 1", *options, "--yes")
+        self.await_events(self.lhr, [0, *range(2, 11)], service)
+        self.wait_until(lambda: self.lhr.cli("replicate", "status").returncode == 0, service.log)
+
     def test_setups_that_cannot_work_are_refused_and_change_nothing(self):
         def attempt(*more, source=self.ams, target=self.lhr):
             return target.cli("replicate", source.grpc, *more)

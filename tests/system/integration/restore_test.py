@@ -79,6 +79,9 @@ class Scenarios(backups.BackupTest):
         self.assertIn("no events to restore", self.run_on(new, destination, "restore"))
         self.run_on(new, destination, "restore", "--with", "groups")
         self.assertIn(b"billing", new.output("group", "list", environment=ann))
+        self.assertIn("brings 6 events older than the ttl",
+                      self.run_on(new, destination, "restore", "--bucket", "shop", "--into", "old",
+                                  "--ttl", "forever"))
 
         config = self.write("edge.toml", f'token_file = "{self.write("token", token)}"\n')
         edge = collector.Collector(os.path.join(self.root, "spool"), new.grpc, "--config", config)

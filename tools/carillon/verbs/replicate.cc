@@ -4,6 +4,7 @@
 #include "base/json_writer.h"
 #include "base/moment.h"
 #include "base/units.h"
+#include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/replication_link.h"
@@ -22,7 +23,8 @@ const VerbText kReplicateText = {
         "events, new ones, and deletions. Runs until Ctrl-C, and catches up after any outage. For\n"
         "both directions, give each cluster a dc of its own, and run the command beside each. The\n"
         "source's user needs the read right on the bucket, and the target's user admin. With\n"
-        "--once, the exit code is 3 if a chunk was left out or its key has other bytes here.\n\n"
+        "--once, the exit code is 3 if a chunk was left out, its key has other bytes here, or a\n"
+        "deletion must be repeated here.\n\n"
         "  carillon replicate ams1:7480,ams2:7480 --dc ams\n"
         "  carillon replicate ams1:7480 --dc ams --source-certs ams --source-token-file ams.token\n"
         "  carillon replicate lhr1:7480 --dc ams --once\n"
@@ -95,7 +97,7 @@ Status PrintCopied(Session* session, const CopyTotals& totals) {
 // It seals nothing and stores no status, so it may run in either direction.
 Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
   ASSIGN_OR_RETURN(const auto link, ReplicationLink::Connect(options));
-  ASSIGN_OR_RETURN(const v1::Copy status, link->MakeStatus());
+  ASSIGN_OR_RETURN(v1::Copy status, link->MakeStatus());
   StopSignal stop;
   Bandwidth bandwidth(options.bytes_per_second);
   CopyOptions copy{.range = {.first = options.since.value_or(Epoch()), .limit = kEveryEpoch.limit},
@@ -116,8 +118,12 @@ Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
     ASSIGN_OR_RETURN(const std::string missing, link->DescribeMissingDc());
     if (!missing.empty()) PrintWarning(missing);
   }
+  RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
+  const Deletions& to_repeat = status.replication().deletions_to_repeat();
+  for (const v1::Deletion& one : to_repeat) PrintWarning(DescribeDeletionToRepeat(status, one));
   RETURN_IF_ERROR(PrintCopied(session, copier.totals()));
-  const bool is_whole = copier.totals().conflicts.empty() && copier.totals().left_out == 0;
+  const bool is_whole =
+      copier.totals().conflicts.empty() && copier.totals().left_out == 0 && to_repeat.empty();
   return is_whole ? ExitCode::kDone : ExitCode::kPartial;
 }
 
@@ -137,6 +143,8 @@ std::string ReplicationJson(const v1::Copy& copy) {
   json.Field("pending_hours", copy.pending_hours()).Field("pending_bytes", copy.pending_bytes());
   json.Field("copied_chunks", copy.copied_chunks()).Field("copied_bytes", copy.copied_bytes());
   json.Field("conflicts", copy.conflicts()).Field("first_conflict", copy.first_conflict());
+  json.Field("deletions_to_repeat",
+             static_cast<std::uint64_t>(copy.replication().deletions_to_repeat_size()));
   return json.Field("trouble", copy.trouble()).EndObject().Take() + "\n";
 }
 
@@ -169,6 +177,9 @@ std::string ReplicationTable(const std::vector<v1::Copy>& copies) {
     if (copy.conflicts() != 0) {
       notes += fmt::format("{}: first conflict: {}\n", copy.name(), copy.first_conflict());
     }
+    for (const v1::Deletion& deletion : copy.replication().deletions_to_repeat()) {
+      notes += fmt::format("{}: {}\n", copy.name(), DescribeDeletionToRepeat(copy, deletion));
+    }
   }
   return table.Render() + notes;
 }
@@ -188,7 +199,8 @@ Outcome RunReplicateStatus(Session* session) {
   bool is_well = true;
   for (const v1::Copy& copy : copies) {
     if (session->json()) RETURN_IF_ERROR(session->out().Write(ReplicationJson(copy)));
-    is_well = is_well && copy.state() == "ok" && copy.conflicts() == 0;
+    is_well = is_well && copy.state() == "ok" && copy.conflicts() == 0 &&
+              copy.replication().deletions_to_repeat().empty();
   }
   if (!session->json()) RETURN_IF_ERROR(session->out().Write(ReplicationTable(copies)));
   return is_well ? ExitCode::kDone : ExitCode::kPartial;
@@ -231,7 +243,8 @@ void AddReplicate(CommandParser* parser, Session* session) {
   verb.OnRun([=] { return RunReplicate(session, *options); });
 
   Command status = verb.AddVerb({"status", "", "Show the replications into this cluster",
-                                 "The exit code is 3 unless all are ok and without conflicts.\n\n"
+                                 "The exit code is 3 unless all are ok, without conflicts or\n"
+                                 "deletions to repeat.\n\n"
                                  "  carillon replicate status"});
   status.OnRun([=] { return RunReplicateStatus(session); });
   auto name = std::make_shared<std::string>();

@@ -195,6 +195,16 @@ std::string RestorePreviewText(const RestoreRun& run) {
                      last_written == 0 ? "never" : FormatTime(Epoch(last_written)), text, notes);
 }
 
+void WarnOfExpiredEvents(const RestoreRun& run) {
+  for (const RestoreRun::Bucket& bucket : run.buckets()) {
+    if (bucket.preview.events_expired == 0 || IsSystemBucket(bucket.name)) continue;
+    PrintWarning(fmt::format(
+        "this brings {} older than the ttl of the saved bucket {}. A deletion does not reach "
+        "expired events: repeat any that covers them",
+        Counted(bucket.preview.events_expired, "event"), bucket.saved.life.name));
+  }
+}
+
 // Refuses a backup that cannot give what was asked for, unless the user takes a part.
 Status CheckRestoreIsWhole(const RestoreOutlook& outlook, bool takes_part) {
   PrintDamage(outlook.damage);
@@ -282,6 +292,7 @@ Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_b
     RETURN_IF_ERROR(session->out().Write(RestorePreviewText(run)));
     RETURN_IF_ERROR(session->out().Flush());
   }
+  WarnOfExpiredEvents(run);
   if (run.WantsAccounts() && !run.has_saved_accounts()) {
     PrintWarning("the backup was made with --no-accounts: create the users and tenants yourself");
   }

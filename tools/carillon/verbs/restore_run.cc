@@ -85,6 +85,7 @@ void RestoreRun::Add(const backup::SavedBucket& saved, backup::RestoreRequest re
       Bucket{.saved = saved, .name = is_renamed ? choice_.into : saved.life.name});
   if (const backup::SavedBucket* const now = newest_.FindLife(saved.life)) {
     bucket.saved.removed_at = now->removed_at;
+    request.expired_before = backup::FirstTaken(now->properties.ttl_seconds, repository_->Now());
   }
   request.bucket = saved.life;
   request.filter.as_of = choice_.filter.as_of;

@@ -5,6 +5,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary.h"
 #include "base/event_origin.h"
+#include "base/random.h"
 #include "tests/unit/feed/copy/memory_side.h"
 
 namespace carillon {
@@ -115,6 +116,81 @@ TEST_F(CopierTest, ALongerChainOfOtherDeletionsIsAConflictUntilTheSourceRepeatsT
     ASSERT_EQ(Pass(), OkStatus());
     EXPECT_TRUE(copier_.totals().conflicts.empty());
     EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(next)));
+  }
+}
+
+// The events of one chunk are the bits of a number.
+class ChainOfSide {
+ public:
+  static constexpr unsigned kAll = 31;
+  explicit ChainOfSide(MemorySide* side) : side_(side) {}
+
+  unsigned Events() const {
+    unsigned events = 0;
+    for (const auto& [key, value] : side_->Visible()) {
+      for (const char c : DecodeChunkValue(value).value())
+        events |= c == '\n' ? 0 : 1U << (c - 'a');
+    }
+    return events;
+  }
+  // As a deletion or its undoing does.
+  void Change(unsigned events) {
+    const auto visible = side_->Visible();
+    ChunkKey key{Epoch(CopyTestClock::kBegin), "1", "cell0", "web", "", 1};
+    if (!visible.empty()) side_->Remove(key = visible.begin()->first);
+    while (side_->lines.contains(RemovalOf(key))) key.number = NextChunkNumber(key.number);
+    if (events == 0) return side_->Remove(key);
+    std::string lines;
+    for (char bit = 0; bit < 5; ++bit) {
+      if ((events >> bit & 1) != 0) lines += {static_cast<char>('a' + bit), '\n'};
+    }
+    side_->Add(key.epoch.value(), key.number, EncodeChunkValue(lines));
+  }
+
+ private:
+  MemorySide* const side_;
+};
+
+TEST_F(CopierTest, FollowsAnyDeletionsAndUndoingsOfTheSourceHoweverManyAPassHasMissed) {
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    Random random(seed);
+    MemorySide source;
+    MemorySide target;
+    ChainOfSide chain(&source);
+    Copier copier(&source, &target, &clock_, {.source_removed_at = 0});
+    chain.Change(ChainOfSide::kAll);
+    for (int step = 0; step < 10; ++step) {
+      const unsigned events = random.Next() % 3 == 0 ? 0 : random.Next() & ChainOfSide::kAll;
+      if (events != chain.Events()) chain.Change(events);
+      if (random.Next() % 2 == 0) continue;
+      ASSERT_EQ(copier.CopyRange(kEveryEpoch).status(), OkStatus());
+      ASSERT_EQ(target.Visible(), source.Visible()) << seed;
+      ASSERT_TRUE(copier.totals().conflicts.empty()) << seed;
+    }
+  }
+}
+
+TEST_F(CopierTest, AfterDeletionsOnBothSidesNoEventReturnsAndOneThatStaysIsAConflict) {
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    Random random(seed);
+    MemorySide source;
+    MemorySide target;
+    ChainOfSide here(&source);
+    ChainOfSide there(&target);
+    here.Change(ChainOfSide::kAll);
+    there.Change(ChainOfSide::kAll);
+    for (int step = 0; step < 5; ++step) {
+      ChainOfSide& chain = random.Next() % 2 == 0 ? here : there;
+      const unsigned events =
+          chain.Events() & (random.Next() % 8 == 0 ? 0 : ~(1U << random.Next() % 5));
+      if (events != chain.Events()) chain.Change(events);
+    }
+    const unsigned before = there.Events();
+    Copier copier(&source, &target, &clock_, {.source_removed_at = 0});
+    ASSERT_EQ(copier.CopyRange(kEveryEpoch).status(), OkStatus());
+    ASSERT_EQ(there.Events() & ~before, 0) << seed;
+    ASSERT_TRUE((there.Events() & ~here.Events()) == 0 || !copier.totals().conflicts.empty())
+        << seed;
   }
 }
 

@@ -92,9 +92,12 @@ class MemorySide final : public CopySide {
         page.seconds.push_back({.epoch = key.epoch, .dc = key.dc});
       }
       if (IsRemoval(key)) page.seconds.back().removed.push_back(RemovedBy(key));
-      if (!lines.contains(RemovalOf(key))) page.seconds.back().chunks.push_back(line->second);
+      page.seconds.back().chunks.push_back(line->second);
     }
-    for (SideSecond& one : page.seconds) one.digest = DigestOfListed(one.chunks, one.removed);
+    for (SideSecond& one : page.seconds) {
+      LeaveOutRemoved(&one.chunks, &one.removed_crcs);
+      one.digest = DigestOfListed(one.chunks, one.removed);
+    }
     return page;
   }
 

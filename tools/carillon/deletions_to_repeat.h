@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/ids.h"
+#include "base/status.h"
+#include "carillon/v1/catalog.pb.h"
+
+// A copier learns of a deletion from the source's lists, and those end at the source's ttl. If the
+// target keeps its events longer, it must be told which deletions to repeat. Pure.
+namespace carillon {
+
+using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
+
+struct DeletionsOfClusters {
+  Deletions source;
+  Deletions target;
+  // The seconds that the target keeps and the source does not, when both were read.
+  EpochRange only_in_target;
+  // Whether the target has events of the replicated dc in a range.
+  std::function<StatusOr<bool>(const EpochRange&)> has_events;
+};
+
+// Updates `deletions_to_repeat` and `deletions_examined_to` of a replication's status.
+// A status without `max_lag_seconds` is that of a single pass, and cannot tell what earlier passes
+// have followed. So it names every deletion of seconds that have expired since, until a repeat
+// covers the first of them. Requires: `clusters` was read after `status->current_at()`. Errors:
+// those of `has_events`.
+Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* status);
+
+// What the admin of the target has to do, in one line.
+std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion& deletion);
+
+}  // namespace carillon
