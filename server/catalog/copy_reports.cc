@@ -57,7 +57,9 @@ StatusOr<std::vector<v1::Copy>> CopyReports::Read() {
   };
   RETURN_IF_ERROR(
       ForEachPage(store_, kCopyStatusBucket, range, {.type = kCopyReportType}, keep_newest));
-  for (const auto& [name, chunk] : newest) RETURN_IF_ERROR(ReadNewest(chunk));
+  Status read;
+  for (const auto& [name, chunk] : newest) read.Update(ReadNewest(chunk));
+  RETURN_IF_ERROR(read);
   {
     const std::lock_guard lock(mutex_);
     listed_at_ = now;
@@ -72,12 +74,16 @@ Status CopyReports::ReadNewest(const ChunkInfo& chunk) {
   const std::string& name = chunk.key.subtype;
   const auto is_new = [&] { return !reports_.contains(name) || reports_[name].key < chunk.key; };
   if (const std::lock_guard lock(mutex_); !is_new()) return OkStatus();
-  ASSIGN_OR_RETURN(const StoredDocument stored, ReadDocument(store_, kCopyStatusBucket, {chunk}));
+  const StatusOr<StoredDocument> stored = ReadDocument(store_, kCopyStatusBucket, {chunk});
+  // The service's next report replaces one that is lost or malformed.
+  const StatusCode code = stored.status().code();
+  if (code == StatusCode::kNotFound || code == StatusCode::kDataLoss) return OkStatus();
+  RETURN_IF_ERROR(stored.status());
   Report report{.key = chunk.key, .copy = {}};
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;  // of a later version
-  if (!google::protobuf::util::JsonStringToMessage(stored.lines, &report.copy, options).ok()) {
-    return OkStatus();  // the service's next report replaces it
+  if (!google::protobuf::util::JsonStringToMessage(stored->lines, &report.copy, options).ok()) {
+    return OkStatus();
   }
   report.copy.set_name(name);
   if (const std::lock_guard lock(mutex_); is_new()) reports_[name] = std::move(report);
