@@ -1,10 +1,12 @@
 #include "query/event_reader.h"
 
 #include <algorithm>
-#include <cstring>
+#include <array>
+#include <utility>
 
 #include "base/ascii.h"
 #include "query/json_scanner.h"
+#include "query/member_finder.h"
 
 namespace carillon::sql {
 
@@ -24,16 +26,21 @@ struct Wanted {
   std::vector<std::size_t> spares;  // that are this if they are nothing else
   std::vector<Wanted> inside;
   std::string spelling;  // the one that was met, if it is not `name`
-  // What stood in the object last, up to the last name that is wanted: events of one writer are
-  // alike. Names that are not wanted only if another object, or a list, is their value.
-  struct Step {
-    std::string pattern;       // `"name":`
-    Wanted* wanted = nullptr;  // null: passed over
-  };
-  std::vector<Step> steps;
-  int luck = 0;      // of following the steps; below 0: not worth it
-  int readings = 0;  // of the whole object
+  // The rest is derived from `inside`, by Prepare.
+  // By the low 5 bits of a name's first byte, which ignore its case: a bit for each size of a name.
+  std::array<std::uint64_t, 32> sizes = {};
+  std::uint64_t all_sizes = 0;             // as ForEachMember takes them
+  std::size_t needed = 0;                  // of `inside`, those that have values
+  std::vector<std::size_t> spares_inside;  // at any depth
+  bool has_values = false;                 // here or at any depth
+  std::uint64_t met_in = 0;                // the last event that has it
 
+  static std::size_t IndexOf(std::string_view name) {
+    return name.empty() ? 0 : static_cast<unsigned char>(name[0]) % 32;
+  }
+  bool MayWant(std::string_view key) const {
+    return (sizes[IndexOf(key)] >> key.size() % 64 & 1) != 0;
+  }
   bool IsRead() const { return !values.empty() || !spares.empty(); }
 
   Wanted* Child(const std::string& child, bool child_folds) {
@@ -76,6 +83,22 @@ void ShareSpellings(Wanted* in) {
   }
 }
 
+void Prepare(Wanted* wanted) {
+  wanted->has_values = !wanted->values.empty();
+  std::vector<std::size_t>& spares = wanted->spares_inside;
+  for (Wanted& one : wanted->inside) {
+    Prepare(&one);
+    wanted->sizes[Wanted::IndexOf(one.name)] |= std::uint64_t{1} << one.name.size() % 64;
+    wanted->needed += one.has_values ? 1 : 0;
+    wanted->has_values = wanted->has_values || one.has_values;
+    spares.insert(spares.end(), one.spares.begin(), one.spares.end());
+    spares.insert(spares.end(), one.spares_inside.begin(), one.spares_inside.end());
+  }
+  if (std::ranges::all_of(wanted->inside, [](const Wanted& one) { return one.name.size() < 64; })) {
+    for (const std::uint64_t sizes : wanted->sizes) wanted->all_sizes |= sizes;
+  }
+}
+
 }  // namespace
 
 bool TakeScalar(JsonScanner* json, Scratch* scratch, Value* value) {
@@ -106,6 +129,13 @@ struct EventReader::State {
   Wanted root;
   Scratch scratch;
   std::string ambiguity;
+  std::uint64_t events = 0;
+  const char* end = nullptr;  // of the event
+  const char* readable_end = nullptr;
+
+  JsonScanner ScannerAt(const char* at) const {
+    return {{at, static_cast<std::size_t>(end - at)}, static_cast<std::size_t>(readable_end - at)};
+  }
 
   void Set(const Wanted& wanted, const Value& value, std::span<Value> values) {
     for (const std::size_t i : wanted.values) values[i] = value;
@@ -113,11 +143,9 @@ struct EventReader::State {
       if (values[i].is_null()) values[i] = value;
     }
   }
-  bool ReadObject(JsonScanner* json, Wanted* wanted, std::span<Value> values);
-  bool ReadAsLast(JsonScanner json, Wanted* wanted, std::span<Value> values);
-  bool ReadList(JsonScanner* json, Wanted* wanted, std::span<Value> values);
-  bool ReadValue(JsonScanner* json, Wanted* wanted, std::span<Value> values);
-  bool PassValue(JsonScanner* json, Wanted* wanted, std::span<Value> values);
+  bool ReadObject(const char* begin, Wanted* wanted, std::span<Value> values);
+  bool ReadList(JsonScanner json, Wanted* wanted, std::span<Value> values);
+  bool ReadValue(JsonScanner json, Wanted* wanted, std::span<Value> values);
   Wanted* Match(std::string_view key, std::vector<Wanted>* among);
 };
 
@@ -131,6 +159,7 @@ EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique
     }
   }
   ShareSpellings(&state_->root);
+  Prepare(&state_->root);
 }
 EventReader::~EventReader() = default;
 EventReader::EventReader(EventReader&&) noexcept = default;
@@ -143,7 +172,7 @@ Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* amo
   Wanted* folded = nullptr;
   for (Wanted& one : *among) {
     if (one.name.size() != key.size()) continue;
-    const bool is_same = std::memcmp(one.name.data(), key.data(), key.size()) == 0;
+    const bool is_same = one.name == key;
     if (is_same && !one.folds) return &one;
     if (is_same || (one.folds && EqualFolded(one.name, key))) folded = &one;
   }
@@ -157,112 +186,74 @@ Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* amo
   return folded;
 }
 
-// May end inside an object of which all that is wanted was found.
-bool EventReader::State::ReadValue(JsonScanner* json, Wanted* wanted, std::span<Value> values) {
-  const char first = json->Peek();
-  const bool is_nested = first == '{' || first == '[';
-  if (!is_nested) {
-    if (!wanted->IsRead()) return json->Skip();
+bool EventReader::State::ReadValue(JsonScanner json, Wanted* wanted, std::span<Value> values) {
+  const char first = json.Peek();
+  if (first != '{' && first != '[') {
+    if (!wanted->IsRead()) return true;
     Value value;
-    if (!TakeScalar(json, &scratch, &value)) return false;
+    if (!TakeScalar(&json, &scratch, &value)) return false;
     Set(*wanted, value, values);
     return true;
   }
   if (wanted->IsRead()) {
-    JsonScanner whole = *json;
-    const char* const begin = whole.at();
+    JsonScanner whole = json;
     if (!whole.Skip()) return false;
-    const auto size = static_cast<std::size_t>(whole.at() - begin);
-    Set(*wanted, Value::Json({begin, size}), values);
+    Set(*wanted, Value::Json({json.at(), whole.at()}), values);
   }
-  if (wanted->inside.empty()) return json->Skip();
-  return first == '{' ? ReadObject(json, wanted, values) : ReadList(json, wanted, values);
+  if (wanted->inside.empty()) return true;
+  return first == '{' ? ReadObject(json.at(), wanted, values) : ReadList(json, wanted, values);
 }
 
-// Reads it, if it is wanted, and ends behind it.
-bool EventReader::State::PassValue(JsonScanner* json, Wanted* wanted, std::span<Value> values) {
-  if (wanted == nullptr) return json->Skip();
-  if (wanted->inside.empty()) return ReadValue(json, wanted, values);
-  JsonScanner inside = *json;
-  return ReadValue(&inside, wanted, values) && json->Skip();
-}
-
-// Looks for the names where they stood in the event before, and at nothing else.
-bool EventReader::State::ReadAsLast(JsonScanner json, Wanted* wanted, std::span<Value> values) {
-  if (!json.Take('{')) return false;
-  for (const Wanted::Step& step : wanted->steps) {
-    if (!json.SeekName(step.pattern)) return false;
-    if (&step == &wanted->steps.back()) return ReadValue(&json, step.wanted, values);
-    if (!PassValue(&json, step.wanted, values)) return false;
-  }
-  return false;
-}
-
-// Ends behind the object, unless all that is wanted was found before.
-bool EventReader::State::ReadObject(JsonScanner* json, Wanted* wanted, std::span<Value> values) {
-  constexpr int kLearnEvery = 16;
-  constexpr int kMaxLuck = 8;
-  constexpr int kBadLuck = -64;
-  if (!wanted->steps.empty() && ++wanted->luck > 0) {
-    if (ReadAsLast(*json, wanted, values)) {
-      wanted->luck = std::min(wanted->luck, kMaxLuck);
-      return true;
-    }
-    wanted->luck -= kMaxLuck / 2;
-    if (wanted->luck <= 0) wanted->luck = kBadLuck;
-  }
-  if (!json->Take('{')) return false;
-  if (json->Take('}')) return true;
-  // Steps are written down now and then: that costs more than reading.
-  const bool learns = wanted->readings++ % kLearnEvery == 0;
-  std::vector<Wanted::Step> steps;
-  std::size_t found = 0;
-  std::size_t last = 0;  // steps up to the last wanted name
-  do {
-    std::string_view key;
-    bool has_escapes = false;
-    if (!json->TakeString(&key, &has_escapes) || !json->Take(':')) return false;
-    const std::string_view written = key;
-    if (has_escapes) {
-      std::string* plain = scratch.New();
-      AppendUnescaped(key, plain);
-      key = *plain;
-    }
+// Stops when no later member can change a value.
+bool EventReader::State::ReadObject(const char* begin, Wanted* wanted, std::span<Value> values) {
+  // Some events are read to their end, to notice a second spelling of a name.
+  constexpr std::uint64_t kReadAllEvery = 64;
+  const bool reads_all = events % kReadAllEvery == 1;
+  std::size_t missing = wanted->needed;
+  bool is_sound = true;
+  const auto is_found = [&](std::size_t value) { return !values[value].is_null(); };
+  const auto read = [&](std::string_view key, const char* value) {
     Wanted* const one = Match(key, &wanted->inside);
-    const char first = json->Peek();
-    if (learns && !key.empty() && (one != nullptr || first == '{' || first == '[')) {
-      steps.push_back({fmt::format("\"{}\":", written), one});
-    }
-    if (one != nullptr) {
-      found += key.empty() ? 0 : 1;  // nothing looks for an empty name
-      last = steps.size();
-    }
-    if (!PassValue(json, one, values)) return false;
-  } while (json->Take(','));
-  if (learns && found == wanted->inside.size()) {
-    steps.resize(last);
-    wanted->steps = std::move(steps);
-    wanted->luck = 0;
-  }
-  return json->Take('}');
+    if (one == nullptr) return true;
+    is_sound = ReadValue(ScannerAt(value), one, values);
+    if (std::exchange(one->met_in, events) != events && one->has_values) --missing;
+    return is_sound &&
+           (missing > 0 || reads_all || !std::ranges::all_of(wanted->spares_inside, is_found));
+  };
+  const bool ends = ForEachMember({begin, end}, readable_end, wanted->all_sizes,
+                                  [&](std::string_view key, bool has_escapes, const char* value) {
+                                    if (has_escapes) {
+                                      std::string* const plain = scratch.New();
+                                      AppendUnescaped(key, plain);
+                                      key = *plain;
+                                    }
+                                    return !wanted->MayWant(key) || read(key, value);
+                                  });
+  return ends && is_sound;
 }
 
-bool EventReader::State::ReadList(JsonScanner* json, Wanted* wanted, std::span<Value> values) {
-  if (!json->Take('[')) return false;
-  if (json->Take(']')) return true;
+bool EventReader::State::ReadList(JsonScanner json, Wanted* wanted, std::span<Value> values) {
+  if (!json.Take('[')) return false;
+  if (json.Take(']')) return true;
   std::size_t number = 0;
   do {
     Wanted* const one = Match(std::to_string(number++), &wanted->inside);
-    if (!PassValue(json, one, values)) return false;
-  } while (json->Take(','));
-  return json->Take(']');
+    if ((one != nullptr && !ReadValue(json, one, values)) || !json.Skip()) return false;
+  } while (json.Take(','));
+  return json.Take(']');
 }
 
 bool EventReader::Read(std::string_view event, std::size_t readable, std::span<Value> values) {
   std::fill(values.begin(), values.end(), Value::Null());
-  state_->scratch.Clear();
+  State& state = *state_;
+  state.scratch.Clear();
+  ++state.events;
+  state.end = event.data() + event.size();
+  state.readable_end = event.data() + readable;
   JsonScanner json(event, readable);
-  if (state_->ReadObject(&json, &state_->root, values)) return true;
+  while (!event.empty() && event.back() != '}' && event.back() <= ' ') event.remove_suffix(1);
+  if (json.Peek() != '{' || !event.ends_with('}')) return false;
+  if (state.root.inside.empty() || state.ReadObject(json.at(), &state.root, values)) return true;
   std::fill(values.begin(), values.end(), Value::Null());
   return false;
 }

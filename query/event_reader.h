@@ -43,7 +43,8 @@ class EventReader {
 
   // `values`: one a path; null: it is not there. Their texts are those of `event`, or stay until
   // the next Read. `readable`: so many bytes from the event's begin may be looked at, all of it at
-  // least; quicker with 16 more. False: it is no JSON object, and all values are null.
+  // least; quicker with 64 more. False: it is no JSON object, and all values are null. What is
+  // passed over is not checked.
   bool Read(std::string_view event, std::size_t readable, std::span<Value> values);
 
   // Two spellings of a name that was written without quotes stand in the events that were read: it

@@ -76,33 +76,6 @@ class JsonScanner {
     return {begin, static_cast<std::size_t>(at_ - begin)};
   }
 
-  // Goes behind `pattern`, a name in quotes and a colon, if that stands ahead in the object whose
-  // inside this is, before any other object or list begins or ends. Otherwise nothing is known, and
-  // the scanner stays. Inside a string a quote has a backslash, so what is found is a name.
-  bool SeekName(std::string_view pattern) {
-    const auto first = static_cast<signed char>(pattern[1]);
-    for (const char* from = at_; from + 1 < fast_end_ && from < end_; from += 16) {
-      const ByteVector bytes = LoadBytes(from);
-      const ByteVector low = bytes | 0x20;
-      const unsigned bounds = MatchBits((low == '{') | (low == '}'));
-      unsigned found = MatchBits((bytes == '"') & (LoadBytes(from + 1) == first));
-      if (bounds != 0) found &= (bounds & -bounds) - 1;
-      for (; found != 0; found &= found - 1) {
-        const char* const name = from + std::countr_zero(found);
-        // Patterns have four bytes at least, and many names begin alike.
-        const bool may_match = static_cast<std::size_t>(end_ - name) > pattern.size() &&
-                               std::memcmp(name, pattern.data(), 4) == 0;
-        if (may_match && name[-1] != '\\' &&
-            std::memcmp(name, pattern.data(), pattern.size()) == 0) {
-          at_ = name + pattern.size();
-          return true;
-        }
-      }
-      if (bounds != 0) return false;
-    }
-    return false;
-  }
-
   // Whatever value begins here. False: it does not end.
   bool Skip() {
     const char first = Peek();

@@ -1,0 +1,157 @@
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+#include "query/byte_vector.h"
+
+// Finds the members of a JSON object, 64 bytes at a time, without parsing their values. Pure.
+namespace carillon::sql {
+
+// Classifies one block of JSON after another. Bit i of a mask stands for byte i of the block.
+class JsonBlocks {
+ public:
+  static constexpr std::size_t kBytes = 64;
+  struct Masks {
+    std::uint64_t string_starts = 0;  // opening quotes
+    std::uint64_t quotes = 0;         // that are not escaped
+    std::uint64_t colons = 0;         // outside of strings
+    std::uint64_t brackets = 0;       // { } [ ] outside of strings
+  };
+
+  // Requires: kBytes can be read at `block`; `valid` has a bit for each that counts.
+  Masks Next(const char* block, std::uint64_t valid) {
+    std::uint64_t quotes = 0;
+    std::uint64_t colons = 0;
+    std::uint64_t brackets = 0;
+    ByteVector any_backslash = {};
+#pragma GCC unroll 4
+    for (std::size_t i = 0; i < kBytes; i += sizeof(ByteVector)) {
+      const ByteVector bytes = LoadBytes(block + i);
+      const ByteVector folded = bytes | 0x20;  // [ becomes {, and ] becomes }
+      quotes |= std::uint64_t{MatchBits(bytes == '"')} << i;
+      colons |= std::uint64_t{MatchBits(bytes == ':')} << i;
+      brackets |= std::uint64_t{MatchBits((folded == '{') | (folded == '}'))} << i;
+      any_backslash |= bytes == '\\';
+    }
+    if (MatchBits(any_backslash) != 0 || escapes_next_) quotes &= ~Escaped(block);
+    // Each bit becomes the parity of the quotes up to it.
+    std::uint64_t in_string = quotes;
+#pragma GCC unroll 6
+    for (std::size_t shift = 1; shift < kBytes; shift *= 2) in_string ^= in_string << shift;
+    in_string ^= in_string_;
+    in_string_ = 0 - (in_string >> (kBytes - 1));
+    return {.string_starts = quotes & in_string,
+            .quotes = quotes,
+            .colons = colons & ~in_string & valid,
+            .brackets = brackets & ~in_string & valid};
+  }
+
+  bool has_backslash() const {
+    return has_backslash_;
+  }  // in any block so far
+
+ private:
+  // The bytes that follow a backslash which is not escaped itself.
+  std::uint64_t Escaped(const char* block) {
+    has_backslash_ = true;
+    std::uint64_t backslashes = 0;
+    for (std::size_t i = 0; i < kBytes; i += sizeof(ByteVector)) {
+      backslashes |= std::uint64_t{MatchBits(LoadBytes(block + i) == '\\')} << i;
+    }
+    std::uint64_t escaped = escapes_next_ ? 1 : 0;
+    escapes_next_ = false;
+    while ((backslashes &= ~escaped) != 0) {
+      const std::uint64_t first = backslashes & (0 - backslashes);
+      escaped |= first << 1;
+      escapes_next_ = first << 1 == 0;
+      backslashes ^= first;
+    }
+    return escaped;
+  }
+
+  std::uint64_t in_string_ = 0;  // all bits, if the last block ended inside a string
+  bool escapes_next_ = false;
+  bool has_backslash_ = false;
+};
+
+// Picks the colons that can follow a name of a wanted size, block after block.
+class ColonSieve {
+ public:
+  // `sizes`: a bit for each size.
+  explicit ColonSieve(std::uint64_t sizes) : sizes_(sizes) {}
+
+  std::uint64_t Next(const JsonBlocks::Masks& masks) {
+    // The colon stands 2 + size bytes behind the opening quote, unless a space comes before it.
+    const std::uint64_t starts = masks.string_starts;
+    const std::uint64_t ends = starts << 2 | last_starts_ >> 62;  // of names without bytes
+    std::uint64_t wanted = ~(masks.quotes << 1);
+    for (std::uint64_t sizes = sizes_; sizes != 0; sizes &= sizes - 1) {
+      const int size = std::countr_zero(sizes);
+      wanted |= ends << size | last_ends_ >> 1 >> (63 - size);
+    }
+    last_starts_ = starts;
+    last_ends_ = ends;
+    return masks.colons & wanted;
+  }
+
+ private:
+  const std::uint64_t sizes_;
+  std::uint64_t last_starts_ = 0;
+  std::uint64_t last_ends_ = 0;
+};
+
+// Calls `visit(name, has_escapes, value)` for the members of the object that `json` begins with,
+// until that returns false. `name` is as it stands between its quotes; `value` points behind the
+// colon. `sizes` has a bit for the size of each wanted name, and is 0 if one has 64 bytes or more;
+// names of other sizes may be passed over. Bytes up to `readable_end` may be looked at.
+// False: the object does not end, or a colon follows no name; other mistakes are not noticed.
+template <typename Visit>
+bool ForEachMember(std::string_view json, const char* readable_end, std::uint64_t sizes,
+                   const Visit& visit) {
+  constexpr std::size_t kBytes = JsonBlocks::kBytes;
+  JsonBlocks blocks;
+  ColonSieve sieve(sizes);
+  const char* last_string = nullptr;  // the last opening quote of earlier blocks
+  int depth = 0;
+  for (std::size_t offset = 0; offset < json.size(); offset += kBytes) {
+    const char* const block = json.data() + offset;
+    const std::size_t left = json.size() - offset;
+    const char* bytes = block;
+    char padded[kBytes];
+    if (static_cast<std::size_t>(readable_end - block) < kBytes) {
+      std::memset(padded, ' ', kBytes);
+      bytes = static_cast<const char*>(std::memcpy(padded, block, left));
+    }
+    const JsonBlocks::Masks masks =
+        blocks.Next(bytes, left < kBytes ? (std::uint64_t{1} << left) - 1 : UINT64_MAX);
+    const std::uint64_t colons =
+        sizes == 0 || blocks.has_backslash() ? masks.colons : sieve.Next(masks);
+    for (std::uint64_t marks = colons | masks.brackets; marks != 0; marks &= marks - 1) {
+      const char* const mark = block + std::countr_zero(marks);
+      if (*mark != ':') {
+        depth += (*mark | 0x20) == '{' ? 1 : -1;
+        if (depth == 0) return true;
+        continue;
+      }
+      if (depth != 1) continue;
+      const std::uint64_t earlier = masks.string_starts & (marks ^ (marks - 1));
+      const char* const open = earlier == 0 ? last_string : block + std::bit_width(earlier) - 1;
+      const char* close = mark - 1;
+      while (*close == ' ' || *close == '\t' || *close == '\r') --close;
+      if (*close != '"' || open == nullptr) return false;
+      const std::string_view name(open + 1, close);
+      const bool has_escapes = blocks.has_backslash() && name.find('\\') != std::string_view::npos;
+      if (!visit(name, has_escapes, mark + 1)) return true;
+    }
+    if (masks.string_starts != 0 && left >= kBytes) {
+      last_string = block + std::bit_width(masks.string_starts) - 1;
+    }
+  }
+  return false;
+}
+
+}  // namespace carillon::sql
