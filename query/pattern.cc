@@ -5,6 +5,8 @@
 
 #include <re2/re2.h>
 
+#include "query/substring.h"
+
 namespace carillon::sql {
 namespace {
 
@@ -101,6 +103,63 @@ Translation Translate(std::string_view rest) {
   return to;
 }
 
+// The size of the quantifier that begins `rest`; 0: none does.
+std::size_t QuantifierSize(std::string_view rest) {
+  if (rest[0] == '*' || rest[0] == '+' || rest[0] == '?') return 1;
+  const std::size_t end = rest.find_first_not_of("0123456789,", 1);
+  return rest[0] == '{' && end != std::string_view::npos && rest[end] == '}' ? end + 1 : 0;
+}
+
+void DropLastCharacter(std::string* text) {
+  while (!text->empty() && (static_cast<unsigned char>(text->back()) & 0xc0) == 0x80) {
+    text->pop_back();
+  }
+  if (!text->empty()) text->pop_back();
+}
+
+// The runs of literal characters outside of all parentheses, for each alternative. Gives up at
+// flags, and at escapes that take more than one character.
+std::vector<std::vector<std::string>> LiteralsOfExpression(std::string_view rest) {
+  constexpr std::string_view kEscapedLiterals = R"(\.+*?()[]{}|^$/-_:"' )";
+  constexpr std::string_view kEscapedClasses = "dDwWsSbBAzZnrt";
+  std::vector<std::vector<std::string>> all = {{""}};
+  Translation unused;
+  bool in_brackets = false;
+  int depth = 0;
+  while (!rest.empty()) {
+    const char c = rest[0];
+    const char next = rest.size() > 1 ? rest[1] : '\0';
+    const bool is_escaped = c == '\\' && kEscapedLiterals.find(next) != std::string_view::npos;
+    if (c == '\\' && !is_escaped && kEscapedClasses.find(next) == std::string_view::npos) {
+      return {{}};
+    }
+    std::size_t size = c == '\\' ? 2 : 1;
+    std::vector<std::string>& runs = all.back();
+    if (in_brackets || c == '[') {
+      size = NoteToken(rest, &in_brackets, &unused);
+      runs.emplace_back();
+    } else if (rest.starts_with("(?") && !rest.starts_with("(?:")) {
+      return {{}};
+    } else if (c == '(' || c == ')') {
+      depth += c == '(' ? 1 : -1;
+      runs.emplace_back();
+    } else if (depth == 0 && c == '|') {
+      all.push_back({""});
+    } else if (const std::size_t quantifier = QuantifierSize(rest); quantifier > 0) {
+      size = quantifier;
+      DropLastCharacter(&runs.back());
+      runs.emplace_back();
+    } else if (depth > 0 || c == '.' || c == '^' || c == '$' || (c == '\\' && !is_escaped)) {
+      runs.emplace_back();
+    } else {
+      runs.back() += is_escaped ? next : c;
+    }
+    rest.remove_prefix(std::min(size, rest.size()));
+  }
+  for (std::vector<std::string>& runs : all) std::erase(runs, "");
+  return all;
+}
+
 bool EndsInEscape(std::string_view like) {
   return (like.size() - (like.find_last_not_of('\\') + 1)) % 2 == 1;
 }
@@ -118,16 +177,15 @@ StatusOr<std::shared_ptr<const Pattern>> Pattern::Make(Kind kind, std::string_vi
   std::string name = kind == Kind::kLike ? "like " : "expression ";
   name += ignores_case ? "i " : "c ";
   std::shared_ptr<Pattern> made(new Pattern(name + std::string(pattern)));
-  if (kind == Kind::kLike && !ignores_case) {
-    std::string_view inner = pattern;
-    made->begins_ = !inner.starts_with('%');
-    if (!made->begins_) inner.remove_prefix(1);
-    made->ends_ = !inner.ends_with('%');
-    if (!made->ends_) inner.remove_suffix(1);
-    if (inner.find_first_of("%_\\") == std::string_view::npos) {
-      made->inner_ = inner;
+  made->ignores_case_ = ignores_case;
+  made->is_ascii_ = IsAscii(pattern);
+  if (kind == Kind::kLike) {
+    made->SplitLike(pattern);
+    if (!ignores_case && !made->pieces_.empty()) {
       return std::shared_ptr<const Pattern>(std::move(made));
     }
+  } else {
+    made->substrings_ = LiteralsOfExpression(pattern);
   }
   re2::RE2::Options options;
   options.set_log_errors(false);
@@ -161,6 +219,23 @@ StatusOr<std::shared_ptr<const Pattern>> Pattern::Make(Kind kind, std::string_vi
   return std::shared_ptr<const Pattern>(std::move(made));
 }
 
+void Pattern::SplitLike(std::string_view like) {
+  std::vector<std::string> pieces(1);
+  bool has_underscore = false;
+  for (std::size_t i = 0; i < like.size(); ++i) {
+    if (like[i] == '%' || like[i] == '_') {
+      has_underscore = has_underscore || like[i] == '_';
+      pieces.emplace_back();
+    } else {
+      if (like[i] == '\\') ++i;
+      pieces.back() += like[i];
+    }
+  }
+  if (!has_underscore) pieces_ = pieces;
+  std::erase(pieces, "");
+  substrings_ = {std::move(pieces)};
+}
+
 bool Pattern::Find(std::string_view text, std::size_t from,
                    std::span<std::string_view> groups) const {
   std::array<re2::StringPiece, kMaxGroups> found;
@@ -183,17 +258,43 @@ int Pattern::groups() const {
 std::size_t Pattern::memory() const {
   constexpr std::size_t kInstructionBytes = 32;  // with its part of the parsed expression
   const int instructions = expression_ == nullptr ? 0 : expression_->ProgramSize();
-  return name_.size() + inner_.size() + static_cast<std::size_t>(instructions) * kInstructionBytes;
+  return 3 * name_.size() + static_cast<std::size_t>(instructions) * kInstructionBytes;
+}
+
+bool Pattern::MatchesPieces(std::string_view text) const {
+  const std::string& first = pieces_.front();
+  const std::string& last = pieces_.back();
+  if (pieces_.size() == 1) return AreEqual(text, first, ignores_case_);
+  if (text.size() < first.size() + last.size() ||
+      !AreEqual(text.substr(0, first.size()), first, ignores_case_) ||
+      !AreEqual(text.substr(text.size() - last.size()), last, ignores_case_)) {
+    return false;
+  }
+  text = text.substr(first.size(), text.size() - first.size() - last.size());
+  for (std::size_t i = 1; i + 1 < pieces_.size(); ++i) {
+    const std::size_t at = FindSubstring(text, pieces_[i], ignores_case_);
+    if (at == std::string_view::npos) return false;
+    text.remove_prefix(at + pieces_[i].size());
+  }
+  return true;
+}
+
+bool Pattern::HasSubstrings(std::string_view text) const {
+  return std::ranges::any_of(substrings_, [&](const std::vector<std::string>& all) {
+    return std::ranges::all_of(all, [&](const std::string& one) {
+      return FindSubstring(text, one, ignores_case_) != std::string_view::npos;
+    });
+  });
 }
 
 bool Pattern::Matches(std::string_view text) const {
-  if (expression_ != nullptr) {
-    return re2::RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *expression_);
+  constexpr std::size_t kMaxSearches = 4;  // more take longer than the expression
+  // Only RE2 knows the case of letters beyond ASCII.
+  if (!ignores_case_ || (is_ascii_ && !HasLetterWithAsciiCase(text))) {
+    if (!pieces_.empty()) return MatchesPieces(text);
+    if (substrings_.size() <= kMaxSearches && !HasSubstrings(text)) return false;
   }
-  if (begins_ && ends_) return text == inner_;
-  if (begins_) return text.starts_with(inner_);
-  if (ends_) return text.ends_with(inner_);
-  return text.find(inner_) != std::string_view::npos;
+  return re2::RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *expression_);
 }
 
 }  // namespace carillon::sql

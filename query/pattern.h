@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 
@@ -33,6 +34,10 @@ class Pattern {
   // room. A group that took no part has a null pointer. Requires: Kind::kSearch.
   bool Find(std::string_view text, std::size_t from, std::span<std::string_view> groups) const;
   int groups() const;  // pairs of parentheses. Requires: Kind::kSearch.
+  // Each text that matches contains all substrings of one of these alternatives, in any case if
+  // ignores_case(). There is at least one alternative; it may have no substrings.
+  const std::vector<std::vector<std::string>>& substrings() const { return substrings_; }
+  bool ignores_case() const { return ignores_case_; }
   // About the bytes that the compiled pattern takes.
   std::size_t memory() const;
   // A warning, if PostgreSQL may read the pattern in another way; otherwise empty.
@@ -43,11 +48,16 @@ class Pattern {
 
  private:
   explicit Pattern(std::string name);
+  void SplitLike(std::string_view like);
+  bool MatchesPieces(std::string_view text) const;
+  bool HasSubstrings(std::string_view text) const;
+
   std::string name_;
   std::string_view caveat_;
-  std::string inner_;  // of LIKE '%inner%' and its like: found without an expression
-  bool begins_ = false;
-  bool ends_ = false;
+  bool ignores_case_ = false;
+  bool is_ascii_ = false;
+  std::vector<std::vector<std::string>> substrings_;
+  std::vector<std::string> pieces_;  // of a LIKE without _: all that stands around each %
   std::unique_ptr<re2::RE2> expression_;
 };
 
