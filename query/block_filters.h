@@ -2,45 +2,67 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
-#include "base/status.h"
-#include "query/column_file.h"
+#include "base/bytes.h"
 #include "query/expression.h"
+#include "query/word_page.h"
 
-// The filters of the words in the fields that a block leaves out: one for each run of chunks.
-// Pure.
+// Finds the pages of a column, and the words in a page, that can satisfy a condition. A filter
+// never hides a match. docs/FORMATS.md, "Column file", has the bytes. Pure; threads: any, at once.
 namespace carillon::sql {
 
-// Where the chunks of each run end. A run has chunks until it has kRunEvents events.
-inline constexpr std::size_t kRunEvents = 256;
-std::vector<std::size_t> RunsOf(std::span<const ColumnBlock::Chunk> chunks);
-
-// `words`: for each run HashOfWord (query/field_column.h) of its words, each once. They take about
-// `room` bytes, and not many more than are of use. Empty: so little room is of no use.
-Bytes EncodeFilters(const std::vector<std::vector<std::uint64_t>>& words, std::size_t room);
-
-// The words of which one must be in an event, by their hashes, if `condition` is to be true; none:
-// not known.
-struct WordsAsked {
-  std::uint32_t slot = 0;  // of the field, as in the condition
-  std::vector<std::uint64_t> hashes;
+// The filters of one page. An empty filter rules out nothing.
+struct PageFilter {
+  ByteSpan values;    // a Bloom filter of whole values
+  ByteSpan trigrams;  // a bitmap of the three-byte substrings, without case
 };
-WordsAsked WordsOf(const Expression& condition);
+// Empty: some word is neither a string nor a number.
+Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word);
+// Empty: a useful filter needs more than `max_bytes`, or the words are not all plain strings.
+Bytes EncodeTrigramFilter(std::span<const Word> words, std::size_t max_bytes);
+// Whether both filters have possible sizes.
+bool IsWellFormed(const PageFilter& filter);
 
-// Threads: any may read it.
-class BlockFilters {
+// What a condition on one field demands of its value. It knows =, IN, LIKE, ILIKE, and regular
+// expressions, patterns also over lower() and upper(), and OR of all these.
+class WordSearch {
  public:
-  // DATA_LOSS: not what EncodeFilters wrote for so many runs.
-  static StatusOr<BlockFilters> Decode(Bytes bytes, std::size_t runs);
-  // False: no event of the run has this word in a field that is left out.
-  bool MayHave(std::size_t run, std::uint64_t hash) const;
+  // nullopt: the condition has another form, or demands nothing that can be searched for.
+  static std::optional<WordSearch> Of(const Expression& condition);
+
+  std::uint32_t slot() const { return slot_; }  // of the field
+
+  // False: the condition is neither true nor a cause of a warning for any word of the page.
+  bool MayMatch(const PageFilter& filter) const;
+  // Appends `first` plus the index of each word for which it may be, in no order, perhaps twice.
+  void AppendMatches(const WordPage& page, std::uint32_t first,
+                     std::vector<std::uint32_t>* codes) const;
+  // The only numbers for which it may be, as doubles, ascending. nullopt: not known.
+  std::optional<std::span<const double>> numbers() const;
 
  private:
-  Bytes bytes_;
-  std::vector<std::size_t> ends_;  // of the filters, in bytes_
-  std::size_t begin_ = 0;
+  // Substrings that a value must all contain.
+  struct Substrings {
+    std::vector<std::string> all;  // the longest first
+    bool ignores_case = false;
+  };
+  bool Add(const Expression& condition);
+  bool AddField(const Expression& field);
+  bool AddConstant(const Expression& constant);
+  bool AddPattern(const Expression& match);
+  static void AppendMatches(const Substrings& pattern, const WordPage& page, std::uint32_t first,
+                            std::vector<std::uint32_t>* codes);
+
+  std::uint32_t slot_ = 0;
+  bool has_slot_ = false;
+  // The alternatives.
+  std::vector<std::uint64_t> hashes_;  // of whole values; sorted
+  std::vector<double> numbers_;        // those of the whole values that are or spell numbers
+  std::vector<Substrings> patterns_;
 };
 
 }  // namespace carillon::sql

@@ -5,11 +5,15 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
+#include "base/hash.h"
+#include "query/packed_numbers.h"
 
 namespace carillon::sql {
 namespace {
 
-constexpr std::string_view kMagic = "CRLNCOL1";
+constexpr std::string_view kMagic = "CRLNCOL2";
+// Bounds the memory of a directory, whose chunks may take no bits at all.
+constexpr std::size_t kMaxFileChunks = std::size_t{16} << 20;
 constexpr std::uint8_t kHasObjects = 1;
 constexpr std::uint8_t kHasLists = 2;
 
@@ -50,13 +54,35 @@ FilePart TakePart(Decoder* decoder) {
   return part;
 }
 
+// Calls `visit` with each member of a chunk that the directory stores.
+template <typename Visit>
+void ForEachStoredMember(const Visit& visit) {
+  using Chunk = ColumnBlock::Chunk;
+  visit(&Chunk::epoch);
+  visit(&Chunk::name);
+  visit(&Chunk::number);
+  visit(&Chunk::events);
+  visit(&Chunk::value_crc);
+  visit(&Chunk::value_bytes);
+  visit(&Chunk::raw_bytes);
+}
+
 void PutEntry(const ColumnBlock& block, Bytes* out) {
-  PutVarint(out, block.chunks.size());
-  for (const ColumnBlock::Chunk& chunk : block.chunks) {
-    PutFixed(out, chunk.key_hash);
-    PutFixed(out, chunk.value_crc);
-    PutVarint(out, chunk.events);
+  PutVarint(out, block.offset);
+  PutVarint(out, block.size);
+  PutVarint(out, block.names.size());
+  for (const ChunkKey& name : block.names) {
+    for (const std::string* part : {&name.dc, &name.cell, &name.type, &name.subtype}) {
+      PutString(out, *part);
+    }
   }
+  PutVarint(out, block.chunks.size());
+  ForEachStoredMember([&]<typename T>(T ColumnBlock::Chunk::*member) {
+    std::vector<T> numbers;
+    numbers.reserve(block.chunks.size());
+    for (const ColumnBlock::Chunk& chunk : block.chunks) numbers.push_back(chunk.*member);
+    PutString(out, PackNumbers(numbers));
+  });
   PutVarint(out, block.fields.size());
   for (const ColumnBlock::Field& field : block.fields) {
     PutVarint(out, field.path.size());
@@ -64,23 +90,55 @@ void PutEntry(const ColumnBlock& block, Bytes* out) {
     PutFixed(out, static_cast<std::uint8_t>(field.form));
     PutFixed(out, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
                                             (field.has_lists ? kHasLists : 0)));
-    if (field.form != ColumnValues::Form::kLeftOut) PutEntry(field.part, out);
+    PutEntry(field.part, out);
   }
   PutEntry(block.times, out);
-  PutEntry(block.filters, out);
 }
 
-// Reads counts that cannot be: then the decoder fails soon.
-ColumnBlock TakeBlock(Decoder* decoder) {
-  ColumnBlock block;
-  for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
-    ColumnBlock::Chunk& chunk = block.chunks.emplace_back();
-    chunk.key_hash = decoder->Fixed<std::uint64_t>();
-    chunk.value_crc = decoder->Fixed<std::uint32_t>();
-    chunk.events = static_cast<std::uint32_t>(decoder->Varint());
+// False: malformed. Requires: the block has its names.
+bool TakeChunks(Decoder* decoder, ColumnBlock* block) {
+  // As many as all lines of the largest chunk that is taken, and a full block before it.
+  constexpr std::size_t kMaxEvents = std::size_t{16} << 20;
+  constexpr std::uint64_t kMaxSecond = std::uint64_t{1} << 42;  // its microseconds fit 63 bits
+  const std::uint64_t count = decoder->Varint();
+  if (count > kMaxBlockChunks) return false;
+  block->chunks.resize(count);
+  bool is_sound = true;
+  ForEachStoredMember([&]<typename T>(T ColumnBlock::Chunk::*member) {
+    const StatusOr<std::vector<T>> numbers = UnpackNumbers<T>(decoder->String(), count);
+    is_sound = is_sound && numbers.ok();
+    for (std::size_t i = 0; is_sound && i < count; ++i) block->chunks[i].*member = (*numbers)[i];
+  });
+  if (!is_sound) return false;
+  std::vector<ChunkKey> keys = block->names;
+  std::size_t rows = 0;
+  for (ColumnBlock::Chunk& chunk : block->chunks) {
+    chunk.first_row = static_cast<std::uint32_t>(rows);
+    rows += chunk.events;
+    if (chunk.name >= keys.size() || rows > kMaxEvents || chunk.epoch > kMaxSecond) {
+      return false;
+    }
+    ChunkKey& key = keys[chunk.name];
+    key.epoch = Epoch(chunk.epoch);
+    key.number = chunk.number;
+    chunk.key_hash = Hash64(ToString(key));
   }
+  return true;
+}
+
+// False: malformed. After a count that cannot be, the decoder fails soon.
+bool TakeBlock(Decoder* decoder, ColumnBlock* block) {
+  block->offset = decoder->Varint();
+  block->size = decoder->Varint();
   for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
-    ColumnBlock::Field& field = block.fields.emplace_back();
+    ChunkKey& name = block->names.emplace_back();
+    for (std::string* part : {&name.dc, &name.cell, &name.type, &name.subtype}) {
+      *part = decoder->String();
+    }
+  }
+  if (!TakeChunks(decoder, block)) return false;
+  for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
+    ColumnBlock::Field& field = block->fields.emplace_back();
     for (std::uint64_t names = decoder->Varint(); names > 0 && !decoder->failed(); --names) {
       field.path.emplace_back(decoder->String());
     }
@@ -88,33 +146,46 @@ ColumnBlock TakeBlock(Decoder* decoder) {
     const auto flags = decoder->Fixed<std::uint8_t>();
     field.has_objects = (flags & kHasObjects) != 0;
     field.has_lists = (flags & kHasLists) != 0;
-    if (field.form != ColumnValues::Form::kLeftOut) field.part = TakePart(decoder);
+    field.part = TakePart(decoder);
   }
-  block.times = TakePart(decoder);
-  block.filters = TakePart(decoder);
-  return block;
+  block->times = TakePart(decoder);
+  return !decoder->failed();
 }
 
 bool IsSound(const ColumnBlock& block, std::uint64_t file_bytes) {
   const auto is_inside = [&](const FilePart& part) {
-    return part.size <= file_bytes && part.offset <= file_bytes - part.size;
+    return part.offset >= block.offset && part.size <= block.size &&
+           part.offset - block.offset <= block.size - part.size;
   };
-  // As many as all lines of kMaxRawChunkBytes in a chunk, and a full block before it.
-  constexpr std::size_t kMaxEvents = std::size_t{16} << 20;
-  return block.events() <= kMaxEvents && is_inside(block.times) && is_inside(block.filters) &&
-         std::all_of(block.fields.begin(), block.fields.end(),
-                     [&](const ColumnBlock::Field& field) {
-                       return !field.path.empty() && is_inside(field.part) &&
-                              field.form <= ColumnValues::Form::kNumbers;
-                     });
+  return block.size <= file_bytes && block.offset <= file_bytes - block.size &&
+         is_inside(block.times) &&
+         std::ranges::all_of(block.fields, [&](const ColumnBlock::Field& field) {
+           return !field.path.empty() && is_inside(field.part) &&
+                  field.form <= ColumnValues::Form::kNumbers;
+         });
 }
 
 }  // namespace
 
-std::size_t ColumnBlock::events() const {
-  std::size_t events = 0;
-  for (const Chunk& chunk : chunks) events += chunk.events;
-  return events;
+ChunkKey ColumnBlock::KeyOf(const Chunk& chunk) const {
+  ChunkKey key = names[chunk.name];
+  key.epoch = Epoch(chunk.epoch);
+  key.number = chunk.number;
+  return key;
+}
+
+ChunkInfo ColumnBlock::InfoOf(const Chunk& chunk) const {
+  return {.key = KeyOf(chunk),
+          .events = chunk.events,
+          .raw_bytes = chunk.raw_bytes,
+          .value_bytes = chunk.value_bytes,
+          .value_crc = chunk.value_crc};
+}
+
+void ColumnBlock::MoveTo(std::uint64_t new_offset) {
+  for (Field& field : fields) field.part.offset += new_offset - offset;
+  times.offset += new_offset - offset;
+  offset = new_offset;
 }
 
 FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
@@ -136,7 +207,7 @@ FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
                             std::equal(field.path.begin(), field.path.end(), path.parts.begin(),
                                        path.parts.end(), EqualFolded) ||
                             (path.parts.size() == 1 && SplitsWell(field.path, name));
-    if (is_found || !is_spelled || field.has_objects || field.has_lists) return {};
+    if (is_found || !is_spelled || field.has_objects) return {};
     place.field = i;
     place.kind = field.form == ColumnValues::Form::kLeftOut ? FieldPlace::Kind::kLeftOut
                                                             : FieldPlace::Kind::kKept;
@@ -164,8 +235,11 @@ StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_byte
   Decoder decoder(trailer);
   const auto size = decoder.Fixed<std::uint32_t>();
   const auto crc = decoder.Fixed<std::uint32_t>();
-  if (decoder.Take(kMagic.size()) != kMagic || !decoder.Done() ||
-      size > file_bytes - kColumnTrailerBytes) {
+  const ByteSpan magic = decoder.Take(kMagic.size());
+  if (magic != kMagic && magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
+    return DataLoss("the column file has another format version");
+  }
+  if (magic != kMagic || !decoder.Done() || size > file_bytes - kColumnTrailerBytes) {
     return DataLoss("invalid or truncated column file");
   }
   return FilePart{.offset = file_bytes - kColumnTrailerBytes - size, .size = size, .crc = crc};
@@ -179,9 +253,14 @@ StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, std::uint64_t fil
   file.hour = decoder.Varint();
   file.state = decoder.String();
   file.left_out = decoder.Varint();
+  std::size_t chunks = 0;
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
-    file.blocks.push_back(TakeBlock(&decoder));
-    if (!IsSound(file.blocks.back(), file_bytes)) return DataLoss("invalid block in a column file");
+    ColumnBlock& block = file.blocks.emplace_back();
+    const bool is_taken = TakeBlock(&decoder, &block);
+    chunks += block.chunks.size();
+    if (!is_taken || !IsSound(block, file_bytes) || chunks > kMaxFileChunks) {
+      return DataLoss("invalid block in a column file");
+    }
   }
   if (!decoder.Done()) return DataLoss("malformed column directory");
   return file;

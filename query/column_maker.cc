@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 
-#include "base/checksum.h"
 #include "base/event_time.h"
 #include "base/hash.h"
-#include "query/block_filters.h"
 #include "query/field_column.h"
 #include "query/json_scanner.h"
 #include "query/scan.h"
@@ -17,29 +16,28 @@ namespace {
 
 constexpr std::size_t kMostFields = 2000;  // of a block, objects included
 constexpr int kMaxDepth = 32;
-constexpr std::size_t kCostShare = 4;     // of what the chunks take: one part in so many
+constexpr std::size_t kCostPercent = 45;  // of what the chunks take
 constexpr std::size_t kRecordBytes = 48;  // of a chunk on disk, beside its key and value
-constexpr std::size_t kChunkBytes = 16;   // of a chunk in the directory
-constexpr std::size_t kWordBytes = 1;     // of a word in the filters
+constexpr std::size_t kChunkBytes = 10;   // of a chunk in the directory
 
-// A member of objects at one place. It is a field, unless only objects and lists stand there.
+// A member of objects at one place. It is a field, unless only objects stand there.
 struct Member {
   std::string name;
   std::string written;                       // as it stands in events, with quotes and colon
   std::size_t told = std::size(kTimeNames);  // place in kTimeNames, if it tells the time
   std::vector<std::string> path;
-  std::vector<std::size_t> inside;  // members of the objects that stand there
-  std::size_t next = 0;             // of `inside`: events of one writer name them in one order
-  std::uint64_t met_in = 0;         // the last event that has it
-  bool is_met = false;              // in this block
+  std::vector<Member*> inside;  // members of the objects that stand there
+  std::size_t next = 0;         // of `inside`: events of one writer name them in one order
+  std::uint64_t met_in = 0;     // the last event that has it
+  bool is_met = false;          // in this block
   bool has_objects = false;
   bool has_lists = false;
   FieldColumn column;
 };
 
-struct Kept {
-  std::size_t member = 0;
-  FieldColumn::Encoded column;
+struct Stored {
+  const Member* member = nullptr;
+  EncodedColumn column;
 };
 
 }  // namespace
@@ -49,8 +47,11 @@ struct ColumnMaker::State {
   std::uint64_t event = 0;        // counts all that were begun
   std::size_t rows = 0;
   std::uint64_t stored_bytes = 0;
+  std::size_t raw_bytes = 0;
   std::vector<ColumnBlock::Chunk> chunks;
-  std::vector<Value> times;
+  std::vector<ChunkKey> names;
+  std::map<ChunkKey, std::uint32_t> name_indexes;
+  std::vector<std::int64_t> times;
   Scratch scratch;
   std::array<std::string_view, std::size(kTimeNames)> told;  // tokens of this event
   std::array<std::string, std::size(kTimeNames)> last_told;
@@ -58,12 +59,12 @@ struct ColumnMaker::State {
   std::int64_t last_time = 0;
 
   Member* TakeName(JsonScanner* json, Member* outer);
+  bool ReadValue(JsonScanner* json, Member* member);
   bool ReadObject(JsonScanner* json, Member* object, int depth);
   bool ReadEvent(std::string_view line, std::size_t readable, std::int64_t second);
   std::int64_t Time(std::int64_t second);
-  FilePart PutPart(std::uint64_t offset, ByteSpan bytes, Bytes* file) const;
-  std::vector<Kept> Choose(std::size_t* room) const;
-  Bytes MakeFilters(const std::vector<Kept>& kept, std::size_t room) const;
+  std::uint32_t IndexOfName(ChunkKey key);
+  std::vector<Stored> EncodeFields(std::size_t room) const;
   void Clear();
 };
 
@@ -73,9 +74,9 @@ ColumnMaker& ColumnMaker::operator=(ColumnMaker&&) noexcept = default;
 
 // The member whose name comes next. nullptr: none does, or there are too many.
 Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
-  std::vector<std::size_t>& inside = outer->inside;
+  std::vector<Member*>& inside = outer->inside;
   if (outer->next < inside.size()) {
-    Member* const expected = &members[inside[outer->next]];
+    Member* const expected = inside[outer->next];
     if (json->Take(expected->written)) {
       ++outer->next;
       return expected;
@@ -84,7 +85,7 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
   std::string_view name;
   bool has_escapes = false;
   if (!json->TakeString(&name, &has_escapes) || !json->Take(':')) return nullptr;
-  const std::string written = fmt::format("\"{}\":", name);
+  const std::string_view written = name;
   if (has_escapes) {
     std::string* const plain = scratch.New();
     AppendUnescaped(name, plain);
@@ -92,16 +93,16 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
   }
   for (std::size_t i = 0; i < inside.size(); ++i) {
     const std::size_t at = (outer->next + i) % inside.size();
-    if (members[inside[at]].name != name) continue;
+    if (inside[at]->name != name) continue;
     outer->next = at + 1;
-    return &members[inside[at]];
+    return inside[at];
   }
   if (members.size() > kMostFields) return nullptr;
-  inside.push_back(members.size());
-  outer->next = inside.size();
   Member& member = members.emplace_back();
+  inside.push_back(&member);
+  outer->next = inside.size();
   member.name = name;
-  member.written = written;
+  member.written = fmt::format("\"{}\":", written);
   member.path = outer->path;
   member.path.emplace_back(name);
   if (member.path.size() == 1) {
@@ -109,6 +110,30 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
     member.told = static_cast<std::size_t>(told - std::begin(kTimeNames));
   }
   return &member;
+}
+
+// Of anything but an object.
+bool ColumnMaker::State::ReadValue(JsonScanner* json, Member* member) {
+  const char* const begin = json->at();
+  Word word{.bytes = {}, .is_string = json->Peek() == '"'};
+  if (word.is_string) {
+    bool has_escapes = false;
+    if (!json->TakeString(&word.bytes, &has_escapes)) return false;
+    if (has_escapes) {
+      std::string* const plain = scratch.New();
+      AppendUnescaped(word.bytes, plain);
+      word.bytes = *plain;
+    }
+  } else {
+    if (!json->Skip()) return false;
+    word.bytes = {begin, json->at()};
+  }
+  if (*begin == '[') {
+    member->has_lists = true;
+  } else if (member->told < told.size()) {
+    told[member->told] = {begin, json->at()};
+  }
+  return member->column.Add(rows, word);
 }
 
 bool ColumnMaker::State::ReadObject(JsonScanner* json, Member* object, int depth) {
@@ -121,21 +146,9 @@ bool ColumnMaker::State::ReadObject(JsonScanner* json, Member* object, int depth
     if (member == nullptr || member->met_in == event) return false;
     member->met_in = event;
     member->is_met = true;
-    const char first = json->Peek();
-    const char* const begin = json->at();
-    if (first == '{') {
-      member->has_objects = true;
-      if (!ReadObject(json, member, depth + 1)) return false;
-      continue;
-    }
-    if (!json->Skip()) return false;
-    if (first == '[') {
-      member->has_lists = true;
-      continue;
-    }
-    const std::string_view token(begin, static_cast<std::size_t>(json->at() - begin));
-    if (!member->column.Add(rows, token)) return false;
-    if (member->told < told.size()) told[member->told] = token;
+    const bool is_object = json->Peek() == '{';
+    member->has_objects = member->has_objects || is_object;
+    if (!(is_object ? ReadObject(json, member, depth + 1) : ReadValue(json, member))) return false;
   } while (json->Take(','));
   return json->Take('}');
 }
@@ -163,13 +176,23 @@ bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
   told = {};
   JsonScanner json(line, readable);
   if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0') return false;
-  times.push_back(Value::Integer(Time(second)));
+  times.push_back(Time(second));
   ++rows;
   return true;
 }
 
+std::uint32_t ColumnMaker::State::IndexOfName(ChunkKey key) {
+  key.epoch = {};
+  key.number = 0;
+  const auto [found, is_new] =
+      name_indexes.try_emplace(key, static_cast<std::uint32_t>(names.size()));
+  if (is_new) names.push_back(std::move(key));
+  return found->second;
+}
+
 bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
   if (ndjson.size() > kMaxRawBytes) return false;
+  const std::size_t raw_bytes = ndjson.size();
   const std::size_t before = state_->rows;
   const auto second = static_cast<std::int64_t>(chunk.key.epoch.value()) * kSecondUs;
   while (!ndjson.empty()) {
@@ -185,78 +208,58 @@ bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
   const std::string key = ToString(chunk.key);
   state_->chunks.push_back({.key_hash = Hash64(key),
                             .value_crc = chunk.value_crc,
-                            .events = static_cast<std::uint32_t>(state_->rows - before)});
+                            .events = static_cast<std::uint32_t>(state_->rows - before),
+                            .epoch = chunk.key.epoch.value(),
+                            .number = chunk.key.number,
+                            .name = state_->IndexOfName(chunk.key),
+                            .first_row = static_cast<std::uint32_t>(before),
+                            .value_bytes = chunk.value_bytes,
+                            .raw_bytes = static_cast<std::uint32_t>(raw_bytes)});
+  state_->raw_bytes += raw_bytes;
   state_->stored_bytes += kRecordBytes + key.size() + chunk.value_bytes;
   return true;
 }
 
 bool ColumnMaker::IsFull() const {
-  return state_->rows >= kBlockEvents || state_->chunks.size() >= kBlockEvents;
+  return state_->rows >= kBlockEvents || state_->chunks.size() >= kMaxBlockChunks ||
+         state_->raw_bytes >= kBlockRawBytes;
 }
 bool ColumnMaker::empty() const {
   return state_->chunks.empty();
 }
 
-FilePart ColumnMaker::State::PutPart(std::uint64_t offset, ByteSpan bytes, Bytes* file) const {
-  const FilePart part{.offset = offset + file->size(), .size = bytes.size(), .crc = Crc32c(bytes)};
-  file->append(bytes);
-  return part;
+std::size_t ColumnMaker::events() const {
+  return state_->rows;
 }
 
-// The smallest, as many as there is room for beside the words of the others. `room`: what is left
-// for these.
-std::vector<Kept> ColumnMaker::State::Choose(std::size_t* room) const {
-  std::vector<Kept> all;
-  std::size_t others = 0;  // fields that are not kept
-  for (std::size_t i = 1; i < members.size(); ++i) {
-    const Member& member = members[i];
-    if (!member.is_met || member.has_objects || member.has_lists) continue;
-    ++others;
-    if (auto column = member.column.Encode(rows)) all.push_back({i, *std::move(column)});
+// One for each member that was met; together they take at most `room` bytes.
+std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room) const {
+  std::vector<Stored> all;
+  std::size_t bytes = 0;
+  for (const Member& member : members) {
+    if (!member.is_met) continue;
+    all.push_back({&member, member.has_objects ? EncodedColumn() : member.column.Encode(rows)});
+    bytes += all.back().column.bytes.size();
   }
-  std::sort(all.begin(), all.end(), [](const Kept& a, const Kept& b) {
-    return a.column.bytes.size() < b.column.bytes.size();
-  });
-  const std::size_t limit = stored_bytes / kCostShare;
-  *room = limit - std::min(limit, chunks.size() * kChunkBytes);
-  const std::size_t words = rows * kWordBytes;  // of a field, at most
-  std::size_t kept = 0;
-  for (; kept < all.size(); ++kept) {
-    const std::size_t bytes = all[kept].column.bytes.size();
-    if (bytes > *room) break;
-    // Without room for the filters, columns alone are better than nothing.
-    const bool had_room = others * words <= *room;
-    if (had_room && bytes + (others - 1) * words > *room) break;
-    *room -= bytes;
-    --others;
+  while (bytes > room) {
+    Stored& largest = *std::ranges::max_element(
+        all, {}, [](const Stored& one) { return one.column.bytes.size(); });
+    const std::size_t before = largest.column.bytes.size();
+    const bool was_kept = largest.column.form != ColumnValues::Form::kLeftOut;
+    largest.column = was_kept ? largest.member->column.EncodeFilters(rows) : EncodedColumn();
+    if (largest.column.bytes.size() >= before) largest.column = EncodedColumn();
+    bytes -= before - largest.column.bytes.size();
   }
-  all.resize(kept);
   return all;
-}
-
-Bytes ColumnMaker::State::MakeFilters(const std::vector<Kept>& kept, std::size_t room) const {
-  std::vector<bool> is_kept(members.size());
-  for (const Kept& one : kept) is_kept[one.member] = true;
-  std::vector<std::vector<std::uint64_t>> words;
-  std::size_t chunk = 0;
-  std::size_t row = 0;
-  for (const std::size_t end : RunsOf(chunks)) {
-    const std::size_t first = row;
-    for (; chunk < end; ++chunk) row += chunks[chunk].events;
-    std::vector<std::uint64_t>& run = words.emplace_back();
-    for (std::size_t i = 1; i < members.size(); ++i) {
-      if (!is_kept[i] && members[i].is_met) members[i].column.AppendWords(first, row, &run);
-    }
-    std::sort(run.begin(), run.end());
-    run.erase(std::unique(run.begin(), run.end()), run.end());
-  }
-  return EncodeFilters(words, room);
 }
 
 void ColumnMaker::State::Clear() {
   rows = 0;
   stored_bytes = 0;
+  raw_bytes = 0;
   chunks.clear();
+  names.clear();
+  name_indexes.clear();
   times.clear();
   if (members.size() > kMostFields / 2) {
     members.clear();
@@ -264,31 +267,29 @@ void ColumnMaker::State::Clear() {
   }
   for (Member& member : members) {
     member.is_met = member.has_objects = member.has_lists = false;
-    member.column = FieldColumn();
+    member.column.Clear();
   }
 }
 
 ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
-  ColumnBlock block;
-  const std::uint64_t begin = offset - file->size();
-  block.times = state_->PutPart(begin, *ColumnValues::EncodeNumbers(state_->times), file);
-  std::size_t room = 0;
-  const std::vector<Kept> kept = state_->Choose(&room);
-  std::vector<const FieldColumn::Encoded*> columns(state_->members.size());
-  for (const Kept& one : kept) columns[one.member] = &one.column;
-  for (std::size_t i = 1; i < state_->members.size(); ++i) {
-    const Member& member = state_->members[i];
-    if (!member.is_met) continue;
-    ColumnBlock::Field& field = block.fields.emplace_back();
-    field.path = member.path;
-    field.has_objects = member.has_objects;
-    field.has_lists = member.has_lists;
-    if (columns[i] == nullptr) continue;
-    field.form = columns[i]->form;
-    field.part = state_->PutPart(begin, columns[i]->bytes, file);
+  ColumnBlock block{.offset = offset};
+  const auto append = [&](const EncodedColumn& column) {
+    file->append(column.bytes);
+    block.size += column.bytes.size();
+    return HeadOf(column, offset + block.size - column.bytes.size());
+  };
+  block.times = append(EncodeIntegers(state_->times));
+  const std::size_t limit = state_->stored_bytes * kCostPercent / 100;
+  const std::size_t taken = block.size + state_->chunks.size() * kChunkBytes;
+  for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken))) {
+    block.fields.push_back({.path = one.member->path,
+                            .form = one.column.form,
+                            .has_objects = one.member->has_objects,
+                            .has_lists = one.member->has_lists,
+                            .part = append(one.column)});
   }
-  block.filters = state_->PutPart(begin, state_->MakeFilters(kept, room), file);
   block.chunks = std::move(state_->chunks);
+  block.names = std::move(state_->names);
   state_->Clear();
   return block;
 }

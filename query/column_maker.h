@@ -11,14 +11,16 @@ namespace carillon::sql {
 
 // Makes blocks of a column file of the events of chunks. One caller at a time.
 //
-// A field is kept if it pays: what has many long values is left out first, and its words go into
-// the filters, until all of a block takes at most a quarter of what its chunks take on disk.
+// Every field is kept, as long as a block takes at most 0.45 of what its chunks take on disk.
+// Beyond that the largest columns are replaced by their filters, and then the largest filters are
+// dropped.
 //
-// Memory: about ten times the text of a block's events, at most.
+// Memory: the different values of a block, and 4 bytes for each field and row.
 class ColumnMaker {
  public:
   // A block ends with the chunk that makes it so large.
   static constexpr std::size_t kBlockEvents = 65'536;
+  static constexpr std::size_t kBlockRawBytes = std::size_t{64} << 20;
   // Larger chunks are not taken, so that the memory is bounded.
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
@@ -26,16 +28,17 @@ class ColumnMaker {
   ~ColumnMaker();
   ColumnMaker& operator=(ColumnMaker&&) noexcept;
 
-  // Adds a chunk: all its events, or none. Requires: keys ascend within a block. False: it is too
+  // Adds a chunk: all its events, or none. Requires: the block is not full. False: it is too
   // large, has a line that is no JSON object or names something twice, or has more fields than are
   // kept count of; questions read such a chunk itself.
   bool Add(const ChunkInfo& chunk, ByteSpan ndjson);
 
   bool IsFull() const;
   bool empty() const;
+  std::size_t events() const;  // of the block at hand
 
-  // The block of all that was added since the last call. Its bytes are appended to `file`, which
-  // begins at `offset` of the column file.
+  // The block of all that was added since the last call. Its bytes are appended to `file`, whose
+  // end is at `offset` of the column file.
   ColumnBlock Finish(std::uint64_t offset, Bytes* file);
 
  private:

@@ -1,157 +1,296 @@
 #include "query/field_column.h"
 
 #include <algorithm>
+#include <bit>
+#include <cmath>
+#include <numeric>
+#include <optional>
+#include <utility>
 
-#include "base/hash.h"
-#include "query/event_reader.h"
-#include "query/json_scanner.h"
+#include "base/checksum.h"
+#include "base/coding.h"
+#include "query/block_filters.h"
+#include "query/packed_numbers.h"
 
 namespace carillon::sql {
 namespace {
 
-bool TakeToken(std::string_view token, Scratch* scratch, Value* value) {
-  JsonScanner json(token, token.size());
-  return TakeScalar(&json, scratch, value);
+// A field has few values if each stands in so many rows on average.
+constexpr std::size_t kRowsPerFrequentWord = 16;
+constexpr std::size_t kPageBytes = 64 << 10;          // of words, at most, if they are of one size
+constexpr unsigned kMostWordsBits = 12;               // of a page
+constexpr std::size_t kLeastFilteredBytes = 2 << 10;  // fewer are searched as fast as a filter
+// A false hit costs a page of words if the column is kept, and the events of a run if it is not.
+constexpr std::size_t kKeptFilterBits = 8;
+constexpr std::size_t kLeftOutFilterBits = 16;
+constexpr unsigned kRunBits = 9;
+
+// Writes a column: pieces, and then the head that names them.
+class ColumnWriter {
+ public:
+  Bytes* head() { return &head_; }
+
+  // A small piece stands in the head, which saves a read.
+  void PutPiece(ByteSpan piece) {
+    constexpr std::size_t kMaxHeadBytes = 4 << 10;
+    if (head_.size() + piece.size() <= kMaxHeadBytes) {
+      PutVarint(&head_, 0);
+      PutString(&head_, piece);
+      return;
+    }
+    PutVarint(&head_, piece.size());
+    PutFixed(&head_, Crc32c(piece));
+    pieces_ += piece;
+  }
+
+  EncodedColumn Finish(ColumnValues::Form form) {
+    const std::size_t before = pieces_.size();
+    PutVarint(&pieces_, before);
+    pieces_ += head_;
+    const std::size_t head_bytes = pieces_.size() - before;
+    return {.form = form, .bytes = std::move(pieces_), .head_bytes = head_bytes};
+  }
+
+ private:
+  Bytes pieces_;
+  Bytes head_;
+};
+
+EncodedColumn EncodeNumbers(const Scaling& scaling, std::span<const std::uint64_t> numbers) {
+  std::uint64_t before_least = UINT64_MAX;  // null wraps around to it
+  std::uint64_t greatest = 0;
+  for (const std::uint64_t number : numbers) {
+    before_least = std::min(before_least, number - 1);
+    greatest = std::max(greatest, number);
+  }
+  ColumnWriter writer;
+  writer.PutPiece(PackNumbers(numbers));
+  PutFixed(writer.head(), scaling.scale);
+  PutFixed(writer.head(), static_cast<std::uint8_t>(scaling.wholes_are_integers ? 1 : 0));
+  PutFixed(writer.head(), static_cast<std::uint64_t>(scaling.least));
+  PutVarint(writer.head(), scaling.step);
+  PutVarint(writer.head(), before_least + 1);
+  PutVarint(writer.head(), greatest);
+  return writer.Finish(ColumnValues::Form::kNumbers);
+}
+
+// Sets the least value and the step, and returns the number of each value.
+std::vector<std::uint64_t> NumbersOfScaled(std::span<const std::int64_t> scaled, Scaling* scaling) {
+  scaling->least = scaled.empty() ? 0 : std::ranges::min(scaled);
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(scaled.size());
+  std::uint64_t step = 0;
+  for (const std::int64_t one : scaled) {
+    numbers.push_back(static_cast<std::uint64_t>(one) - static_cast<std::uint64_t>(scaling->least));
+    if (step == 0 || (step > 1 && numbers.back() % step != 0))
+      step = std::gcd(step, numbers.back());
+  }
+  scaling->step = std::max<std::uint64_t>(step, 1);
+  for (std::uint64_t& number : numbers) number = (step > 1 ? number / step : number) + 1;
+  return numbers;
+}
+
+// The fewest digits behind the point with which all values can be written; kBinary: too many.
+std::uint8_t ScaleOf(std::span<const Value> values) {
+  if (std::ranges::all_of(values, [](const Value& one) { return one.kind == Kind::kInteger; })) {
+    return 0;
+  }
+  constexpr double kMaxExact = 1e15;  // up to it a quotient by a power of ten is the nearest double
+  for (std::uint8_t scale = 1; scale <= Scaling::kMaxScale; ++scale) {
+    const auto power = static_cast<double>(Scaling::kPowers[scale]);
+    const auto is_scaled = [power](const Value& value) {
+      const double number = ToDouble(value).value_or(0);
+      return std::abs(number * power) < kMaxExact && std::round(number * power) / power == number;
+    };
+    if (std::ranges::all_of(values, is_scaled)) return scale;
+  }
+  return Scaling::kBinary;
+}
+
+// The number of each word. nullopt: no scaling gives all of them back exactly.
+std::optional<std::vector<std::uint64_t>> NumbersOfWords(std::span<const Word> words,
+                                                         Scaling* scaling) {
+  std::vector<Value> values;
+  for (const Word& word : words) {
+    const Value value = ValueOfWord(word).value_or(Value::Null());
+    if (!value.is_number() || !value.text.empty()) return std::nullopt;
+    values.push_back(value);
+  }
+  scaling->scale = ScaleOf(values);
+  scaling->wholes_are_integers =
+      std::ranges::any_of(values, [](const Value& one) { return one.kind == Kind::kInteger; });
+  std::vector<std::uint64_t> numbers;
+  if (scaling->scale == Scaling::kBinary) {
+    for (const Value& value : values) {
+      constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
+      const auto bits = std::bit_cast<std::uint64_t>(ToDouble(value).value_or(0));
+      numbers.push_back((bits & kSign) != 0 ? ~bits : bits | kSign);
+    }
+  } else {
+    const std::int64_t power = Scaling::kPowers[scaling->scale];
+    std::vector<std::int64_t> scaled;
+    scaled.reserve(values.size());
+    for (const Value& value : values) {
+      scaled.push_back(value.kind == Kind::kInteger
+                           ? value.integer * power
+                           : std::llround(value.number * static_cast<double>(power)));
+    }
+    numbers = NumbersOfScaled(scaled, scaling);
+  }
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const Value back = scaling->ValueOf(numbers[i]);
+    if (numbers[i] == UINT64_MAX || back.kind != values[i].kind || Order(back, values[i]) != 0) {
+      return std::nullopt;
+    }
+  }
+  return numbers;
+}
+
+Bytes EncodeCodes(std::span<const std::uint32_t> codes, std::size_t words) {
+  using enum ColumnValues::CodeLayout;
+  const auto pack = [](ColumnValues::CodeLayout layout, std::span<const std::uint32_t> numbers) {
+    return static_cast<char>(layout) + PackNumbers(numbers);
+  };
+  if (words * kRowsPerFrequentWord <= codes.size()) return pack(kPlain, codes);
+  std::vector<std::uint32_t> from_first(codes.size());
+  std::vector<std::uint32_t> from_last(codes.size());
+  std::uint32_t next = 1;
+  for (std::size_t row = 0; row < codes.size(); ++row) {
+    const std::uint32_t code = codes[row];
+    if (code == 0) continue;
+    from_first[row] = code == next ? 1 : code + 1;
+    from_last[row] = next - code + 1;
+    next += code == next ? 1 : 0;
+  }
+  Bytes first = pack(kFromFirst, from_first);
+  Bytes last = pack(kFromLast, from_last);
+  return first.size() <= last.size() ? std::move(first) : std::move(last);
+}
+
+std::size_t BytesOfWords(std::span<const Word> words) {
+  std::size_t bytes = 0;
+  for (const Word& word : words) bytes += word.bytes.size();
+  return bytes;
+}
+
+// Sentences are searched for their parts, and hardly ever compared as a whole.
+bool AreSentences(std::span<const Word> words) {
+  const auto sentences = std::ranges::count_if(words, [](const Word& word) {
+    const std::size_t space = word.bytes.find(' ');
+    return space != std::string_view::npos && space != word.bytes.rfind(' ');
+  });
+  return static_cast<std::size_t>(sentences) * 2 > words.size();
+}
+
+EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint32_t> codes) {
+  const std::size_t bytes = BytesOfWords(words);
+  unsigned page_bits = kMostWordsBits;
+  while (page_bits > 0 && bytes << page_bits > kPageBytes * words.size()) --page_bits;
+  ColumnWriter writer;
+  writer.PutPiece(EncodeCodes(codes, words.size()));
+  PutVarint(writer.head(), words.size());
+  PutFixed(writer.head(), static_cast<std::uint8_t>(page_bits));
+  while (!words.empty()) {
+    const std::span<const Word> some = words.first(std::min(words.size(), 1UL << page_bits));
+    words = words.subspan(some.size());
+    const Bytes page = WordPage::Encode(some);
+    writer.PutPiece(page);
+    const bool has_filters = page.size() >= kLeastFilteredBytes;
+    const bool has_values = has_filters && !AreSentences(some);
+    PutString(writer.head(), has_values ? EncodeValueFilter(some, kKeptFilterBits) : "");
+    PutString(writer.head(), has_filters ? EncodeTrigramFilter(some, page.size() / 8) : "");
+  }
+  return writer.Finish(ColumnValues::Form::kWords);
 }
 
 }  // namespace
 
-std::uint64_t HashOfWord(const Value& value) {
-  const bool is_word = value.kind == Kind::kText || ToInteger(value).has_value();
-  if (!is_word) return 0;
-  thread_local Bytes bytes;
-  bytes.clear();
-  Encode(value, &bytes);
-  return std::max<std::uint64_t>(Hash64(bytes), 1);
+FilePart HeadOf(const EncodedColumn& column, std::uint64_t offset) {
+  const std::size_t before = column.bytes.size() - column.head_bytes;
+  return {.offset = offset + before,
+          .size = column.head_bytes,
+          .crc = Crc32c(ByteSpan(column.bytes).substr(before))};
 }
 
-std::size_t FieldColumn::size() const {
-  switch (state_) {
-    case State::kCodes:
-      return codes_.size();
-    case State::kNumbers:
-      return numbers_.size();
-    case State::kHashes:
-      return hashes_.size();
-  }
-  return 0;
+EncodedColumn EncodeIntegers(std::span<const std::int64_t> integers) {
+  Scaling scaling;
+  const std::vector<std::uint64_t> numbers = NumbersOfScaled(integers, &scaling);
+  return EncodeNumbers(scaling, numbers);
 }
 
-void FieldColumn::Resize(std::size_t rows) {
-  switch (state_) {
-    case State::kCodes:
-      return codes_.resize(rows);
-    case State::kNumbers:
-      return numbers_.resize(rows);
-    case State::kHashes:
-      return hashes_.resize(rows);
+bool FieldColumn::Add(std::size_t row, const Word& word) {
+  if (!word.is_string && word.bytes == "null") return true;
+  if (codes_.size() < row) codes_.resize(row);
+  Codes& known = word.is_string ? of_strings_ : of_others_;
+  const std::size_t hash = Hash64(word.bytes);
+  if (const auto found = known.find(word.bytes, hash); found != known.end()) {
+    codes_.push_back(found->second);
+    return true;
   }
+  if (!ValueOfWord(word)) return false;
+  auto* const copy = static_cast<char*>(bytes_.allocate(word.bytes.size() + 1, 1));
+  std::ranges::copy(word.bytes, copy);
+  words_.push_back({.bytes = {copy, word.bytes.size()}, .is_string = word.is_string});
+  codes_.push_back(static_cast<std::uint32_t>(words_.size()));
+  known.emplace(words_.back().bytes, codes_.back());
+  return true;
 }
 
 void FieldColumn::CutTo(std::size_t rows) {
-  if (size() > rows) Resize(rows);
-}
-
-bool FieldColumn::Add(std::size_t row, std::string_view token) {
-  Resize(row);
-  if (state_ == State::kCodes) return AddCode(token);
-  thread_local Scratch scratch;
-  scratch.Clear();
-  Value value;
-  if (!TakeToken(token, &scratch, &value)) return false;
-  if (state_ == State::kNumbers) {
-    const bool is_plain = value.is_null() || (value.is_number() && value.text.empty());
-    if (is_plain) {
-      numbers_.push_back(value);
-      return true;
-    }
-    LeaveNumbers();
+  if (codes_.size() <= rows) return;
+  codes_.resize(rows);
+  const std::size_t used = codes_.empty() ? 0 : std::ranges::max(codes_);
+  for (; words_.size() > used; words_.pop_back()) {
+    (words_.back().is_string ? of_strings_ : of_others_).erase(words_.back().bytes);
   }
-  hashes_.push_back(HashOfWord(value));
-  return true;
 }
 
-bool FieldColumn::AddCode(std::string_view token) {
-  if (token != last_token_) {
-    const auto found = known_.find(token);
-    if (found != known_.end()) {
-      last_token_ = found->first;
-      last_code_ = found->second;
-    } else {
-      Scratch scratch;
-      Value value;
-      if (!TakeToken(token, &scratch, &value)) return false;
-      if (!value.text.empty()) value.text = texts_.emplace_back(value.text);
-      last_token_ = texts_.emplace_back(token);
-      last_code_ = static_cast<std::uint32_t>(values_.size());
-      known_.emplace(last_token_, last_code_);
-      values_.push_back(value);
-      text_bytes_ += value.text.size() + token.size();
+void FieldColumn::Clear() {
+  codes_ = std::vector<std::uint32_t>();
+  words_ = std::vector<Word>();
+  for (Codes* const known : {&of_strings_, &of_others_}) {
+    const std::size_t size = known->size();
+    *known = Codes();
+    known->reserve(size);
+  }
+  bytes_.release();
+}
+
+EncodedColumn FieldColumn::Encode(std::size_t rows) const {
+  std::vector<std::uint32_t> codes = codes_;
+  codes.resize(rows);
+  constexpr std::size_t kFewWords = 64;
+  const auto present = rows - static_cast<std::size_t>(std::ranges::count(codes, 0U));
+  if (words_.size() > std::max(kFewWords, present / kRowsPerFrequentWord)) {
+    Scaling scaling;
+    if (const auto of_words = NumbersOfWords(words_, &scaling)) {
+      std::vector<std::uint64_t> numbers(rows);
+      for (std::size_t row = 0; row < rows; ++row) {
+        if (codes[row] != 0) numbers[row] = (*of_words)[codes[row] - 1];
+      }
+      return EncodeNumbers(scaling, numbers);
     }
   }
-  codes_.push_back(last_code_);
-  if (values_.size() > kMaxValues || text_bytes_ > kMostTextBytes) LeaveCodes();
-  return true;
+  return EncodeWords(words_, codes);
 }
 
-void FieldColumn::LeaveCodes() {
-  const bool is_numeric = std::all_of(values_.begin(), values_.end(), [](const Value& value) {
-    return value.is_null() || (value.is_number() && value.text.empty());
-  });
-  if (is_numeric) {
-    state_ = State::kNumbers;
-    numbers_.reserve(codes_.size());
-    for (const std::uint32_t code : codes_) numbers_.push_back(values_[code]);
-  } else {
-    state_ = State::kHashes;
-    std::vector<std::uint64_t> hashes(values_.size());
-    std::transform(values_.begin(), values_.end(), hashes.begin(), HashOfWord);
-    hashes_.reserve(codes_.size());
-    for (const std::uint32_t code : codes_) hashes_.push_back(hashes[code]);
-  }
-  codes_ = {};
-  values_ = {};
-  known_ = {};
-  texts_ = {};
-}
-
-void FieldColumn::LeaveNumbers() {
-  state_ = State::kHashes;
-  hashes_.resize(numbers_.size());
-  std::transform(numbers_.begin(), numbers_.end(), hashes_.begin(), HashOfWord);
-  numbers_ = {};
-}
-
-std::optional<FieldColumn::Encoded> FieldColumn::Encode(std::size_t rows) const {
-  if (state_ == State::kCodes) {
-    std::vector<std::uint32_t> codes = codes_;
-    codes.resize(rows);
-    return Encoded{.form = ColumnValues::Form::kWords,
-                   .bytes = ColumnValues::EncodeWords(values_, codes)};
-  }
-  if (state_ != State::kNumbers) return std::nullopt;
-  std::vector<Value> numbers = numbers_;
-  numbers.resize(rows);
-  std::optional<Bytes> bytes = ColumnValues::EncodeNumbers(numbers);
-  if (!bytes) return std::nullopt;
-  return Encoded{.form = ColumnValues::Form::kNumbers, .bytes = *std::move(bytes)};
-}
-
-void FieldColumn::AppendWords(std::size_t first, std::size_t limit,
-                              std::vector<std::uint64_t>* hashes) const {
-  limit = std::min(limit, size());
-  std::uint32_t last = 0;
-  for (std::size_t row = first; row < limit; ++row) {
-    std::uint64_t hash = 0;
-    if (state_ == State::kCodes) {
-      if (codes_[row] == last) continue;
-      last = codes_[row];
-      hash = HashOfWord(values_[last]);
-    } else {
-      hash = state_ == State::kNumbers ? HashOfWord(numbers_[row]) : hashes_[row];
+EncodedColumn FieldColumn::EncodeFilters(std::size_t rows) const {
+  constexpr std::size_t kRunRows = std::size_t{1} << kRunBits;
+  ColumnWriter writer;
+  PutFixed(writer.head(), static_cast<std::uint8_t>(kRunBits));
+  std::vector<std::size_t> listed_until(words_.size());  // the end of the last run with the word
+  for (std::size_t first = 0; first < rows; first += kRunRows) {
+    const std::size_t limit = first + kRunRows;
+    std::vector<Word> words;
+    for (std::size_t row = first; row < std::min(limit, codes_.size()); ++row) {
+      const std::uint32_t code = codes_[row];
+      if (code == 0 || std::exchange(listed_until[code - 1], limit) == limit) continue;
+      words.push_back(words_[code - 1]);
     }
-    if (hash != 0) hashes->push_back(hash);
+    PutString(writer.head(), EncodeValueFilter(words, kLeftOutFilterBits));
+    PutString(writer.head(), EncodeTrigramFilter(words, 8 + BytesOfWords(words) / 16));
   }
+  return writer.Finish(ColumnValues::Form::kLeftOut);
 }
 
 }  // namespace carillon::sql

@@ -2,9 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <optional>
-#include <string>
+#include <memory_resource>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -12,58 +11,49 @@
 
 #include "base/hash.h"
 #include "query/column_values.h"
+#include "query/word_page.h"
 
+// Writes the columns that ColumnValues reads (docs/FORMATS.md, "Column file"). Pure.
 namespace carillon::sql {
 
-// What a field has in event after event, while a block is made of them. It begins with a list of
-// the different values; when there are too many, it goes over to the numbers themselves, or, for
-// texts, to nothing but their hashes. One caller at a time.
+struct EncodedColumn {
+  ColumnValues::Form form = ColumnValues::Form::kLeftOut;
+  Bytes bytes;  // they end with the head
+  std::size_t head_bytes = 0;
+};
+// Of a column whose bytes begin at `offset` of a file.
+FilePart HeadOf(const EncodedColumn& column, std::uint64_t offset);
+
+// In the form kNumbers. Requires: the greatest and the least differ by less than 2^63.
+EncodedColumn EncodeIntegers(std::span<const std::int64_t> integers);
+
+// Collects the values of a field while a block is made: each different one once, and a code for
+// each row. One caller at a time.
 class FieldColumn {
  public:
-  // `token`: a text in its quotes, a number, true, false, or null, as it stands in the event of
-  // this row. Rows ascend; those between have null. False: it is none of these.
-  bool Add(std::size_t row, std::string_view token);
+  // Rows ascend; those between have null. Copies the word. False: it is no JSON value.
+  bool Add(std::size_t row, const Word& word);
   // Forgets all rows from `rows` on.
   void CutTo(std::size_t rows);
+  // Forgets all rows, and expects as many different values again.
+  void Clear();
 
-  // nullopt: it cannot be kept. The result stands for `rows` rows.
-  struct Encoded {
-    ColumnValues::Form form = ColumnValues::Form::kLeftOut;
-    Bytes bytes;
-  };
-  std::optional<Encoded> Encode(std::size_t rows) const;
-
-  // Appends the hash of each word (HashOfWord) in the rows [first, limit), most of them once.
-  void AppendWords(std::size_t first, std::size_t limit, std::vector<std::uint64_t>* hashes) const;
+  // Both stand for `rows` rows, at least all that were added.
+  EncodedColumn Encode(std::size_t rows) const;
+  // In the form kLeftOut: only filters, for each run of rows.
+  EncodedColumn EncodeFilters(std::size_t rows) const;
 
  private:
-  struct TokenHash {
-    std::size_t operator()(std::string_view token) const { return Hash64(token); }
+  struct BytesHash {
+    std::size_t operator()(std::string_view bytes) const { return Hash64(bytes); }
   };
-  static constexpr std::size_t kMaxValues = 8192;
-  static constexpr std::size_t kMostTextBytes = std::size_t{1} << 20;
-  enum class State : std::uint8_t { kCodes, kNumbers, kHashes };
+  using Codes = absl::flat_hash_map<std::string_view, std::uint32_t, BytesHash>;
 
-  std::size_t size() const;
-  void Resize(std::size_t rows);
-  bool AddCode(std::string_view token);
-  void LeaveCodes();
-  void LeaveNumbers();
-
-  State state_ = State::kCodes;
-  // kCodes: code 0 is null.
-  std::vector<std::uint32_t> codes_;
-  std::vector<Value> values_{Value::Null()};
-  std::deque<std::string> texts_;  // of values_ and of the keys of known_
-  absl::flat_hash_map<std::string_view, std::uint32_t, TokenHash> known_;  // by token
-  std::size_t text_bytes_ = 0;
-  std::string_view last_token_;
-  std::uint32_t last_code_ = 0;
-  std::vector<Value> numbers_;         // kNumbers
-  std::vector<std::uint64_t> hashes_;  // kHashes; 0: no word
+  std::vector<std::uint32_t> codes_;  // 0 is null, n is words_[n - 1]
+  std::vector<Word> words_;           // in the order of their first rows
+  Codes of_strings_;
+  Codes of_others_;
+  std::pmr::monotonic_buffer_resource bytes_;  // of words_
 };
-
-// What stands for a text or a whole number in the filters of words; 0: for no other value.
-std::uint64_t HashOfWord(const Value& value);
 
 }  // namespace carillon::sql

@@ -8,12 +8,12 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
-// Many integers as few bytes: each takes as many bytes as the greatest of them needs. First stand
-// the lowest bytes of all, then the second ones, and so on, all in one zstd frame: bytes of one
-// place are alike (docs/FORMATS.md, "Column file"). Pure. Threads: any, at once.
+// Many integers as few bytes: the numbers or their differences, bit-packed, or compressed byte by
+// byte where that saves enough to pay for the slower decoding (docs/FORMATS.md, "Column file").
+// Pure. Threads: any, at once.
 namespace carillon {
 
-// Requires: 8 bytes each are at most kMaxRawChunkBytes (base/chunk/chunk_codec.h).
+// Requires: at most kMaxRawChunkBytes (base/chunk/chunk_codec.h) numbers.
 Bytes PackNumbers(std::span<const std::uint64_t> numbers);
 Bytes PackNumbers(std::span<const std::uint32_t> numbers);
 

@@ -1,61 +1,91 @@
 // Column files of any bytes: each is read or refused. Events of anybody: what columns say of them
-// is what the events say. Input: a byte that chooses, then a directory, a column, filters, or
-// lines.
+// is what the events say, and a search finds each of their strings. Input: a byte that chooses,
+// then a directory, a column, or lines.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "base/check.h"
-#include "base/hash.h"
-#include "query/block_filters.h"
 #include "query/column_maker.h"
 #include "query/event_reader.h"
+#include "query/pattern.h"
 
 namespace carillon::sql {
 namespace {
 
+ReadPart ReaderOf(ByteSpan file) {
+  return [file](const FilePart& part) -> StatusOr<Bytes> {
+    CHECK(part.offset + part.size <= file.size());
+    return Bytes(file.substr(part.offset, part.size));
+  };
+}
+
+// field = 'text', and field ILIKE '%text%'.
+std::vector<WordSearch> SearchesFor(std::string_view text) {
+  const Expression field = Expression::Slot(0, Kind::kNull);
+  const Expression equal =
+      Expression::Of(Op::kEqual, Kind::kBool, {field, Expression::Constant(Value::Text(text))});
+  std::vector<WordSearch> searches = {*WordSearch::Of(equal)};
+  const std::string_view part = text.substr(0, std::min<std::size_t>(text.find('\\'), 20));
+  const auto pattern = Pattern::Make(Pattern::Kind::kLike, fmt::format("%{}%", part), true);
+  if (!pattern.ok() || !(*pattern)->Matches(text)) return searches;
+  Expression like = Expression::Of(Op::kMatches, Kind::kBool, {field});
+  like.pattern = *pattern;
+  if (const auto search = WordSearch::Of(like)) searches.push_back(*search);
+  return searches;
+}
+
+// Without pieces, all of `bytes` is the head.
 void ReadColumn(ColumnValues::Form form, ByteSpan bytes) {
-  constexpr std::size_t kRows = 5;
-  const StatusOr<ColumnValues> values = ColumnValues::Decode(form, Bytes(bytes), kRows);
+  constexpr std::size_t kRows = 100;
+  const ReadPart read = ReaderOf(bytes);
+  auto values = ColumnValues::Open(&read, form, {.size = bytes.size()}, kRows);
   if (!values.ok()) return;
+  static const std::vector<WordSearch> searches = SearchesFor("1234");
+  for (const WordSearch& search : searches) (void)values->Find(search);  // may be refused
+  if (form == ColumnValues::Form::kLeftOut || !values->Load().ok()) return;
   for (std::size_t row = 0; row < kRows; ++row) {
     std::string text;
     AppendText(values->At(row), &text);
   }
 }
 
-void ReadFilters(ByteSpan bytes) {
-  constexpr std::size_t kRuns = 3;
-  const StatusOr<BlockFilters> filters = BlockFilters::Decode(Bytes(bytes), kRuns);
-  if (!filters.ok()) return;
-  for (std::size_t run = 0; run < kRuns; ++run) (void)filters->MayHave(run, Hash64(bytes));
+void CompareColumn(ColumnValues* values, const FieldPath& path, ByteSpan lines) {
+  const bool is_kept = values->form() != ColumnValues::Form::kLeftOut;
+  CHECK(values->Load().ok());
+  EventReader reader({path});
+  std::uint32_t row = 0;
+  for (ByteSpan rest = lines; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+    if (line.empty()) continue;
+    Value value;
+    CHECK(reader.Read(line, line.size(), {&value, 1}));
+    CHECK(!is_kept || (values->At(row).kind == value.kind && Order(values->At(row), value) == 0));
+    if (value.kind == Kind::kText && row < 4) {
+      for (const WordSearch& search : SearchesFor(value.text)) {
+        CHECK(std::ranges::binary_search(*values->Find(search), row));
+      }
+    }
+    ++row;
+  }
+  CHECK(row == values->rows());
 }
 
-void MakeColumns(ByteSpan lines) {
-  // So large that every column is kept that can be.
+void MakeColumns(ByteSpan lines, std::uint32_t value_bytes) {
   const ChunkInfo chunk{.key = {.epoch = Epoch(1), .dc = "1", .cell = "0", .type = "t"},
-                        .value_bytes = 1 << 30};
+                        .value_bytes = value_bytes};
   ColumnMaker maker;
   if (!maker.Add(chunk, lines)) return;
   Bytes file;
   const ColumnBlock block = maker.Finish(0, &file);
+  const ReadPart read = ReaderOf(file);
   for (const ColumnBlock::Field& field : block.fields) {
     const FieldPath path{.parts = field.path, .folds = false};
-    if (Find(block, path).kind != FieldPlace::Kind::kKept) continue;
-    const auto values = ColumnValues::Decode(
-        field.form, file.substr(field.part.offset, field.part.size), block.events());
+    if (Find(block, path).kind == FieldPlace::Kind::kUnsure) continue;
+    auto values = ColumnValues::Open(&read, field.form, field.part, block.events());
     CHECK(values.ok());
-    EventReader reader({path});
-    std::size_t row = 0;
-    for (ByteSpan rest = lines; !rest.empty();) {
-      const std::string_view line = rest.substr(0, rest.find('\n'));
-      rest.remove_prefix(std::min(rest.size(), line.size() + 1));
-      if (line.empty()) continue;
-      Value value;
-      CHECK(reader.Read(line, line.size(), {&value, 1}));
-      CHECK(values->At(row).kind == value.kind && Order(values->At(row), value) == 0);
-      ++row;
-    }
-    CHECK(row == block.events());
+    CompareColumn(&*values, path, lines);
   }
 }
 
@@ -78,10 +108,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       ReadColumn(ColumnValues::Form::kNumbers, rest);
       break;
     case 'f':
-      ReadFilters(rest);
+      ReadColumn(ColumnValues::Form::kLeftOut, rest);
       break;
     default:
-      MakeColumns(rest);
+      MakeColumns(rest, 1 << 30);  // so large that every column is kept
+      MakeColumns(rest, static_cast<std::uint32_t>(size / 2));
       break;
   }
   return 0;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
+
 namespace carillon {
 namespace {
 
@@ -13,6 +15,36 @@ TEST(PackedNumbersTest, ComeBackWhateverTheirSize) {
     EXPECT_EQ(*unpacked, numbers);
   }
   EXPECT_TRUE(UnpackNumbers<std::uint64_t>(PackNumbers(std::vector<std::uint64_t>()), 0).ok());
+}
+
+template <typename T>
+void ExpectNumbersBack(unsigned width, Random* random) {
+  for (int shape = 0; shape < 3; ++shape) {
+    std::vector<T> numbers(random->Below(random->OneIn(2) ? 20 : 2000));
+    T last = static_cast<T>(random->Next());
+    for (T& number : numbers) {
+      const auto any = static_cast<T>(random->Next() >> (64 - width));
+      last += static_cast<T>(random->Below(40) - 10);
+      number = shape == 0 ? any : shape == 1 ? last : random->OneIn(20) ? any : 1;
+    }
+    const auto unpacked = UnpackNumbers<T>(PackNumbers(numbers), numbers.size());
+    ASSERT_TRUE(unpacked.ok()) << width << " bits, shape " << shape;
+    EXPECT_EQ(*unpacked, numbers);
+  }
+}
+
+TEST(PackedNumbersTest, ComeBackEvenAscendingOrSkewed) {
+  Random random(1);
+  for (unsigned width = 1; width <= 64; ++width) {
+    ExpectNumbersBack<std::uint64_t>(width, &random);
+    if (width <= 32) ExpectNumbersBack<std::uint32_t>(width, &random);
+  }
+}
+
+TEST(PackedNumbersTest, TakeFewBitsIfTheyAscend) {
+  std::vector<std::uint64_t> times;
+  for (std::uint64_t i = 0; i < 8000; ++i) times.push_back(1'700'000'000'000 + 3 * i + i % 2);
+  EXPECT_LT(PackNumbers(times).size(), times.size() * 5 / 8);
 }
 
 TEST(PackedNumbersTest, AreRefusedIfTheyAreOthers) {

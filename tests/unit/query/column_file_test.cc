@@ -1,0 +1,168 @@
+#include "query/column_file.h"
+
+#include <cstdlib>
+#include <fstream>
+
+#include <gtest/gtest.h>
+
+#include "base/checksum.h"
+#include "base/hash.h"
+#include "query/column_maker.h"
+#include "query/compute.h"
+#include "tests/unit/query/made_block.h"
+
+namespace carillon::sql {
+namespace {
+
+StatusOr<ColumnFile> DirectoryOfFile(ByteSpan file) {
+  ASSIGN_OR_RETURN(
+      const FilePart part,
+      FindColumnDirectory(file.substr(file.size() - kColumnTrailerBytes), file.size()));
+  const ByteSpan directory = file.substr(part.offset, part.size);
+  EXPECT_EQ(Crc32c(directory), part.crc);
+  return DecodeColumnDirectory(directory, file.size());
+}
+
+Bytes GoldenFile(std::string_view name) {
+  std::ifstream file(fmt::format("{}/golden/{}", CARILLON_TEST_DATA, name));
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+std::string GoldenEvents() {
+  std::string events;
+  for (std::uint32_t i = 0; i < 600; ++i) {
+    events += fmt::format(
+        R"({{"page":"p{}","ms":{}.5,"id":"{:08x}","user":"u{}","ok":{},"ratio":{},"tags":[{}],)"
+        R"("text":"row {} of {:x}","sub":{{"n":{}}}}})",
+        i % 3, i, i * 0x9e3779b1U, i / 3, i % 2 == 0, i / 7.0, i % 2, i, Hash64(std::to_string(i)),
+        i * 100);
+    events += '\n';
+  }
+  return events;
+}
+
+TEST(ColumnDirectoryTest, HasTheKeysOfTheChunks) {
+  std::vector<ChunkInfo> chunks;
+  ColumnMaker maker;
+  for (const char* key : {"1700000005:1:0:web:click:chunk0", "1700000001:2:c:api::chunk4294967297",
+                          "1700000002:1:0:web:click:chunk9223372036854775807"}) {
+    chunks.push_back({.key = *ParseChunkKey(key),
+                      .events = 2,
+                      .raw_bytes = 11,
+                      .value_bytes = 500,
+                      .value_crc = Crc32c(key)});
+    ASSERT_TRUE(maker.Add(chunks.back(), "{\"a\":1}\n{}\n"));
+  }
+  Bytes bytes;
+  const ColumnFile made{
+      .bucket = "events", .hour = 472'222, .state = "state", .blocks = {maker.Finish(0, &bytes)}};
+  const Bytes end = EncodeColumnDirectory(made);
+  const StatusOr<ColumnFile> read = DirectoryOfFile(bytes + end);
+  ASSERT_TRUE(read.ok()) << ToString(read.status());
+  EXPECT_EQ(EncodeColumnDirectory(*read), end);
+  const ColumnBlock& block = read->blocks.at(0);
+  EXPECT_EQ(block.names.size(), 2U);
+  EXPECT_EQ(block.events(), 6U);
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    EXPECT_EQ(block.InfoOf(block.chunks.at(i)), chunks[i]);
+    EXPECT_EQ(block.chunks[i].key_hash, Hash64(ToString(chunks[i].key)));
+    EXPECT_EQ(block.chunks[i].first_row, 2 * i);
+  }
+}
+
+TEST(ColumnDirectoryTest, RefusesPartsOutsideOfTheFile) {
+  const MadeBlock made(GoldenEvents());
+  const Bytes end = EncodeColumnDirectory({.blocks = {made.block}});
+  EXPECT_TRUE(DirectoryOfFile(made.file + end).ok());
+  EXPECT_EQ(DirectoryOfFile(end).status().code(), StatusCode::kDataLoss);
+}
+
+TEST(ColumnDirectoryTest, FollowsABlockThatIsCopied) {
+  const std::string events = GoldenEvents();
+  MadeBlock made(events);
+  made.file.insert(0, 1234, 'x');
+  made.block.MoveTo(1234);
+  ExpectColumnsOf(events, made);
+}
+
+// DATA_LOSS is what makes a node remove a file and build it again.
+TEST(ColumnDirectoryTest, RefusesAFileOfVersionOne) {
+  const Status status = DirectoryOfFile(GoldenFile("columns_v1")).status();
+  EXPECT_EQ(status.code(), StatusCode::kDataLoss);
+  EXPECT_EQ(Message(status), "the column file has another format version");
+}
+
+// A file of another version of the code that says it has the same format must mean the same.
+TEST(ColumnDirectoryTest, KeepsTheMeaningOfTheGoldenFile) {
+  const std::string events = GoldenEvents();
+  if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) {
+    const MadeBlock made(events);
+    std::ofstream(CARILLON_TEST_DATA "/golden/columns_v2")
+        << made.file << EncodeColumnDirectory({.blocks = {made.block}});
+  }
+  const Bytes file = GoldenFile("columns_v2");
+  ASSERT_FALSE(file.empty());
+  const StatusOr<ColumnFile> read = DirectoryOfFile(file);
+  ASSERT_TRUE(read.ok()) << ToString(read.status());
+  const MadeBlock golden(read->blocks.at(0), file);
+  EXPECT_EQ(golden.block.fields.size(), 10U);
+  ExpectColumnsOf(events, golden);
+  for (const auto& [field, condition] :
+       {std::pair("id", "= '9e3779b1'"), std::pair("text", "ILIKE 'ROW 1 OF%'")}) {
+    const auto query =
+        *ParseSql(fmt::format("SELECT 1 FROM events WHERE {} {}", field, condition), {});
+    EXPECT_EQ(*golden.Open(field)->Find(*WordSearch::Of(query->conditions.at(0))),
+              std::vector<std::uint32_t>{1});
+  }
+}
+
+TEST(ColumnDirectoryTest, KnowsWhereAFieldSurelyIs) {
+  using enum FieldPlace::Kind;
+  const MadeBlock made(
+      R"({"page":1,"userId":2,"a":{"b":3,"c_d":4},"a_b":5,"l":[6],"Two":7,"two":8})");
+  const auto kind_of = [&](std::vector<std::string> path, bool folds) {
+    return Find(made.block, {.parts = std::move(path), .folds = folds}).kind;
+  };
+  EXPECT_EQ(kind_of({"page"}, true), kKept);
+  EXPECT_EQ(kind_of({"userid"}, false), kNowhere);
+  EXPECT_EQ(kind_of({"userid"}, true), kKept);
+  EXPECT_EQ(kind_of({"a_c_d"}, true), kKept);
+  EXPECT_EQ(kind_of({"a_b"}, true), kUnsure);  // two fields match
+  EXPECT_EQ(kind_of({"two"}, true), kUnsure);
+  EXPECT_EQ(kind_of({"two"}, false), kKept);
+  EXPECT_EQ(kind_of({"a"}, true), kUnsure);  // an object
+  EXPECT_EQ(kind_of({"l"}, true), kKept);
+  EXPECT_EQ(kind_of({"l", "0"}, true), kUnsure);
+  EXPECT_EQ(kind_of({"l_0"}, true), kUnsure);
+  EXPECT_EQ(kind_of({"l", "0"}, false), kUnsure);
+  EXPECT_EQ(kind_of({"missing"}, true), kNowhere);
+}
+
+TEST(ColumnMakerTest, LeavesOutTheLargestFieldsUntilTheBlockFits) {
+  const std::string events = GoldenEvents();
+  for (const std::uint32_t value_bytes : {100U, 3'000U, 10'000U, 20'000U}) {
+    const MadeBlock made(events, value_bytes);
+    EXPECT_LT(made.file.size(), value_bytes * 45 / 100 + 50);
+    ExpectColumnsOf(events, made);
+    EXPECT_EQ(made.Open("text")->form(), ColumnValues::Form::kLeftOut);
+    EXPECT_EQ(made.Open("page")->form() == ColumnValues::Form::kWords, value_bytes > 100);
+  }
+}
+
+TEST(ColumnMakerTest, KeepsNothingOfARefusedChunkOrOfTheLastBlock) {
+  const ChunkInfo chunk{.key = *ParseChunkKey("1:1:0:t::chunk0"), .value_bytes = 1 << 20};
+  ColumnMaker maker;
+  for (int block = 0; block < 2; ++block) {
+    const std::string before = fmt::format("{{\"a\":\"x{}\"}}\n{{}}\n", block);
+    const std::string after = "{\"a\":\"z\"}\n{\"a\":\"y\",\"b\":2}\n";
+    ASSERT_TRUE(maker.Add(chunk, before));
+    ASSERT_FALSE(maker.Add(chunk, "{\"a\":\"y\",\"b\":1}\n{\"a\":nonsense}\n"));
+    ASSERT_TRUE(maker.Add(chunk, after));
+    Bytes file;
+    const ColumnBlock made = maker.Finish(0, &file);
+    ExpectColumnsOf(before + after, MadeBlock(made, file));
+  }
+}
+
+}  // namespace
+}  // namespace carillon::sql

@@ -1,0 +1,58 @@
+#include "tests/unit/query/made_block.h"
+
+#include <gtest/gtest.h>
+
+#include "base/check.h"
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "query/column_maker.h"
+
+namespace carillon::sql {
+
+MadeBlock::MadeBlock(std::string_view events, std::uint32_t value_bytes) {
+  ColumnMaker maker;
+  CHECK(maker.Add(
+      {.key = *ParseChunkKey("1700000000:1:0:web:click:chunk0"), .value_bytes = value_bytes},
+      events));
+  block = maker.Finish(0, &file);
+}
+
+MadeBlock::MadeBlock(ColumnBlock of_block, Bytes of_file)
+    : block(std::move(of_block)), file(std::move(of_file)) {}
+
+StatusOr<Bytes> MadeBlock::Read(const FilePart& part) {
+  CHECK(part.offset + part.size <= file.size());
+  bytes_read += part.size;
+  Bytes bytes = file.substr(part.offset, part.size);
+  if (checks_crc && Crc32c(bytes) != part.crc) return DataLoss("crc");
+  return bytes;
+}
+
+StatusOr<ColumnValues> MadeBlock::Open(std::string_view name) const {
+  const auto field = std::ranges::find_if(
+      block.fields, [&](const ColumnBlock::Field& one) { return one.path.back() == name; });
+  CHECK(field != block.fields.end());
+  return ColumnValues::Open(&read_, field->form, field->part, block.events());
+}
+
+void ExpectColumnsOf(std::string_view events, const MadeBlock& made) {
+  for (const ColumnBlock::Field& field : made.block.fields) {
+    if (field.form == ColumnValues::Form::kLeftOut) continue;
+    StatusOr<ColumnValues> values = made.Open(field.path.back());
+    ASSERT_TRUE(values.ok() && values->Load().ok()) << field.path.back();
+    EventReader reader({{.parts = field.path, .folds = false}});
+    std::size_t row = 0;
+    const std::size_t rows = ForEachEvent(events, [&](std::string_view event) {
+      Value want;
+      const bool is_read = reader.Read(event, event.size(), {&want, 1});
+      const Value got = values->At(row++);
+      const bool is_same =
+          is_read && got.kind == want.kind && Order(got, want) == 0 && got.text == want.text;
+      EXPECT_TRUE(is_same) << field.path.back() << " in " << event;
+      return is_same;
+    });
+    EXPECT_EQ(rows, made.block.events());
+  }
+}
+
+}  // namespace carillon::sql
