@@ -203,6 +203,15 @@ Status ExportFiles::PutFile(const WindowFiles& window, Version version, const Fi
 StatusOr<std::vector<std::string>> ExportFiles::UnknownFiles(const WindowFiles& window,
                                                              const std::set<std::string>& known) {
   std::vector<std::string> unknown;
+  if (window.ending == kParquetEnding) {
+    // NDJSON has a manifest of another name, and readers of Parquet would fail on its files.
+    WindowFiles lines = window;
+    lines.ending = "zst";
+    ASSIGN_OR_RETURN(unknown, UnknownFiles(lines, {}));
+    if (!unknown.empty() && unknown.back() != lines.ManifestName()) {
+      unknown.push_back(lines.ManifestName());
+    }
+  }
   const StatusOr<std::optional<Bytes>> text = Read(window.ManifestName());
   if (IsUnreadable(text.status())) return unknown;
   RETURN_IF_ERROR(text.status());

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "feed/exports/exporter.h"
@@ -38,6 +39,7 @@ class ExportService {
   Status Run();
 
   const ExportCounts& counts() const { return exporter_.counts(); }
+  std::vector<std::string> ColumnWarnings() const { return exporter_.ColumnWarnings(); }
   // The user stopped the run before the range was done.
   bool is_cut_off() const { return is_stopped_ && options_.range.has_value(); }
 

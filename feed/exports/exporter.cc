@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/epoch_set.h"
+#include "base/units.h"
 #include "feed/exports/key_fields.h"
 #include "feed/exports/store_events.h"
 #include "feed/groups/window.h"
@@ -55,7 +56,7 @@ WindowFiles Exporter::NamesOf(std::uint64_t window) const {
   return {.bucket = settings_.group.bucket,
           .types = settings_.group.types,
           .window = EpochsFrom(window, window + settings_.group.window),
-          .ending = std::string(EndingOf(settings_.packing)),
+          .ending = std::string(settings_.parquet ? kParquetEnding : EndingOf(settings_.packing)),
           .source = {},
           .with_key = settings_.with_key};
 }
@@ -70,9 +71,7 @@ void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
                   ToString(key), fmt::join(lost, ", ")));
 }
 
-StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
-  ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
-  std::uint64_t damaged = 0;
+StatusOr<Bytes> Exporter::ReadAsLines(const ExportBatch& batch, ExportedFile* file) {
   const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
   const EventLines form{.with_key = settings_.with_key};
   RETURN_IF_ERROR(source_->Read(
@@ -84,15 +83,76 @@ StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
         events->Add(lines);
         return OkStatus();
       },
-      &damaged));
+      &file->damaged));
+  file->events = events->events();
+  file->raw_bytes = events->raw_bytes();
+  return events->Take();
+}
+
+StatusOr<Bytes> Exporter::ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+                                        std::vector<ColumnCounts>* columns) {
+  ParquetEvents events(*settings_.parquet);
+  RETURN_IF_ERROR(source_->Read(
+      batch,
+      [&events](const ChunkKey& key, const Bytes& lines) {
+        events.Add(key, lines);
+        return OkStatus();
+      },
+      &file->damaged));
+  file->events = events.events();
+  file->raw_bytes = events.raw_bytes();
+  *columns = events.counts();
+  for (const ColumnCounts& column : *columns) file->unfit += column.unfit;
+  return events.Take();
+}
+
+// A service has no end at which to report, so the first unfit value of a column is reported now.
+void Exporter::CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  column_counts_.resize(columns.size());
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    if (columns[i].unfit > 0 && column_counts_[i].unfit == 0) {
+      warn_(fmt::format("warning: {} is the first file with values that do not fit the column {}",
+                        path, (*settings_.parquet)[i].Text()));
+    }
+    column_counts_[i].written += columns[i].written;
+    column_counts_[i].unfit += columns[i].unfit;
+  }
+}
+
+std::vector<std::string> Exporter::ColumnWarnings() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> warnings;
+  for (std::size_t i = 0; i < column_counts_.size(); ++i) {
+    const std::string column = (*settings_.parquet)[i].Text();
+    if (column_counts_[i].unfit > 0) {
+      warnings.push_back(
+          fmt::format("{} of another type became null in the column {}; the column "
+                      "event has the originals",
+                      Counted(column_counts_[i].unfit, "value"), column));
+    } else if (column_counts_[i].written == 0) {
+      warnings.push_back(fmt::format(
+          "the column {} is null in every new row; carillon types lists the fields", column));
+    }
+  }
+  return warnings;
+}
+
+StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
+  ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
+  ExportedFile counted{.late = batch.late};
+  std::vector<ColumnCounts> columns;
+  ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
+                                                  : ReadAsLines(batch, &counted));
   const auto is_wanted = [&] { return !source_->IsLost(batch); };
   if (!is_wanted()) return Aborted("batch {} belongs to another member", batch.id);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
-      FinishEvents(events.get(), names.FileName(id.number), damaged, batch.late);
+      FinishFile(std::move(counted), names.FileName(id.number), std::move(bytes));
   RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
                                  finished.content.get(), is_wanted));
   const ExportedFile& file = finished.file;
+  if (file.events > 0) CountColumns(columns, names.FileName(id.number));
   counts_.files += file.events > 0 ? 1 : 0;
   counts_.events += file.events;
   counts_.bytes += file.bytes;

@@ -13,6 +13,7 @@
 #include "feed/exports/event_file.h"
 #include "feed/exports/export_files.h"
 #include "feed/exports/export_source.h"
+#include "feed/exports/parquet_events.h"
 #include "feed/groups/group.h"
 
 namespace carillon {
@@ -21,6 +22,8 @@ struct ExportSettings {
   Group group;
   std::string cluster;  // its id
   EventFile::Compression packing = EventFile::Compression::kZstd;
+  // The files are Parquet with these further columns; `packing` and `with_key` do not count then.
+  std::optional<std::vector<ExportColumn>> parquet = {};
   bool with_key = false;   // as EventLines
   bool is_new = false;     // as ExportFiles::Options
   bool overwrite = false;  // likewise
@@ -61,10 +64,18 @@ class Exporter {
   const ExportCounts& counts() const { return counts_; }
   // Which of the export's files were found missing, and what to do; empty: none.
   std::string MissingFiles() const;
+  // A sentence for each Parquet column that had values of another type, or no values at all, in the
+  // files that were written so far.
+  std::vector<std::string> ColumnWarnings() const;
 
  private:
   WindowFiles NamesOf(std::uint64_t window) const;
   StatusOr<std::string> MakeFile(const ExportBatch& batch);
+  // These two count in `file`, and return its bytes.
+  StatusOr<Bytes> ReadAsLines(const ExportBatch& batch, ExportedFile* file);
+  StatusOr<Bytes> ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+                                std::vector<ColumnCounts>* columns);
+  void CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path);
   StatusOr<std::string> MakeManifest(const ExportBatch& batch);
   void CheckKeyParts(const ChunkKey& key, ByteSpan events);
   void NoteMissing(const std::vector<std::string>& paths);
@@ -75,8 +86,9 @@ class Exporter {
   ExportFiles files_;
   ExportCounts counts_;
   std::atomic<bool> told_of_keys_{false};
-  mutable std::mutex mutex_;
+  mutable std::mutex mutex_;  // guards what follows
   std::set<std::string> missing_;
+  std::vector<ColumnCounts> column_counts_;  // of settings_.parquet; empty before the first file
 };
 
 }  // namespace carillon

@@ -6,16 +6,11 @@
 
 namespace carillon {
 
-FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint64_t damaged,
-                          bool late) {
-  FinishedFile finished{.file = {.name = path.substr(path.rfind('/') + 1),
-                                 .events = events->events(),
-                                 .raw_bytes = events->raw_bytes(),
-                                 .damaged = damaged,
-                                 .late = late},
-                        .content = nullptr};
+FinishedFile FinishFile(ExportedFile file, const std::string& path, Bytes bytes) {
+  FinishedFile finished{.file = std::move(file), .content = nullptr};
+  finished.file.name = path.substr(path.rfind('/') + 1);
   if (finished.file.events == 0) return finished;
-  finished.content = std::make_unique<FileContent>(events->Take());
+  finished.content = std::make_unique<FileContent>(std::move(bytes));
   finished.file.bytes = finished.content->bytes().size();
   finished.file.sha256 = HexOf(finished.content->sha256());
   return finished;
@@ -24,7 +19,11 @@ FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint6
 StatusOr<ExportedFile> StoreEvents(EventFile* events, const std::string& path,
                                    std::uint64_t damaged, bool late, Destination* destination,
                                    const Destination::IsWanted& is_wanted) {
-  FinishedFile finished = FinishEvents(events, path, damaged, late);
+  FinishedFile finished = FinishFile({.events = events->events(),
+                                      .raw_bytes = events->raw_bytes(),
+                                      .damaged = damaged,
+                                      .late = late},
+                                     path, events->Take());
   RETURN_IF_ERROR(finished.content == nullptr
                       ? destination->Remove(path)
                       : destination->Put(path, *finished.content, is_wanted));

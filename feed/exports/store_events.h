@@ -14,9 +14,8 @@ struct FinishedFile {
   ExportedFile file;
   std::unique_ptr<FileContent> content;  // null: it has no events
 };
-// Ends `events`, which are to be stored as `path`. `damaged`: chunks that they lack.
-FinishedFile FinishEvents(EventFile* events, const std::string& path, std::uint64_t damaged,
-                          bool late);
+// Completes `file` with its name and with what `bytes` say, which are to be stored as `path`.
+FinishedFile FinishFile(ExportedFile file, const std::string& path, Bytes bytes);
 
 // Ends `events`, stores them as `path`, and says what is there. A file without events is removed:
 // all of its events were deleted. `damaged`: chunks that it lacks. Errors: as Destination::Put.

@@ -35,6 +35,7 @@ void AppendFile(const ExportedFile& file, JsonWriter* json) {
   json->Field("bytes", file.bytes).Field("raw_bytes", file.raw_bytes);
   json->Field("sha256", file.sha256).Key("late").Bool(file.late);
   if (file.damaged > 0) json->Field("damaged_chunks", file.damaged);
+  if (file.unfit > 0) json->Field("unfit_values", file.unfit);
   json->EndObject();
 }
 
@@ -52,6 +53,7 @@ std::optional<ExportedFile> ExportedFileOf(
     return std::nullopt;
   }
   if (object["damaged_chunks"].get(file.damaged) != simdjson::SUCCESS) file.damaged = 0;
+  if (object["unfit_values"].get(file.unfit) != simdjson::SUCCESS) file.unfit = 0;
   file.name = name;
   file.sha256 = sha256;
   return file;
@@ -76,11 +78,14 @@ std::string WindowFiles::Stem() const {
 }
 
 std::string WindowFiles::FileName(std::uint32_t number) const {
-  return fmt::format("{}-{}.ndjson.{}", Stem(), number, ending);
+  return fmt::format("{}-{}.{}{}", Stem(), number, ending == kParquetEnding ? "" : "ndjson.",
+                     ending);
 }
 
 std::string WindowFiles::ManifestName() const {
-  return Stem() + ".manifest.json";
+  std::string path = Stem() + ".manifest.json";
+  if (ending == kParquetEnding) path.insert(path.rfind('/') + 1, "_");
+  return path;
 }
 
 std::string WindowFiles::PathOf(const std::string& name) const {

@@ -11,17 +11,20 @@
 // How the files of a window of time are named, and what is said of them. Pure.
 namespace carillon {
 
+inline constexpr std::string_view kParquetEnding = "parquet";
+
 struct WindowFiles {
   std::string bucket;
   std::string types;   // "web,api"; empty: all
   EpochRange window;   // by its length too files are told apart
-  std::string ending;  // "zst"
+  std::string ending;  // "zst", "gz", or kParquetEnding
   std::string source;  // whose events they are, if not the ring's: "web1.1f2e3d4c" of a collector
   bool with_key = false;  // the lines have the form of EventLines::with_key
 
   // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst"; with types "events~WEB~API-...", with
-  // a source "...-10m-web1.1f2e3d4c-3.ndjson.zst".
+  // a source "...-10m-web1.1f2e3d4c-3.ndjson.zst"; of Parquet "...-10m-3.parquet".
   std::string FileName(std::uint32_t number) const;
+  // Of Parquet files it begins with '_', so that Spark and pyarrow do not take it for data.
   std::string ManifestName() const;
   // Of a file that the manifest lists.
   std::string PathOf(const std::string& name) const;
@@ -41,6 +44,7 @@ struct ExportedFile {
   std::uint64_t bytes = 0;
   std::uint64_t raw_bytes = 0;  // of the events
   std::uint64_t damaged = 0;    // chunks that could not be read, and are left out
+  std::uint64_t unfit = 0;      // values that are null in a Parquet column because of their type
   std::string sha256;
   bool late = false;        // what came after the other files were made
   bool is_missing = false;  // it was not in the destination when the manifest was written

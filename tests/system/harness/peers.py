@@ -21,6 +21,11 @@ DUCKDB, WEED = (shutil.which(name, path=PATH) for name in ("duckdb", "weed"))
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin/postgres"), default=None)
 
 
+def conda_python(package):
+    """The Python that install_peers has installed with this package, or None."""
+    return shutil.which("python", path=os.path.join(support.REPOSITORY, "build", package, "bin"))
+
+
 def events_of(data, name):
     """The events in the bytes of a file."""
     tool = ["zstd", "-dc"] if name.endswith(".zst") else ["gzip", "-dc"]

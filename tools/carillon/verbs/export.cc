@@ -33,6 +33,8 @@ const VerbText kExportText = {
         "several hosts to share the work. Each event is in exactly one file, even if members\n"
         "are killed.\n\n"
         "Files are compressed NDJSON, named by their time, with a manifest for each window.\n"
+        "With --packing parquet they have the columns time, dc, cell, type, subtype, and event,\n"
+        "and one more for each --column.\n"
         "Late events go into separate files. Export a range again to add late events and to\n"
         "remove deleted events; nothing else changes.\n\n"
         "An export does not overwrite the files of another cluster, and reports when its own\n"
@@ -42,7 +44,8 @@ const VerbText kExportText = {
         "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL, or a role.\n"
         "For the role of an EC2 instance, set CARILLON_AWS_INSTANCE_ROLE=true.\n\n"
         "  carillon export /data/events --from yesterday --to today\n"
-        "  carillon export s3://warehouse/logs --type web,api --every 10m",
+        "  carillon export s3://warehouse/logs --type web,api --every 10m\n"
+        "  carillon export /data/lake --from -1d --packing parquet --column ms:double",
 };
 
 struct ExportOptions {
@@ -52,6 +55,7 @@ struct ExportOptions {
   std::string to;
   std::string every;
   std::string packing = "zstd";
+  std::vector<std::string> columns;
   std::uint64_t parallel = 2;
   bool with_key = false;
   bool overwrite = false;
@@ -62,7 +66,22 @@ struct Plan {
   bool once = true;
   EpochRange range;  // of once
   EventFile::Compression packing = EventFile::Compression::kZstd;
+  std::optional<std::vector<ExportColumn>> parquet;  // as of ExportSettings
 };
+
+Status ChoosePacking(const ExportOptions& options, Plan* plan) {
+  if (options.packing == "gzip") plan->packing = EventFile::Compression::kGzip;
+  if (options.packing != "parquet") {
+    return options.columns.empty() ? OkStatus()
+                                   : InvalidArgument("--column needs --packing parquet");
+  }
+  if (options.with_key) {
+    return InvalidArgument(
+        "--with-key is for NDJSON; Parquet files have the key's parts as columns");
+  }
+  ASSIGN_OR_RETURN(plan->parquet, ParseExportColumns(options.columns));
+  return OkStatus();
+}
 
 std::set<std::string> NamesIn(std::string_view types) {
   std::set<std::string> names;
@@ -97,11 +116,12 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
   }
   ASSIGN_OR_RETURN(const double window,
                    ParseSecondsArgument("--every", options.every.empty() ? kUsual : options.every));
-  if (options.packing == "gzip") plan.packing = EventFile::Compression::kGzip;
+  RETURN_IF_ERROR(ChoosePacking(options, &plan));
   // In order, and each once: the same types are the same export.
   const std::string types = fmt::format("{}", fmt::join(NamesIn(options.types), ","));
-  const std::string all = fmt::format("{} {} {} {} {}{}", place, session.options.bucket, types,
-                                      window, options.packing, options.with_key ? " key" : "");
+  std::string all = fmt::format("{} {} {} {} {}{}", place, session.options.bucket, types, window,
+                                options.packing, options.with_key ? " key" : "");
+  for (const std::string& column : options.columns) all += "\n" + column;
   plan.group = {.name = fmt::format("export-{:016x}", Hash64(all)),
                 .bucket = session.options.bucket,
                 .types = types,
@@ -174,6 +194,7 @@ ExportResult Export(Session* session, const ExportSettings& settings,
   if (result.status.ok() && service.is_cut_off()) {
     PrintError("stopped before all events were written; run the same command to continue");
   }
+  for (const std::string& warning : service.ColumnWarnings()) PrintWarning(warning);
   result.summary = "wrote " + describe();
   if (counts.damaged > 0) {
     result.summary += fmt::format("; skipped {} as damaged", Counted(counts.damaged, "chunk"));
@@ -215,6 +236,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
   const ExportSettings settings{.group = GroupOfMessage(opened->group()),
                                 .cluster = ToString(cluster),
                                 .packing = plan.packing,
+                                .parquet = plan.parquet,
                                 .with_key = options.with_key,
                                 .is_new = opened->created(),
                                 .overwrite = options.overwrite};
@@ -264,7 +286,11 @@ void AddExport(CommandParser* parser, Session* session) {
   verb.Value("--every", &options->every,
              "time window of a file (10m); without --to, run as a service");
   verb.Value("--type", &options->types, "only these types: web,api");
-  verb.Choice("--packing", &options->packing, {"zstd", "gzip"}, "how files are compressed (zstd)");
+  verb.Choice("--packing", &options->packing, {"zstd", "gzip", "parquet"},
+              "NDJSON with this compression, or Parquet (zstd)");
+  verb.Values("--column", &options->columns,
+              "a Parquet column for a field, as FIELD:TYPE; integer, double, string, boolean, or "
+              "timestamp");
   verb.Value("--parallel", &options->parallel, "number of files to write in parallel (2)");
   verb.Flag("--with-key", &options->with_key, "add the second and the chunk's key to each event");
   verb.Flag("--overwrite", &options->overwrite,

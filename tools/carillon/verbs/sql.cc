@@ -8,6 +8,7 @@
 
 #include "base/units.h"
 #include "client/sql.h"
+#include "feed/exports/parquet_rows.h"
 #include "query/field_survey.h"
 #include "query/render.h"
 #include "tools/carillon/output/progress.h"
@@ -150,6 +151,12 @@ std::string EmptyColumns(const sql::Result& result) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
+std::string ParquetOf(const sql::Result& result) {
+  ParquetRows parquet = RowsAsParquet(result.names, result.rows);
+  for (const std::string& warning : parquet.warnings) PrintWarning(warning);
+  return std::move(parquet.file);
+}
+
 Outcome RunSql(Session* session, const SqlOptions& options) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   SqlQuestion question{.sql = options.sql};
@@ -182,10 +189,11 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
     PrintError(fmt::format("{} is null in every row; carillon types lists the fields", empty));
   }
   const std::string as = options.as.empty() ? (session->json() ? "json" : "table") : options.as;
-  std::string text = as == "csv"      ? sql::RowsCsv(result)
-                     : as == "ndjson" ? sql::RowsNdjson(result)
-                     : as == "json"   ? sql::RowsJson(result) + "\n"
-                                      : TableOf(result);
+  std::string text = as == "csv"       ? sql::RowsCsv(result)
+                     : as == "ndjson"  ? sql::RowsNdjson(result)
+                     : as == "json"    ? sql::RowsJson(result) + "\n"
+                     : as == "parquet" ? ParquetOf(result)
+                                       : TableOf(result);
   RETURN_IF_ERROR(session->out().Write(text));
   RETURN_IF_ERROR(session->out().Flush());
   if (shows_progress && as == "table") {
@@ -234,6 +242,9 @@ Outcome RunSqlPrompt(Session* session, SqlOptions options) {
 }
 
 Outcome RunSqlCommand(Session* session, SqlOptions options) {
+  if (options.as == "parquet" && (IsTerminal(1) || (options.sql.empty() && IsTerminal(0)))) {
+    return UsageError(InvalidArgument("Parquet is a binary file of one query: use SQL > FILE"));
+  }
   if (options.sql.empty() && IsTerminal(0)) return RunSqlPrompt(session, std::move(options));
   if (options.sql.empty()) options.sql.assign(std::istreambuf_iterator<char>(std::cin), {});
   if (options.sql.empty()) return UsageError(InvalidArgument("SQL is required"));
@@ -247,7 +258,7 @@ void AddSql(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kSqlText);
   verb.OptionalPositional("SQL", &options->sql, "one SELECT, in PostgreSQL's syntax");
   verb.Values("-p,--parameter", &options->parameters, "the value of $1, then of $2, and so on");
-  const std::vector<std::string> formats = {"table", "csv", "ndjson", "json"};
+  const std::vector<std::string> formats = {"table", "csv", "ndjson", "json", "parquet"};
   verb.Choice("--format", &options->as, formats, "how to print the rows (table by default)");
   verb.Choice("--as", &options->as, formats, "the same as --format");
   verb.Flag("--all", &options->all, "read the whole bucket if the query has no start time");

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/chunk_key.h"
+#include "base/status.h"
+#include "feed/exports/parquet_writer.h"
+#include "query/event_reader.h"
+
+namespace carillon {
+
+// A field of the events that an export writes as a column of its own.
+struct ExportColumn {
+  std::string field;  // as the events spell it, with '.' between the names of nested objects
+  ParquetType type = ParquetType::kString;
+
+  // With '_' for each '.', which Spark would take for a struct.
+  std::string Name() const;
+  // "tuning.ms:double"
+  std::string Text() const;
+};
+inline constexpr std::size_t kMaxExportColumns = 256;
+// Of texts as Text() returns them. INVALID_ARGUMENT: one is malformed, two columns would have the
+// same name, or there are too many.
+StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::string>& texts);
+
+// The values that the events had for one ExportColumn.
+struct ColumnCounts {
+  std::uint64_t written = 0;
+  std::uint64_t unfit = 0;  // of another type, and so written as null
+};
+
+// Events as a Parquet file. Its columns are time, dc, cell, type, subtype, and event, as in SQL,
+// and then the given ones. They never depend on the events, so all files of an export have one
+// schema. Pure. One caller at a time.
+class ParquetEvents {
+ public:
+  explicit ParquetEvents(const std::vector<ExportColumn>& columns);
+
+  // `lines`: the events of the chunk.
+  void Add(const ChunkKey& key, ByteSpan lines);
+  // Ends the file, and gives it away. Nothing can be added then.
+  Bytes Take() { return writer_.Take(); }
+
+  std::uint64_t events() const { return events_; }
+  std::uint64_t raw_bytes() const { return raw_bytes_; }
+  const std::vector<ColumnCounts>& counts() const { return counts_; }  // by column
+
+ private:
+  const std::vector<ExportColumn> columns_;
+  ParquetWriter writer_;
+  sql::EventReader reader_;  // of the columns' fields, and then of those that may have the time
+  std::vector<ColumnCounts> counts_;
+  std::uint64_t events_ = 0;
+  std::uint64_t raw_bytes_ = 0;
+};
+
+}  // namespace carillon

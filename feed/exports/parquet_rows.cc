@@ -1,0 +1,69 @@
+#include "feed/exports/parquet_rows.h"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "base/ascii.h"
+#include "feed/exports/parquet_writer.h"
+
+namespace carillon {
+namespace {
+
+ParquetType OwnTypeOf(const sql::Value& value) {
+  if (value.kind == sql::Kind::kBool) return ParquetType::kBoolean;
+  if (value.kind == sql::Kind::kInteger) return ParquetType::kInteger;
+  if (value.kind == sql::Kind::kDouble) return ParquetType::kDouble;
+  return value.kind == sql::Kind::kTime ? ParquetType::kTimestamp : ParquetType::kString;
+}
+
+// nullopt: the values have types that do not go together.
+std::optional<ParquetType> CommonTypeOf(const std::vector<std::vector<sql::Value>>& rows,
+                                        std::size_t column) {
+  constexpr std::int64_t kMaxExact = std::int64_t{1} << 53;  // in a double
+  std::set<ParquetType> types;
+  bool is_exact = true;
+  for (const std::vector<sql::Value>& row : rows) {
+    const sql::Value& value = row[column];
+    if (!value.is_null()) types.insert(OwnTypeOf(value));
+    if (value.kind != sql::Kind::kInteger) continue;
+    is_exact = is_exact && value.integer >= -kMaxExact && value.integer <= kMaxExact;
+  }
+  if (types.size() <= 1) return types.empty() ? ParquetType::kString : *types.begin();
+  const bool are_numbers = types == std::set{ParquetType::kInteger, ParquetType::kDouble};
+  return are_numbers && is_exact ? std::optional(ParquetType::kDouble) : std::nullopt;
+}
+
+}  // namespace
+
+ParquetRows RowsAsParquet(const std::vector<std::string>& names,
+                          const std::vector<std::vector<sql::Value>>& rows) {
+  ParquetRows result;
+  std::vector<ParquetColumn> columns;
+  std::set<std::string> taken;  // in lower case, as Spark and DuckDB compare names
+  const auto take = [&taken](std::string name) {
+    std::ranges::transform(name, name.begin(), AsciiLower);
+    return taken.insert(std::move(name)).second;
+  };
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    std::string name = names[i];
+    for (int number = 2; !take(name); ++number) name = fmt::format("{}_{}", names[i], number);
+    if (name != names[i]) {
+      result.warnings.push_back(fmt::format("a further column {} is named {}", names[i], name));
+    }
+    const std::optional<ParquetType> type = CommonTypeOf(rows, i);
+    if (!type) {
+      result.warnings.push_back(fmt::format(
+          "{} has values of several types, and is written as strings; cast it to choose a type",
+          name));
+    }
+    columns.push_back({.name = std::move(name), .type = type.value_or(ParquetType::kString)});
+  }
+  ParquetWriter writer(columns);
+  for (const std::vector<sql::Value>& row : rows) writer.Add(row);
+  result.file = writer.Take();
+  return result;
+}
+
+}  // namespace carillon

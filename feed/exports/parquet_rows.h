@@ -1,0 +1,21 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "query/value.h"
+
+namespace carillon {
+
+struct ParquetRows {
+  Bytes file;
+  std::vector<std::string> warnings;  // a sentence for each column that had to change
+};
+
+// The result of a query as one Parquet file. Each column gets the type that holds all its values
+// exactly, and is a string if no other type does. A name that occurs again gets a number. Pure.
+ParquetRows RowsAsParquet(const std::vector<std::string>& names,
+                          const std::vector<std::vector<sql::Value>>& rows);
+
+}  // namespace carillon

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "query/value.h"
+
+namespace carillon {
+
+enum class ParquetType : std::uint8_t { kBoolean, kInteger, kDouble, kTimestamp, kString };
+
+struct ParquetColumn {
+  std::string name;
+  ParquetType type = ParquetType::kString;
+};
+
+// Whether a column of `type` can hold `value`. Every column holds null, a double holds integers, an
+// integer holds whole doubles, and a string holds the text of any value.
+bool Fits(const sql::Value& value, ParquetType type);
+
+// Makes a Parquet file in memory: flat optional columns, PLAIN pages compressed with zstd, and the
+// least and greatest value of each timestamp and integer column. The same rows make the same bytes.
+// Pure. One caller at a time.
+class ParquetWriter {
+ public:
+  // Both before compression. A page or a row group ends with the row that reaches its limit.
+  static constexpr std::size_t kPageBytes = std::size_t{1} << 20;
+  static constexpr std::size_t kRowGroupBytes = std::size_t{96} << 20;
+
+  explicit ParquetWriter(const std::vector<ParquetColumn>& columns,
+                         std::size_t row_group_bytes = kRowGroupBytes);
+  ~ParquetWriter();
+  ParquetWriter(const ParquetWriter&) = delete;
+  ParquetWriter& operator=(const ParquetWriter&) = delete;
+
+  // Bytes of a string that are not UTF-8 become U+FFFD. Requires: one value for each column, which
+  // Fits it.
+  void Add(std::span<const sql::Value> row);
+  // Ends the file, and gives it away. Nothing can be added then.
+  Bytes Take();
+
+ private:
+  class Column;
+  void EndRowGroup();
+
+  const std::size_t row_group_bytes_;
+  std::vector<Column> columns_;
+  Bytes file_;
+  std::vector<Bytes> row_groups_;  // as the footer describes them
+  std::uint64_t rows_ = 0;
+  std::uint64_t group_rows_ = 0;
+  std::size_t group_bytes_ = 0;
+};
+
+}  // namespace carillon
