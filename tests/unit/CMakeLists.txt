@@ -51,6 +51,7 @@ unit_test(collector/tenant rapidcheck)
 unit_test(collector/user_agent)
 unit_test(collector tests_sim_support)
 unit_test(tools/carillon)
+unit_test(tools/carillon/riak)
 unit_test(tools/postgres tools_postgres_rows query)
 
 # Fixtures that the tests of several folders use.

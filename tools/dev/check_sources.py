@@ -60,6 +60,8 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jo
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "server/node/",
         "feed/copy/", "feed/replication/",
+        "feed/exports/parquet_", "tools/carillon/riak/sereal", "tools/carillon/riak/values",
+        "tools/carillon/riak/protobuf_codec", "tools/carillon/riak/http_codec",
         "feed/backup/catalog", "feed/backup/envelope", "feed/backup/names", "feed/backup/state",
         "feed/backup/prune_plan", "feed/backup/restore_plan",
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",

@@ -80,6 +80,7 @@ def examples():
         ("put", "{key} events.ndjson --encode --commit", ""),
         ("load", "--time now events.ndjson", ""),
         ("host", "--for 1", ""),
+        ("riak", "--listen 127.0.0.1:0 --http {riak}", Until("serves_riak")),
         ("read", "--from -1h", "home"),
         ("tail", "--from -1h --for 1", ""),
         ("get", "{key} --decode", "home"),
@@ -325,6 +326,7 @@ class RightsTest(support.NodeTest):
         receiver = hook_program.Program()
         self.addCleanup(receiver.stop)
         self.hook = receiver.url
+        self.riak = support.free_address()
         carbon = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.graphite = f"127.0.0.1:{carbon.getsockname()[1]}"
 
@@ -335,6 +337,11 @@ class RightsTest(support.NodeTest):
     @property
     def has_exported(self):
         return glob.glob(self.root + "/service/**/*.manifest.json", recursive=True)
+
+    @property
+    def serves_riak(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", int(self.riak.partition(":")[2]))) == 0
 
     @property
     def is_replicating(self):

@@ -10,6 +10,7 @@ namespace carillon {
   VERB(AddPut)               \
   VERB(AddLoad)              \
   VERB(AddHost)              \
+  VERB(AddRiak)              \
   VERB(AddSeconds)           \
   VERB(AddGet)               \
   VERB(AddRead)              \

@@ -1,0 +1,4 @@
+# tools/carillon/riak: the gateway for Riak's clients, behind `carillon riak`.
+add_subdirectory(messages)
+carillon_library(tools_carillon_riak_messages tools_carillon_input client net_http query ring
+  simdjson::simdjson Snappy::snappy ZLIB::ZLIB)

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/chunk_key.h"
+#include "base/status.h"
+
+// Riak's keys and values as chunk keys and events, and back. The bytes of a value decide what it
+// is, because clients send wrong content types. Pure; threads: any.
+namespace carillon::riak {
+
+struct Content {
+  Bytes value = {};
+  std::string type = {};      // empty: the client named none
+  std::string encoding = {};  // such as "gzip"; likewise
+  friend bool operator==(const Content&, const Content&) = default;
+};
+
+struct Events {
+  Bytes lines;  // NDJSON, valid and without white space
+  std::uint64_t count = 0;
+  std::string why_wrapped = {};  // empty: the lines are the value's own events
+};
+
+// A JSON array of objects gives an event for each object. With `reads_sereal`, so does a Sereal
+// list of hashes, bare or in a JSON string. Any other value is wrapped in one event, with the
+// fields riak_content_type and riak_value, which is base64.
+// INVALID_ARGUMENT: an event would be larger than kMaxEventBytes.
+StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal);
+
+// What a get returns for the events of a chunk: the value that was wrapped, or else all events as
+// one JSON array or Sereal list.
+Content ContentOfEvents(ByteSpan lines, bool writes_sereal);
+
+// "1428415043-1" as a key that has only its epoch and its dc. INVALID_ARGUMENT: anything else.
+StatusOr<ChunkKey> ParseMetadataKey(std::string_view text);
+
+// The chunk keys of a metadata value, sorted and each once. The value separates them by '|', and
+// may be a JSON string. INVALID_ARGUMENT names a key that is malformed, or of another epoch or dc
+// than `second`.
+StatusOr<std::vector<ChunkKey>> ParseKeyList(std::string_view value, const ChunkKey& second);
+
+}  // namespace carillon::riak
