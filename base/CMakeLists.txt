@@ -3,3 +3,4 @@
 carillon_library(absl::status absl::statusor absl::strings absl::synchronization fmt::fmt
   spdlog::spdlog PkgConfig::xxhash PkgConfig::isal Threads::Threads)
 add_subdirectory(chunk)
+add_subdirectory(ingest)

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {

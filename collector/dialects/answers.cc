@@ -1,6 +1,6 @@
 #include "collector/dialects/answers.h"
 
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 

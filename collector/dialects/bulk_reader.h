@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
 #include "base/status.h"
-#include "collector/dialects/json_document.h"
 
 namespace carillon {
 

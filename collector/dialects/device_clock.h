@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "collector/dialects/json_document.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_document.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 

@@ -6,8 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ingest/json_document.h"
+#include "base/ingest/native_event.h"
 #include "base/status.h"
-#include "collector/dialects/json_document.h"
 
 namespace carillon {
 
@@ -38,7 +39,6 @@ struct EventRejection {
   std::string text;
 };
 
-inline constexpr std::size_t kMaxEventDepth = 64;
 // Of a request: its events with their names, and why others were rejected. What a client writes
 // once (labels, a resource) is in each of its events.
 inline constexpr std::size_t kMaxBatchBytes = std::size_t{64} << 20;

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
+#include "base/ingest/json_text.h"
 #include "base/status.h"
 #include "collector/dialects/event_batch.h"
-#include "collector/dialects/json_document.h"
-#include "collector/dialects/json_text.h"
 
 namespace carillon {
 

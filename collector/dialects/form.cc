@@ -4,7 +4,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
 #include "base/status.h"
-#include "collector/dialects/json_document.h"
 
 // The client's side of the Fluent forward protocol, version 1: what ForwardSession understands, and
 // Fluentd and Fluent Bit. Pure; threads: any.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {

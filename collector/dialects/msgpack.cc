@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
+#include "base/ingest/json_text.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/form.h"
-#include "collector/dialects/json_text.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {

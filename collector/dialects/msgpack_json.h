@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 
 // Events as MessagePack, for whoever sends them: the other direction of MsgpackReader::AppendJson.
 namespace carillon {

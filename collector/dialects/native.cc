@@ -2,12 +2,11 @@
 
 #include <algorithm>
 
+#include "base/ingest/json_document.h"
+#include "base/ingest/json_text.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
-#include "collector/dialects/json_document.h"
-#include "collector/dialects/json_text.h"
 #include "collector/dialects/shown_key.h"
-#include "collector/dialects/time_values.h"
 
 namespace carillon {
 namespace {
@@ -23,17 +22,6 @@ std::string_view Trim(std::string_view text) {
   const std::size_t begin = text.find_first_not_of(kSpace);
   if (begin == std::string_view::npos) return {};
   return text.substr(begin, text.find_last_not_of(kSpace) + 1 - begin);
-}
-
-// The years 1900 to 2999.
-constexpr std::int64_t kLeastTimeUs = -2'208'988'800 * kSecondUs;
-constexpr std::int64_t kMostTimeUs = 32'503'680'000 * kSecondUs;
-
-std::optional<std::int64_t> TimeOfEvent(JsonValue time) {
-  std::optional<std::int64_t> time_us = TimeOfAnyUnit(time.Written());
-  if (!time_us.has_value() && time.IsString()) time_us = TimeOfText(time.Text());
-  const bool sane = time_us.has_value() && *time_us >= kLeastTimeUs && *time_us <= kMostTimeUs;
-  return sane ? time_us : std::nullopt;
 }
 
 // A document that grew with the largest body so far.
@@ -181,29 +169,7 @@ class Native final : public Dialect {
 
 Status ReadNativeEvent(JsonValue event, std::string* id_text, std::string* line,
                        EventFields* fields) {
-  if (!event.IsObject()) return InvalidArgument("no JSON object");
-  if (event.height() > kMaxEventDepth) {
-    return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
-  }
-  const JsonValue time = event["timestamp"];
-  if (time.exists()) {
-    fields->time_us = TimeOfEvent(time);
-    if (!fields->time_us.has_value()) {
-      return InvalidArgument(
-          "timestamp is neither a number since 1970 nor RFC 3339 (2015-04-07T13:57:23Z)");
-    }
-  } else {
-    // Other programs' names for it; what is no time there is something else.
-    for (const std::string_view name : {"@timestamp", "time"}) {
-      if (!fields->time_us.has_value()) fields->time_us = TimeOfEvent(event[name]);
-    }
-  }
-  for (const std::string_view name : {"type", "subtype"}) {
-    const JsonType type = event[name].type();
-    if (type == JsonType::kObject || type == JsonType::kArray) {
-      return InvalidArgument("{} is no text", name);
-    }
-  }
+  ASSIGN_OR_RETURN(fields->time_us, CheckNativeEvent(event));
   const JsonValue id = event["id"];
   if (id.IsString() || id.type() == JsonType::kNumber) fields->id = id.Text(id_text);
   if (fields->id.size() > kMaxNativeIdBytes) {

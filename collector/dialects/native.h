@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "base/ingest/json_document.h"
 #include "collector/dialects/dialect.h"
-#include "collector/dialects/json_document.h"
 
 namespace carillon {
 

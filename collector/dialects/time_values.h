@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "base/event_time.h"
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 
 namespace carillon {
 

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string_view>
 
-#include "collector/edge/body_unpacker.h"
+#include "base/ingest/body_unpacker.h"
 #include "collector/edge/edge_host.h"
 #include "collector/edge/exchange.h"
 #include "net/http/http_service.h"

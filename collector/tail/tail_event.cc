@@ -1,6 +1,6 @@
 #include "collector/tail/tail_event.h"
 
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 #include "collector/dialects/native.h"
 #include "collector/dialects/time_values.h"
 

@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
 #include "collector/dialects/event_batch.h"
-#include "collector/dialects/json_document.h"
 #include "collector/tail/line_cutter.h"
 #include "collector/tail/tail_event_log.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 #include "collector/tail/line_cutter.h"
 
 // What container runtimes write: each line of a program with its time and stream, long ones in

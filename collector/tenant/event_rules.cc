@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 #include "collector/tenant/write_key.h"
 
 namespace carillon {

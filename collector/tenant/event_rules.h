@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 
 // What a tenant wants done with its events before they are kept. Pure.
 namespace carillon {

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {
@@ -13,19 +13,6 @@ namespace {
 constexpr std::int64_t kMicros = 1'000'000;
 constexpr std::size_t kMaxUserAgentBytes = 1024;
 constexpr std::size_t kKeptBytes = std::size_t{8} << 20;
-
-// Seconds, with a fraction if there is one.
-void AppendSeconds(std::int64_t time_us, std::string* out) {
-  time_us = std::max<std::int64_t>(time_us, 0);
-  if (time_us % kMicros == 0) {
-    *out += fmt::format_int(time_us / kMicros).c_str();
-  } else {
-    const fmt::format_int micros(kMicros + time_us % kMicros);  // a digit more: zeros in front
-    *out += fmt::format_int(time_us / kMicros).c_str();
-    *out += '.';
-    out->append(micros.data() + 1, micros.size() - 1);
-  }
-}
 
 void AssignName(std::string_view text, std::string* name) {
   name->clear();
@@ -93,34 +80,16 @@ std::string_view EventShaper::UserAgentOf(const Tenant& tenant, const RequestOri
 // The event without its closing brace, what it lacks, what the collector knows, and the brace.
 void EventShaper::AppendJson(const Tenant& tenant, const RequestOrigin& origin,
                              std::int64_t time_us) {
-  const bool has_time = root_["timestamp"].exists();
-  const bool has_type = root_["type"].exists();
-  const bool has_subtype = event_.subtype.empty() || root_["subtype"].exists();
-  std::string_view json = event_.json;
-  json.remove_suffix(json.size() - json.rfind('}'));
-  text_ += json;
-  bool first = json.find_last_not_of(" \t") == json.find('{');
-  const auto name = [this, &first](std::string_view field) {
-    text_ += first ? "\"" : ",\"";
+  AppendOpenEvent(event_.json, root_,
+                  {.time_us = time_us, .type = event_.type, .subtype = event_.subtype}, &text_);
+  const auto name = [this](std::string_view field) {
+    text_ += ",\"";
     text_ += field;
     text_ += "\":";
-    first = false;
   };
-  if (!has_time) {
-    name("timestamp");
-    AppendSeconds(time_us, &text_);
-  }
-  if (!has_type) {
-    name("type");
-    AppendJsonString(TextOfName(event_.type), &text_);
-  }
-  if (!has_subtype) {
-    name("subtype");
-    AppendJsonString(TextOfName(event_.subtype), &text_);
-  }
   if (tenant.enrich.received) {
     name(kReceivedField);
-    AppendSeconds(origin.received_us, &text_);
+    AppendEventSeconds(origin.received_us, &text_);
   }
   if (tenant.enrich.address && !origin.address.empty()) {
     name(kAddressField);

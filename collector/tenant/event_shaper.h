@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ingest/json_document.h"
 #include "collector/dialects/event_batch.h"
-#include "collector/dialects/json_document.h"
 #include "collector/tenant/tenant.h"
 #include "collector/user_agent/user_agent_cache.h"
 

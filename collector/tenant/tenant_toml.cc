@@ -9,9 +9,9 @@
 
 #include "base/bucket.h"
 #include "base/duration_text.h"
+#include "base/ingest/json_document.h"
+#include "base/ingest/json_text.h"
 #include "base/text_mark.h"
-#include "collector/dialects/json_document.h"
-#include "collector/dialects/json_text.h"
 #include "collector/tenant/tenant_table.h"
 
 namespace carillon {

@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/ingest/json_document.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/dialect.h"
-#include "collector/dialects/json_document.h"
 
 namespace carillon {
 namespace {

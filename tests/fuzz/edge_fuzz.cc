@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "collector/edge/body_unpacker.h"
+#include "base/ingest/body_unpacker.h"
 #include "net/http/request_reader.h"
 
 namespace carillon {

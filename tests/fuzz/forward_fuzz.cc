@@ -8,9 +8,9 @@
 #include <memory>
 
 #include "base/check.h"
+#include "base/ingest/json_document.h"
 #include "collector/dialects/forward_sender.h"
 #include "collector/dialects/forward_session.h"
-#include "collector/dialects/json_document.h"
 #include "collector/dialects/relp_session.h"
 #include "collector/dialects/syslog_session.h"
 

@@ -8,8 +8,8 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/epoch_refusal.h"
+#include "base/ingest/json_document.h"
 #include "collector/dialects/event_batch.h"
-#include "collector/dialects/json_document.h"
 #include "collector/tenant/packed_chunk.h"
 
 namespace carillon {

@@ -1,7 +1,7 @@
 // What every dialect over HTTP does with what no client of it sends.
 #include <simdjson.h>
 
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
 
 namespace carillon {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "base/ingest/json_document.h"
 #include "collector/dialects/gzip_members.h"
-#include "collector/dialects/json_document.h"
 #include "tests/unit/collector/dialects/msgpack_samples.h"
 
 namespace carillon {

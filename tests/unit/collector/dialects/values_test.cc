@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "base/base64.h"
+#include "base/ingest/json_text.h"
 #include "collector/dialects/form.h"
-#include "collector/dialects/json_text.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {

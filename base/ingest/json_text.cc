@@ -1,4 +1,4 @@
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 #include <charconv>
 #include <cmath>

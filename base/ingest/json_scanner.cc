@@ -1,11 +1,11 @@
-#include "collector/dialects/json_scanner.h"
+#include "base/ingest/json_scanner.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstring>
 
 #include "base/ascii.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {

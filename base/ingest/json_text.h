@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
 #include "base/json_writer.h"
 #include "base/utf8.h"
-#include "collector/dialects/json_document.h"
 
 // Pieces of JSON, written.
 namespace carillon {

@@ -1,10 +1,10 @@
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 #include <simdjson.h>
 
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {

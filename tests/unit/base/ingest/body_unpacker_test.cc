@@ -1,4 +1,4 @@
-#include "collector/edge/body_unpacker.h"
+#include "base/ingest/body_unpacker.h"
 
 #include <brotli/encode.h>
 #include <gtest/gtest.h>

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/ingest/json_document.h"
 #include "base/status.h"
-#include "collector/dialects/json_document.h"
 
 namespace carillon {
 

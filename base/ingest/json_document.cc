@@ -1,12 +1,12 @@
-#include "collector/dialects/json_document.h"
+#include "base/ingest/json_document.h"
 
 #include <algorithm>
 #include <limits>
 
 #include <simdjson.h>
 
-#include "collector/dialects/json_scanner.h"
-#include "collector/dialects/json_text.h"
+#include "base/ingest/json_scanner.h"
+#include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {

@@ -1,0 +1,78 @@
+#include "base/ingest/native_event.h"
+
+#include <algorithm>
+
+#include "base/event_name.h"
+#include "base/event_time.h"
+#include "base/json_writer.h"
+
+namespace carillon {
+namespace {
+
+// The years 1900 to 2999.
+constexpr std::int64_t kLeastTimeUs = -2'208'988'800 * kSecondUs;
+constexpr std::int64_t kMostTimeUs = 32'503'680'000 * kSecondUs;
+
+std::optional<std::int64_t> TimeOfEvent(JsonValue time) {
+  if (!time.exists()) return std::nullopt;
+  std::optional<std::int64_t> time_us = TimeOfAnyUnit(time.Written());
+  if (!time_us.has_value() && time.IsString()) time_us = TimeOfText(time.Text());
+  const bool sane = time_us.has_value() && *time_us >= kLeastTimeUs && *time_us <= kMostTimeUs;
+  return sane ? time_us : std::nullopt;
+}
+
+}  // namespace
+
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event) {
+  if (!event.IsObject()) return InvalidArgument("no JSON object");
+  if (event.height() > kMaxEventDepth) {
+    return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
+  }
+  const JsonValue timestamp = event["timestamp"];
+  std::optional<std::int64_t> time_us = TimeOfEvent(timestamp);
+  if (timestamp.exists() && !time_us.has_value()) {
+    return InvalidArgument(
+        "timestamp is neither a number since 1970 nor RFC 3339 (2015-04-07T13:57:23Z)");
+  }
+  // Other programs use these names. A value that is no time means something else there.
+  for (const std::string_view name : {"@timestamp", "time"}) {
+    if (!time_us.has_value()) time_us = TimeOfEvent(event[name]);
+  }
+  for (const std::string_view name : {"type", "subtype"}) {
+    const JsonType type = event[name].type();
+    if (type == JsonType::kObject || type == JsonType::kArray) {
+      return InvalidArgument("{} is no text", name);
+    }
+  }
+  return time_us;
+}
+
+void AppendOpenEvent(std::string_view line, JsonValue event, const EventFiling& filing,
+                     std::string* out) {
+  line.remove_suffix(line.size() - line.rfind('}'));
+  out->append(line);
+  if (!event["timestamp"].exists()) {
+    if (line.find_last_not_of(" \t") != line.find('{')) out->push_back(',');
+    out->append(R"("timestamp":)");
+    AppendEventSeconds(filing.time_us, out);
+  }
+  if (!event["type"].exists()) {
+    out->append(R"(,"type":)");
+    AppendJsonString(TextOfName(filing.type), out);
+  }
+  if (!filing.subtype.empty() && !event["subtype"].exists()) {
+    out->append(R"(,"subtype":)");
+    AppendJsonString(TextOfName(filing.subtype), out);
+  }
+}
+
+void AppendEventSeconds(std::int64_t time_us, std::string* out) {
+  time_us = std::max<std::int64_t>(time_us, 0);
+  out->append(fmt::format_int(time_us / kSecondUs).c_str());
+  if (time_us % kSecondUs == 0) return;
+  const fmt::format_int micros(kSecondUs + (time_us % kSecondUs));  // a digit more keeps the zeros
+  out->push_back('.');
+  out->append(micros.data() + 1, micros.size() - 1);
+}
+
+}  // namespace carillon

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ingest/json_document.h"
+#include "base/status.h"
+
+// The rules of POST /v1/events for one event, on a node and on a collector
+// (docs/using/SENDING.md, "Fields"). Pure. Threads: any.
+namespace carillon {
+
+inline constexpr std::size_t kMaxEventDepth = 64;
+
+// Checks an event, and returns its own time in microseconds since 1970; nullopt: it has none.
+// INVALID_ARGUMENT: it is no object or nested too deeply, `timestamp` is no time, or `type` or
+// `subtype` is an object or an array.
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event);
+
+// What an event is filed under. The names are those of a chunk key.
+struct EventFiling {
+  std::int64_t time_us = 0;
+  std::string_view type;
+  std::string_view subtype;
+};
+
+// Appends `line`, which is `event` in one line, without its closing brace. Then appends those of
+// `timestamp`, `type`, and a non-empty `subtype` that the event lacks. The caller may add members,
+// each after a comma, and closes the object.
+void AppendOpenEvent(std::string_view line, JsonValue event, const EventFiling& filing,
+                     std::string* out);
+
+// Appends a time as seconds, with a fraction if it has one. A time before 1970 becomes 0.
+void AppendEventSeconds(std::int64_t time_us, std::string* out);
+
+}  // namespace carillon
