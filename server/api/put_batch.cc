@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/checksum.h"
+#include "base/error_reason.h"
 #include "server/api/codec.h"
 
 namespace carillon {
@@ -45,7 +46,10 @@ PutChunkInput PutInputOf(RequestId id, const v1::PutChunksRequest& request, v1::
 bool TakeAnswer(Batch* batch, int place, const Answer& answer) {
   v1::ChunkPut* put = batch->response.mutable_chunks(place);
   put->set_code(static_cast<std::uint32_t>(answer.status.code()));
-  if (!answer.status.ok()) put->set_message(std::string(Message(answer.status)));
+  if (!answer.status.ok()) {
+    put->set_message(std::string(Message(answer.status)));
+    put->set_reason(std::string(ErrorReasonOf(answer.status)));
+  }
   if (const auto* written = std::get_if<WriteAnswer>(&answer.value)) {
     ToProto(written->cost, put->mutable_cost());
     put->set_already_stored(written->already_stored);

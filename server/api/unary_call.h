@@ -11,6 +11,7 @@
 #include <grpcpp/support/server_callback.h>
 
 #include "base/clock.h"
+#include "base/error_reason.h"
 #include "server/api/grpc_caller.h"
 #include "server/api/status_codec.h"
 #include "server/shell/metrics.h"
@@ -27,6 +28,7 @@ class UnaryCall {
   UnaryCall(std::string_view method, grpc::CallbackServerContext* context, Metrics* metrics,
             AccessGate* gate, std::string object = {})
       : method_(method),
+        context_(context),
         reactor_(context->DefaultReactor()),
         metrics_(metrics),
         gate_(gate),
@@ -56,6 +58,9 @@ class UnaryCall {
   grpc::ServerUnaryReactor* Finish(const Status& status, const std::string& note = {}) const {
     metrics_->ObserveRequest("grpc", method_, status.code(), SystemClock().Now() - began_);
     gate_->Report(visit_, status, note);
+    if (const std::string_view reason = ErrorReasonOf(status); !reason.empty()) {
+      context_->AddTrailingMetadata(kReasonTrailer, std::string(reason));
+    }
     reactor_->Finish(ToGrpc(status));
     return reactor_;
   }
@@ -71,6 +76,7 @@ class UnaryCall {
   }
 
   std::string_view method_;  // a literal
+  grpc::CallbackServerContext* context_;
   grpc::ServerUnaryReactor* reactor_;
   Metrics* metrics_;
   AccessGate* gate_;

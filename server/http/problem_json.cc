@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "base/check.h"
+#include "base/error_reason.h"
 #include "base/json_writer.h"
 #include "base/retry_hint.h"
 #include "net/http/http_exchange.h"
@@ -37,8 +38,12 @@ HttpResponse Problem(const Status& status) {
 
 HttpResponse Problem(int http_status, const Status& status, std::string_view more) {
   CHECK(!status.ok());
+  std::string members(more);
+  if (const std::string_view reason = ErrorReasonOf(status); !reason.empty()) {
+    members += fmt::format(R"({}"reason":"{}")", more.empty() ? "" : ",", reason);
+  }
   HttpResponse response =
-      TextResponse(kProblemType, ProblemJson(http_status, status.code(), Message(status), more));
+      TextResponse(kProblemType, ProblemJson(http_status, status.code(), Message(status), members));
   response.status = http_status;
   response.code = status.code();
   if (http_status == 401) {  // browsers ask for a password then

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error_reason.h"
 #include "base/removed_chunk.h"
 #include "ring/bucket_change.h"
 #include "server/node/request_checks.h"
@@ -104,9 +105,9 @@ Status CommitCoordinator::CheckContested(std::size_t chunk) const {
         ToString(info.key));
   }
   const ChunkFound other = others.empty() ? ChunkFound() : others.front().second;
-  return FailedPrecondition(
-      "chunk {} is stored with {} bytes and crc {:08x}, the commit says {} and {:08x}",
-      ToString(info.key), other.value_bytes, other.value_crc, info.value_bytes, info.value_crc);
+  return FailedPrecondition("chunk {} is stored with {} bytes and crc {:08x}{}{} and {:08x}",
+                            ToString(info.key), other.value_bytes, other.value_crc, kOtherBytesMark,
+                            info.value_bytes, info.value_crc);
 }
 
 Status CommitCoordinator::CheckStored() const {
@@ -130,8 +131,8 @@ Status CommitCoordinator::CheckStored() const {
     return Unavailable("{} of {} chunks were not found, the first is {}; not all were asked: {}",
                        missing, chunks.size(), first_missing, Message(stats_.doubt()));
   }
-  return FailedPrecondition("{} of {} chunks are not stored, the first is {}", missing,
-                            chunks.size(), first_missing);
+  return FailedPrecondition("{} of {}{}the first is {}", missing, chunks.size(), kNotStoredMark,
+                            first_missing);
 }
 
 // Has a chunk that fewer than w homes have sent to those that are up and lack it: a write that was

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/epoch_refusal.h"
+#include "base/error_reason.h"
 #include "ring/bucket_change.h"
 
 namespace carillon {
@@ -40,8 +41,9 @@ Status CheckRoute(const ClusterState& state, const Route& route, PartitionId par
                        state.version);
   }
   if (route.partition == partition) return OkStatus();
-  return FailedPrecondition("stale route: partition {} under cluster state {}, it is {} under {}",
-                            route.partition, route.version, partition, state.version);
+  return FailedPrecondition("{}partition {} under cluster state {}, it is {} under {}",
+                            kStaleRouteMark, route.partition, route.version, partition,
+                            state.version);
 }
 
 StatusOr<EpochRange> ReadableRange(EpochRange range, const BucketProperties& bucket,

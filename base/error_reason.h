@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string_view>
+
+#include "base/status.h"
+
+namespace carillon {
+
+// The gRPC trailer that carries the reason. Over HTTP it is the member `reason` of a problem.
+inline constexpr char kReasonTrailer[] = "carillon-reason";
+
+// A stable name for a refused write whose code has several meanings (docs/using/SENDING.md, "Errors
+// of a node"); empty for all other errors. Only code and message travel between nodes, so the
+// reason is read from the message. Pure.
+std::string_view ErrorReasonOf(const Status& status);
+
+// The parts of messages that name a reason. Programs written for released versions match them too.
+inline constexpr std::string_view kStaleRouteMark = "stale route: ";
+inline constexpr std::string_view kNotStoredMark = " chunks are not stored, ";
+inline constexpr std::string_view kOtherBytesMark = ", the commit says ";
+
+}  // namespace carillon
