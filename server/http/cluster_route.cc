@@ -3,6 +3,7 @@
 #include "base/json_writer.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
+#include "server/members/member_reports.h"
 #include "server/node/node_view.h"
 
 namespace carillon {
@@ -30,7 +31,8 @@ std::string NameJson(const ClusterState& state, const NodeId& node) {
   return node.value().IsNil() ? "\"\"" : JsonString(ToString(node.value()));
 }
 
-std::string MemberJson(const ClusterView& view, std::size_t index) {
+std::string MemberJson(const ClusterView& view, std::size_t index,
+                       const MemberReports::HttpAddresses& http) {
   const ClusterState& state = *view.state;
   const Member& member = state.members[index];
   const MemberHealth& health = view.HealthOf(index);
@@ -40,12 +42,16 @@ std::string MemberJson(const ClusterView& view, std::size_t index) {
     for (const std::uint16_t home : partition.homes) copies += home == index ? 1 : 0;
     if (!partition.homes.empty() && partition.homes.front() == index) ++primaries;
   }
+  const auto address = http.find(member.node);
+  const bool has_http = address != http.end() && !address->second.empty();
   return fmt::format(
-      R"({{"name":{},"node":"{}","address":{},"rack":{},"weight":{},"role":"{}","health":"{}",)"
+      R"({{"name":{},"node":"{}","address":{},"http_address":{},)"
+      R"("rack":{},"weight":{},"role":"{}","health":"{}",)"
       R"("health_seconds":{:.1f},"latency_ms":{:.2f},"duplicate":{},"program_version":"{}",)"
       R"("primaries":{},"partitions":{}}})",
-      JsonString(member.name), member.node, JsonString(member.address), JsonString(member.rack),
-      member.weight, ToString(member.role), ToString(health.health), InSeconds(health.since),
+      JsonString(member.name), member.node, JsonString(member.address),
+      has_http ? JsonString(address->second) : "null", JsonString(member.rack), member.weight,
+      ToString(member.role), ToString(health.health), InSeconds(health.since),
       InSeconds(health.latency) * 1000, health.duplicate.has_value(), VersionOfLevel(health.level),
       primaries, copies);
 }
@@ -77,7 +83,7 @@ std::string StagedJson(const ClusterState& state, const StagedChange& change) {
 
 }  // namespace
 
-std::string ClusterJson(const ClusterView& view) {
+std::string ClusterJson(const ClusterView& view, const std::map<NodeId, std::string>& http) {
   const ClusterState& state = *view.state;
   std::string out = fmt::format(
       R"({{"cluster":"{}","generation":{},"version":{},"seen_by":{},"moving":{},"paused":{},)"
@@ -88,7 +94,7 @@ std::string ClusterJson(const ClusterView& view) {
       JsonString(view.clock));
   std::vector<std::size_t> members(state.members.size());
   for (std::size_t i = 0; i < members.size(); ++i) members[i] = i;
-  out += JsonList(members, [&](std::size_t index) { return MemberJson(view, index); });
+  out += JsonList(members, [&](std::size_t index) { return MemberJson(view, index, http); });
   out += R"(,"voters":)" +
          JsonList(view.voters, [&](const NodeId& node) { return NameJson(state, node); });
   out += R"(,"staged":)" + JsonList(state.staged, [&](const StagedChange& change) {
@@ -110,7 +116,12 @@ void HandleCluster(const RouteContext& context, HttpRequest request, Reply reply
   ClusterView view;
   context.core->node()->Look(
       [&](const Node& node) { view = ViewOf(node, context.clock->Now(), 0); });
-  reply(TextResponse(kJsonType, ClusterJson(view)));
+  if (context.members == nullptr) return reply(TextResponse(kJsonType, ClusterJson(view)));
+  if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
+  context.members->AskHttpAddresses(
+      [view = std::move(view), reply = std::move(reply)](const MemberReports::HttpAddresses& http) {
+        reply(TextResponse(kJsonType, ClusterJson(view, http)));
+      });
 }
 
 }  // namespace carillon

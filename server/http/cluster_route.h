@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "ring/cluster_view.h"
@@ -9,7 +10,8 @@
 namespace carillon {
 
 // One object; members are named, not numbered.
-std::string ClusterJson(const ClusterView& view);
+// `http`: the members' HTTP addresses, as far as they are known.
+std::string ClusterJson(const ClusterView& view, const std::map<NodeId, std::string>& http = {});
 
 void HandleCluster(const RouteContext& context, HttpRequest request, Reply reply);
 

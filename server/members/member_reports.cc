@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include <simdjson.h>
+
 #include "base/json_writer.h"
 #include "net/frames/call.h"
 #include "ring/ring_json.h"
@@ -39,6 +41,14 @@ struct Gathering {
   }
 };
 
+// Empty: the member has no HTTP port, or its version does not report one.
+std::string HttpAddressInReport(const std::string& report) {
+  simdjson::dom::parser parser;
+  std::string_view address;
+  const bool is_there = parser.parse(report)["http_address"].get(address) == simdjson::SUCCESS;
+  return is_there ? std::string(address) : "";
+}
+
 }  // namespace
 
 MemberReports::MemberReports(ServerCore* core, std::vector<std::string> directories,
@@ -56,6 +66,34 @@ MemberReports::MemberReports(ServerCore* core, std::vector<std::string> director
 void MemberReports::SetHttpAddress(std::string address) {
   const std::lock_guard lock(mutex_);
   http_address_ = std::move(address);
+}
+
+void MemberReports::AskHttpAddresses(std::function<void(const HttpAddresses&)> done) {
+  const SharedState state = core_->node()->state();
+  const Instant now = SystemClock().Now();
+  std::unique_lock lock(mutex_);
+  const HttpAddresses known = http_addresses_;
+  const bool is_fresh = now - http_addresses_at_ < kAddressesKept;
+  lock.unlock();
+  const bool knows_all = std::ranges::all_of(
+      state->members, [&](const Member& member) { return known.contains(member.node); });
+  if (knows_all && is_fresh) return done(known);
+  AskAll(state, kNode, [this, state, known, now, done = std::move(done)](const Reports& reports) {
+    HttpAddresses addresses;
+    for (std::size_t i = 0; i < reports.size(); ++i) {
+      const NodeId& node = state->members[i].node;
+      if (reports[i].ok()) {
+        addresses[node] = HttpAddressInReport(*reports[i]);
+      } else if (const auto last = known.find(node); last != known.end()) {
+        addresses.insert(*last);
+      }
+    }
+    std::unique_lock relock(mutex_);
+    http_addresses_ = addresses;
+    http_addresses_at_ = now;
+    relock.unlock();
+    done(addresses);
+  });
 }
 
 // Of one that listens everywhere, the host at which other nodes reach it.

@@ -44,6 +44,12 @@ class MemberReports {
   // HOST:PORT at which this node's HTTP listens; empty: it has none.
   void SetHttpAddress(std::string address);
 
+  // Where each member's HTTP listened at most kAddressesKept ago; of a member that does not answer,
+  // the last known address. A member that has never answered is missing.
+  using HttpAddresses = std::map<NodeId, std::string>;
+  static constexpr Duration kAddressesKept = std::chrono::seconds(5);
+  void AskHttpAddresses(std::function<void(const HttpAddresses&)> done);
+
   CollectorReports* collectors() { return &collectors_; }
 
   using Done = std::function<void(StatusOr<std::string>)>;
@@ -91,6 +97,8 @@ class MemberReports {
   const std::vector<std::string> directories_;
   std::mutex mutex_;
   std::string http_address_;
+  HttpAddresses http_addresses_;
+  Instant http_addresses_at_;
   Heard heard_;
   CollectorReports collectors_;
   GrowthRate cpu_;
