@@ -27,7 +27,7 @@ struct SecondsAnswer {
   // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
   // more may also have expired, or been lost.
   std::vector<ChunkKey> removed = {};
-  // The dcs of `watermarks` whose writers have all gone: the mark stands until another one comes.
+  // The dcs of `watermarks` and `seconds` without a live writer: a mark stands until one comes.
   std::vector<std::string> idle_dcs = {};
   // Removals that some of the replicas that were asked do not have, by time. Their commit may not
   // be acknowledged, and the next list may show the chunk again.

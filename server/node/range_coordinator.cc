@@ -1,6 +1,7 @@
 #include "server/node/range_coordinator.h"
 
 #include <algorithm>
+#include <set>
 
 #include "server/node/request_checks.h"
 
@@ -90,8 +91,11 @@ void ListCoordinator::Conclude(Outbox* out) {
   std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds, &crcs);
   std::vector<ChunkKey> unconfirmed = page_.unconfirmed();
   std::erase_if(unconfirmed, [&](const ChunkKey& key) { return !input_.filter.Matches(key); });
+  std::set<std::string> dcs;
+  for (const auto& [dc, mark] : page_.marks()) dcs.insert(dc);
+  for (const Second& second : seconds) dcs.insert(second.dc);  // its writers may never seal
   std::vector<std::string> idle_dcs;
-  for (const auto& [dc, mark] : page_.marks()) {
+  for (const std::string& dc : dcs) {
     if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
       idle_dcs.push_back(dc);
   }
