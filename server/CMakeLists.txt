@@ -8,6 +8,7 @@ add_subdirectory(local)
 add_subdirectory(catalog)
 add_subdirectory(query)
 add_subdirectory(feed)
+add_subdirectory(ingest)
 add_subdirectory(api)
 add_subdirectory(http)
 carillon_program(carillond SOURCES main.cc config.cc cluster_network.cc copy_monitor.cc node_certificates.cc

@@ -267,6 +267,7 @@ StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, cons
   HttpServerOptions options{.address = config.http,
                             .insecure_public = config.insecure_listen_anywhere,
                             .names = config.http_names,
+                            .max_future_seconds = config.max_future_seconds,
                             .tls = door};
   options.limits.max_connections = config.max_connections;
   options.limits.max_bodies_bytes = MemoryPlanOf(config).request_bodies;

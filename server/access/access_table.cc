@@ -82,6 +82,8 @@ constexpr AccessRule kRoutes[] = {
     {"index", Need::kLogin},
     {"web", Need::kLogin},
     {"events", Need::kRead},
+    {"post_events", Need::kWrite},
+    {"take_batches", Need::kReadSome},
     {"seconds", Need::kReadOrWrite},
     {"hours", Need::kRead},
     {"changes", Need::kRead},

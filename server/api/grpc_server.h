@@ -14,6 +14,8 @@
 
 namespace carillon {
 
+class MemberReports;
+
 // The gRPC side of a node: EventsService, ClusterService, health, reflection. Threads: gRPC's own.
 class GrpcServer {
  public:

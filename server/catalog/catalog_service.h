@@ -50,6 +50,8 @@ class CatalogService {
   // once, and must not block. RESOURCE_EXHAUSTED: too many calls wait. UNAVAILABLE: after Stop.
   void Run(CallerRef caller, Work work, std::function<void(const Status&)> done);
 
+  const TakeBatches& take_batches() const { return parts_.take_batches; }
+
   // Its calls need the store.
   const std::shared_ptr<CopyReports>& copies() const { return copies_; }
 

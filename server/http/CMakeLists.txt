@@ -1,5 +1,6 @@
 # server/http: the REST side of a node: translation and validation only.
-carillon_library(feed net_http server_catalog server_members server_query tomlplusplus::tomlplusplus)
+carillon_library(feed net_http server_catalog server_ingest server_members server_query
+  tomlplusplus::tomlplusplus)
 
 # The dashboard's files are part of the program.
 set(web ${PROJECT_SOURCE_DIR}/server/web)

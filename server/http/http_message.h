@@ -23,6 +23,8 @@ struct HttpRequest {
   std::string accept_encoding;
   std::string if_none_match;
   std::optional<std::string> crc32c;  // the header X-Carillon-Crc32c
+  std::string content_encoding;
+  std::optional<std::string> idempotency_key;
   Bytes body;
   Visit visit;  // as the gate has let it in
   // Has `gone` called if the client closes its end before it is answered. To be called only by the
@@ -49,5 +51,6 @@ HttpResponse TextResponse(std::string content_type, Bytes body);
 inline constexpr char kJsonType[] = "application/json";
 inline constexpr char kNdjsonType[] = "application/x-ndjson";
 inline constexpr char kCrcHeader[] = "X-Carillon-Crc32c";
+inline constexpr char kIdempotencyHeader[] = "Idempotency-Key";
 
 }  // namespace carillon

@@ -58,6 +58,7 @@ std::uint16_t HttpServer::port() const {
 
 void HttpServer::Stop() {
   server_->Stop(host_->options().limits.stop_grace);
+  host_->context().ingest->Stop();
 }
 
 }  // namespace carillon

@@ -42,6 +42,7 @@ struct HttpServerOptions {
   std::vector<std::string> names = {};
   std::size_t threads = 2;  // 1..16; one decodes while another answers
   HttpLimits limits;
+  std::uint64_t max_future_seconds = 300;  // as the node's: later posted events are rejected
   // HTTPS, beside plain HTTP on the same port. With kRequire a plain request gets 403, unless it
   // comes from this machine. The certificates outlive the server.
   TlsDoor tls;

@@ -64,7 +64,10 @@ RouteHost::RouteHost(RouteContext context, const HttpServerOptions& options, boo
       options_(options),
       guard_(options.names, is_private),
       routes_(NodeRoutes()),
+      ingest_(context.core, {.memory_bytes = options.limits.max_bodies_bytes,
+                             .max_future_seconds = options.max_future_seconds}),
       context_([&] {
+        context.ingest = &ingest_;
         context.streams = StreamBudget(options.limits.max_streams);
         context.followers = StreamBudget(options.limits.max_followers);
         context.dictionaries = &dictionaries_;
@@ -131,9 +134,13 @@ void RouteService::Receive(HttpExchange* received) {
                       .accept = std::string(incoming.Header("Accept")),
                       .accept_encoding = std::string(incoming.Header("Accept-Encoding")),
                       .if_none_match = std::string(incoming.Header("If-None-Match")),
+                      .content_encoding = std::string(incoming.Header("Content-Encoding")),
                       .body = incoming.TakeBody(),
                       .visit = exchange->visit};
   if (incoming.Count(kCrcHeader) > 0) request.crc32c = incoming.Header(kCrcHeader);
+  if (incoming.Count(kIdempotencyHeader) > 0) {
+    request.idempotency_key = incoming.Header(kIdempotencyHeader);
+  }
   request.when_client_goes = [exchange](std::function<void()> gone) {
     exchange->gone = std::move(gone);
     exchange->needs_client = true;

@@ -11,6 +11,7 @@
 #include "server/http/http_server.h"
 #include "server/http/request_guard.h"
 #include "server/http/router.h"
+#include "server/ingest/ingest_service.h"
 
 namespace carillon {
 
@@ -34,6 +35,7 @@ class RouteHost final : public ServerHost {
   const RequestGuard guard_;
   const Routes routes_;
   DictionaryCache dictionaries_;
+  IngestService ingest_;
   const RouteContext context_;  // without a poster
   std::mutex mutex_;            // the metric is set by one at a time
 };

@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "server/http/batches_route.h"
 #include "server/http/buckets_route.h"
 #include "server/http/catalog_route.h"
 #include "server/http/chunks_route.h"
@@ -12,6 +13,7 @@
 #include "server/http/feed_route.h"
 #include "server/http/members_route.h"
 #include "server/http/node_route.h"
+#include "server/http/post_route.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_route.h"
 #include "server/http/query_string.h"
@@ -45,13 +47,11 @@ std::string_view WithoutOrigin(std::string_view target) {
   return target;
 }
 
-HttpResponse MethodNotAllowed(const std::vector<std::string_view>& allowed, std::string_view method,
-                              std::string_view path) {
+HttpResponse MethodNotAllowed(const std::vector<std::string_view>& allowed,
+                              std::string_view method) {
   const std::string list = fmt::format("{}", fmt::join(allowed, ", "));
-  const bool sends_events = path == "/v1/events";
-  HttpResponse response = Problem(
-      405, Unimplemented("{} is not among the methods here: {}{}", method, list,
-                         sends_events ? ". Send events to a collector (carillon-collector)" : ""));
+  HttpResponse response =
+      Problem(405, Unimplemented("{} is not among the methods here: {}", method, list));
   response.headers.push_back({"Allow", list});
   return response;
 }
@@ -81,7 +81,7 @@ std::variant<RouteMatch, HttpResponse> Routes::Find(std::string_view method,
                       .parameter = *std::move(parameter),
                       .query = std::string(target.substr(std::min(question + 1, target.size())))};
   }
-  if (!allowed.empty()) return MethodNotAllowed(allowed, method, path);
+  if (!allowed.empty()) return MethodNotAllowed(allowed, method);
   return Problem(NotFound("nothing at '{}'", path));
 }
 
@@ -89,6 +89,9 @@ std::vector<HttpRoute> NodeRoutes() {
   std::vector<HttpRoute> routes = {
       {"GET", "/", "index", 0, HandleIndex},
       {"GET", "/v1/events", "events", 0, HandleEvents},
+      {"POST", "/v1/events", "post_events", kMaxPostBodyBytes, HandlePostEvents},
+      {"POST", "/v1/groups/", "take_batches", kMaxTakeBodyBytes, HandleTakeBatches,
+       RouteKind::kChange, RouteObject::kBucketOfPath, "/take"},
       {"GET", "/v1/seconds", "seconds", 0, HandleListSeconds},
       {"GET", "/v1/hours", "hours", 0, HandleListHours},
       {"GET", "/v1/changes", "changes", 0, HandleListChanges},

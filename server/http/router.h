@@ -15,6 +15,7 @@
 namespace carillon {
 
 class CatalogService;
+class IngestService;
 class LoopPoster;
 class MemberReports;
 class QueryService;
@@ -27,6 +28,7 @@ struct RouteContext {
   std::shared_ptr<Budget> followers = {};  // of those without an end
   LoopPoster* poster = nullptr;
   DictionaryCache* dictionaries = nullptr;
+  IngestService* ingest = nullptr;
   QueryService* queries = nullptr;    // null: none are answered
   MemberReports* members = nullptr;   // null: nobody is asked
   CatalogService* catalog = nullptr;  // null: there are no definitions

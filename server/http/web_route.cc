@@ -34,7 +34,7 @@ std::string IndexText(std::string_view name, const Uuid& cluster) {
   return fmt::format(R"({}, a node of the Carillon cluster {}
 
 /                  the dashboard, in a browser
-/v1/events         events of the last five minutes
+/v1/events         events of the last five minutes; POST stores events
 /v1/seconds        the seconds that were committed in them
 /v1/buckets        buckets and their properties
 /v1/cluster        members, partitions, and what moves

@@ -393,8 +393,10 @@ void ClaimCoordinator::Answer(Outbox* out) {
   answered_ = true;
   ClaimsAnswer answer;
   answer.verdicts.reserve(claims_.size());
+  answer.owners.reserve(claims_.size());
   for (const Claim& claim : claims_) {
     answer.verdicts.push_back(claim.verdict);
+    answer.owners.push_back(claim.owner);
     counts_.mine += claim.verdict == ClaimVerdict::kMine ? 1 : 0;
     counts_.taken += claim.verdict == ClaimVerdict::kTaken ? 1 : 0;
     counts_.undecided += claim.verdict == ClaimVerdict::kUndecided ? 1 : 0;

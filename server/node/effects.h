@@ -143,6 +143,7 @@ struct WriteAnswer {
 };
 struct ClaimsAnswer {
   std::vector<ClaimVerdict> verdicts;  // in the order asked
+  std::vector<ClaimOwner> owners;      // who has each id, unless its verdict is kUndecided
 };
 struct BucketAnswer {
   std::string name;

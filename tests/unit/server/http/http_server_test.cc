@@ -111,13 +111,6 @@ TEST_F(HttpTest, TakesTheAbsoluteFormOfATarget) {
   EXPECT_EQ(client.Ask("GET", "http://carillon.example:7481/livez").status, 200);
 }
 
-TEST_F(HttpTest, SendsWhoPostsEventsToACollector) {
-  RawClient client(port());
-  const auto response = client.Ask("POST", "/v1/events", "{}");
-  EXPECT_EQ(response.status, 405);
-  EXPECT_THAT(response.body, HasSubstr("collector"));
-}
-
 TEST_F(HttpTest, ListsSecondsWithTheirSumsAndKeys) {
   const std::uint64_t epoch = now() - 10;
   Store(epoch, 0, "{\"n\":1}\n{\"n\":2}\n");

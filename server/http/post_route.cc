@@ -1,0 +1,80 @@
+#include "server/http/post_route.h"
+
+#include <utility>
+
+#include "base/event_name.h"
+#include "base/json_writer.h"
+#include "server/http/problem_json.h"
+#include "server/http/range_parameters.h"
+#include "server/ingest/ingest_service.h"
+
+namespace carillon {
+namespace {
+
+StatusOr<PostTarget> ParsePostTarget(std::string_view text) {
+  ASSIGN_OR_RETURN(const QueryString query,
+                   QueryString::Parse(text, {"bucket", "dc", "cell", "type", "subtype"}));
+  const PostTarget defaults;
+  PostTarget target{.type = {}};
+  ASSIGN_OR_RETURN(target.bucket, BucketOf(query));
+  target.dc = query.Find("dc").value_or(defaults.dc);
+  target.cell = query.Find("cell").value_or(defaults.cell);
+  AppendName(query.Find("type").value_or(defaults.type), &target.type);
+  AppendName(query.Find("subtype").value_or(defaults.subtype), &target.subtype);
+  RETURN_IF_ERROR(CheckName("dc", target.dc));
+  RETURN_IF_ERROR(CheckName("cell", target.cell));
+  RETURN_IF_ERROR(CheckName("type", target.type));
+  return target;
+}
+
+StatusOr<PostRequest> ParsePost(HttpRequest http) {
+  PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace)};
+  ASSIGN_OR_RETURN(post.target, ParsePostTarget(http.query));
+  ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
+  if (!http.idempotency_key) return post;
+  post.idempotency_key = *std::move(http.idempotency_key);
+  if (post.idempotency_key.empty() || post.idempotency_key.size() > kMaxIdempotencyKeyBytes) {
+    return InvalidArgument("{} has {} bytes, want 1 to {}", kIdempotencyHeader,
+                           post.idempotency_key.size(), kMaxIdempotencyKeyBytes);
+  }
+  return post;
+}
+
+HttpResponse PostProblem(const Status& status) {
+  if (status.code() == StatusCode::kOutOfRange) return Problem(413, status);
+  if (status.code() == StatusCode::kUnimplemented) return Problem(415, status);
+  if (status.code() == StatusCode::kAlreadyExists) return Problem(422, status);
+  return Problem(status);
+}
+
+// The body is a collector's, with `line` added.
+HttpResponse PostResponse(const PostCounts& counts) {
+  JsonWriter json;
+  json.Field("accepted", counts.accepted).Field("rejected", counts.rejected);
+  json.Key("errors").BeginArray();
+  for (const PostError& error : counts.errors) {
+    json.BeginObject().Field("index", error.index).Field("line", error.line);
+    json.Field("error", error.text).EndObject();
+  }
+  const std::string members = json.EndArray().Take();
+  if (counts.accepted > 0 || counts.rejected == 0) {
+    return TextResponse(kJsonType, fmt::format("{{{}}}\n", members));
+  }
+  const PostError& first = counts.errors.front();
+  return Problem(400,
+                 InvalidArgument("every event was rejected; line {}: {}", first.line, first.text),
+                 members);
+}
+
+}  // namespace
+
+void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply reply) {
+  StatusOr<PostRequest> post = ParsePost(std::move(request));
+  if (!post.ok()) return reply(PostProblem(post.status()));
+  context.ingest->Post(*std::move(post),
+                       [reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
+                         reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status()));
+                       });
+}
+
+}  // namespace carillon

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <cstddef>
+
+#include "server/http/router.h"
+
+// POST /v1/events?bucket&dc&cell&type&subtype: stores the events of the body
+// (docs/using/SENDING.md, "Batches to a node").
+namespace carillon {
+
+inline constexpr std::size_t kMaxPostBodyBytes = std::size_t{8} << 20;  // as it is sent
+inline constexpr std::size_t kMaxIdempotencyKeyBytes = 255;
+
+void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply reply);
+
+}  // namespace carillon

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string_view>
+
+#include "base/ingest/json_document.h"
+#include "base/status.h"
+
+namespace carillon {
+
+// Takes a JSON value, or the reason why a line is no JSON. `line` counts from 1, and is where the
+// value begins. The value is valid during the call. An error ends the body.
+using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonValue>& value)>;
+
+// Visits the values of a body: the elements of one array, or values one after the other, each of
+// which may span lines. Unless the rest of the body is valid JSON, a line that is no JSON by itself
+// is visited as an error, and costs no other line.
+//
+// INVALID_ARGUMENT: the body is a malformed array. OUT_OF_RANGE: an array has more than
+// kMaxDocumentNodes. Other errors: of `visit`.
+// Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
+Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
+
+}  // namespace carillon

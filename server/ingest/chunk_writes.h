@@ -1,0 +1,72 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/clock.h"
+#include "server/ingest/event_cutter.h"
+
+namespace carillon {
+
+// Stores and commits the chunks of one request, in rounds of calls that run at once. No chunk is
+// committed before all are stored, so most failures leave nothing visible.
+//
+//   to put --stored--> to commit --committed--> done
+//    |  ^                  |
+//    |  +--to compare      +--removed or expired, also at the put--> done
+//    +--other bytes--^
+//
+// An earlier attempt may have stored any of the chunks. A removed chunk counts as delivered, so a
+// repeat never undoes a deletion. If a node with another zstd stored the same lines, its bytes are
+// committed.
+//
+// Pure. One caller at a time.
+class ChunkWrites {
+ public:
+  static constexpr std::size_t kMaxRoundCalls = 128;
+  static constexpr std::size_t kMaxRoundBytes = std::size_t{4} << 20;
+
+  // A put, a get, or a commit.
+  using Call = std::variant<PostedChunk, ChunkKey, Commit>;
+  struct Result {
+    Status status = {};
+    SharedBytes value = {};  // of a get
+  };
+
+  // Requires: `chunks` are ordered by key, and have one dc.
+  ChunkWrites(std::string bucket, std::vector<PostedChunk> chunks);
+
+  // Empty: every chunk is committed or removed.
+  std::vector<Call> NextRound();
+
+  // Takes the results of the last round, in its order, and returns the pause before the next one.
+  // An error ends the request. With `may_wait`, two kinds of refusal are repeated instead: a busy
+  // node or a quota, once a chunk is stored; and an unavailable replica of a manifest.
+  StatusOr<Duration> Handle(const std::vector<Result>& results, bool may_wait);
+
+ private:
+  enum class State : std::uint8_t { kToPut, kToCompare, kToCommit, kDone };
+  struct Item {
+    PostedChunk chunk;
+    State state = State::kToPut;
+    bool is_compared = false;
+  };
+  using Items = std::vector<Item*>;
+
+  std::vector<Call> NextPuts();
+  std::vector<Call> NextCommits();
+  Commit CommitOf(const Items& items) const;
+  Status HandlePut(const Status& status, Item* item);
+  static Status HandleGet(const Result& result, Item* item);
+  Status HandleCommit(const Status& status, const Items& items) const;
+
+  std::string bucket_;
+  std::vector<Item> items_;
+  std::vector<Items> round_;  // what each call is about
+  bool has_stored_ = false;
+};
+
+}  // namespace carillon

@@ -1,0 +1,156 @@
+#include "server/ingest/event_cutter.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/event_name.h"
+#include "base/event_time.h"
+#include "base/ingest/native_event.h"
+#include "server/ingest/body_events.h"
+
+namespace carillon {
+namespace {
+
+// So many bytes of lines fit into a chunk even if they do not compress (ZSTD_COMPRESSBOUND).
+std::size_t MaxLinesBytes(std::size_t max_chunk_bytes) {
+  const std::size_t margin = (max_chunk_bytes / 256) + 64;
+  return max_chunk_bytes - std::min(max_chunk_bytes, margin);
+}
+
+class EventCutter {
+ public:
+  EventCutter(const CutRules* rules, std::size_t body_bytes, Lease* memory)
+      : rules_(rules),
+        memory_(memory),
+        held_bytes_(body_bytes),
+        key_{.dc = rules->target.dc, .cell = rules->target.cell} {}
+
+  Status Add(std::size_t line, const StatusOr<JsonValue>& value) {
+    PostCounts& counts = cut_.counts;
+    const Status shaped = value.ok() ? Shape(*value) : value.status();
+    if (shaped.ok()) {
+      ++counts.accepted;
+      return File();
+    }
+    if (counts.errors.size() < kMaxPostErrors) {
+      counts.errors.push_back({.index = counts.accepted + counts.rejected,
+                               .line = line,
+                               .text = std::string(Message(shaped))});
+    }
+    ++counts.rejected;
+    return OkStatus();
+  }
+
+  CutBody Finish() && {
+    for (auto& [key, group] : groups_) Encode(key, &group);
+    std::ranges::sort(cut_.chunks, [](const PostedChunk& a, const PostedChunk& b) {
+      return a.info.key < b.info.key;
+    });
+    return std::move(cut_);
+  }
+
+ private:
+  struct Group {  // of one second, type, and subtype
+    Bytes lines;  // that are in no chunk yet
+    std::uint64_t events = 0;
+    std::uint64_t chunks = 0;
+  };
+
+  StatusOr<Epoch> SecondOf(std::int64_t time_us) const {
+    if (time_us < 0) return OutOfRange("its time is before 1970");
+    const Epoch second(static_cast<std::uint64_t>(time_us / kSecondUs));
+    if (second < rules_->oldest) {
+      return OutOfRange("its time {} is older than the bucket's ttl", TextOfTime(time_us));
+    }
+    if (second.value() > (rules_->terms.arrival_ms / 1000) + rules_->max_future_seconds) {
+      return OutOfRange("its time {} is more than {} s in the future", TextOfTime(time_us),
+                        rules_->max_future_seconds);
+    }
+    return second;
+  }
+
+  void SetName(JsonValue value, const std::string& otherwise, std::string* name) {
+    name->clear();
+    AppendName(value.Text(&scratch_), name);
+    if (name->empty()) *name = otherwise;
+  }
+
+  // Sets `key_` and `line_`.
+  Status Shape(JsonValue event) {
+    ASSIGN_OR_RETURN(const std::optional<std::int64_t> own_time, CheckNativeEvent(event));
+    const std::int64_t time_us =
+        own_time.value_or(static_cast<std::int64_t>(rules_->terms.arrival_ms) * 1000);
+    ASSIGN_OR_RETURN(key_.epoch, SecondOf(time_us));
+    SetName(event["type"], rules_->target.type, &key_.type);
+    SetName(event["subtype"], rules_->target.subtype, &key_.subtype);
+    line_.clear();
+    AppendOpenEvent(event.Line(&scratch_), event,
+                    {.time_us = time_us, .type = key_.type, .subtype = key_.subtype}, &line_);
+    line_.push_back('}');
+    RETURN_IF_ERROR(CheckEvent(line_, rules_->terms.max_chunk_bytes));
+    line_.push_back('\n');
+    return OkStatus();
+  }
+
+  // Adds `line_` to the group of `key_`.
+  Status File() {
+    constexpr std::size_t kGroupBytes = 512;  // its keys, and its entry in the map
+    constexpr std::size_t kLeaseStep = 64 << 10;
+    Group& group = groups_.try_emplace(key_).first->second;
+    if (group.events == 0) held_bytes_ += kGroupBytes;
+    if (group.events > 0 &&
+        group.lines.size() + line_.size() > MaxLinesBytes(rules_->terms.max_chunk_bytes)) {
+      Encode(key_, &group);
+    }
+    group.lines.append(line_);
+    ++group.events;
+    held_bytes_ += line_.size();
+    if (groups_.size() + cut_.chunks.size() > kMaxPostedChunks) {
+      return OutOfRange(
+          "the events need more than {} chunks, one for each second, type, and subtype: send "
+          "smaller requests, or use carillon load",
+          kMaxPostedChunks);
+    }
+    return held_bytes_ > memory_->size() + kLeaseStep ? memory_->Cover(held_bytes_) : OkStatus();
+  }
+
+  void Encode(ChunkKey key, Group* group) {
+    const Bytes lines = std::exchange(group->lines, {});
+    key.number = PostedChunkNumber(rules_->idempotency_key, rules_->terms.fingerprint,
+                                   group->chunks++, lines);
+    Bytes value = EncodeChunkValue(lines);
+    value.shrink_to_fit();
+    held_bytes_ = held_bytes_ - lines.size() + value.size();
+    ChunkInfo info{.key = std::move(key),
+                   .events = std::exchange(group->events, 0),
+                   .raw_bytes = lines.size(),
+                   .value_bytes = static_cast<std::uint32_t>(value.size()),
+                   .value_crc = Crc32c(value)};
+    cut_.chunks.push_back({.info = std::move(info), .value = SharedBytes(std::move(value))});
+  }
+
+  const CutRules* const rules_;
+  Lease* const memory_;
+  std::size_t held_bytes_;
+  ChunkKey key_;  // of the current event, without a number
+  std::string line_;
+  std::string scratch_;
+  std::map<ChunkKey, Group> groups_;
+  CutBody cut_;
+};
+
+}  // namespace
+
+StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Lease* memory) {
+  if (body.find_first_not_of(" \t\r\n") == std::string_view::npos) {
+    return InvalidArgument("no events: the body is empty");
+  }
+  EventCutter cutter(&rules, body.size(), memory);
+  RETURN_IF_ERROR(ForEachBodyValue(body, std::bind_front(&EventCutter::Add, &cutter)));
+  return std::move(cutter).Finish();
+}
+
+}  // namespace carillon

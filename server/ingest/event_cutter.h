@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/budget.h"
+#include "base/chunk_info.h"
+#include "server/ingest/post_terms.h"
+
+namespace carillon {
+
+inline constexpr std::size_t kMaxPostedChunks = 10'000;
+inline constexpr std::size_t kMaxPostErrors = 100;
+
+struct CutRules {
+  PostTarget target = {};
+  PostTerms terms = {};
+  std::string idempotency_key = {};  // a random one, if the request has none
+  Epoch oldest = {};                 // that the bucket still keeps
+  std::uint64_t max_future_seconds = 0;
+};
+
+struct PostError {
+  std::size_t index = 0;  // among the events of the request, from 0
+  std::size_t line = 0;   // of the body, from 1
+  std::string text;
+};
+
+struct PostCounts {
+  std::size_t accepted = 0;
+  std::size_t rejected = 0;
+  std::vector<PostError> errors;  // the first kMaxPostErrors
+};
+
+struct PostedChunk {
+  ChunkInfo info;
+  SharedBytes value;
+};
+
+struct CutBody {
+  PostCounts counts;
+  std::vector<PostedChunk> chunks;  // ordered by key
+};
+
+// Cuts the events of a body into compressed chunks. An invalid event is counted and left out.
+//
+// The keys and lines of a second's chunks follow from the body, the target, the terms, and the key
+// alone. They depend neither on other seconds, which may expire, nor on the version of zstd.
+//
+// `memory` grows to cover the body and what is made of it.
+// INVALID_ARGUMENT: the body is empty or a malformed array. OUT_OF_RANGE: it is too large, or needs
+// more than kMaxPostedChunks. RESOURCE_EXHAUSTED: `memory` cannot grow. Pure.
+StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Lease* memory);
+
+}  // namespace carillon

@@ -1,0 +1,318 @@
+#include "server/ingest/ingest_service.h"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include "base/random.h"
+#include "base/retry_hint.h"
+#include "base/system_buckets.h"
+#include "ring/bucket_change.h"
+#include "server/ingest/chunk_writes.h"
+#include "server/shell/server_core.h"
+
+namespace carillon {
+namespace {
+
+using WriteDoneCallback = std::function<void(ChunkWrites::Result)>;
+
+// Passes on the one value of a GetChunks.
+class StoredValue final : public StreamReceiver {
+ public:
+  explicit StoredValue(WriteDoneCallback done) : done_(std::move(done)) {}
+
+  void OnItem(StreamItem item) override {
+    Take({.status = std::move(item.status), .value = std::move(item.value)});
+  }
+  void OnEnd(Status status) override {
+    Take({.status = status.ok() ? Internal("the node's response contains no chunk") : status});
+  }
+
+ private:
+  void Take(ChunkWrites::Result result) {
+    if (done_) std::exchange(done_, nullptr)(std::move(result));
+  }
+  WriteDoneCallback done_;
+};
+
+std::shared_ptr<Budget> BudgetOfPosts(std::size_t limit) {
+  const Status refusal = ResourceExhausted(
+      "posted events use all of their {} MiB of memory on this node", limit >> 20);
+  return std::make_shared<Budget>(
+      Budget::Options{.limit = limit,
+                      .refusal = WithRetryHint(refusal, std::chrono::seconds(1)),
+                      .small = std::size_t{1} << 20});
+}
+
+// A thread decompresses and parses a body before that memory is charged, so a small node has few.
+std::size_t IngestThreads(const IngestOptions& options) {
+  const std::size_t fitting = options.memory_bytes / IngestService::kMaxBodyBytes;
+  return std::max<std::size_t>(1,
+                               std::min<std::size_t>(std::thread::hardware_concurrency(), fitting));
+}
+
+StatusOr<BucketProperties> BucketForPost(const ClusterState& state, const std::string& name) {
+  const BucketProperties* const bucket = state.FindBucket(name);
+  if (bucket == nullptr) return NotFound("no bucket '{}'", name);
+  RETURN_IF_ERROR(CheckOpen(name, *bucket));
+  if (IsSystemBucket(name) && IsSystemBucket(name, *bucket)) {
+    return InvalidArgument("'{}' is a system bucket, and takes no events", name);
+  }
+  return *bucket;
+}
+
+// A repeat is charged for its stored chunks too, so a request beyond this size would never pass.
+Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quota) {
+  constexpr auto kSeconds = static_cast<std::uint64_t>(IngestService::kPatience.count() / 2);
+  std::uint64_t bytes = 0;
+  for (const PostedChunk& chunk : chunks) bytes += std::min(chunk.value.size(), quota);
+  if (bytes / kSeconds <= quota) return OkStatus();
+  return OutOfRange(
+      "the events need more than {} s of the bucket's quota of {} bytes/s: send smaller requests",
+      kSeconds, quota);
+}
+
+}  // namespace
+
+// Jobs share it, as the node's threads may still be handing over a result when the service ends.
+struct IngestService::Workers {
+  explicit Workers(std::size_t threads) : pool(threads) {}
+  boost::asio::thread_pool pool;
+  std::atomic<bool> stopping = false;
+};
+
+// One request: Begin, Claim if it has a key, Cut, and rounds of writes. Its steps run on the
+// workers, one at a time.
+class IngestService::Job : public std::enable_shared_from_this<Job> {
+ public:
+  Job(const IngestService& service, PostRequest request, Lease memory, Done done)
+      : core_(service.core_),
+        workers_(service.workers_),
+        busy_(workers_->pool.get_executor()),
+        request_(std::move(request)),
+        memory_(std::move(memory)),
+        done_(std::move(done)),
+        wait_until_(SystemClock().Now() + kPatience) {
+    const auto arrival = core_->clock().WallNow().time_since_epoch();
+    rules_.terms.arrival_ms = static_cast<std::uint64_t>(arrival / std::chrono::milliseconds(1));
+    rules_.max_future_seconds = service.options_.max_future_seconds;
+    rules_.target = request_.target;
+  }
+
+  // Runs `step` on a worker. Its error ends the request.
+  using Step = std::function<Status(Job*)>;
+  void Then(Step step) {
+    boost::asio::post(workers_->pool, [self = shared_from_this(), step = std::move(step)] {
+      if (const Status status = step(self.get()); !status.ok()) self->Finish(status);
+    });
+  }
+
+  Status Begin() {
+    if (workers_->stopping) return Unavailable("the node is shutting down");
+    ASSIGN_OR_RETURN(bucket_, BucketForPost(*core_->node()->state(), rules_.target.bucket));
+    if (request_.coding != ContentCoding::kIdentity) {
+      thread_local BodyUnpacker unpacker;
+      const Bytes packed = std::exchange(request_.body, {});
+      RETURN_IF_ERROR(
+          unpacker.Unpack(request_.coding, packed, {.max_bytes = kMaxBodyBytes}, &request_.body));
+      RETURN_IF_ERROR(memory_.Cover(request_.body.size()));
+    }
+    rules_.terms.max_chunk_bytes = bucket_.max_chunk_bytes;
+    if (request_.idempotency_key.empty()) {
+      rules_.idempotency_key = ToString(RandomUuid());
+      return Cut();
+    }
+    rules_.idempotency_key = request_.idempotency_key;
+    rules_.terms.fingerprint = FingerprintOf(rules_.target, request_.body);
+    return Claim();
+  }
+
+ private:
+  template <typename Request>
+  void Ask(Request input, std::function<void(Answer)> done) {
+    const RequestId id = core_->node()->NewRequest();
+    input.request = id;
+    core_->node()->Ask(id, std::move(input), std::move(done), request_.trace);
+  }
+
+  void After(Duration pause, Step step) {
+    const auto timer = std::make_shared<boost::asio::steady_timer>(workers_->pool, pause);
+    timer->async_wait(
+        [self = shared_from_this(), timer, step = std::move(step)](
+            const boost::system::error_code& /*never cancelled*/) { self->Then(step); });
+  }
+
+  bool MayWait() const { return !workers_->stopping && SystemClock().Now() < wait_until_; }
+
+  Status Claim() {
+    const SharedState state = core_->node()->state();
+    const BucketProperties* const claims = state->FindBucket(kIdempotencyBucket);
+    if (claims == nullptr) return CreateClaimsBucket();
+    if (claims->ttl_seconds != kIdempotencySeconds) {
+      return FailedPrecondition("an Idempotency-Key needs the bucket {} to have a ttl of {}",
+                                kIdempotencyBucket, FormatTtl(kIdempotencySeconds));
+    }
+    ClaimOrder order{.bucket = kIdempotencyBucket,
+                     .owner = OwnerOfTerms(rules_.terms),
+                     .ids = {ClaimIdOfPost(rules_.target.bucket, rules_.idempotency_key)}};
+    Ask(ClaimInput{.request = {}, .order = std::move(order), .deadline = {}},
+        [self = shared_from_this()](Answer answer) {
+          self->Then([answer = std::move(answer)](Job* job) { return job->HandleClaim(answer); });
+        });
+    return OkStatus();
+  }
+
+  Status CreateClaimsBucket() {
+    constexpr Duration kUntilKnown = std::chrono::milliseconds(50);
+    if (!MayWait()) return Unavailable("cannot create the bucket {}", kIdempotencyBucket);
+    Ask(CreateBucketInput{.request = {},
+                          .name = kIdempotencyBucket,
+                          .properties = {.ttl_seconds = kIdempotencySeconds},
+                          .deadline = {}},
+        [self = shared_from_this(), kUntilKnown](const Answer& answer) {
+          const StatusCode code = answer.status.code();
+          if (code == StatusCode::kOk || code == StatusCode::kAlreadyExists ||
+              code == StatusCode::kAborted) {
+            return self->After(kUntilKnown, &Job::Claim);
+          }
+          self->Then([status = answer.status](Job* /*job*/) {
+            return Annotate(status, fmt::format("cannot create the bucket {}", kIdempotencyBucket));
+          });
+        });
+    return OkStatus();
+  }
+
+  Status HandleClaim(const Answer& answer) {
+    RETURN_IF_ERROR(Annotate(answer.status, "cannot record the Idempotency-Key"));
+    const auto& claims = std::get<ClaimsAnswer>(answer.value);
+    if (claims.verdicts.front() == ClaimVerdict::kUndecided) {
+      return Unavailable("cannot record the Idempotency-Key: too few of its replicas agree");
+    }
+    const PostTerms first = TermsOfOwner(claims.owners.front());
+    if (first.fingerprint != rules_.terms.fingerprint) {
+      return AlreadyExists("this Idempotency-Key was used for another body or other parameters");
+    }
+    rules_.terms = first;
+    return Cut();
+  }
+
+  Status Cut() {
+    const std::uint64_t now = WallSeconds(core_->clock().WallNow());
+    if (bucket_.ttl_seconds != 0) rules_.oldest = Epoch(now - std::min(now, bucket_.ttl_seconds));
+    ASSIGN_OR_RETURN(CutBody cut,
+                     CutIntoChunks(std::exchange(request_.body, {}), rules_, &memory_));
+    RETURN_IF_ERROR(CheckFitsQuota(cut.chunks, bucket_.quota_bytes_per_second));
+    std::size_t bytes = 0;
+    for (const PostedChunk& chunk : cut.chunks) bytes += chunk.value.size();
+    core_->metrics()->CountValueBytesIn(bytes);
+    RETURN_IF_ERROR(memory_.Resize(
+        std::min(memory_.size(), bytes + (cut.chunks.size() * sizeof(PostedChunk)))));
+    counts_ = std::move(cut.counts);
+    writes_.emplace(rules_.target.bucket, std::move(cut.chunks));
+    return SendRound();
+  }
+
+  Status SendRound() {
+    std::vector<ChunkWrites::Call> calls = writes_->NextRound();
+    if (calls.empty()) {
+      Finish(std::move(counts_));
+      return OkStatus();
+    }
+    results_.assign(calls.size(), {});
+    unanswered_ = calls.size();
+    for (std::size_t i = 0; i < calls.size(); ++i) {
+      const WriteDoneCallback done = [self = shared_from_this(), i](ChunkWrites::Result result) {
+        self->results_[i] = std::move(result);
+        if (--self->unanswered_ == 0) self->Then(&Job::HandleRound);
+      };
+      std::visit([&](auto& call) { Send(std::move(call), done); }, calls[i]);
+    }
+    return OkStatus();
+  }
+
+  void Send(PostedChunk chunk, const WriteDoneCallback& done) {
+    Ask(PutChunkInput{.request = {},
+                      .route = {},
+                      .bucket = rules_.target.bucket,
+                      .key = ToString(chunk.info.key),
+                      .value = Rope(std::move(chunk.value)),
+                      .value_crc = chunk.info.value_crc,
+                      .computed_crc = chunk.info.value_crc},
+        [done](const Answer& answer) { done({.status = answer.status}); });
+  }
+
+  void Send(Commit commit, const WriteDoneCallback& done) {
+    Ask(CommitInput{.request = {}, .route = {}, .commit = std::move(commit)},
+        [done](const Answer& answer) { done({.status = answer.status}); });
+  }
+
+  void Send(const ChunkKey& key, const WriteDoneCallback& done) {
+    const RequestId id = core_->node()->NewRequest();
+    core_->node()->Open(
+        id,
+        GetChunksInput{
+            .request = id, .bucket = rules_.target.bucket, .keys = {ToString(key)}, .credit = 1},
+        std::make_shared<StoredValue>(done), request_.trace);
+  }
+
+  Status HandleRound() {
+    ASSIGN_OR_RETURN(const Duration pause, writes_->Handle(results_, MayWait()));
+    if (pause == Duration::zero()) return SendRound();
+    After(pause, &Job::SendRound);
+    return OkStatus();
+  }
+
+  void Finish(StatusOr<PostCounts> result) {
+    memory_ = Lease();  // before the client can send its next request
+    std::exchange(done_, nullptr)(std::move(result));
+    busy_.reset();
+  }
+
+  ServerCore* const core_;
+  const std::shared_ptr<Workers> workers_;
+  boost::asio::executor_work_guard<boost::asio::thread_pool::executor_type> busy_;  // holds Stop
+  PostRequest request_;
+  Lease memory_;
+  Done done_;
+  const Instant wait_until_;
+  BucketProperties bucket_;
+  CutRules rules_;
+  PostCounts counts_;
+  std::optional<ChunkWrites> writes_;
+  std::vector<ChunkWrites::Result> results_;  // of the round; each call fills its own
+  std::atomic<std::size_t> unanswered_ = 0;
+};
+
+IngestService::IngestService(ServerCore* core, const IngestOptions& options)
+    : core_(core), options_(options), memory_(BudgetOfPosts(options.memory_bytes)) {}
+
+IngestService::~IngestService() {
+  Stop();
+}
+
+void IngestService::Post(PostRequest request, Done done) {
+  constexpr std::size_t kJobBytes = 4096;
+  Lease memory(memory_);
+  if (Status room = memory.Cover(kJobBytes + request.body.size()); !room.ok()) {
+    return done(std::move(room));
+  }
+  std::call_once(started_,
+                 [this] { workers_ = std::make_shared<Workers>(IngestThreads(options_)); });
+  std::make_shared<Job>(*this, std::move(request), std::move(memory), std::move(done))
+      ->Then(&Job::Begin);
+}
+
+void IngestService::Stop() {
+  if (workers_ == nullptr) return;
+  workers_->stopping = true;
+  workers_->pool.join();
+}
+
+}  // namespace carillon
