@@ -21,7 +21,9 @@ bool IsUnreadable(const Status& status) {
 std::string EncodeExportOwner(const ExportOwner& owner) {
   JsonWriter json;
   json.BeginObject().Field("cluster", owner.cluster).Field("group", owner.group);
-  return json.Field("destination", owner.destination).EndObject().Take() + "\n";
+  json.Field("destination", owner.destination);
+  if (!owner.schema.empty()) json.Field("schema", owner.schema);
+  return json.EndObject().Take() + "\n";
 }
 
 StatusOr<ExportOwner> DecodeExportOwner(std::string_view text) {
@@ -35,9 +37,12 @@ StatusOr<ExportOwner> DecodeExportOwner(std::string_view text) {
       object["destination"].get(destination) != simdjson::SUCCESS) {
     return DataLoss("malformed owner file");
   }
+  std::string_view schema;
+  if (object["schema"].get(schema) != simdjson::SUCCESS) schema = {};
   return ExportOwner{.cluster = std::string(cluster),
                      .group = std::string(group),
-                     .destination = std::string(destination)};
+                     .destination = std::string(destination),
+                     .schema = std::string(schema)};
 }
 
 // Without the right to list a bucket, S3 denies the read of an object that is not there.
@@ -74,7 +79,13 @@ StatusOr<ExportFiles::Ownership> ExportFiles::ReadOwner() {
         place, owner->cluster, options_.owner_file);
   }
   ASSIGN_OR_RETURN(const bool is_in_use, options_.has_group(owner->group));
-  if (!is_in_use) return Ownership::kAbandoned;
+  if (!is_in_use) {
+    if (owner->schema == options_.owner.schema || options_.overwrite) return Ownership::kAbandoned;
+    return FailedPrecondition(
+        "{} holds files of another format ({}), and readers would fail on a mixture: use another "
+        "destination, or --overwrite with a range that covers all those files",
+        place, owner->schema.empty() ? "NDJSON" : owner->schema);
+  }
   return FailedPrecondition(
       "{} holds the files of this cluster's export to {}: use that name and that export's "
       "settings, or another destination, or end that export with carillon group remove {}",

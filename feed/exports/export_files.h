@@ -19,6 +19,7 @@ struct ExportOwner {
   std::string cluster;      // its id
   std::string group;        // the export's consumer group, which stands for its settings
   std::string destination;  // Destination::place
+  std::string schema = {};  // of Parquet files, such as "parquet ms:double"; empty: NDJSON
 };
 // A line of JSON, and back. DATA_LOSS: no owner.
 std::string EncodeExportOwner(const ExportOwner& owner);
@@ -27,7 +28,8 @@ StatusOr<ExportOwner> DecodeExportOwner(std::string_view text);
 // One export's way to its destination. It keeps two rules:
 //
 // * A destination has one owner for each bucket and list of types, named in an owner file that is
-//   written before the first file of events. Any other export is refused.
+//   written before the first file of events. Any other export is refused. When the owner has been
+//   removed, only an export with the same schema, or with `overwrite`, takes its place.
 // * The first version of a file never replaces other bytes, and a manifest never replaces one that
 //   lists unknown files. This also protects files without an owner file, such as those of 0.2.0.
 //

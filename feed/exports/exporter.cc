@@ -18,6 +18,13 @@ namespace {
 // A service whose files are taken away all the time must not grow.
 constexpr std::size_t kMaxMissingPaths = 100'000;
 
+std::string SchemaTextOf(const ExportSettings& settings) {
+  if (!settings.parquet) return "";
+  std::string text(kParquetEnding);
+  for (const ExportColumn& column : *settings.parquet) text += " " + column.Text();
+  return text;
+}
+
 }  // namespace
 
 Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* destination,
@@ -28,7 +35,8 @@ Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* d
       files_(destination,
              {.owner = {.cluster = settings_.cluster,
                         .group = settings_.group.name,
-                        .destination = settings_.group.purpose},
+                        .destination = settings_.group.purpose,
+                        .schema = SchemaTextOf(settings_)},
               .owner_file = NamesOf(0).OwnerName(),
               .is_new = settings_.is_new,
               .overwrite = settings_.overwrite,

@@ -142,12 +142,17 @@ class ParquetTest(support.NodeTest):
         self.export("--packing", "parquet", "--with-key", code=2)
         self.export("--packing", "parquet", "--column", "n:number", code=2)
         self.export()
-        refusal = self.export(*PARQUET, code=1).stderr.decode()
-        self.node.output("group", "remove", re.search(r"export-[0-9a-f]+", refusal)[0])
-        self.assertIn(b".ndjson.zst", self.export(*PARQUET, code=1).stderr)
+
+        def refusal_without_owner(*options):
+            refusal = self.export(*options, code=1).stderr.decode()
+            self.node.output("group", "remove", re.search(r"export-[0-9a-f]+", refusal)[0])
+            return self.export(*options, code=1).stderr.decode()
+
+        self.assertIn("another format (NDJSON)", refusal_without_owner(*PARQUET))
         self.export(*PARQUET, "--overwrite")
         self.assertEqual(self.python("pyarrow", PYARROW, self.folder), self.sums_of_sql())
-        self.export("--packing", "parquet", "--column", "n:double", code=1)
+        self.assertIn("another format (parquet n:integer",
+                      refusal_without_owner("--packing", "parquet", "--column", "n:double"))
 
     def test_the_manual_reads_both_formats_with_duckdb(self):
         self.load({**self.event(n), "ms": n} for n in range(0, 3000, 10))

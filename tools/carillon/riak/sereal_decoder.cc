@@ -71,14 +71,7 @@ StatusOr<Bytes> BodyOf(unsigned compression, ByteSpan rest) {
   if (compression == sereal::kSnappyToEnd) return FromSnappy(rest);
   Decoder input(rest);
   const std::uint64_t size = compression == sereal::kZlib ? input.Varint() : 0;
-  // The encoder pads this varint with zeros, since it writes the length before it knows it.
-  std::size_t length_bytes = 0;
-  std::uint64_t length = 0;
-  for (std::uint8_t byte = 0x80; byte >= 0x80 && length_bytes < 9; ++length_bytes) {
-    byte = input.Fixed<std::uint8_t>();
-    length |= std::uint64_t{byte & 0x7fU} << (7 * length_bytes);
-  }
-  const ByteSpan packed = input.Take(length);
+  const ByteSpan packed = input.String();
   if (!input.Done()) return InvalidArgument("its compressed body has another length than stated");
   if (compression == sereal::kSnappy) return FromSnappy(packed);
   if (compression == sereal::kZlib) return FromZlib(packed, size);
