@@ -8,6 +8,7 @@
 
 #include "query/expression.h"
 #include "query/sketches.h"
+#include "query/tally.h"
 #include "query/value.h"
 
 // What is summed up of many rows. Pure; one caller at a time.
@@ -26,7 +27,22 @@ enum class AggregateKind : std::uint8_t {
   kDistinct,
   kQuantile,
   kSketchedDistinct,  // never keeps more than DistinctCounter::kExact hashes
+  // The argument of these is a packed row (query/compound.h).
+  kFirst,        // yields the row that sorts first
+  kCorrelation,  // of the parts y and x, as the next four
+  kCovariance,
+  kPopulationCovariance,
+  kSlope,
+  kIntercept,
+  kArray,   // of the first parts, in the order of the rows
+  kJoined,  // the same as a string; the second part stands between them
+  // These take a plain value.
+  kMode,
+  kDiscreteQuantile,
+  kDistinctSum,
+  kDistinctAverage,
 };
+inline constexpr AggregateKind kLastAggregateKind = AggregateKind::kDistinctAverage;
 
 // How a partial result is written. Bytes: docs/FORMATS.md, "Partial results".
 enum class Encoding : std::uint8_t {
@@ -37,6 +53,10 @@ enum class Encoding : std::uint8_t {
 
 inline bool IsDistinct(AggregateKind kind) {
   return kind == AggregateKind::kDistinct || kind == AggregateKind::kSketchedDistinct;
+}
+// Whether its state keeps each different value.
+inline bool NeedsAllValues(AggregateKind kind) {
+  return kind >= AggregateKind::kArray;
 }
 // Whether its state grows with the values.
 inline bool HasSketch(AggregateKind kind) {
@@ -53,7 +73,8 @@ struct Aggregate {
   AggregateKind kind = AggregateKind::kCount;
   std::optional<Expression> argument;  // none: count(*)
   std::optional<Expression> filter;
-  double fraction = 0;  // kQuantile
+  double fraction = 0;    // kQuantile, kDiscreteQuantile
+  bool distinct = false;  // kArray, kJoined: equal rows count once
   friend bool operator==(const Aggregate&, const Aggregate&) = default;
 };
 
@@ -64,11 +85,14 @@ Kind KindOf(const Aggregate& aggregate);
 class LongSum {
  public:
   void Add(double value);
-  void AddSquare(double value);
+  void AddSquare(double value) { AddProduct(value, value); }
+  void AddProduct(double a, double b);
   void Merge(const LongSum& other);
   double value() const { return high_ + low_; }
   // Of `count` values with this sum of squares and `sum`: the sum of squared distances to the mean.
   double DistancesTo(const LongSum& sum, std::uint64_t count) const;
+  // The same for a sum of products: of the distances of both factors to their means.
+  double Centered(const LongSum& a, const LongSum& b, std::uint64_t count) const;
   void Encode(Bytes* out) const;
   void Decode(Decoder* decoder);
 
@@ -78,6 +102,11 @@ class LongSum {
   double low_ = 0;
 };
 
+// The sums of pairs of numbers, for correlations and regressions.
+struct PairSums {
+  LongSum x, y, xx, yy, xy;
+};
+
 // One aggregate of one group.
 class AggregateState {
  public:
@@ -85,6 +114,14 @@ class AggregateState {
   // aggregate is not made for, as a string for a sum, and is skipped.
   bool Add(AggregateKind kind, const Value& value);
   void AddMany(std::uint64_t rows) { count_ += rows; }  // of count(*)
+  // As Add of `count` numbers to a sum or an average. `doubles`: null if all are integers.
+  void AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles);
+  // For callers that add many values at once.
+  Quantiles* quantiles() {
+    if (more()->quantiles == nullptr) more_->quantiles = std::make_unique<Quantiles>();
+    return more_->quantiles.get();
+  }
+  DistinctCounter* distinct() { return &more()->distinct; }
   void Merge(AggregateKind kind, const AggregateState& other);
   // Its text is that of this state, or of `scratch`.
   Value Result(const Aggregate& aggregate, Scratch* scratch) const;
@@ -109,10 +146,16 @@ class AggregateState {
     DistinctCounter distinct;
     std::unique_ptr<Quantiles> quantiles;
     Bytes extreme;  // encoded
+    std::unique_ptr<PairSums> pairs;
+    std::unique_ptr<Tally> tally;
   };
-  Quantiles* quantiles() {
-    if (more()->quantiles == nullptr) more_->quantiles = std::make_unique<Quantiles>();
-    return more_->quantiles.get();
+  PairSums* pairs() {
+    if (more()->pairs == nullptr) more_->pairs = std::make_unique<PairSums>();
+    return more_->pairs.get();
+  }
+  Tally* tally() {
+    if (more()->tally == nullptr) more_->tally = std::make_unique<Tally>();
+    return more_->tally.get();
   }
   More* more() {
     if (more_ == nullptr) more_ = std::make_unique<More>();
@@ -120,6 +163,7 @@ class AggregateState {
   }
   void AddNumber(const Value& value);
   void AddExtreme(AggregateKind kind, const Value& value);
+  void AddPair(std::string_view row);
   Value SumOf(Scratch* scratch) const;
 
   std::uint64_t count_ = 0;

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include <absl/container/inlined_vector.h>
+
 #include "base/event_time.h"
+#include "query/compound.h"
 #include "query/functions.h"
+#include "query/lookup_table.h"
 #include "query/pattern.h"
 #include "query/time_text.h"
 #include "query/warnings.h"
@@ -233,6 +237,81 @@ Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scr
   return result;
 }
 
+using SomeValues = absl::InlinedVector<Value, 8>;
+
+SomeValues EvaluateArguments(const Expression& expression, std::span<const Value> row,
+                             Scratch* scratch) {
+  SomeValues values;
+  for (const Expression& argument : expression.arguments) {
+    values.push_back(Evaluate(argument, row, scratch));
+  }
+  return values;
+}
+
+Value EvaluateCompound(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues values = EvaluateArguments(expression, row, scratch);
+  const std::size_t texts = scratch->size();
+  const Value made =
+      expression.op == Op::kRow ? PackRow(values, scratch) : ArrayOf(values, scratch);
+  return scratch->Admit(texts) ? made : Value::Null();
+}
+
+// What stands for an element of an array, or a key of a lookup table, in a comparison.
+const Expression& AnyField() {
+  static const auto* const field = new Expression(Expression::Slot(0, Kind::kNull));
+  return *field;
+}
+
+Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues values = EvaluateArguments(expression, row, scratch);
+  if (values[1].is_null()) return Value::Null();
+  if (!IsArray(values[1])) {
+    CountMismatch(scratch->warnings(), {.problem = Mismatch::Problem::kWrongType,
+                                        .operand = &expression.arguments[1],
+                                        .operation = "ANY or ALL",
+                                        .has = values[1].kind,
+                                        .wants = Kind::kJson});
+    return Value::Null();
+  }
+  const bool for_equality =
+      ((expression.slot & kIfLess) != 0) == ((expression.slot & kIfGreater) != 0);
+  bool has_null = false;
+  for (Members members(values[1], scratch); members.Next();) {
+    const Value& element = members.value();
+    std::optional<int> order =
+        CompareOperands({expression.arguments[0], values[0]}, {AnyField(), element}, for_equality,
+                        scratch->warnings());
+    // Values of different types differ.
+    if (!order && for_equality && !element.is_null() && !values[0].is_null()) order = 1;
+    has_null = has_null || !order;
+    if (!order) continue;
+    const Ordering found = *order < 0 ? kIfLess : *order == 0 ? kIfEqual : kIfGreater;
+    if ((expression.slot & found) != 0) return Value::Bool(true);
+  }
+  return has_null ? Value::Null() : Value::Bool(false);
+}
+
+Value EvaluateLookup(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues keys = EvaluateArguments(expression, row, scratch);
+  if (std::ranges::any_of(keys, &Value::is_null)) return Value::Null();
+  const KeyIndex& index = expression.table->index();
+  for (std::uint32_t at = index.First(HashOfKeys(keys)); at != KeyIndex::kEnd;
+       at = index.Next(at)) {
+    Decoder decoder(expression.table->RowAt(at));
+    Value wanted;
+    bool matches = true;
+    for (std::size_t i = 0; matches && (i < keys.size() || i <= expression.slot); ++i) {
+      const Value value = Decode(&decoder);
+      if (i == expression.slot) wanted = value;
+      matches =
+          i >= keys.size() || CompareOperands({expression.arguments[i], keys[i]},
+                                              {AnyField(), value}, true, scratch->warnings()) == 0;
+    }
+    if (matches) return wanted;
+  }
+  return Value::Null();
+}
+
 Bytes EncodedValue(const Value& value) {
   Bytes bytes;
   Encode(value, &bytes);
@@ -285,6 +364,29 @@ Expression Expression::Slot(std::uint32_t slot, Kind kind) {
   return expression;
 }
 
+Expression Expression::SlotLike(std::uint32_t slot, const Expression& like) {
+  Expression expression = Slot(slot, like.kind);
+  expression.TakeTypeOf(like);
+  if (like.op == Op::kSlot) expression.text = like.text;
+  return expression;
+}
+
+Expression Expression::ConstantLike(const Value& value, const Expression& like) {
+  Expression expression = Constant(value);
+  expression.time_type = like.time_type;
+  expression.element = like.element;
+  // A number that is whole by chance must not make a division one of integers.
+  if (value.is_number() && like.kind != Kind::kInteger) expression.kind = Kind::kDouble;
+  if (value.is_null()) expression.kind = like.kind;
+  return expression;
+}
+
+bool HasOp(const Expression& expression, Op op) {
+  return expression.op == op ||
+         std::ranges::any_of(expression.arguments,
+                             [op](const Expression& one) { return HasOp(one, op); });
+}
+
 Expression Expression::Of(Op op, Kind kind, std::vector<Expression> arguments) {
   Expression expression;
   expression.op = op;
@@ -296,8 +398,10 @@ Expression Expression::Of(Op op, Kind kind, std::vector<Expression> arguments) {
 bool operator==(const Expression& a, const Expression& b) {
   const bool same_pattern =
       a.pattern == b.pattern || (a.pattern && b.pattern && *a.pattern == *b.pattern);
+  const bool same_table =
+      a.table == b.table || (a.table && b.table && a.table->digest() == b.table->digest());
   return a.op == b.op && a.slot == b.slot && a.function == b.function && same_pattern &&
-         a.constant.kind == b.constant.kind && Order(a.constant, b.constant) == 0 &&
+         same_table && a.constant.kind == b.constant.kind && Order(a.constant, b.constant) == 0 &&
          a.arguments == b.arguments;
 }
 
@@ -308,6 +412,7 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
       return expression.constant;
     case Op::kSlot:
     case Op::kAggregate:
+    case Op::kWindow:
       return row[expression.slot];
     case Op::kAnd:
       return EvaluateLogic(expression, false, row, scratch);
@@ -344,6 +449,13 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
       return Value::Null();
     case Op::kCall:
       return EvaluateCall(expression, row, scratch);
+    case Op::kRow:
+    case Op::kArray:
+      return EvaluateCompound(expression, row, scratch);
+    case Op::kAny:
+      return EvaluateAny(expression, row, scratch);
+    case Op::kLookup:
+      return EvaluateLookup(expression, row, scratch);
   }
   return Value::Null();
 }

@@ -14,8 +14,9 @@
 // What is computed from the values of a row. Pure; threads: any, at once.
 namespace carillon::sql {
 
-struct Function;  // query/functions.h
-class Pattern;    // query/pattern.h
+struct Function;    // query/functions.h
+class LookupTable;  // query/lookup_table.h
+class Pattern;      // query/pattern.h
 
 enum class Op : std::uint8_t {
   kConstant,
@@ -37,7 +38,15 @@ enum class Op : std::uint8_t {
   kCoalesce,
   kCall,
   kNullIf,
+  kRow,     // its arguments as a packed row (query/compound.h)
+  kArray,   // its arguments as an array
+  kAny,     // the first argument has an Ordering in `slot` with some element of the second
+  kLookup,  // column `slot` of the row of `table` whose keys are the arguments; null: no such row
+  kWindow,  // only while a query is planned: `slot` is the window function's number
 };
+
+// Bits for the results of a comparison.
+enum Ordering : std::uint8_t { kIfLess = 1, kIfEqual = 2, kIfGreater = 4 };
 
 // PostgreSQL's timestamptz, timestamp, and date. All have values of Kind::kTime; a local time is
 // kept as if it were UTC.
@@ -62,16 +71,18 @@ class ValueSet {
 struct Expression {
   Op op = Op::kConstant;
   Kind kind = Kind::kNull;  // what it yields, if that is known; kNull: whatever an event holds
-  TimeType time_type = TimeType::kInstant;  // if `kind` is kTime
-  std::uint32_t slot = 0;                   // kSlot, kAggregate
-  Value constant;                           // its text is that of `text`
+  TimeType time_type = TimeType::kInstant;  // if `kind` or `element` is kTime
+  std::optional<Kind> element;  // of an array of SQL, which counts from 1, unlike one of JSON
+  std::uint32_t slot = 0;       // kSlot, kAggregate
+  Value constant;               // its text is that of `text`
   // kSlot: its name, for warnings. Of a constant that was written as a string: that string.
   std::shared_ptr<const std::string> text;
   // Of a string constant beside a field: the time that it spells.
   std::optional<std::int64_t> as_time;
-  const Function* function = nullptr;      // kCall
-  std::shared_ptr<const Pattern> pattern;  // kMatches
-  std::shared_ptr<const ValueSet> set;     // kIn: all arguments but the first, if there are many
+  const Function* function = nullptr;        // kCall
+  std::shared_ptr<const Pattern> pattern;    // kMatches
+  std::shared_ptr<const ValueSet> set;       // kIn: all arguments but the first, if there are many
+  std::shared_ptr<const LookupTable> table;  // kLookup
   std::vector<Expression> arguments;
   int location = -1;  // in the query's text, in bytes
 
@@ -79,6 +90,15 @@ struct Expression {
   static Expression Slot(std::uint32_t slot, Kind kind);
   static Expression Of(Op op, Kind kind, std::vector<Expression> arguments);
 
+  // Of a value that has the type of `like`.
+  static Expression SlotLike(std::uint32_t slot, const Expression& like);
+  static Expression ConstantLike(const Value& value, const Expression& like);
+
+  void TakeTypeOf(const Expression& other) {
+    kind = other.kind;
+    time_type = other.time_type;
+    element = other.element;
+  }
   bool is_constant() const { return op == Op::kConstant; }
   // They say the same, wherever they stand.
   friend bool operator==(const Expression& a, const Expression& b);
@@ -95,5 +115,8 @@ void ForEachSlot(const Expression& expression, const Visit& visit) {
   if (expression.op == Op::kSlot) visit(expression.slot);
   for (const Expression& argument : expression.arguments) ForEachSlot(argument, visit);
 }
+
+// Whether it, or a part of it, is an `op`.
+bool HasOp(const Expression& expression, Op op);
 
 }  // namespace carillon::sql

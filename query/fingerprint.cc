@@ -2,6 +2,7 @@
 
 #include "base/coding.h"
 #include "query/functions.h"
+#include "query/lookup_table.h"
 #include "query/pattern.h"
 
 namespace carillon::sql {
@@ -14,6 +15,7 @@ void Put(const Expression& expression, Bytes* out) {
   Encode(expression.as_time ? Value::Time(*expression.as_time) : Value::Null(), out);
   PutString(out, expression.function == nullptr ? "" : expression.function->name);
   PutString(out, expression.pattern == nullptr ? "" : expression.pattern->name());
+  if (expression.table != nullptr) PutString(out, expression.table->digest());
   PutVarint(out, expression.arguments.size());
   for (const Expression& argument : expression.arguments) Put(argument, out);
 }
@@ -46,6 +48,7 @@ Bytes FingerprintOf(const Query& source) {
   PutVarint(&out, source.aggregates.size());
   for (const Aggregate& aggregate : source.aggregates) {
     out.push_back(static_cast<char>(aggregate.kind));
+    if (NeedsAllValues(aggregate.kind)) out.push_back(aggregate.distinct ? '\1' : '\0');
     Put(aggregate.argument, &out);
     Put(aggregate.filter, &out);
     PutFixed(&out, std::bit_cast<std::uint64_t>(aggregate.fraction));

@@ -271,6 +271,16 @@ Value Condition(Arguments a, Scratch* /*scratch*/) {
   return a[0].kind == Kind::kBool ? a[0] : Value::Null();
 }
 
+// The same for a number.
+Value OnlyNumber(Arguments a, Scratch* /*scratch*/) {
+  return a[0].is_number() ? a[0] : Value::Null();
+}
+
+// GROUPING(...) in a query without grouping sets. In other queries the planner replaces it.
+Value NothingIsRolledUp(Arguments /*a*/, Scratch* /*scratch*/) {
+  return Value::Integer(0);
+}
+
 constexpr Kind kAny = Kind::kNull;
 constexpr Function kFunctions[] = {
     {"+", 2, 2, "m", kAny, Add},
@@ -300,6 +310,9 @@ constexpr Function kFunctions[] = {
     {"greatest", 1, 8, "a", kAny, Extreme<1>, Function::kNoSubject, Function::Nulls::kTaken},
     {"least", 1, 8, "a", kAny, Extreme<-1>, Function::kNoSubject, Function::Nulls::kTaken},
     {"a condition", 1, 1, "b", Kind::kBool, Condition},
+    {"a statistic", 1, 1, "n", Kind::kDouble, OnlyNumber},
+    {"grouping of keys", 1, 8, "a", Kind::kInteger, NothingIsRolledUp, Function::kNoSubject,
+     Function::Nulls::kTaken},
     {"::integer", 1, 1, "a", Kind::kInteger, AsInteger},
     {"::number", 1, 1, "a", Kind::kDouble, AsNumber},
     {"::text", 1, 1, "a", Kind::kText, AsText},
@@ -309,7 +322,8 @@ constexpr Function kFunctions[] = {
 absl::flat_hash_map<std::string_view, const Function*> AllFunctions() {
   absl::flat_hash_map<std::string_view, const Function*> all;
   for (const std::span<const Function> some :
-       {std::span<const Function>(kFunctions), TimeFunctions(), TextFunctions()}) {
+       {std::span<const Function>(kFunctions), TimeFunctions(), TextFunctions(),
+        CompoundFunctions()}) {
     for (const Function& function : some) all.emplace(function.name, &function);
   }
   return all;

@@ -45,8 +45,9 @@ Kind KindTaken(char letter);
 // nullptr: there is none of this name.
 const Function* FindFunction(std::string_view name);
 
-std::span<const Function> TimeFunctions();  // query/time_functions.cc
-std::span<const Function> TextFunctions();  // query/text_functions.cc
+std::span<const Function> TimeFunctions();      // query/time_functions.cc
+std::span<const Function> TextFunctions();      // query/text_functions.cc
+std::span<const Function> CompoundFunctions();  // query/compound_functions.cc
 
 // How long all bins of `interval` are, in microseconds; nullopt: it has months, or is not above 0.
 std::optional<std::int64_t> BinOf(const Value& interval);

@@ -35,6 +35,7 @@ struct Column {
   Source source = Source::kField;
   FieldPath path = {};
   std::uint32_t number = 0;
+  std::uint32_t table = 0;  // only while a join is planned: which table of FROM
   friend bool operator==(const Column&, const Column&) = default;
 };
 
@@ -47,6 +48,7 @@ struct SortKey {
   Expression value;
   bool descending = false;
   bool nulls_first = false;
+  friend bool operator==(const SortKey&, const SortKey&) = default;
 };
 
 // Microseconds since 1970, [first, limit).

@@ -33,4 +33,10 @@ struct SqlOptions {
 // any thread.
 StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options);
 
+// Whether ParseSql has refused a statement that AnswerInStages (query/stages.h) may answer.
+bool NeedsStages(const Status& refusal);
+
+// `why`, and that `carillon psql` can answer.
+std::string WithPsqlHint(std::string_view why);
+
 }  // namespace carillon::sql

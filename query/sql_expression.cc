@@ -1,84 +1,45 @@
-// Expressions of SQL, but for functions (sql_functions.cc).
+// Expressions of SQL, but for names, functions, and arrays.
 #include <algorithm>
 
-#include <fmt/ranges.h>
-
 #include "base/ascii.h"
-#include "query/field_survey.h"
 #include "query/functions.h"
 #include "query/pattern.h"
-#include "query/sql_reader.h"
+#include "query/sql_select.h"
 
 namespace carillon::sql {
 namespace {
 
-constexpr int kMaxExpressionDepth = 200;
-// Of the expressions of one SELECT. Parameters, constants that are computed, and copies can make
+// Of the expressions of a statement. Parameters, constants that are computed, and copies can make
 // them far larger than their SQL.
 constexpr std::size_t kMaxExpressionBytes = 32 << 20;
 
-struct NamedColumn {
-  std::string_view name;
-  Column::Source source;
-};
-constexpr NamedColumn kColumns[] = {
-    {"time", Column::Source::kTime},  {"epoch", Column::Source::kEpoch},
-    {"dc", Column::Source::kDc},      {"cell", Column::Source::kCell},
-    {"type", Column::Source::kType},  {"subtype", Column::Source::kSubtype},
-    {"event", Column::Source::kEvent}};
-
-bool HasCapital(std::string_view text) {
-  return std::any_of(text.begin(), text.end(), [](char c) { return c >= 'A' && c <= 'Z'; });
+bool Calls(const Expression& expression, std::string_view function) {
+  return expression.op == Op::kCall && expression.function->name == function;
 }
 
-// As a query would name the column.
-std::string NameOfColumn(const Column& column, const Query* inner) {
-  if (column.source == Column::Source::kResult) return inner->outputs[column.number].name;
-  if (column.source == Column::Source::kSecond) return "time";
-  std::string name;
-  for (const NamedColumn& named : kColumns) {
-    if (named.source == column.source) return std::string(named.name);
-    if (column.path.parts.size() == 1 && column.path.parts[0] == named.name) name = "event";
-  }
-  for (const std::string& part : column.path.parts) {
-    name += (name.empty() ? "" : ".") + NameInSql(part);
-  }
-  return name;
+// PostgreSQL drops the fraction of `status / 100` if the column has integers.
+bool DividesField(const Expression& expression) {
+  return Calls(expression, "/") && expression.arguments[0].op == Op::kSlot &&
+         expression.arguments[0].kind == Kind::kNull && expression.arguments[1].is_constant() &&
+         expression.arguments[1].kind == Kind::kInteger;
 }
 
 }  // namespace
 
-Kind KindOf(const Column& column, const Query* inner) {
-  switch (column.source) {
-    case Column::Source::kTime:
-    case Column::Source::kSecond:
-      return Kind::kTime;
-    case Column::Source::kEpoch:
-      return Kind::kInteger;
-    case Column::Source::kDc:
-    case Column::Source::kCell:
-    case Column::Source::kType:
-    case Column::Source::kSubtype:
-      return Kind::kText;
-    case Column::Source::kEvent:
-      return Kind::kJson;
-    case Column::Source::kField:
-      return Kind::kNull;
-    case Column::Source::kRandom:
-      return Kind::kDouble;
-    case Column::Source::kResult:
-      return inner->outputs[column.number].value.kind;
-  }
-  return Kind::kNull;
+bool IsPatternSign(std::string_view sign) {
+  constexpr std::string_view kPatterns[] = {"~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*"};
+  return std::ranges::find(kPatterns, sign) != std::end(kPatterns);
 }
 
-ExpressionReader::ExpressionReader(std::string_view sql, const SqlOptions& options, Query* query,
-                                   std::vector<std::string> table, std::vector<Output> given)
-    : sql_(sql),
-      options_(options),
+ExpressionReader::ExpressionReader(const SelectContext& context, Query* query, Scope* scope,
+                                   SelectReader* select)
+    : sql_(context.sql),
+      options_(*context.options),
+      bytes_(context.bytes),
       query_(query),
-      table_(std::move(table)),
-      given_(std::move(given)) {}
+      scope_(scope),
+      select_(select),
+      depth_(context.depth) {}
 
 Status RefuseAt(std::string_view sql, int location, std::string_view why) {
   if (location < 0) return InvalidArgument("{}", why);
@@ -90,64 +51,39 @@ std::string WithPsqlHint(std::string_view why) {
   return fmt::format("{} (use carillon psql for this)", why);
 }
 
-Expression ExpressionReader::ColumnOf(Column column) {
-  std::vector<Column>& columns = query_->columns;
-  const Query* const inner = query_->inner.get();
-  const auto found = std::find(columns.begin(), columns.end(), column);
-  Expression slot =
-      Expression::Slot(static_cast<std::uint32_t>(found - columns.begin()), KindOf(column, inner));
-  slot.text = std::make_shared<const std::string>(NameOfColumn(column, inner));
-  if (column.source == Column::Source::kResult) {
-    slot.time_type = inner->outputs[column.number].value.time_type;
+void ExpressionReader::WarnOfDivision(const Expression& expression) {
+  if (DividesField(expression) && expression.arguments[0].text != nullptr) {
+    std::string divisor;
+    AppendText(expression.arguments[1].constant, &divisor);
+    query_->warnings.push_back(fmt::format(
+        "{0} / {1} keeps its fraction, which PostgreSQL drops for integers; write floor({0} / {1}) "
+        "or {0} / {1}.0",
+        *expression.arguments[0].text, divisor));
   }
-  if (found == columns.end()) columns.push_back(std::move(column));
-  return slot;
+  for (const std::string_view rounds : {"floor", "ceil", "ceiling", "round", "trunc"}) {
+    if (Calls(expression, rounds)) return;
+  }
+  for (const Expression& argument : expression.arguments) WarnOfDivision(argument);
 }
 
-bool ExpressionReader::IsEvent(const Expression& expression) const {
-  return expression.op == Op::kSlot &&
-         query_->columns[expression.slot].source == Column::Source::kEvent;
-}
-
-// What `event` means beside a value that no whole event can match.
-Expression ExpressionReader::FieldNamedEvent() {
-  query_->corrected = "a field named event";
-  Expression field = Field({.parts = {"event"}});
-  field.text = std::make_shared<const std::string>("event");
-  return field;
-}
-
-Expression ExpressionReader::HasType(const std::vector<std::string>& types) {
-  std::vector<Expression> arguments = {ColumnOf({.source = Column::Source::kType})};
-  for (const std::string& type : types)
-    arguments.push_back(Expression::Constant(Value::Text(type)));
-  return Expression::Of(Op::kIn, Kind::kBool, std::move(arguments));
+Expression ExpressionReader::Coalesce(std::vector<Expression> arguments) {
+  Expression choice = Expression::Of(Op::kCoalesce, Kind::kNull, std::move(arguments));
+  std::vector<Expression*> values;
+  for (Expression& value : choice.arguments) values.push_back(&value);
+  Unify(values, &choice);
+  // A time bound from a subquery, with its default, must be a constant.
+  if (choice.kind != Kind::kTime ||
+      !std::ranges::all_of(choice.arguments, &Expression::is_constant)) {
+    return choice;
+  }
+  Scratch scratch;
+  return Expression::ConstantLike(Evaluate(choice, {}, &scratch), choice);
 }
 
 StatusOr<Expression> ExpressionReader::ReadCondition(const Node& node) {
   ASSIGN_OR_RETURN(Expression condition, Read(node));
   if (condition.kind == Kind::kBool) return condition;
   return Call("a condition", {std::move(condition)}, node.location());
-}
-
-Expression ExpressionReader::Field(FieldPath path) {
-  return ColumnOf({.source = Column::Source::kField, .path = std::move(path)});
-}
-
-std::vector<Output> ExpressionReader::AllColumns() {
-  if (!given_.empty()) return given_;
-  std::vector<Output> outputs;
-  if (query_->inner != nullptr) {
-    for (std::uint32_t i = 0; i < query_->inner->outputs.size(); ++i) {
-      outputs.push_back({query_->inner->outputs[i].name,
-                         ColumnOf({.source = Column::Source::kResult, .number = i})});
-    }
-    return outputs;
-  }
-  for (const NamedColumn& column : kColumns) {
-    outputs.push_back({std::string(column.name), ColumnOf({.source = column.source})});
-  }
-  return outputs;
 }
 
 StatusOr<Expression> ExpressionReader::Read(const Node& node) {
@@ -164,8 +100,8 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
 }
 
 Status ExpressionReader::CountBytes(std::size_t bytes, int location) {
-  bytes_ += bytes;
-  if (bytes_ <= kMaxExpressionBytes) return OkStatus();
+  *bytes_ += bytes;
+  if (*bytes_ <= kMaxExpressionBytes) return OkStatus();
   return Refuse(location, fmt::format("the expressions of the query take more than {} MiB",
                                       kMaxExpressionBytes >> 20));
 }
@@ -202,11 +138,7 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
   if (node.type == "NullTest" || node.type == "BooleanTest") return ReadBoolTest(node);
   if (node.type == "CoalesceExpr") {
     ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
-    Expression choice = Expression::Of(Op::kCoalesce, Kind::kNull, std::move(arguments));
-    std::vector<Expression*> values;
-    for (Expression& value : choice.arguments) values.push_back(&value);
-    Unify(values, &choice);
-    return choice;
+    return Coalesce(std::move(arguments));
   }
   if (node.type == "MinMaxExpr") {
     ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
@@ -220,11 +152,14 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
     }
     return Expression::Constant(options_.parameters[number - 1]);
   }
-  if (node.type == "SubLink") {
-    return ReferToPsql(node.location(), "subqueries are allowed only in FROM");
-  }
+  if (node.type == "SubLink") return select_->ReadSubquery(node);
   if (node.type == "A_ArrayExpr") {
-    return ReferToPsql(node.location(), "ARRAY[...] is not supported: write IN (...)");
+    ASSIGN_OR_RETURN(std::vector<Expression> elements, ReadAll(node.List("elements")));
+    return MakeArray(std::move(elements), node.location());
+  }
+  if (node.type == "GroupingFunc") {
+    ASSIGN_OR_RETURN(std::vector<Expression> keys, ReadAll(node.List("args")));
+    return Call("grouping of keys", std::move(keys), node.location());
   }
   return ReferToPsql(node.FirstLocation(),
                      fmt::format("this expression, a {}, is not supported", node.type));
@@ -257,80 +192,15 @@ StatusOr<Expression> ExpressionReader::ReadConstant(const Node& node) {
   return Refuse(node.location(), "this constant is not supported");
 }
 
-StatusOr<Expression> ExpressionReader::ReadResultColumn(const std::string& name, int location) {
-  const std::vector<Output>& outputs = query_->inner->outputs;
-  std::vector<std::string_view> names;
-  for (std::uint32_t i = 0; i < outputs.size(); ++i) {
-    if (outputs[i].name == name) return ColumnOf({.source = Column::Source::kResult, .number = i});
-    names.push_back(outputs[i].name);
-  }
-  return Refuse(location,
-                fmt::format("no column {}; the columns are {}", name, fmt::join(names, ", ")));
-}
-
-// The field `parts[1]` and so on of a column.
-StatusOr<Expression> ExpressionReader::Inside(Expression column,
-                                              const std::vector<std::string>& parts, int location) {
-  for (std::size_t i = 1; i < parts.size(); ++i) {
-    const Expression part = Expression::Constant(Value::Text(parts[i]));
-    ASSIGN_OR_RETURN(column, ReadArrow("->", column, part, location));
-  }
-  return column;
-}
-
-StatusOr<Expression> ExpressionReader::ReadGivenColumn(const std::vector<std::string>& parts,
-                                                       bool folds, int location) {
-  std::vector<std::string_view> names;
-  bool has_event = false;
-  for (const Output& output : given_) {
-    if (output.name == parts[0]) {
-      RETURN_IF_ERROR(CountCopy(output.value));
-      return Inside(output.value, parts, location);
-    }
-    names.push_back(output.name);
-    has_event = has_event || (output.value.op == Op::kSlot &&
-                              query_->columns[output.value.slot].source == Column::Source::kEvent);
-  }
-  // SELECT * gives all fields.
-  if (has_event) return Field({.parts = parts, .folds = folds});
-  return Refuse(location,
-                fmt::format("no column {}; the columns are {}", parts[0], fmt::join(names, ", ")));
-}
-
-StatusOr<Expression> ExpressionReader::ReadColumn(const Node& node) {
-  std::vector<std::string> parts = NamesOf(node, "fields");
-  const int location = node.location();
-  if (parts.back().empty())
-    return Refuse(location, "* is allowed only as an item of the SELECT list");
-  const auto names_table = [this](const std::string& name) {
-    return std::find(table_.begin(), table_.end(), name) != table_.end();
-  };
-  // "public"."events"."page", as some tools write it.
-  if (parts.size() > 2 && parts[0] == "public" && names_table(parts[1])) parts.erase(parts.begin());
-  if (parts.size() > 1 && names_table(parts[0])) parts.erase(parts.begin());
-  if (query_->inner != nullptr) {
-    ASSIGN_OR_RETURN(Expression column, ReadResultColumn(parts[0], location));
-    return Inside(std::move(column), parts, location);
-  }
-  const bool is_quoted = location >= 0 && static_cast<std::size_t>(location) < sql_.size() &&
-                         sql_[static_cast<std::size_t>(location)] == '"';
-  const bool folds = !is_quoted && std::none_of(parts.begin(), parts.end(), HasCapital);
-  if (!given_.empty()) return ReadGivenColumn(parts, folds, location);
-  if (parts.size() == 1) {
-    for (const NamedColumn& column : kColumns) {
-      if (column.name == parts[0]) return ColumnOf({.source = column.source});
-    }
-  }
-  if (parts.size() > 1 && parts[0] == "event") parts.erase(parts.begin());
-  return Field({.parts = std::move(parts), .folds = folds});
-}
-
 StatusOr<Expression> ExpressionReader::ReadBool(const Node& node) {
+  const std::string_view op = node.Text("boolop");
+  const int negations = op == "NOT_EXPR" ? 1 : 0;
   std::vector<Expression> arguments;
+  open_negations_ += negations;
   for (const Node& argument : node.List("args")) {
     ASSIGN_OR_RETURN(arguments.emplace_back(), ReadCondition(argument));
   }
-  const std::string_view op = node.Text("boolop");
+  open_negations_ -= negations;
   return Expression::Of(op == "AND_EXPR"  ? Op::kAnd
                         : op == "OR_EXPR" ? Op::kOr
                                           : Op::kNot,
@@ -355,6 +225,8 @@ StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Exp
   const bool for_equality = sign == "=" || sign == "<>" || sign == "!=";
   RETURN_IF_ERROR(Align(&left, &right, for_equality));
   RETURN_IF_ERROR(Align(&right, &left, for_equality));
+  if (for_equality && DividesField(left)) WarnOfDivision(left);
+  if (!for_equality) WarnOfArrayOrder(left);
   const bool is_swapped = sign.starts_with('>');
   if (is_swapped) std::swap(left, right);
   const Op op = for_equality ? Op::kEqual : sign.size() == 2 ? Op::kLessOrEqual : Op::kLess;
@@ -374,20 +246,26 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   const std::vector<std::string> names = NamesOf(node, "name");
   const std::string sign = names.empty() ? "" : names.back();
   const int location = node.location();
-  if (kind == "AEXPR_IN") return ReadIn(node);
+  if (kind == "AEXPR_IN") {
+    ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
+    ASSIGN_OR_RETURN(std::vector<Expression> items, ReadAll(node.Get("rexpr").List("items")));
+    return MakeIn(std::move(value), std::move(items), sign == "<>");
+  }
   if (kind.ends_with("BETWEEN_SYM")) {
     return ReferToPsql(node.location(), "BETWEEN SYMMETRIC is not supported");
   }
   if (kind == "AEXPR_BETWEEN" || kind == "AEXPR_NOT_BETWEEN") {
     return ReadBetween(node, kind == "AEXPR_NOT_BETWEEN");
   }
-  if (kind == "AEXPR_OP_ANY" || kind == "AEXPR_OP_ALL" || kind == "AEXPR_SIMILAR") {
-    return ReferToPsql(location, "ANY, ALL, and SIMILAR TO are not supported");
+  if (kind == "AEXPR_SIMILAR") return ReferToPsql(location, "SIMILAR TO is not supported");
+  const bool is_all = kind == "AEXPR_OP_ALL";
+  if (node.Has("lexpr") && (is_all || kind == "AEXPR_OP_ANY" || IsPatternSign(sign))) {
+    ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
+    ASSIGN_OR_RETURN(Expression other, Read(node.Get("rexpr")));
+    if (!is_all && kind != "AEXPR_OP_ANY") return MakeMatch(sign, std::move(value), other);
+    return Quantify(sign, is_all, std::move(value), std::move(other), location);
   }
-  constexpr std::string_view kPatterns[] = {"~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*"};
-  if (node.Has("lexpr") && std::ranges::find(kPatterns, sign) != std::end(kPatterns)) {
-    return ReadPattern(node, sign);
-  }
+  if (sign.starts_with("<<") || sign.starts_with(">>")) return ReadNetworkTest(node, sign);
   ASSIGN_OR_RETURN(Expression right, Read(node.Get("rexpr")));
   if (!node.Has("lexpr")) {
     if (sign == "+") return right;
@@ -409,14 +287,46 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
     return Expression::Of(Op::kNot, Kind::kBool, {std::move(test)});
   }
   if (kind != "AEXPR_OP") return ReferToPsql(location, "this operator is not supported");
+  return MakeOperator(sign, std::move(left), std::move(right), location);
+}
+
+// `address::inet << '10.0.0.0/8'`. Addresses have no type of their own: they stay strings.
+StatusOr<Expression> ExpressionReader::ReadNetworkTest(const Node& node, std::string_view sign) {
+  std::vector<Expression> sides;
+  bool has_cast = false;
+  for (const char* member : {"lexpr", "rexpr"}) {
+    const Node side = node.Get(member);
+    const std::vector<std::string> type = NamesOf(side.Part("typeName"), "names");
+    const bool is_cast = !type.empty() && (type.back() == "inet" || type.back() == "cidr");
+    has_cast = has_cast || is_cast;
+    ASSIGN_OR_RETURN(sides.emplace_back(), Read(is_cast ? side.Get("arg") : side));
+  }
+  if (!has_cast || (sign.size() > 2 && sign.substr(2) != "=")) {
+    return ReferToPsql(
+        node.location(),
+        fmt::format("the operator {} is supported only for values cast to inet", sign));
+  }
+  if (sign[0] == '>') std::swap(sides[0], sides[1]);
+  return Call(sign.size() == 2 ? "<< of networks" : "<<= of networks", std::move(sides),
+              node.location());
+}
+
+StatusOr<Expression> ExpressionReader::MakeOperator(const std::string& sign, Expression left,
+                                                    Expression right, int location) {
   constexpr std::string_view kComparisons[] = {"=", "<>", "!=", "<", "<=", ">", ">="};
   if (std::find(std::begin(kComparisons), std::end(kComparisons), sign) != std::end(kComparisons)) {
     return ReadComparison(sign, std::move(left), std::move(right));
   }
-  if (sign == "->" || sign == "->>") return ReadArrow(sign, left, right, location);
+  if (sign == "->" || sign == "->>")
+    return ReadArrow(sign, std::move(left), std::move(right), location);
+  if (sign == "#>" || sign == "#>>") return ReadPath(sign, std::move(left), right, location);
   if (FindFunction(sign) == nullptr) {
     return ReferToPsql(location, fmt::format("the operator {} is not supported", sign));
   }
+  if (sign[0] == '?' || sign == "@>" || sign == "<@" || sign == "&&") {
+    return ReadContainment(sign, std::move(left), std::move(right), location);
+  }
+  if (sign == "*" && DividesField(left) && left.arguments[1] == right) WarnOfDivision(left);
   if (sign != "||") {
     RETURN_IF_ERROR(CoerceOperand(sign, &right, left.kind));
     RETURN_IF_ERROR(CoerceOperand(sign, &left, right.kind));
@@ -445,9 +355,9 @@ StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negate
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(both)});
 }
 
-StatusOr<Expression> ExpressionReader::ReadIn(const Node& node) {
-  ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
-  ASSIGN_OR_RETURN(std::vector<Expression> items, ReadAll(node.Get("rexpr").List("items")));
+StatusOr<Expression> ExpressionReader::MakeIn(Expression value, std::vector<Expression> items,
+                                              bool negated) {
+  if (DividesField(value)) WarnOfDivision(value);
   for (Expression& item : items) RETURN_IF_ERROR(Align(&value, &item, true));
   constexpr std::size_t kMany = 8;
   const bool has_set =
@@ -458,13 +368,12 @@ StatusOr<Expression> ExpressionReader::ReadIn(const Node& node) {
   items.insert(items.begin(), std::move(value));
   Expression in = Expression::Of(Op::kIn, Kind::kBool, std::move(items));
   in.set = set;
-  if (NamesOf(node, "name").back() != "<>") return in;
+  if (!negated) return in;
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(in)});
 }
 
-StatusOr<Expression> ExpressionReader::ReadPattern(const Node& node, std::string_view sign) {
-  ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
-  ASSIGN_OR_RETURN(const Expression pattern, Read(node.Get("rexpr")));
+StatusOr<Expression> ExpressionReader::MakeMatch(std::string_view sign, Expression value,
+                                                 const Expression& pattern) {
   if (!pattern.is_constant() || pattern.constant.kind != Kind::kText) {
     return ReferToPsql(pattern.location, "a pattern must be a string constant");
   }
@@ -483,49 +392,14 @@ StatusOr<Expression> ExpressionReader::ReadPattern(const Node& node, std::string
                                    : text.starts_with('^') && text.find('|') == std::string::npos
                                        ? text.substr(1, 1)
                                        : "";
-    if (!start.empty() && AsciiLower(start[0]) != AsciiUpper(start[0])) value = FieldNamedEvent();
+    if (!start.empty() && AsciiLower(start[0]) != AsciiUpper(start[0]))
+      value = FieldNamedEvent(value);
   }
   ASSIGN_OR_RETURN(value, AsPrinted(std::move(value)));
   Expression matches = Expression::Of(Op::kMatches, Kind::kBool, {std::move(value)});
   matches.pattern = *std::move(made);
   if (!sign.starts_with('!')) return matches;
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(matches)});
-}
-
-StatusOr<Expression> ExpressionReader::ReadArrow(std::string_view sign, const Expression& left,
-                                                 const Expression& right, int location) {
-  const bool is_column = left.op == Op::kSlot;
-  const Column* column = is_column ? &query_->columns[left.slot] : nullptr;
-  const bool is_event = is_column && (column->source == Column::Source::kField ||
-                                      column->source == Column::Source::kEvent);
-  if (!is_event || !right.is_constant() || right.constant.is_null()) {
-    return ReferToPsql(
-        location,
-        fmt::format("{} requires an event field on the left and a constant key on the right",
-                    sign));
-  }
-  if (right.constant.kind == Kind::kInteger && right.constant.integer < 0) {
-    return Refuse(location, "negative array indexes are not supported: the first element is 0");
-  }
-  FieldPath path = column->source == Column::Source::kField ? column->path : FieldPath{};
-  AppendText(right.constant, &path.parts.emplace_back());
-  path.folds = path.folds && !HasCapital(path.parts.back());
-  Expression field = Field(std::move(path));
-  if (sign == "->") return field;
-  return Call("::text", {std::move(field)}, location);
-}
-
-StatusOr<Expression> ExpressionReader::ReadSubscript(const Node& node) {
-  ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
-  for (const Node& part : node.List("indirection")) {
-    Expression name = Expression::Constant(Value::Text(part.Text("sval")));
-    if (part.Flag("is_slice")) return Refuse(part.FirstLocation(), "slices are not supported");
-    if (part.type == "A_Indices") {
-      ASSIGN_OR_RETURN(name, Read(part.Get("uidx")));
-    }
-    ASSIGN_OR_RETURN(value, ReadArrow("->", value, name, node.Get("arg").location()));
-  }
-  return value;
 }
 
 StatusOr<Expression> ExpressionReader::ReadCase(const Node& node) {

@@ -1,4 +1,4 @@
-// Functions, aggregates, and casts of SQL.
+// Functions and casts of SQL.
 #include <algorithm>
 
 #include <fmt/ranges.h>
@@ -6,48 +6,10 @@
 #include "base/event_time.h"
 #include "query/functions.h"
 #include "query/pattern.h"
-#include "query/sql_reader.h"
+#include "query/sql_select.h"
 
 namespace carillon::sql {
 namespace {
-
-struct NamedAggregate {
-  std::string_view name;
-  AggregateKind kind;
-};
-constexpr NamedAggregate kAggregates[] = {
-    {"count", AggregateKind::kCount},
-    {"sum", AggregateKind::kSum},
-    {"avg", AggregateKind::kAverage},
-    {"min", AggregateKind::kMin},
-    {"max", AggregateKind::kMax},
-    {"bool_and", AggregateKind::kMin},
-    {"every", AggregateKind::kMin},
-    {"bool_or", AggregateKind::kMax},
-    {"any_value", AggregateKind::kMin},
-    {"stddev", AggregateKind::kDeviation},
-    {"stddev_samp", AggregateKind::kDeviation},
-    {"stddev_pop", AggregateKind::kPopulationDeviation},
-    {"variance", AggregateKind::kVariance},
-    {"var_samp", AggregateKind::kVariance},
-    {"var_pop", AggregateKind::kPopulationVariance},
-    {"approx_count_distinct", AggregateKind::kSketchedDistinct},
-    {"percentile_cont", AggregateKind::kQuantile},
-    {"approx_percentile", AggregateKind::kQuantile},
-    {"median", AggregateKind::kQuantile},
-};
-
-const NamedAggregate* FindAggregate(std::string_view name) {
-  const auto* const found =
-      std::find_if(std::begin(kAggregates), std::end(kAggregates),
-                   [&](const NamedAggregate& aggregate) { return aggregate.name == name; });
-  return found == std::end(kAggregates) ? nullptr : found;
-}
-
-// What other engines have, and PostgreSQL too, but not this one.
-constexpr std::string_view kOtherAggregates[] = {
-    "array_agg", "string_agg",      "json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg",
-    "mode",      "percentile_disc", "corr",     "rank",      "row_number"};
 
 std::string_view CastOf(std::string_view type) {
   struct Cast {
@@ -143,6 +105,17 @@ std::string NameOf(const Node& node) {
   if (node.type == "ColumnRef") return NamesOf(node, "fields").back();
   if (node.type == "FuncCall") return NamesOf(node, "funcname").back();
   if (node.type == "TypeCast") return NameOf(node.Get("arg"));
+  if (node.type == "A_Indirection" && node.Get("arg").type == "FuncCall")
+    return NameOf(node.Get("arg"));
+  if (node.type == "A_ArrayExpr" || node.Text("subLinkType") == "ARRAY_SUBLINK") return "array";
+  if (node.Text("subLinkType") == "EXISTS_SUBLINK") return "exists";
+  if (node.Text("subLinkType") == "EXPR_SUBLINK") {
+    const std::vector<Node> targets = node.Get("subselect").List("targetList");
+    if (targets.empty()) return "?column?";
+    return targets[0].Has("name") ? std::string(targets[0].Text("name"))
+                                  : NameOf(targets[0].Get("val"));
+  }
+  if (node.type == "GroupingFunc") return "grouping";
   if (node.type == "CoalesceExpr") return "coalesce";
   if (node.type == "CaseExpr") return "case";
   if (node.type == "SQLValueFunction") return node.Text("op") == "SVFOP_USER" ? "user" : "now";
@@ -151,6 +124,9 @@ std::string NameOf(const Node& node) {
 
 // A time as the string that PostgreSQL prints; anything else as it is.
 StatusOr<Expression> ExpressionReader::AsPrinted(Expression value) {
+  if (value.element) {
+    return ReferToPsql(value.location, "an array is no string here: write array_to_string");
+  }
   if (value.kind != Kind::kTime) return value;
   const Value suffix = value.time_type == TimeType::kDate    ? Value::Null()
                        : value.time_type == TimeType::kLocal ? Value::Text("")
@@ -181,6 +157,7 @@ StatusOr<Expression> ExpressionReader::FoldOrCheck(Expression call) {
   }
   if (has_sample) return call;
   result.time_type = call.time_type;
+  result.element = call.element;
   if (call.kind == Kind::kDouble && result.kind == Kind::kInteger) result.kind = Kind::kDouble;
   return result;
 }
@@ -210,7 +187,7 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
   if ((name == "::date" || (TakesTime(name) && arguments[0].is_constant())) &&
       arguments[time_at].op == Op::kSlot && NeedsOnlySecond(name, arguments) &&
       query_->columns[arguments[time_at].slot].source == Column::Source::kTime) {
-    arguments[time_at] = ColumnOf({.source = Column::Source::kSecond});
+    arguments[time_at] = SecondOf(arguments[time_at]);
   }
   if (name == "extract" && arguments[1].kind == Kind::kInterval &&
       (arguments[0].constant.text == "day" || arguments[0].constant.text == "hour") &&
@@ -241,7 +218,7 @@ StatusOr<Expression> ExpressionReader::ReadMoment(const Node& node) {
   if (op.find("LOCALTIMESTAMP") != std::string_view::npos) now.time_type = TimeType::kLocal;
   if (op.find("TIMESTAMP") != std::string_view::npos) return now;
   // There are no users here: what PostgreSQL takes for one is a field.
-  if (op == "SVFOP_USER") return Field({.parts = {"user"}});
+  if (op == "SVFOP_USER") return ReadName({.parts = {"user"}}, node.location());
   return ReferToPsql(node.location(), "this value is not supported");
 }
 
@@ -269,40 +246,25 @@ std::vector<std::int64_t> SizesOf(const Node& type) {
   return sizes;
 }
 
-// Equal aggregates share a state, and so do an exact and an approximate count of the same values:
-// stored partial results depend on that.
-Expression AddAggregate(Aggregate aggregate, const std::string& name, Query* query) {
-  const auto found = std::ranges::find_if(query->aggregates, [&](const Aggregate& other) {
-    return other == aggregate ||
-           (IsDistinct(other.kind) && IsDistinct(aggregate.kind) &&
-            other.argument == aggregate.argument && other.filter == aggregate.filter);
-  });
-  Expression expression;
-  expression.op = Op::kAggregate;
-  expression.kind = KindOf(aggregate);
-  if (aggregate.argument) expression.time_type = aggregate.argument->time_type;
-  expression.slot = static_cast<std::uint32_t>(found - query->aggregates.begin());
-  expression.text = std::make_shared<const std::string>(name + "(...)");
-  if (found == query->aggregates.end()) {
-    query->aggregates.push_back(std::move(aggregate));
-  } else if (aggregate.kind == AggregateKind::kDistinct) {
-    found->kind = aggregate.kind;
-  }
-  return expression;
-}
-
 }  // namespace
 
 StatusOr<Expression> ExpressionReader::ReadCast(const Node& node) {
   ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
   const std::vector<std::string> names = NamesOf(node.Part("typeName"), "names");
   const std::string type = names.empty() ? "" : names.back();
+  if (!node.Part("typeName").Has("arrayBounds")) return Cast(node, type, std::move(value));
+  ASSIGN_OR_RETURN(auto elements, ElementsOf(value));
+  for (Expression& element : elements) {
+    ASSIGN_OR_RETURN(element, Cast(node, type, std::move(element)));
+  }
+  return MakeArray(std::move(elements), node.location());
+}
+
+StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string& type,
+                                            Expression value) {
   const int location = std::max(node.location(), node.Part("typeName").location());
   const std::string_view function = CastOf(type);
   const bool is_json = type == "json" || type == "jsonb";
-  if (node.Part("typeName").Has("arrayBounds")) {
-    return ReferToPsql(location, "casts to arrays are not supported");
-  }
   if (is_json) {
     RETURN_IF_ERROR(Coerce(&value, Kind::kJson));
     return value;
@@ -342,15 +304,17 @@ StatusOr<Expression> ExpressionReader::ReadCast(const Node& node) {
 StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const std::string name = NamesOf(node, "funcname").back();
   const int location = node.location();
-  if (node.Has("over")) return ReferToPsql(location, "window functions are not supported");
-  if (FindAggregate(name) != nullptr) return ReadAggregate(name, node);
-  if (std::find(std::begin(kOtherAggregates), std::end(kOtherAggregates), name) !=
-      std::end(kOtherAggregates)) {
-    return ReferToPsql(location, fmt::format("the aggregate {} is not supported", name));
+  if (IsAggregate(name)) return ReadAggregate(name, node);
+  if (node.Has("over") || IsWindowFunction(name)) return ReadWindowFunction(name, node);
+  if (SelectReader::ReturnsRows(name)) {
+    if (!in_aggregate_) return select_->ReadRowsInList(node);
+    return Refuse(location, fmt::format("{} returns rows: put it in FROM", name));
   }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
   if (name == "now" && arguments.empty()) return Expression::Constant(Value::Time(options_.now_us));
   if (name == "random" && arguments.empty()) {
+    if (scope_->tables().empty())
+      return Refuse(location, "FROM is missing: SELECT ... FROM events");
     return ColumnOf({.source = Column::Source::kRandom});
   }
   if (name == "version" && arguments.empty()) {
@@ -371,67 +335,10 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
         parts[0].arguments[0].constant.text == "epoch" && parts[0].arguments[1].op == Op::kSlot;
     if (is_epoch && ToInteger(parts[1].constant).value_or(0) > 0 &&
         query_->columns[parts[0].arguments[1].slot].source == Column::Source::kTime) {
-      arguments[0].arguments[0].arguments[1] = ColumnOf({.source = Column::Source::kSecond});
+      arguments[0].arguments[0].arguments[1] = SecondOf(parts[0].arguments[1]);
     }
   }
   return Call(name, std::move(arguments), location);
-}
-
-StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Node& node) {
-  const int location = node.location();
-  if (in_aggregate_) return Refuse(location, "aggregates cannot be nested");
-  in_aggregate_ = true;
-  auto arguments = ReadAll(node.List("args"));
-  std::vector<Expression> sorted;
-  if (arguments.ok() && node.Flag("agg_within_group")) {
-    for (const Node& order : node.List("agg_order")) {
-      StatusOr<Expression> by = Read(order.Get("node"));
-      if (!by.ok()) arguments = by.status();
-      if (by.ok()) sorted.push_back(*std::move(by));
-      if (order.Text("sortby_dir") == "SORTBY_DESC") {
-        arguments = Refuse(location, "ORDER BY ... DESC is not supported here: use 1 - fraction");
-      }
-    }
-  }
-  StatusOr<Expression> filter = Expression();
-  if (node.Has("agg_filter")) filter = ReadCondition(node.Get("agg_filter"));
-  in_aggregate_ = false;
-  RETURN_IF_ERROR(arguments.status());
-  RETURN_IF_ERROR(filter.status());
-
-  Aggregate aggregate{.kind = FindAggregate(name)->kind};
-  if (node.Has("agg_filter")) aggregate.filter = *std::move(filter);
-  std::vector<Expression>& all = *arguments;
-  if (aggregate.kind == AggregateKind::kQuantile) {
-    aggregate.fraction = 0.5;
-    if (name != "median") {
-      if (!all.empty()) RETURN_IF_ERROR(Coerce(all.data(), Kind::kDouble));
-      const std::optional<double> fraction =
-          all.empty() || !all[0].is_constant() ? std::nullopt : ToDouble(all[0].constant);
-      if (!fraction || *fraction < 0 || *fraction > 1) {
-        return Refuse(location,
-                      fmt::format("the first argument of {} must be a fraction from 0 to 1", name));
-      }
-      aggregate.fraction = *fraction;
-      all.erase(all.begin());
-    }
-    all.insert(all.end(), sorted.begin(), sorted.end());
-  }
-  const bool counts_rows = node.Flag("agg_star") && name == "count";
-  if (all.size() != (counts_rows ? 0 : 1)) {
-    const std::string_view wanted =
-        name == "percentile_cont" ? "WITHIN GROUP (ORDER BY value)" : "one argument";
-    return Refuse(location, fmt::format("{} requires {}", name, wanted));
-  }
-  if (!all.empty()) aggregate.argument = std::move(all[0]);
-  if (node.Flag("agg_distinct") && name == "count") aggregate.kind = AggregateKind::kDistinct;
-  const bool ignores_repeats = IsDistinct(aggregate.kind) ||
-                               aggregate.kind == AggregateKind::kMin ||
-                               aggregate.kind == AggregateKind::kMax;
-  if (node.Flag("agg_distinct") && !ignores_repeats) {
-    return ReferToPsql(location, fmt::format("{}(DISTINCT ...) is not supported", name));
-  }
-  return AddAggregate(std::move(aggregate), name, query_);
 }
 
 }  // namespace carillon::sql

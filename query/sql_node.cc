@@ -21,6 +21,23 @@ void NoteLocations(simdjson::dom::element element, int* least) {
   }
 }
 
+void NoteColumns(simdjson::dom::element element, std::vector<Node>* columns) {
+  simdjson::dom::array list;
+  if (element.get(list) == simdjson::SUCCESS) {
+    for (const simdjson::dom::element one : list) NoteColumns(one, columns);
+  }
+  simdjson::dom::object object;
+  if (element.get(object) != simdjson::SUCCESS) return;
+  for (const simdjson::dom::key_value_pair& member : object) {
+    if (member.key == "ColumnRef") {
+      columns->push_back(
+          {.type = member.key, .body = Node::Element(simdjson::dom::element(member.value))});
+    } else if (member.key != "subselect") {
+      NoteColumns(member.value, columns);
+    }
+  }
+}
+
 }  // namespace
 
 Node Node::Of(const Element& element) {
@@ -58,6 +75,13 @@ int Node::FirstLocation() const {
   int least = -1;
   if (body.error() == simdjson::SUCCESS) NoteLocations(body.value_unsafe(), &least);
   return least;
+}
+
+std::vector<Node> ColumnsWithin(const Node& node) {
+  if (node.type == "ColumnRef") return {node};
+  std::vector<Node> columns;
+  if (node.body.error() == simdjson::SUCCESS) NoteColumns(node.body.value_unsafe(), &columns);
+  return columns;
 }
 
 std::vector<std::string> NamesOf(const Node& node, const char* member) {

@@ -79,11 +79,39 @@ void InferType(Expression* call) {
   const std::string_view name = call->function->name;
   const std::vector<Expression>& arguments = call->arguments;
   if (call->kind == Kind::kNull) return InferArithmetic(call);
+  if (name == "string_to_array" || name == "regexp_match" ||
+      name.starts_with("jsonb_object_keys")) {
+    call->element = Kind::kText;
+  }
+  if (name == "array_remove" || name == "a slice" || name == "a function over an array") {
+    call->element = arguments[0].element;
+    call->time_type = arguments[0].time_type;
+  }
+  if (name.starts_with("generate_series")) {
+    const Expression type = TypeOfSeries(arguments);
+    call->element = type.kind;
+    call->time_type = type.time_type;
+  }
   if (name == "/" && arguments[0].kind == Kind::kInterval) call->kind = Kind::kInterval;
   if (name == "::date") call->time_type = TimeType::kDate;
   if (name == "timezone") call->time_type = TimeType::kLocal;
   const bool keeps_type = name == "date_bin" || (name == "date_trunc" && arguments.size() == 2);
   if (keeps_type && arguments[1].time_type == TimeType::kLocal) call->time_type = TimeType::kLocal;
+}
+
+Expression TypeOfSeries(const std::vector<Expression>& arguments) {
+  const auto has = [&](Kind kind) {
+    return std::ranges::count(arguments, kind, &Expression::kind);
+  };
+  Expression type = Expression::Slot(0, has(Kind::kInterval) > 0 ? Kind::kTime
+                                        : has(Kind::kDouble) > 0 ? Kind::kDouble
+                                                                 : Kind::kInteger);
+  if (arguments[0].time_type == TimeType::kLocal) type.time_type = TimeType::kLocal;
+  return type;
+}
+
+void ExpressionReader::WarnOfArrayOrder(const Expression& ordered) {
+  if (ordered.element) query_->warnings.emplace_back("arrays are ordered by their JSON text");
 }
 
 Warnings ExpressionReader::Try(const Expression& expression, Expression* result) {
@@ -159,7 +187,8 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
 
 Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equality) {
   if (!other->is_constant() || other->constant.is_null()) return OkStatus();
-  if (IsEvent(*side) && !other->constant.text.starts_with('{')) *side = FieldNamedEvent();
+  if (side->element) return CoerceToArray(other, *side->element);
+  if (IsEvent(*side) && !other->constant.text.starts_with('{')) *side = FieldNamedEvent(*side);
   if (side->is_constant() && side->kind != Kind::kTime && side->kind != Kind::kInterval) {
     return OkStatus();
   }
@@ -197,7 +226,15 @@ Status ExpressionReader::CoerceOperand(std::string_view sign, Expression* text, 
 }
 
 Status ExpressionReader::CoerceArguments(const Function& function,
-                                         std::vector<Expression>* arguments) const {
+                                         std::vector<Expression>* arguments) {
+  if (function.name.starts_with("array_") || function.name == "cardinality") {
+    Expression& array = arguments->front();
+    RETURN_IF_ERROR(CoerceToArray(&array, Kind::kNull));
+    if (array.element == Kind::kTime && function.Takes(1) != 'n' && arguments->size() > 1) {
+      return ReferToPsql(array.location,
+                         fmt::format("{} does not take an array of times", function.name));
+    }
+  }
   for (std::size_t i = 0; i < arguments->size(); ++i) {
     Expression* const argument = &(*arguments)[i];
     const Kind kind =
@@ -216,21 +253,13 @@ Status ExpressionReader::CoerceArguments(const Function& function,
   return OkStatus();
 }
 
-void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression* choice) const {
-  const auto typed = std::ranges::find_if(values, [&](const Expression* value) {
-    const bool compares = choice->op == Op::kCall && IsNumberKind(value->kind);
-    return compares || value->kind == Kind::kTime || value->kind == Kind::kInterval;
-  });
+void SetCommonType(std::span<const Expression* const> values, Expression* choice) {
   std::optional<Kind> common;
   choice->time_type = TimeType::kDate;
-  for (Expression* value : values) {
-    // A string that spells no such value stays a string: coalesce(max(time), 'never').
-    if (typed != values.end() && IsLiteral(*value) &&
-        Coerce(value, (*typed)->kind, (*typed)->time_type).ok()) {
-      value->time_type = (*typed)->time_type;
-    }
-    if (value->is_constant() && value->constant.is_null()) continue;
+  for (const Expression* value : values) {
+    if (value->is_constant() && value->constant.is_null() && value->kind == Kind::kNull) continue;
     choice->time_type = std::min(choice->time_type, value->time_type);
+    if (!choice->element) choice->element = value->element;
     if (common && *common != value->kind) {
       common = IsNumberKind(*common) && IsNumberKind(value->kind) ? Kind::kDouble : Kind::kNull;
     } else {
@@ -238,6 +267,23 @@ void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression*
     }
   }
   choice->kind = common.value_or(Kind::kNull);
+}
+
+void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression* choice) {
+  const auto typed = std::ranges::find_if(values, [&](const Expression* value) {
+    const bool compares = choice->op == Op::kCall && IsNumberKind(value->kind);
+    return compares || value->kind == Kind::kTime || value->kind == Kind::kInterval ||
+           value->element;
+  });
+  for (Expression* value : values) {
+    if (typed == values.end() || !IsLiteral(*value)) continue;
+    // A string that spells no such value stays a string: coalesce(max(time), 'never').
+    const Expression& like = **typed;
+    const Status coerced = like.element ? CoerceToArray(value, *like.element)
+                                        : Coerce(value, like.kind, like.time_type);
+    if (coerced.ok()) value->time_type = like.time_type;
+  }
+  SetCommonType(std::vector<const Expression*>(values.begin(), values.end()), choice);
 }
 
 }  // namespace carillon::sql

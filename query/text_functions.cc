@@ -1,4 +1,6 @@
 // Functions over texts: positions and lengths count code points.
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -6,6 +8,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "query/compound.h"
 #include "query/functions.h"
 #include "query/json_scanner.h"
 #include "query/letters.h"
@@ -228,6 +231,26 @@ Value Match(Arguments a, Scratch* scratch) {
   return part.data() != nullptr ? Value::Text(part) : Value::Null();
 }
 
+// The groups of the first match, or the match if there are none, as an array.
+Value MatchGroups(Arguments a, Scratch* scratch) {
+  if (!AreTexts(a)) return Value::Null();
+  const std::string_view flags = a.size() > 2 ? a[2].text : "";
+  const Pattern* const expression = ExpressionOf(a[1].text, flags == "i", scratch);
+  if (expression == nullptr) return Value::Null();
+  const auto groups = static_cast<std::size_t>(expression->groups());
+  std::array<std::string_view, Pattern::kMaxGroups> found;
+  if ((!flags.empty() && flags != "i") || groups >= found.size()) {
+    scratch->Warn("regexp_match takes only the flag i, and at most 9 groups", 1);
+    return Value::Null();
+  }
+  if (!expression->Find(a[0].text.empty() ? "" : a[0].text, 0, found)) return Value::Null();
+  std::vector<Value> parts;
+  for (std::size_t i = groups > 0 ? 1 : 0; i <= groups; ++i) {
+    parts.push_back(found[i].data() != nullptr ? Value::Text(found[i]) : Value::Null());
+  }
+  return ArrayOf(parts, scratch);
+}
+
 Value SubstringOrMatch(Arguments a, Scratch* scratch) {
   if (AreTexts(a)) return Match(a, scratch);
   const Value rest = Substring(a, scratch);
@@ -320,6 +343,44 @@ Value ListLength(Arguments a, Scratch* /*scratch*/) {
   return Value::Integer(count);
 }
 
+// An IP address with the length of its prefix: 10.2.4.0/22.
+struct IpNetwork {
+  std::array<unsigned char, 16> bytes = {};
+  std::int64_t prefix = 0;  // bits
+  bool is_v6 = false;
+};
+
+std::optional<IpNetwork> IpNetworkOf(const Value& value) {
+  if (value.kind != Kind::kText) return std::nullopt;
+  const std::size_t slash = value.text.find('/');
+  const std::string address(value.text.substr(0, slash));
+  IpNetwork network;
+  network.is_v6 = address.find(':') != std::string::npos;
+  const std::int64_t bits = network.is_v6 ? 128 : 32;
+  network.prefix =
+      slash == std::string_view::npos
+          ? bits
+          : ToInteger(NumberOf(value.text.substr(slash + 1)).value_or(Value())).value_or(-1);
+  const bool is_valid =
+      ::inet_pton(network.is_v6 ? AF_INET6 : AF_INET, address.c_str(), network.bytes.data()) == 1;
+  return is_valid && network.prefix >= 0 && network.prefix <= bits ? std::optional(network)
+                                                                   : std::nullopt;
+}
+
+// Whether a[0] lies in the network a[1].
+template <bool kOrEqual>
+Value InNetwork(Arguments a, Scratch* /*scratch*/) {
+  const std::optional<IpNetwork> inner = IpNetworkOf(a[0]);
+  const std::optional<IpNetwork> outer = IpNetworkOf(a[1]);
+  if (!inner || !outer) return Value::Null();
+  bool is_within =
+      inner->is_v6 == outer->is_v6 && inner->prefix + (kOrEqual ? 1 : 0) > outer->prefix;
+  for (std::size_t bit = 0; is_within && bit < static_cast<std::size_t>(outer->prefix); ++bit) {
+    is_within = ((inner->bytes[bit / 8] ^ outer->bytes[bit / 8]) & (0x80 >> bit % 8)) == 0;
+  }
+  return Value::Bool(is_within);
+}
+
 constexpr int kNoSubject = Function::kNoSubject;
 constexpr Function kTextFunctions[] = {
     {"||", 2, 2, "a", Kind::kText, Join},
@@ -343,6 +404,9 @@ constexpr Function kTextFunctions[] = {
     {"starts_with", 2, 2, "s", Kind::kBool, StartsWith, 0},
     {"split_part", 3, 3, "ssn", Kind::kText, SplitPart, 0},
     {"regexp_replace", 3, 4, "s", Kind::kText, ReplaceMatches, 0},
+    {"regexp_match", 2, 3, "s", Kind::kJson, MatchGroups, 0, Function::Nulls::kReturned},
+    {"<< of networks", 2, 2, "s", Kind::kBool, InNetwork<false>},
+    {"<<= of networks", 2, 2, "s", Kind::kBool, InNetwork<true>},
     {"lpad", 2, 3, "sns", Kind::kText, Pad<true>, 0},
     {"rpad", 2, 3, "sns", Kind::kText, Pad<false>, 0},
     {"jsonb_array_length", 1, 1, "j", Kind::kInteger, ListLength},

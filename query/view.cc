@@ -76,6 +76,13 @@ Status CheckView(const Query& query) {
     return InvalidArgument(
         "a view cannot have ORDER BY or LIMIT: use them when you query the view");
   }
+  if (std::ranges::any_of(query.aggregates,
+                          [](const Aggregate& one) { return one.kind >= AggregateKind::kFirst; })) {
+    return InvalidArgument(
+        "a view cannot store DISTINCT ON, first, last, lists, mode, percentile_disc, distinct "
+        "sums, "
+        "or correlations: use them in queries on the events");
+  }
   const bool has_time =
       std::any_of(query.outputs.begin(), query.outputs.end(), [&](const Output& output) {
         return query.groups && output.value.op == Op::kSlot &&

@@ -103,15 +103,19 @@ Status QueryRun::CheckCancelled() const {
 }
 
 Status QueryRun::Plan() {
-  ASSIGN_OR_RETURN(query_, sql::ParseSql(order_.sql, {.now_us = now_us_,
-                                                      .parameters = order_.parameters,
-                                                      .views = &views_,
-                                                      .type_table = order_.type_table.get()}));
+  query_ = order_.plan;
+  shared_sql_ = order_.shared_sql;
+  if (query_ == nullptr) {
+    ASSIGN_OR_RETURN(query_, sql::ParseSql(order_.sql, {.now_us = now_us_,
+                                                        .parameters = order_.parameters,
+                                                        .views = &views_,
+                                                        .type_table = order_.type_table.get()}));
+    const std::string& view = sql::SourceOf(*query_).view;
+    shared_sql_ = view.empty() ? order_.sql : views_.at(view).sql;
+  }
   source_ = &sql::SourceOf(*query_);
-  shared_sql_ = order_.sql;
   shared_query_ = query_;
   if (!source_->view.empty()) {
-    shared_sql_ = views_.at(source_->view).sql;
     ASSIGN_OR_RETURN(shared_query_, sql::ParseSql(shared_sql_, {.now_us = now_us_}));
   }
   partial_ = std::make_unique<sql::Partial>(source_, parts_.limits);

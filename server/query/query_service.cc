@@ -6,10 +6,11 @@
 
 #include "base/event_time.h"
 #include "feed/documents.h"
-#include "query/field_survey.h"
+#include "query/source_codec.h"
 #include "server/query/column_keeper.h"
 #include "server/query/count_keeper.h"
 #include "server/query/query_run.h"
+#include "server/query/staged_run.h"
 #include "server/query/view_checker.h"
 
 namespace carillon {
@@ -44,12 +45,8 @@ std::shared_ptr<const sql::TypeTable> FindTypeTable(const NodeContext& parts, Qu
                             kDefaultBucket, seconds.first.value(), seconds.limit.value());
   const StatusOr<QueryAnswer> types = QueryRun(parts, request, cancelled, {}).Answer();
   if (!types.ok()) return nullptr;
-  sql::TypeTable table{.name = source.bucket, .bucket = kDefaultBucket, .types = {}};
-  for (const std::vector<sql::Value>& row : types->result.rows) {
-    const std::string_view type = row[0].text;
-    if (type == table.name || PlainName(type) == table.name) table.types.emplace_back(type);
-  }
-  return table.types.empty() ? nullptr : std::make_shared<sql::TypeTable>(std::move(table));
+  std::optional<sql::TypeTable> table = TypeTableOf(source.bucket, types->result);
+  return table ? std::make_shared<sql::TypeTable>(*std::move(table)) : nullptr;
 }
 
 // Whether the node that has asked for a share has cancelled it, or is gone. For many threads.
@@ -160,7 +157,9 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   StatusOr<QueryAnswer> answer =
       QueryRun(parts_, query.order, query.cancelled, query.progress).Answer();
   const StatusCode code = answer.status().code();
-  if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
+  if (sql::NeedsStages(answer.status())) {
+    answer = AnswerInStages(parts_, query.order, query.cancelled, query.progress);
+  } else if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
     QueryRequest of_types = query.order;
     of_types.type_table = FindTypeTable(parts_, query.order, query.cancelled);
     if (of_types.type_table != nullptr) {
@@ -197,7 +196,7 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
                            std::function<void(StatusOr<Rope>)> done) {
   const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(order.view());
   if (!decoded.ok()) return done(decoded.status());
-  auto query = sql::ParseSql(decoded->sql, {decoded->now_us, decoded->parameters});
+  auto query = sql::ReadSharedSource(decoded->sql, {decoded->now_us, decoded->parameters});
   if (!query.ok()) return done(query.status());
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);

@@ -43,6 +43,10 @@ struct QueryRequest {
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
   std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
+  // Set by the service for a source of a statement with several stages: the query that is answered
+  // instead of `sql`, and what other nodes get as its SQL (sql::EncodeSource, or that of a view).
+  std::shared_ptr<const sql::Query> plan = {};
+  std::string shared_sql = {};
 };
 
 struct QueryProgress {

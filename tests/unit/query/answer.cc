@@ -1,24 +1,43 @@
 #include "tests/unit/query/answer.h"
 
 #include "query/compute.h"
+#include "query/source_codec.h"
+#include "query/stages.h"
 
 namespace carillon::sql {
 namespace {
+
+// As a node would: the source travels as bytes, and so does each part of its result.
+StatusOr<Result> ReadSource(const Query& query, const std::vector<TestChunk>& chunks) {
+  const Query& source = SourceOf(query);
+  Partial all(&source);
+  if (source.bucket.empty()) {
+    RETURN_IF_ERROR(all.Add({}, {}));
+    return Finish(query, all);
+  }
+  ASSIGN_OR_RETURN(const Bytes encoded, EncodeSource(source));
+  ASSIGN_OR_RETURN(const auto shared, ReadSharedSource(encoded, {}));
+  for (const TestChunk& chunk : chunks) {
+    if (!chunk.bucket.empty() && chunk.bucket != source.bucket) continue;
+    Partial part(shared.get());
+    Scan scan(shared.get(), &part);
+    RETURN_IF_ERROR(scan.Add(*ParseChunkKey(chunk.key), chunk.events));
+    RETURN_IF_ERROR(all.Merge(part.Encode()));
+  }
+  return Finish(query, all);
+}
 
 StatusOr<Result> Compute(std::string_view sql, const std::vector<TestChunk>& chunks,
                          std::vector<Value> parameters) {
   const SqlOptions options{.now_us = (kTestSecond + 3600) * 1'000'000,
                            .parameters = std::move(parameters)};
-  ASSIGN_OR_RETURN(const auto query, ParseSql(sql, options));
-  const Query& source = SourceOf(*query);
-  Partial all(&source);
-  for (const TestChunk& chunk : chunks) {
-    Partial part(&source);
-    Scan scan(&source, &part);
-    RETURN_IF_ERROR(scan.Add(*ParseChunkKey(chunk.key), chunk.events));
-    RETURN_IF_ERROR(all.Merge(part.Encode()));
-  }
-  return Finish(*query, all);
+  const auto query = ParseSql(sql, options);
+  if (query.ok()) return ReadSource(**query, chunks);
+  if (!NeedsStages(query.status())) return query.status();
+  const auto read = [&](const std::shared_ptr<const Query>& one) {
+    return ReadSource(*one, chunks);
+  };
+  return AnswerInStages(sql, options, {.read = read}, {});
 }
 
 std::string RowsOf(const StatusOr<Result>& result) {

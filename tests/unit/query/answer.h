@@ -12,7 +12,8 @@ namespace carillon::sql {
 
 struct TestChunk {
   std::string key = "1700000000:1:0:web:click:chunk0";
-  std::string events;  // NDJSON
+  std::string events;       // NDJSON
+  std::string bucket = {};  // empty: it is in every bucket
 };
 
 // The second of the first test chunk.

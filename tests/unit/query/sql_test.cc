@@ -55,9 +55,7 @@ TEST(SqlTest, GroupByTakesAKnownColumnBeforeAnOutput) {
 
 TEST(SqlTest, RefusesClausesThatItWouldPassOver) {
   for (const char* sql :
-       {"SELECT a FROM (SELECT page AS b, ms AS a FROM events) AS x(a, b)",
-        "WITH x(a, b) AS (SELECT page AS b, ms AS a FROM events) SELECT a FROM x",
-        "SELECT page FROM events ORDER BY page FETCH FIRST 1 ROW WITH TIES",
+       {"SELECT page FROM events ORDER BY page FETCH FIRST 1 ROW WITH TIES",
         "SELECT page FROM events ORDER BY page USING >", "SELECT page INTO other FROM events",
         "SELECT page FROM events WHERE ms BETWEEN SYMMETRIC 30 AND 10"}) {
     EXPECT_THAT(Answer(sql, kPages), HasSubstr("is not supported")) << sql;
@@ -343,13 +341,13 @@ TEST(SqlTest, SaysWhatItCannotDoAndWhere) {
   EXPECT_THAT(error("SELECT count(*) FORM events"), HasSubstr("syntax error"));
   EXPECT_THAT(error("SELECT nope(ms) FROM events"), HasSubstr("no function nope"));
   EXPECT_THAT(error("SELECT page, count(*) FROM events"), HasSubstr("GROUP BY"));
-  EXPECT_THAT(error("SELECT * FROM events JOIN others ON true"), HasSubstr("joins"));
+  EXPECT_THAT(error("SELECT * FROM events NATURAL JOIN others"), HasSubstr("NATURAL"));
   EXPECT_THAT(error("SELECT count(*) FROM events WHERE time > 'soon'"),
               HasSubstr("'soon' is not a valid time"));
   EXPECT_THAT(error("SELECT date_trunc('fortnight', time) FROM events"), HasSubstr("fortnight"));
   EXPECT_THAT(error("DELETE FROM events"), HasSubstr("only SELECT"));
   EXPECT_THAT(error("SELECT a FROM events WHERE $1"), HasSubstr("no parameter $1"));
-  EXPECT_THAT(error("SELECT rank() OVER () FROM events"), HasSubstr("window"));
+  EXPECT_THAT(error("SELECT rank() FROM events"), HasSubstr("requires OVER"));
 }
 
 }  // namespace

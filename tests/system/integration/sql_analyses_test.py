@@ -1,0 +1,150 @@
+"""Joins, window functions, subqueries, and arrays on three nodes. PostgreSQL judges the queries of
+tests/data/sql/analyses.sql over the same rows."""
+
+import json
+import os
+import re
+import time
+import unittest
+
+from harness import peers, support
+
+QUERIES = os.path.join(support.REPOSITORY, "tests/data/sql/analyses.sql")
+RECENT = "time > now() - interval '9 days'"
+EVENTS = 900
+COLUMNS = {"subtype": "text", "id": "text", "visitor": "text", "customer": "int", "page": "text",
+           "host": "text", "status": "int", "ms": "float8", "bytes": "int", "price": "float8",
+           "message": "text", "tags": "jsonb", "items": "jsonb"}
+CUSTOMERS = [{"id": number, "name": f"customer {number}", "plan": ["free", "pro", None][number % 3]}
+             for number in range(5, 45)]
+
+
+def make_events(chance):
+    """Each has a time of its own, within two days that ended an hour ago."""
+    last = int(time.time()) - 3600
+    for number, ago in enumerate(sorted(chance.sample(range(2 * 86400), EVENTS), reverse=True)):
+        page = chance.choice(["home", "help", "search", "product"])
+        status = chance.choice([200] * 12 + [404, 404, 500, 503])
+        ms = round(chance.lognormvariate(3, 1), 2)
+        event = {"timestamp": (last - ago) * 1000 + chance.randrange(1000), "type": "WEB",
+                 "subtype": chance.choice(["view"] * 6 + ["cart", "cart", "purchase"]),
+                 "id": f"e{chance.randrange(1000):03}-{number}",
+                 "visitor": f"v{chance.randrange(120)}", "customer": chance.randrange(40),
+                 "page": page, "host": f"web-{chance.randrange(8)}", "status": status, "ms": ms,
+                 "bytes": chance.randrange(100_000),
+                 "geo": {"country": chance.choice(["de", "fr", "us"])},
+                 "message": f"served {page} from {chance.choice(['db', 'cache'])}"}
+        if status >= 500:
+            event["message"] = (f"{chance.choice(['reset', 'timeout'])} after {int(ms)} ms at "
+                                f"10.2.{chance.randrange(12)}.7")
+        if event["subtype"] == "purchase":
+            event["price"] = chance.randrange(400) / 4
+            event["items"] = [{"sku": f"s{chance.randrange(5)}", "n": chance.randrange(1, 4)}
+                              for _ in range(chance.randrange(3))]
+        if chance.random() < 0.5:
+            event["tags"] = chance.sample(["new", "sale", "gift", 'a"b'], chance.randrange(4))
+        yield event
+
+
+def fill_judge(judge, events):
+    columns = ", ".join(f"{name} {kind}" for name, kind in COLUMNS.items())
+    judge.run("CREATE TABLE raw (event jsonb)")
+    judge.run("COPY raw FROM STDIN", stdin=as_lines(events).replace(b"\\", b"\\\\"))
+    judge.run(f"""CREATE TABLE events AS SELECT
+        'epoch'::timestamptz + (event->>'timestamp')::bigint * interval '1 ms' AS time, fields.*,
+        event->'geo'->>'country' AS geo_country, event
+        FROM raw, jsonb_to_record(event) AS fields({columns})""")
+    judge.run(f"""CREATE TABLE customers AS SELECT * FROM
+        jsonb_to_recordset('{json.dumps(CUSTOMERS)}') AS c(id int, name text, plan text)""")
+
+
+def as_lines(events):
+    return "".join(json.dumps(event) + "\n" for event in events).encode()
+
+
+def read_queries():
+    with open(QUERIES, encoding="utf-8") as file:
+        return [line.strip().replace("RECENT", RECENT) for line in file
+                if line.strip() and not line.startswith("--")]
+
+
+def judged_rows(judge, sql):
+    """As JSON values. Pairs, because columns may share a name."""
+    rows = judge.ask(f"SELECT row_to_json(q) FROM ({sql}) q")
+    return [[value for _, value in json.loads(row[0], object_pairs_hook=list)] for row in rows]
+
+
+def comparable(value):
+    """Dates and times in one spelling."""
+    if isinstance(value, list):
+        return [comparable(one) for one in value]
+    if isinstance(value, str):
+        return re.sub(r"^(\d{4}-\d\d-\d\d)(?:T00:00:00|(T[\d:.]+?))?(?:Z|\+00:00)?$", r"\1\2", value)
+    return value
+
+
+def is_number(value):
+    return isinstance(value, (int, float)) and not isinstance(value, bool)
+
+
+def same(ours, theirs):
+    if isinstance(ours, list) and isinstance(theirs, list):
+        return len(ours) == len(theirs) and all(map(same, ours, theirs))
+    if is_number(ours) and is_number(theirs):
+        return abs(ours - theirs) <= 1e-7 * max(abs(ours), abs(theirs)) + 1e-12
+    return type(ours) is type(theirs) and ours == theirs
+
+
+def first_difference(sql, ours, theirs):
+    """None if there is none."""
+    ours, theirs = comparable(ours), comparable(theirs)
+    if not re.search(r"ORDER BY [^)]*$", sql):
+        def order(row):
+            return [(0, value) if is_number(value) else (1, json.dumps(value)) for value in row]
+        ours, theirs = sorted(ours, key=order), sorted(theirs, key=order)
+    if len(ours) != len(theirs):
+        return f"{len(ours)} rows instead of {len(theirs)}"
+    return next((f"{a} instead of {b}" for a, b in zip(ours, theirs) if not same(a, b)), None)
+
+
+def ask(node, sql, **options):
+    with node.client() as client:
+        return client.request("POST", "/v1/query", json.dumps({"sql": sql, **options}))
+
+
+class ShopTest(support.NodeTest):
+    def load(self, node):
+        events = list(make_events(self.random))
+        self.assert_done(node.cli("load", "-", stdin=as_lines(events)))
+        self.assert_done(node.cli("bucket", "create", "customers"))
+        self.assert_done(node.cli("load", "--bucket", "customers", "--type", "CUSTOMER", "--time",
+                                  "-1m", "-", stdin=as_lines(CUSTOMERS)))
+        return events
+
+    def rows(self, node, sql, **options):
+        answer = ask(node, sql, **options)
+        self.assertEqual(answer.status, 200, (sql, answer))
+        self.assertEqual(answer.json()["warnings"], [], sql)
+        return answer.json()["rows"]
+
+
+@unittest.skipUnless(peers.POSTGRES, "no PostgreSQL server: tools/setup test")
+class JudgedTest(ShopTest):
+    def test_answers_are_postgresql_s(self):
+        nodes = self.start_ring(3)
+        judge = peers.Postgres(self)
+        fill_judge(judge, self.load(nodes[0]))
+        queries = read_queries()
+        self.assertGreater(len(queries), 100)
+        for number, sql in enumerate(queries):
+            with self.subTest(sql):
+                while True:  # some queries use the date
+                    day = time.time() // 86400
+                    ours, theirs = self.rows(nodes[number % 3], sql), judged_rows(judge, sql)
+                    if day == time.time() // 86400:
+                        break
+                self.assertIsNone(first_difference(sql, ours, theirs))
+
+
+if __name__ == "__main__":
+    support.main()
