@@ -1,0 +1,89 @@
+#include "feed/hooks/allowed_hosts.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include "base/loopback.h"
+
+namespace carillon {
+namespace {
+
+bool IsPlainHost(std::string_view host) {
+  if (host.size() > 2 && host.starts_with('[') && host.ends_with(']')) {
+    return host.find_first_not_of("0123456789abcdef:.", 1) == host.size() - 1;
+  }
+  return !host.empty() &&
+         host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_") == std::string::npos;
+}
+
+// Of HOST or HOST:PORT. Without a port, `port` is 0.
+std::optional<UrlOrigin> ParseHostAndPort(std::string_view text) {
+  const std::size_t bracket = text.rfind(']');
+  const std::size_t colon = text.find(':', bracket == std::string_view::npos ? 0 : bracket);
+  UrlOrigin origin{.host = std::string(text.substr(0, colon))};
+  for (char& c : origin.host) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  if (!IsPlainHost(origin.host)) return std::nullopt;
+  if (colon == std::string_view::npos) return origin;
+  const char* const end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data() + colon + 1, end, origin.port);
+  if (error != std::errc() || rest != end || origin.port == 0) return std::nullopt;
+  return origin;
+}
+
+}  // namespace
+
+bool UrlOrigin::IsLocal() const {
+  return IsLoopback(host + ":0");
+}
+
+std::string UrlOrigin::ToString() const {
+  return fmt::format("{}://{}:{}", is_https ? "https" : "http", host, port);
+}
+
+StatusOr<UrlOrigin> ParseUrlOrigin(std::string_view url) {
+  constexpr std::uint16_t kHttpPort = 80;
+  constexpr std::uint16_t kHttpsPort = 443;
+  if (std::ranges::any_of(url, [](unsigned char c) { return c <= ' ' || c == 0x7f; })) {
+    return InvalidArgument("a URL must not contain spaces or control characters");
+  }
+  const bool is_https = url.starts_with("https://");
+  if (!is_https && !url.starts_with("http://")) {
+    return InvalidArgument("'{}': a URL must begin with http:// or https://", url);
+  }
+  if (url.find('#') != std::string_view::npos) {
+    return InvalidArgument("'{}' must not contain '#': what follows it is not sent", url);
+  }
+  const std::string_view rest = url.substr(url.find("//") + 2);
+  std::optional<UrlOrigin> origin = ParseHostAndPort(rest.substr(0, rest.find_first_of("/?")));
+  if (!origin) {
+    return InvalidArgument("'{}': expected HOST or HOST:PORT after '//', without a user", url);
+  }
+  origin->is_https = is_https;
+  if (origin->port == 0) origin->port = is_https ? kHttpsPort : kHttpPort;
+  return *std::move(origin);
+}
+
+StatusOr<AllowedHosts> AllowedHosts::Parse(const std::vector<std::string>& entries) {
+  AllowedHosts hosts;
+  for (const std::string& entry : entries) {
+    std::optional<UrlOrigin> origin = ParseHostAndPort(entry);
+    if (!origin) return InvalidArgument("allowed_hosts: '{}' is not HOST or HOST:PORT", entry);
+    hosts.entries_.push_back(*std::move(origin));
+  }
+  return hosts;
+}
+
+Status AllowedHosts::Check(std::string_view url) const {
+  ASSIGN_OR_RETURN(const UrlOrigin origin, ParseUrlOrigin(url));
+  const auto allows = [&](const UrlOrigin& entry) {
+    return entry.host == origin.host && (entry.port == 0 || entry.port == origin.port);
+  };
+  if (origin.IsLocal() || std::ranges::any_of(entries_, allows)) return OkStatus();
+  return InvalidArgument(
+      "{0} is not on the node's own machine: add \"{0}:{1}\" to allowed_hosts in the "
+      "configuration of every node",
+      origin.host, origin.port);
+}
+
+}  // namespace carillon
