@@ -4,8 +4,6 @@
 #include <set>
 
 #include "base/bucket.h"
-#include "base/check.h"
-#include "base/json_writer.h"
 #include "base/moment.h"
 #include "server/http/json_reader.h"
 
@@ -14,52 +12,6 @@ namespace {
 
 using ProtoField = google::protobuf::FieldDescriptor;
 using ProtoMessage = google::protobuf::Message;
-
-void WriteMessage(const ProtoMessage& message, JsonWriter* json);
-
-// `index`: of a repeated field's element.
-void WriteFieldValue(const ProtoMessage& message, const ProtoField* field, int index,
-                     JsonWriter* json) {
-  const google::protobuf::Reflection& values = *message.GetReflection();
-  const ProtoField::CppType type = field->cpp_type();
-  if (type == ProtoField::CPPTYPE_MESSAGE) {
-    WriteMessage(field->is_repeated() ? values.GetRepeatedMessage(message, field, index)
-                                      : values.GetMessage(message, field),
-                 json);
-  } else if (type == ProtoField::CPPTYPE_STRING) {
-    json->Text(field->is_repeated() ? values.GetRepeatedString(message, field, index)
-                                    : values.GetString(message, field));
-  } else if (type == ProtoField::CPPTYPE_BOOL) {
-    json->Bool(field->is_repeated() ? values.GetRepeatedBool(message, field, index)
-                                    : values.GetBool(message, field));
-  } else if (type == ProtoField::CPPTYPE_UINT32) {
-    json->Number(field->is_repeated() ? values.GetRepeatedUInt32(message, field, index)
-                                      : values.GetUInt32(message, field));
-  } else {
-    CHECK(type == ProtoField::CPPTYPE_UINT64);
-    json->Number(field->is_repeated() ? values.GetRepeatedUInt64(message, field, index)
-                                      : values.GetUInt64(message, field));
-  }
-}
-
-void WriteMessage(const ProtoMessage& message, JsonWriter* json) {
-  const google::protobuf::Reflection& values = *message.GetReflection();
-  json->BeginObject();
-  for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
-    const ProtoField* const field = message.GetDescriptor()->field(i);
-    if (field->is_repeated()) {
-      json->Key(field->name()).BeginArray();
-      for (int at = 0; at < values.FieldSize(message, field); ++at) {
-        WriteFieldValue(message, field, at, json);
-      }
-      json->EndArray();
-    } else if (!field->has_presence() || values.HasField(message, field)) {
-      json->Key(field->name());
-      WriteFieldValue(message, field, 0, json);
-    }
-  }
-  json->EndObject();
-}
 
 StatusOr<std::uint64_t> ReadNumberMember(std::string_view name, simdjson::dom::element value,
                                          Epoch now, Edge edge) {
@@ -74,13 +26,19 @@ StatusOr<std::uint64_t> ReadNumberMember(std::string_view name, simdjson::dom::e
   return JsonUnsigned(name, value, std::numeric_limits<std::uint64_t>::max());
 }
 
-}  // namespace
-
-std::string MessageJson(const ProtoMessage& message) {
-  JsonWriter json;
-  WriteMessage(message, &json);
-  return json.Take();
+Status ReadTextsMember(std::string_view name, simdjson::dom::element value, const ProtoField* field,
+                       ProtoMessage* message) {
+  simdjson::dom::array texts;
+  if (value.get(texts) != simdjson::SUCCESS)
+    return InvalidArgument("{} must be an array of strings", name);
+  for (const simdjson::dom::element one : texts) {
+    ASSIGN_OR_RETURN(const std::string_view text, JsonText(name, one));
+    message->GetReflection()->AddString(message, field, std::string(text));
+  }
+  return OkStatus();
 }
+
+}  // namespace
 
 Status ReadMessageJson(ByteSpan body, Epoch now, ProtoMessage* message) {
   if (body.empty()) return OkStatus();
@@ -89,11 +47,17 @@ Status ReadMessageJson(ByteSpan body, Epoch now, ProtoMessage* message) {
   return ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
     const ProtoField* const field = message->GetDescriptor()->FindFieldByName(
         std::string(name == "ttl" ? "ttl_seconds" : name));
-    if (field == nullptr || field->is_repeated()) {
+    if (field == nullptr ||
+        (field->is_repeated() && field->cpp_type() != ProtoField::CPPTYPE_STRING)) {
       return InvalidArgument("unknown member '{}'", name);
     }
     if (!given.insert(field->number()).second) {
       return InvalidArgument("member '{}' is given twice", name);
+    }
+    if (field->is_repeated()) return ReadTextsMember(name, value, field, message);
+    if (field->cpp_type() == ProtoField::CPPTYPE_MESSAGE) {
+      if (!value.is_object()) return InvalidArgument("{} must be an object", name);
+      return ReadMessageJson(simdjson::minify(value), now, values.MutableMessage(message, field));
     }
     if (field->cpp_type() == ProtoField::CPPTYPE_STRING) {
       ASSIGN_OR_RETURN(const std::string_view text, JsonText(name, value));
