@@ -12,6 +12,11 @@ namespace carillon {
 // kViewsBucket is in query/view.h, and kDictionaryBucket in base/chunk/dictionary.h.
 inline constexpr char kHooksBucket[] = "hooks";
 inline constexpr char kGroupsBucket[] = "groups";
+inline constexpr char kAlertRulesBucket[] = "alert-rules";
+inline constexpr char kSavedItemsBucket[] = "saved-items";
+// What each alert has found in its last rounds. Only nodes write it.
+inline constexpr char kAlertStateBucket[] = "alert-state";
+inline constexpr std::uint64_t kAlertStateTtlSeconds = std::uint64_t{3} * 86'400;
 inline constexpr char kJobsBucket[] = "jobs";
 // Users of 0.2.0 could have a bucket `jobs` without a ttl, and write to it without being its admin.
 // This unusual max_chunk_bytes tells the system's bucket from theirs.
@@ -22,21 +27,20 @@ inline constexpr std::uint64_t kCopyStatusTtlSeconds = std::uint64_t{15} * 86'40
 // "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
 inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
 
-// Whether second 0 of the bucket has documents on which nodes act. Such a bucket has no ttl.
+// Whether second 0 of the bucket has documents that only nodes may write. Such a bucket has no ttl.
 constexpr bool HasDefinitions(std::string_view bucket) {
   return bucket == "views" || bucket == kHooksBucket || bucket == kGroupsBucket ||
-         bucket == kJobsBucket;
+         bucket == kJobsBucket || bucket == kAlertRulesBucket || bucket == kSavedItemsBucket;
 }
 
 // Whether nodes act on what the bucket holds, so that writing to it needs the right `admin`.
 constexpr bool SteersNodes(std::string_view bucket) {
-  return HasDefinitions(bucket) || bucket == kCopyStatusBucket;
+  return HasDefinitions(bucket) || bucket == kCopyStatusBucket || bucket == kAlertStateBucket;
 }
 
 // Whether the name is reserved.
 constexpr bool IsSystemBucket(std::string_view name) {
-  return HasDefinitions(name) || name == "dictionaries" || name == kCopyStatusBucket ||
-         name.starts_with(kClaimsBucketPrefix);
+  return SteersNodes(name) || name == "dictionaries" || name.starts_with(kClaimsBucketPrefix);
 }
 
 // Whether the system would create the bucket `name` with this ttl.
@@ -44,6 +48,7 @@ inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
   if (HasDefinitions(name)) return ttl_seconds == 0;
   if (name == "dictionaries") return ttl_seconds == 0 || ttl_seconds == kMaxTtlSeconds;
   if (name == kCopyStatusBucket) return ttl_seconds == kCopyStatusTtlSeconds;
+  if (name == kAlertStateBucket) return ttl_seconds == kAlertStateTtlSeconds;
   return name == fmt::format("{}{}s", kClaimsBucketPrefix, ttl_seconds);
 }
 

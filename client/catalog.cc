@@ -134,6 +134,38 @@ Status Catalog::RemoveHook(const std::string& name) {
       .status();
 }
 
+StatusOr<v1::Alert> Catalog::CreateAlert(const v1::CreateAlertRequest& request) {
+  ASSIGN_OR_RETURN(const auto response, Ask<v1::CreateAlertResponse>(
+                                            "/carillon.v1.CatalogService/CreateAlert", request));
+  return response.alert();
+}
+
+StatusOr<std::vector<v1::Alert>> Catalog::ListAlerts() {
+  v1::ListAlertsRequest request;
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response,
+                   Ask<v1::ListAlertsResponse>("/carillon.v1.CatalogService/ListAlerts", request));
+  return std::vector(response.alerts().begin(), response.alerts().end());
+}
+
+StatusOr<v1::Alert> Catalog::AlertStatus(const std::string& name) {
+  auto request = RequestFor<v1::GetAlertRequest>(name);
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response,
+                   Ask<v1::GetAlertResponse>("/carillon.v1.CatalogService/GetAlert", request));
+  return response.alert();
+}
+
+StatusOr<v1::TestAlertResponse> Catalog::TestAlert(const v1::TestAlertRequest& request) {
+  return Ask<v1::TestAlertResponse>("/carillon.v1.CatalogService/TestAlert", request);
+}
+
+Status Catalog::RemoveAlert(const std::string& name) {
+  return Ask<v1::RemoveAlertResponse>("/carillon.v1.CatalogService/RemoveAlert",
+                                      RequestFor<v1::RemoveAlertRequest>(name))
+      .status();
+}
+
 StatusOr<v1::Group> Catalog::CreateGroup(const v1::CreateGroupRequest& request) {
   ASSIGN_OR_RETURN(const auto response, Ask<v1::CreateGroupResponse>(
                                             "/carillon.v1.CatalogService/CreateGroup", request));

@@ -31,6 +31,7 @@ struct FollowerSpec {
   std::string system_bucket;
   ChunkKey owner_key;       // in the system bucket: its first live replica runs the follower
   ChunkKey checkpoint_key;  // cell and subtype of its checkpoint's documents
+  std::string queried_bucket = {};  // of one that follows none, but has a status all the same
 };
 
 // The second before which a follower misses changes of events that `bucket` still has; 0: it misses

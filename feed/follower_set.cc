@@ -96,14 +96,16 @@ std::vector<FollowerStatus> FollowerSet::Statuses() {
   const std::lock_guard lock(mutex_);
   std::vector<FollowerStatus> statuses;
   for (const auto& [name, entry] : entries_) {
-    const std::string& bucket = entry->follower->spec().bucket;
+    const FollowerSpec& spec = entry->follower->spec();
+    const std::string& bucket = spec.bucket.empty() ? spec.queried_bucket : spec.bucket;
     if (bucket.empty() || !entry->subscription.is_owner()) continue;
     statuses.push_back({.name = name,
                         .bucket = bucket,
                         .lag_seconds = LagOf(entry->backlog, now_seconds),
                         .lagging_for = now - entry->lagging_since.value_or(now),
                         .trouble = entry->backlog.trouble,
-                        .failing_for = now - entry->trouble_since.value_or(now)});
+                        .failing_for = now - entry->trouble_since.value_or(now),
+                        .firing = entry->backlog.firing});
   }
   return statuses;
 }

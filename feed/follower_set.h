@@ -20,6 +20,7 @@ struct FollowerStatus {
   Duration lagging_for{0};        // with a lag above kFollowerLagSeconds
   std::string trouble = {};       // why it fails; empty: it does not
   Duration failing_for{0};
+  std::optional<std::uint64_t> firing = {};  // as of Sink::Backlog
 };
 inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
 

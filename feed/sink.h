@@ -45,6 +45,7 @@ class Sink {
   struct Backlog {
     std::optional<std::uint64_t> since;  // the second from which the oldest of it could be done
     std::string trouble;                 // why it fails; empty: it does not
+    std::optional<std::uint64_t> firing = {};  // of an alert: the number of its rows that fire
   };
 
   virtual ~Sink() = default;

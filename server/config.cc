@@ -4,6 +4,7 @@
 
 #include "base/loopback.h"
 #include "base/toml_config.h"
+#include "feed/hooks/allowed_hosts.h"
 #include "net/tls/tls_door.h"
 
 namespace carillon {
@@ -26,6 +27,10 @@ const Key kKeys[] = {
      "the\n"
      "# proxy lets in can change the ring.",
      &ServerConfig::http_names},
+    {"allowed_hosts",
+     "Hosts that hooks and alerts may call besides this machine, each as HOST or HOST:PORT. Give\n"
+     "# all nodes the same list.",
+     &ServerConfig::allowed_hosts},
     {"name",
      "Name of this node, for people; letters, digits, '_', '.', '-'. Read when a cluster is\n"
      "# founded or joined.",
@@ -134,6 +139,7 @@ Status Validate(const ServerConfig& config) {
     return InvalidArgument("partitions = {}: want a power of two", config.partitions);
   }
   RETURN_IF_ERROR(ParseLogLevel(config.log_level).status());
+  RETURN_IF_ERROR(AllowedHosts::Parse(config.allowed_hosts).status());
   ASSIGN_OR_RETURN(const TlsMode tls, ParseTlsMode(config.tls));
   const bool is_encrypted = !config.certs.empty() && tls == TlsMode::kRequire;
   for (const std::string& address : {config.listen, config.http}) {

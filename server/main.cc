@@ -23,10 +23,12 @@
 #include "base/process_tuning.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
+#include "server/catalog/alerts.h"
 #include "server/catalog/catalog_service.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
 #include "server/copy_monitor.h"
+#include "server/feed/awaited_query.h"
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
@@ -276,12 +278,24 @@ StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, cons
   return http;
 }
 
-CatalogService::Parts CatalogPartsOf(ServerCore* core, QueryService* queries,
-                                     GroupService* groups) {
+// Requires: `config` is valid.
+FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCore* core,
+                                           QueryService* queries) {
+  return {.allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts),
+          .run_query = AwaitedQueries(queries),
+          .may_read = [core](const std::string& owner, const std::string& bucket) {
+            return CheckAlertOwner(core->node()->state()->users, owner, bucket);
+          }};
+}
+
+CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* core,
+                                     QueryService* queries, GroupService* groups) {
   return {.node = core->node(),
           .store = queries->parts().store,
           .gate = core->gate(),
-          .take_batches = std::bind_front(&GroupService::Take, groups)};
+          .take_batches = std::bind_front(&GroupService::Take, groups),
+          .run_query = AwaitedQueries(queries),
+          .allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts)};
 }
 
 Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {
@@ -326,10 +340,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
                        QueryOptionsOf(config, core_options, core->budgets(), SecurityOf(door)));
   Register(queries, metrics.get());
-  FollowerService followers(queries.parts());
+  FollowerService followers(queries.parts(), FollowerOptionsOf(config, core.get(), &queries));
   GroupService groups(queries.parts(), &followers);
   DictionaryKeeper dictionaries(core->node(), queries.parts().store);
-  CatalogService catalog(CatalogPartsOf(core.get(), &queries, &groups));
+  CatalogService catalog(CatalogPartsOf(config, core.get(), &queries, &groups));
   CopyMonitor copies(core.get(), queries.parts().store, catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   const std::string seed = OtherSeed(config, core_options.address);

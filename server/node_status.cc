@@ -32,6 +32,16 @@ std::vector<Metrics::Sample> SamplesOf(const std::vector<FollowerStatus>& follow
   return samples;
 }
 
+std::vector<Metrics::Sample> FiringSamplesOf(const std::vector<FollowerStatus>& followers) {
+  std::vector<Metrics::Sample> samples;
+  for (const FollowerStatus& follower : followers) {
+    if (!follower.firing) continue;
+    samples.push_back({.labels = {{"name", SplitFollowerName(follower.name).name}},
+                       .value = static_cast<double>(*follower.firing)});
+  }
+  return samples;
+}
+
 }  // namespace
 
 void RegisterStatus(const StatusParts& parts) {
@@ -52,8 +62,10 @@ void RegisterStatus(const StatusParts& parts) {
       [parts] { return SamplesOf(parts.members->KnownProblems()); });
   metrics->AddSamples(
       "follower_lag_seconds",
-      "Age of the oldest work of each view, hook, consumer group, and export that this node runs.",
+      "Age of the oldest work of each view, hook, group, export, and alert that this node runs.",
       [parts] { return SamplesOf(parts.followers->Statuses()); });
+  metrics->AddSamples("alerts_firing", "Rows that fire, for each alert that this node runs.",
+                      [parts] { return FiringSamplesOf(parts.followers->Statuses()); });
 }
 
 }  // namespace carillon

@@ -75,7 +75,8 @@ StatusOr<std::vector<SavedBucket>> SavedState::BucketsWithEvents(const std::stri
 bool IsWorthSaving(const std::string& name, const BucketProperties& properties) {
   if (name == kDictionaryBucket) return false;
   return !IsSystemBucket(name) || !IsSystemBucket(name, properties) || name == kViewsBucket ||
-         name == kHooksBucket || name == kGroupsBucket;
+         name == kHooksBucket || name == kGroupsBucket || name == kAlertRulesBucket ||
+         name == kSavedItemsBucket;
 }
 
 std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,

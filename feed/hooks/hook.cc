@@ -5,25 +5,9 @@
 #include <algorithm>
 
 #include "base/json_writer.h"
-#include "base/loopback.h"
+#include "feed/hooks/allowed_hosts.h"
 
 namespace carillon {
-namespace {
-
-// "127.0.0.1:80" of "http://127.0.0.1:80/path"; empty: no such URL.
-std::string AddressOf(std::string_view url) {
-  constexpr std::string_view kScheme = "http://";
-  if (!url.starts_with(kScheme)) return "";
-  url.remove_prefix(kScheme.size());
-  std::string address(url.substr(0, url.find_first_of("/?#")));
-  if (address.find('@') != std::string::npos) return "";
-  const std::size_t bracket = address.rfind(']');
-  const bool has_port =
-      address.find(':', bracket == std::string::npos ? 0 : bracket) != std::string::npos;
-  return has_port ? address : address + ":80";
-}
-
-}  // namespace
 
 bool Hook::Wants(std::string_view type) const {
   std::string_view left = types;
@@ -56,22 +40,7 @@ Status Validate(const Hook& hook) {
   RETURN_IF_ERROR(CheckName("hook", hook.name));
   RETURN_IF_ERROR(CheckName("bucket", hook.bucket));
   if (!hook.types.empty()) RETURN_IF_ERROR(CheckNameList("type", hook.types));
-  const std::string address = AddressOf(hook.url);
-  if (!hook.url.starts_with("http://")) {
-    return InvalidArgument("'{}': a hook's URL must begin with http://127.0.0.1:PORT", hook.url);
-  }
-  if (address.empty() || !IsLoopback(address)) {
-    return InvalidArgument(
-        "'{}' is not on the node's own machine: a hook's URL must begin with http://127.0.0.1:PORT",
-        hook.url);
-  }
-  if (hook.url.find('#') != std::string::npos) {
-    return InvalidArgument("'{}' must not contain '#': the hook would not receive ?epoch=",
-                           hook.url);
-  }
-  if (std::ranges::any_of(hook.url, [](unsigned char c) { return c <= ' ' || c == 0x7f; })) {
-    return InvalidArgument("a hook's URL must not contain spaces or control characters");
-  }
+  RETURN_IF_ERROR(ParseUrlOrigin(hook.url).status());
   if (hook.delay < kMinHookDelay || hook.delay > kMaxHookDelay) {
     return InvalidArgument("a hook's delay must be {} to {} seconds", kMinHookDelay, kMaxHookDelay);
   }

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/system_buckets.h"
 
-// A hook hands each second of a bucket to a program that listens beside the node.
+// A hook hands each second of a bucket to a program that listens for HTTP.
 namespace carillon {
 
 // kHooksBucket has the definitions, in second 0, and what hooks have had, hour by hour.
@@ -26,7 +26,7 @@ inline constexpr std::uint64_t kMaxHookDelay = 3600;
 
 struct Hook {
   std::string name;
-  std::string url;  // http://127.0.0.1:PORT/PATH, on whichever node delivers
+  std::string url;  // 127.0.0.1 is the machine of whichever node delivers
   std::string bucket = "events";
   std::string types;        // "web,api"; empty: all
   bool events = false;      // the body has the events, not the keys of their chunks
@@ -47,7 +47,7 @@ struct Hook {
   std::string RecordCell() const;
 };
 
-// INVALID_ARGUMENT: a name, or a URL that is not on this machine.
+// INVALID_ARGUMENT: a name, a URL, or the delay. AllowedHosts decides about the host.
 Status Validate(const Hook& hook);
 
 // A line of JSON, and back. DATA_LOSS: no hook.

@@ -169,6 +169,30 @@ constexpr AccessRule kCatalog[] = {
     {"delete_copy", Need::kAdminSome, kAudited},
 };
 
+// Alerts and saved items, likewise.
+constexpr AccessRule kAlertsAndSavedItems[] = {
+    {"CreateAlert", Need::kAdminSome, kAudited},
+    {"ListAlerts", Need::kLogin},
+    {"GetAlert", Need::kReadSome},
+    {"TestAlert", Need::kReadSome},
+    {"RemoveAlert", Need::kAdminSome, kAudited},
+    {"SaveItem", Need::kReadSome, kAudited},
+    {"ListSavedItems", Need::kLogin},
+    {"GetSavedItem", Need::kReadSome},
+    {"RemoveSavedItem", Need::kReadSome, kAudited},
+
+    {"put_alert", Need::kAdminSome, kAudited},
+    {"alerts", Need::kLogin},
+    {"alert", Need::kReadSome},
+    {"test_alert", Need::kReadSome},
+    {"delete_alert", Need::kAdminSome, kAudited},
+    {"put_saved_item", Need::kReadSome, kAudited},
+    {"saved_items", Need::kLogin},
+    {"saved_item", Need::kReadSome},
+    {"delete_saved_item", Need::kReadSome, kAudited},
+    {"anomalies", Need::kReadSome},
+};
+
 }  // namespace
 
 std::span<const AccessRule> AccessRules() {
@@ -176,6 +200,7 @@ std::span<const AccessRule> AccessRules() {
     auto* all = new std::vector<AccessRule>(std::begin(kCalls), std::end(kCalls));  // for ever
     all->insert(all->end(), std::begin(kRoutes), std::end(kRoutes));
     all->insert(all->end(), std::begin(kCatalog), std::end(kCatalog));
+    all->insert(all->end(), std::begin(kAlertsAndSavedItems), std::end(kAlertsAndSavedItems));
     return all;
   }();
   return *rules;

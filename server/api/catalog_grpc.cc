@@ -3,11 +3,13 @@
 #include "carillon/v1/catalog.grpc.pb.h"
 #include "carillon/v1/jobs.grpc.pb.h"
 #include "server/api/unary_call.h"
+#include "server/catalog/alerts.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/jobs.h"
+#include "server/catalog/saved_items.h"
 #include "server/catalog/views.h"
 
 namespace carillon {
@@ -73,6 +75,15 @@ class CatalogGrpc final : public CatalogRpcs<v1::CatalogService> {
   CARILLON_CATALOG_RPC(ResetGroup)
   CARILLON_CATALOG_RPC(RemoveGroup)
   CARILLON_CATALOG_RPC(OpenExport)
+  CARILLON_CATALOG_RPC(CreateAlert)
+  CARILLON_CATALOG_RPC(ListAlerts)
+  CARILLON_CATALOG_RPC(GetAlert)
+  CARILLON_CATALOG_RPC(TestAlert)
+  CARILLON_CATALOG_RPC(RemoveAlert)
+  CARILLON_CATALOG_RPC(SaveItem)
+  CARILLON_CATALOG_RPC(ListSavedItems)
+  CARILLON_CATALOG_RPC(GetSavedItem)
+  CARILLON_CATALOG_RPC(RemoveSavedItem)
   CARILLON_CATALOG_RPC(ListDictionaries)
   CARILLON_CATALOG_RPC(ReplaceDictionaries)
   CARILLON_CATALOG_RPC(RemoveDictionaries)

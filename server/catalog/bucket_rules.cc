@@ -9,6 +9,7 @@
 #include "base/chunk/dictionary.h"
 #include "base/system_buckets.h"
 #include "ring/bucket_change.h"
+#include "server/catalog/alerts.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/views.h"
@@ -18,11 +19,12 @@ namespace {
 
 static_assert(HasDefinitions(kViewsBucket) && IsSystemBucket(kDictionaryBucket));
 
-constexpr const DefinitionKind* kAllKinds[] = {&kViewKind, &kHookKind, &kGroupKind};
+constexpr const DefinitionKind* kAllKinds[] = {&kViewKind, &kHookKind, &kGroupKind, &kAlertKind};
 
 std::string PurposeOfSystemBucket(const std::string& bucket) {
   if (bucket == kDictionaryBucket) return "events of other buckets cannot be read without it";
   if (bucket == kCopyStatusBucket) return "it holds the status of replications and backups";
+  if (bucket == kAlertStateBucket) return "it holds the state of alerts";
   if (HasDefinitions(bucket)) return fmt::format("it holds the cluster's {}", bucket);
   return "collectors need it to detect duplicate events";
 }
@@ -107,7 +109,7 @@ Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
           ToString(key), bucket, kind->type, key.subtype);
     }
     for (const auto& [name, one] : all.by_name) {
-      if (one.bucket == bucket || one.target == bucket) users.push_back(one.label);
+      if (one.Reads(bucket) || one.target == bucket) users.push_back(one.label);
     }
   }
   RETURN_IF_ERROR(CheckNoTenant(tenants, bucket));

@@ -16,7 +16,7 @@ enum class ViewRemoval : std::uint8_t { kNo, kYes };
 
 // Whether a bucket may be closed and removed. OK if it is closed already, or does not exist.
 // FAILED_PRECONDITION, with the reason: it is a system bucket or a view's own; a view, hook, group,
-// export, or tenant uses it; or a definition that may use it is unreadable.
+// export, alert, or tenant uses it; or a definition that may use it is unreadable.
 // Cost: reads all definitions.
 Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
                          const std::string& bucket, ViewRemoval view = ViewRemoval::kNo);

@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "carillon/v1/groups.pb.h"
+#include "feed/alerts/run_query.h"
 #include "feed/bucket_store.h"
+#include "feed/hooks/allowed_hosts.h"
 #include "ring/cluster_state.h"
 
 namespace carillon {
@@ -46,6 +48,10 @@ struct CatalogCall {
   CatalogHost* host = nullptr;
   // OK if the caller has the right on the bucket; otherwise the refusal.
   std::function<Status(Right, const std::string& bucket)> require;
+  std::string user = {};                    // the caller; empty: the cluster has no users
+  RunQuery run_query = {};                  // null: this node runs none
+  std::function<bool()> is_cancelled = {};  // the node stops
+  AllowedHosts allowed_hosts = {};
 
   BucketStore* store() const { return host->store(); }
   bool May(Right right, const std::string& bucket) const { return require(right, bucket).ok(); }

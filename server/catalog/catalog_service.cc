@@ -152,8 +152,17 @@ void CatalogService::Drain(std::list<std::thread>::iterator self) {
                                                    : Need::kAdmin;
         return parts_.gate->CheckNeed(*task.caller, need, bucket);
       };
+      const auto is_cancelled = [this] {
+        const std::lock_guard asking(mutex_);
+        return stopping_;
+      };
       task.done(is_stopping ? CatalogStopped()
-                            : task.work({.host = host_.get(), .require = require}));
+                            : task.work({.host = host_.get(),
+                                         .require = require,
+                                         .user = task.caller->name,
+                                         .run_query = parts_.run_query,
+                                         .is_cancelled = is_cancelled,
+                                         .allowed_hosts = parts_.allowed_hosts}));
     }
     lock.lock();
   }

@@ -10,6 +10,8 @@
 #include <thread>
 
 #include "base/status.h"
+#include "feed/alerts/run_query.h"
+#include "feed/hooks/allowed_hosts.h"
 #include "server/access/caller.h"
 
 namespace carillon {
@@ -30,7 +32,8 @@ struct CatalogCall;
 // threads exist only while there is work. It also has the node's JobRunner. Threads: any, at once.
 class CatalogService {
  public:
-  static constexpr std::size_t kMaxThreads = 8;
+  // More than the queries that a node runs at once, for which some calls wait.
+  static constexpr std::size_t kMaxThreads = 40;
   static constexpr std::size_t kMaxWaiting = 1024;
 
   // As GroupService::Take.
@@ -41,6 +44,8 @@ class CatalogService {
     BucketStore* store = nullptr;
     AccessGate* gate = nullptr;
     TakeBatches take_batches;
+    RunQuery run_query = {};
+    AllowedHosts allowed_hosts = {};
   };
   explicit CatalogService(Parts parts);
   ~CatalogService();  // Stop

@@ -51,7 +51,11 @@ StatusOr<Definitions> ReadDefinitionsOnce(BucketStore* store, const DefinitionKi
 }
 
 bool MaySeeDefinition(const CatalogCall& call, const DefinitionKind& kind, const Definition& one) {
-  return call.May(kind.right_to_see, one.bucket) || call.May(Right::kRead, kind.bucket) ||
+  const auto may_see = [&](const std::string& bucket) {
+    return call.May(kind.right_to_see, bucket);
+  };
+  return (may_see(one.bucket) && std::ranges::all_of(one.more_buckets, may_see)) ||
+         call.May(Right::kRead, kind.bucket) ||
          (kind.has_own_bucket && call.May(Right::kRead, one.name));
 }
 
@@ -186,6 +190,10 @@ Status StoreDraft(const CatalogCall& call, const DefinitionKind& kind, const cha
 
 }  // namespace
 
+bool DefinitionSummary::Reads(const std::string& one) const {
+  return one == bucket || std::ranges::find(more_buckets, one) != more_buckets.end();
+}
+
 StatusOr<Definitions> ReadDefinitions(BucketStore* store, const DefinitionKind& kind) {
   constexpr int kMaxLists = 10;
   const std::optional<BucketProperties> bucket = store->FindBucket(kind.bucket);
@@ -222,7 +230,7 @@ std::vector<const Definition*> VisibleDefinitions(const CatalogCall& call,
                                                   const std::string& bucket) {
   std::vector<const Definition*> visible;
   for (const auto& [name, one] : all.by_name) {
-    const bool is_wanted = bucket.empty() || one.bucket == bucket;
+    const bool is_wanted = bucket.empty() || one.Reads(bucket);
     if (is_wanted && MaySeeDefinition(call, kind, one)) visible.push_back(&one);
   }
   return visible;
@@ -249,8 +257,15 @@ Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind,
   return call.May(Right::kAdmin, kind.bucket) ? OkStatus() : call.require(Right::kAdmin, bucket);
 }
 
+Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
+                      const DefinitionSummary& one) {
+  for (const std::string& bucket : one.more_buckets)
+    RETURN_IF_ERROR(RequireAdmin(call, kind, bucket));
+  return RequireAdmin(call, kind, one.bucket);
+}
+
 Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind) {
-  if (call.host->state()->level >= kLevel2) return OkStatus();
+  if (call.host->state()->level >= kind.level) return OkStatus();
   return FailedPrecondition(
       "cannot create {}s before the ring's upgrade is finished: carillon ring upgrade --finish",
       kind.type);
@@ -314,7 +329,7 @@ Status RemoveDefinition(const CatalogCall& call, const DefinitionKind& kind,
   if (!is_unreadable) {
     ASSIGN_OR_RETURN(const Definition* const found, FindDefinition(call, kind, all, name));
     if (!kind.has_own_bucket || !call.May(Right::kAdmin, name)) {
-      RETURN_IF_ERROR(RequireAdmin(call, kind, found->bucket));
+      RETURN_IF_ERROR(RequireAdminOf(call, kind, *found));
     }
     if (prepare) RETURN_IF_ERROR(prepare());
   }

@@ -27,6 +27,10 @@ struct DefinitionSummary {
   // Older versions can leave two definitions of a name. The highest rank counts, and the first key
   // among equals. Without ranks the last key counts.
   std::optional<std::uint64_t> rank = {};
+  std::vector<std::string> more_buckets = {};  // it reads these too, and rights on all decide
+  std::string owner = {};                      // of a kind that users change without being admins
+
+  bool Reads(const std::string& one) const;
 };
 
 struct DefinitionKind {
@@ -37,6 +41,7 @@ struct DefinitionKind {
   Right right_to_see;        // on the definition's bucket
   bool has_own_bucket;       // with its name; rights on that bucket count too
   StatusOr<DefinitionSummary> (*summarize)(std::string_view line);
+  RingLevel level = kLevel2;  // that the cluster needs
 };
 
 struct Definition : DefinitionSummary {
@@ -69,7 +74,10 @@ StatusOr<const Definition*> FindDefinition(const CatalogCall& call, const Defini
                                            const Definitions& all, const std::string& name);
 // Whether the caller may create, change, and remove definitions that read `bucket`.
 Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind, const std::string& bucket);
-// FAILED_PRECONDITION: the cluster's upgrade from 0.1.0 is not finished.
+// The same for all buckets of `one`.
+Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
+                      const DefinitionSummary& one);
+// FAILED_PRECONDITION: the cluster's upgrade to the kind's level is not finished.
 Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind);
 // INVALID_ARGUMENT, naming `field`: no event can have this second.
 Status CheckSecond(std::string_view field, std::uint64_t second);

@@ -151,7 +151,14 @@ Status CreateHook(const CatalogCall& call, const v1::CreateHookRequest& request,
   }
   // A hook reaches any port of the nodes' machines, so the admin of one bucket may not create it.
   RETURN_IF_ERROR(RequireAdmin(call, kHookKind, kEveryBucket));
+  RETURN_IF_ERROR(call.allowed_hosts.Check(hook.url));
   RETURN_IF_ERROR(CheckCanDefine(call, kHookKind));
+  ASSIGN_OR_RETURN(const UrlOrigin origin, ParseUrlOrigin(hook.url));
+  if ((origin.is_https || !origin.IsLocal()) && call.host->state()->level < kLevel3) {
+    return FailedPrecondition(
+        "a hook calls only http://127.0.0.1 before the ring's upgrade is finished: carillon ring "
+        "upgrade --finish");
+  }
   RETURN_IF_ERROR(CheckBucketOpen(call, hook.bucket));
   if (!hook.store.empty()) {
     RETURN_IF_ERROR(CheckBucketOpen(call, hook.StoreBucket()));

@@ -11,6 +11,7 @@
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
 #include "ring/bucket_change.h"
+#include "server/catalog/alerts.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/groups.h"
@@ -109,6 +110,13 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(BucketStore* store,
                ? " keeps the events in its files until the export runs and rewrites them"
                : " may have delivered the events: their receiver keeps its copies"));
     }
+  }
+  ASSIGN_OR_RETURN(const Definitions alerts, ReadDefinitions(store, kAlertKind));
+  for (const auto& [name, alert] : alerts.by_name) {
+    if (!alert.Reads(request.bucket)) continue;
+    warnings.push_back(
+        fmt::format("{} may have copied values of the events into its state and into bucket {}",
+                    alert.label, alert.target));
   }
   ASSIGN_OR_RETURN(
       std::string dictionaries,

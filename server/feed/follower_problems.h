@@ -15,7 +15,7 @@ inline constexpr Duration kFollowerFailsFor = std::chrono::seconds(10);
 // or when its lag has stayed above kFollowerLagSeconds for so long. Late events make it jump.
 inline constexpr Duration kFollowerLagsFor = std::chrono::minutes(5);
 
-// The views, hooks, and consumer groups that fail or lag, of those that `node` runs. Pure.
+// The views, hooks, consumer groups, and alerts that fail or lag, of those that `node` runs. Pure.
 ClusterProblems ProblemsOfFollowers(const std::string& node,
                                     const std::vector<FollowerStatus>& followers);
 

@@ -34,16 +34,30 @@ Status ShuttingDown() {
   return Unavailable("the node is shutting down");
 }
 
+// Its queries end when the node stops.
+AlertServices AlertServicesOf(const FollowerService::Options& options, const CancelFlag& stopping) {
+  if (!options.run_query) return {};
+  const auto run_query = [run = options.run_query, stopping](const std::string& sql,
+                                                             const QueryParameters& parameters,
+                                                             QueryCaller caller) {
+    caller.is_cancelled = [stopping] { return stopping->load(); };
+    return run(sql, parameters, caller);
+  };
+  return {.run_query = run_query,
+          .may_read = options.may_read,
+          .post = std::bind_front(PostAlert, options.allowed_hosts)};
+}
+
 }  // namespace
 
-FollowerService::FollowerService(const NodeContext& parts)
+FollowerService::FollowerService(const NodeContext& parts, const Options& options)
     : computer_(std::make_unique<QueryViewComputer>(parts, stopping_)),
       followers_({.store = parts.store,
                   .feed = parts.feed,
                   .computer = computer_.get(),
-                  .post = PostToHook,
-                  .executor = [this](std::function<void()> task) { pool_.Run(std::move(task)); }}) {
-}
+                  .post = std::bind_front(PostToHook, options.allowed_hosts),
+                  .executor = [this](std::function<void()> task) { pool_.Run(std::move(task)); },
+                  .alerts = AlertServicesOf(options, stopping_)}) {}
 
 void FollowerService::Start() {
   thread_.Start([this] { Loop(); });

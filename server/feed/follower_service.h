@@ -13,8 +13,14 @@ namespace carillon {
 // Threads: any, at once; Start and Stop one caller.
 class FollowerService {
  public:
+  struct Options {
+    AllowedHosts allowed_hosts = {};
+    RunQuery run_query = {};  // null: it runs no alerts
+    // As of AlertServices.
+    std::function<Status(const std::string& owner, const std::string& bucket)> may_read = {};
+  };
   // All of `parts` outlives it.
-  explicit FollowerService(const NodeContext& parts);
+  FollowerService(const NodeContext& parts, const Options& options);
   ~FollowerService() { Stop(); }
 
   // Until then calls wait. Requires: the node has started.

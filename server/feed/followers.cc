@@ -11,10 +11,11 @@ Followers::Followers(Parts parts)
       set_(parts_.store, parts_.feed, parts_.executor, parts_.mutations),
       views_(parts_.store, {kViewsBucket, kViewType, "", ""}),
       hooks_(parts_.store, {kHooksBucket, kHookType, kDeliveredType, kReplayType}),
-      groups_(parts_.store, {kGroupsBucket, kGroupType, kGroupWindowType, kGroupRangeType}) {
+      groups_(parts_.store, {kGroupsBucket, kGroupType, kGroupWindowType, kGroupRangeType}),
+      alerts_(parts_.store, {kAlertRulesBucket, kAlertType, "", ""}) {
   parts_.feed->SetListener(this, [this](const Feed::News& news, std::uint64_t asked_at) {
     set_.HandleNews(news, asked_at);
-    for (Shelf* const shelf : {&views_, &hooks_, &groups_}) {
+    for (Shelf* const shelf : {&views_, &hooks_, &groups_, &alerts_}) {
       const bool may_differ = news.has_gap || !news.suspected.empty() ||
                               news.Of(shelf->kind.bucket).Overlaps(kDefinitionsSecond);
       if (may_differ) shelf->is_stale = true;
@@ -52,6 +53,11 @@ Status Followers::Refresh() {
       shelves.push_back(shelf);
     }
   }
+  const std::optional<BucketProperties> alerts = parts_.store->FindBucket(kAlertRulesBucket);
+  if (parts_.alerts.run_query && alerts && IsSystemBucket(kAlertRulesBucket, *alerts) &&
+      parts_.store->IsUpgraded()) {
+    shelves.push_back(&alerts_);
+  }
   if (shelves.empty()) return OkStatus();
   RETURN_IF_ERROR(parts_.feed->Poll());
   Status first_failure;
@@ -85,6 +91,13 @@ std::optional<Followers::Definition> Followers::ParseOne(const StoredLine& line)
     return Definition{HookSink::SpecOf(*hook), line.line, 0, [this, hook] {
                         return std::make_shared<HookSink>(parts_.store, parts_.feed, *hook,
                                                           parts_.post);
+                      }};
+  }
+  if (line.key.type == kAlertType) {
+    const StatusOr<Alert> alert = DecodeAlert(line.line);
+    if (!alert.ok()) return std::nullopt;
+    return Definition{AlertSink::SpecOf(*alert), line.line, 0, [this, alert] {
+                        return std::make_shared<AlertSink>(parts_.store, *alert, parts_.alerts);
                       }};
   }
   const auto decoded = sql::DecodeView(line.line);
@@ -135,7 +148,9 @@ void Followers::Apply(Shelf* shelf) {
     set_.Add(definition.spec, running.sink);
     shelf->running.emplace(name, running);
   }
-  if (!std::exchange(shelf->has_janitor, true) || ended > 0) AddJanitor(shelf);
+  // The records of alerts expire by themselves.
+  const bool needs_sweep = !std::exchange(shelf->has_janitor, true) || ended > 0;
+  if (needs_sweep && shelf != &alerts_) AddJanitor(shelf);
   set_.FindOwners();
   PassRequests(*shelf);
 }
@@ -154,7 +169,7 @@ void Followers::AddJanitor(Shelf* shelf) {
 
 // The ranges of groups, and the replays of hooks.
 void Followers::PassRequests(const Shelf& shelf) {
-  if (&shelf == &views_) return;
+  if (shelf.kind.request_type.empty()) return;
   std::map<std::string, std::map<ChunkKey, EpochRange>> requests;
   for (const StoredLine& one : *shelf.applied) {
     if (one.key.type != shelf.kind.request_type) continue;

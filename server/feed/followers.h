@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "feed/alerts/alert_sink.h"
 #include "feed/follower_set.h"
 #include "server/feed/group_sink.h"
 #include "server/feed/hook_sink.h"
@@ -14,8 +15,9 @@
 
 namespace carillon {
 
-// Runs the views, hooks, and consumer groups that the catalog defines, as far as this node owns
-// them. It has no thread: FollowerService drives it in a node, and the simulator in its worlds.
+// Runs the views, hooks, consumer groups, and alerts that the catalog defines, as far as this node
+// owns them. It has no thread: FollowerService drives it in a node, and the simulator in its
+// worlds.
 //
 // Threads: one caller at a time. Tick and Take wait for the cluster.
 class Followers {
@@ -29,6 +31,7 @@ class Followers {
     HookSink::Post post;
     FollowerSet::Executor executor;
     FeedMutations mutations = {};
+    AlertServices alerts = {};  // without `run_query`, it runs no alerts
   };
   explicit Followers(Parts parts);
   ~Followers();  // Requires: Close was called, and the executor's tasks have ended.
@@ -82,6 +85,7 @@ class Followers {
   Shelf views_;
   Shelf hooks_;
   Shelf groups_;
+  Shelf alerts_;
 };
 
 }  // namespace carillon

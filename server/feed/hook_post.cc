@@ -47,37 +47,73 @@ std::string Shortened(std::string_view body) {
   return text;
 }
 
-}  // namespace
+struct PostResponse {
+  CURLcode code = CURLE_OK;
+  long status = 0;
+  std::string body = {};
 
-HookAnswer PostToHook(const Hook& hook, std::string_view query, ByteSpan body) {
+  bool is_cut() const { return code == CURLE_WRITE_ERROR; }  // at kMaxAnswerBytes
+  bool has_arrived() const { return code == CURLE_OK || is_cut(); }
+  bool is_success() const { return status >= 200 && status < 300; }
+  std::string Describe() const { return fmt::format("HTTP {}: {}", status, Shortened(body)); }
+};
+
+// The one place where a node calls a URL of a definition. Errors: as of AllowedHosts::Check.
+StatusOr<PostResponse> PostIfAllowed(const AllowedHosts& allowed, const std::string& url,
+                                     const std::vector<std::string>& header_lines, ByteSpan body,
+                                     Duration timeout) {
+  RETURN_IF_ERROR(allowed.Check(url));
   const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(),
                                                                  &curl_easy_cleanup);
-  if (easy == nullptr)
-    return {.kind = HookAnswer::Kind::kAway, .trouble = "out of memory", .body = {}};
-  const CurlHeaders headers = MakeCurlHeaders(
-      {hook.events ? "Content-Type: application/x-ndjson" : "Content-Type: application/json",
-       "X-Carillon-Hook: " + hook.name});
+  if (easy == nullptr) return PostResponse{.code = CURLE_OUT_OF_MEMORY};
+  const CurlHeaders headers = MakeCurlHeaders(header_lines);
   CurlAnswer answer{.body = {}, .limit = kMaxAnswerBytes};
-  const bool has_query = hook.url.find('?') != std::string::npos;
-  SetCurlRequest(easy.get(), {.url = fmt::format("{}{}{}", hook.url, has_query ? '&' : '?', query),
+  SetCurlRequest(easy.get(), {.url = url,
                               .method = "POST",
                               .body = body,
                               .headers = headers.get(),
                               .answer = &answer,
                               .connect_timeout = std::chrono::seconds(5),
-                              .timeout = kTimeout,
+                              .timeout = timeout,
                               .patience = std::chrono::seconds(0),
                               .ca_file = {}});
-  const CURLcode code = curl_easy_perform(easy.get());
-  const bool is_cut = code == CURLE_WRITE_ERROR;  // at kMaxAnswerBytes
-  if (code != CURLE_OK && !is_cut) return Failure(code);
-  long status = 0;
-  curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);
-  if (status >= 200 && status < 300) return Success(hook, answer.body, is_cut);
+  PostResponse response{.code = curl_easy_perform(easy.get())};
+  curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &response.status);
+  response.body = std::move(answer.body);
+  return response;
+}
+
+}  // namespace
+
+HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
+                      ByteSpan body) {
+  const bool has_query = hook.url.find('?') != std::string::npos;
+  const StatusOr<PostResponse> response = PostIfAllowed(
+      allowed, fmt::format("{}{}{}", hook.url, has_query ? '&' : '?', query),
+      {hook.events ? "Content-Type: application/x-ndjson" : "Content-Type: application/json",
+       "X-Carillon-Hook: " + hook.name},
+      body, kTimeout);
+  if (!response.ok()) {
+    return {.kind = HookAnswer::Kind::kAway,
+            .trouble = std::string(Message(response.status())),
+            .body = {}};
+  }
+  if (!response->has_arrived()) return Failure(response->code);
+  if (response->is_success()) return Success(hook, response->body, response->is_cut());
+  const long status = response->status;
   const bool is_refusal = status < 500 && status != kTooManyRequests && status != kTimedOut;
   return {.kind = is_refusal ? HookAnswer::Kind::kRefused : HookAnswer::Kind::kFailed,
-          .trouble = fmt::format("HTTP {}: {}", status, Shortened(answer.body)),
+          .trouble = response->Describe(),
           .body = {}};
+}
+
+Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& body) {
+  ASSIGN_OR_RETURN(const PostResponse response, PostIfAllowed(allowed, alert.url,
+                                                              {"Content-Type: application/json",
+                                                               "X-Carillon-Alert: " + alert.name},
+                                                              body, std::chrono::seconds(10)));
+  if (!response.has_arrived()) return Unavailable("{}", curl_easy_strerror(response.code));
+  return response.is_success() ? OkStatus() : Unavailable("{}", response.Describe());
 }
 
 }  // namespace carillon

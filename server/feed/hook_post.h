@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "feed/alerts/alert.h"
+#include "feed/hooks/allowed_hosts.h"
 #include "feed/hooks/hook.h"
 
 namespace carillon {
@@ -20,8 +22,12 @@ struct HookAnswer {
   Bytes body;           // of kDone: the events to store, if the hook stores any
 };
 
-// Posts to a program on this machine, and waits for its answer, 30 s at most. `query` comes behind
-// the hook's URL: "epoch=1". Redirects are not followed.
-HookAnswer PostToHook(const Hook& hook, std::string_view query, ByteSpan body);
+// Both post only to `allowed` hosts, use no proxy, and follow no redirect.
+
+// Waits for the program's answer, 30 s at most. `query` comes behind the hook's URL: "epoch=1".
+HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
+                      ByteSpan body);
+// Waits 10 s at most. An error does not contain the URL's path, which may be a secret.
+Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& body);
 
 }  // namespace carillon

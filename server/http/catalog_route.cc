@@ -3,13 +3,16 @@
 #include <memory>
 #include <utility>
 
+#include "server/catalog/alerts.h"
 #include "server/catalog/catalog_service.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/jobs.h"
+#include "server/catalog/saved_items.h"
 #include "server/catalog/views.h"
+#include "server/http/anomalies_route.h"
 #include "server/http/message_json.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
@@ -20,7 +23,8 @@ namespace {
 constexpr std::size_t kMaxDefinitionBodyBytes = std::size_t{256} << 10;
 
 // The name comes from the path, and the other fields from the body. Lists take the parameter
-// `bucket`, and all that can report a status take `status`.
+// `bucket`, all that can report a status take `status`, and a request with a version takes
+// `version`.
 template <typename Request>
 StatusOr<Request> ReadCatalogRequest(const HttpRequest& http, Epoch now) {
   Request request;
@@ -31,7 +35,16 @@ StatusOr<Request> ReadCatalogRequest(const HttpRequest& http, Epoch now) {
     request.status();
   };
   RETURN_IF_ERROR(ReadMessageJson(http.body, now, &request));
-  ASSIGN_OR_RETURN(const QueryString query, QueryString::Parse(http.query, {"bucket", "status"}));
+  ASSIGN_OR_RETURN(const QueryString query,
+                   QueryString::Parse(http.query, {"bucket", "status", "version"}));
+  if (const std::optional<std::string> text = query.Find("version")) {
+    if constexpr (requires { request.version(); }) {
+      ASSIGN_OR_RETURN(const std::uint64_t version, ParseDecimal("version", *text, UINT64_MAX));
+      request.set_version(version);
+    } else {
+      return InvalidArgument("unknown parameter 'version'");
+    }
+  }
   if constexpr (kIsList) {
     ASSIGN_OR_RETURN(*request.mutable_bucket(), query.NonEmpty("bucket", ""));
   } else {
@@ -118,6 +131,18 @@ std::vector<HttpRoute> CatalogRoutes() {
       RouteOfDefinition("PUT", "/v1/groups/", "put_group", HandleCatalog<CreateGroup, kCreated>),
       RouteOfDefinition("POST", "/v1/groups/", "reset_group", HandleCatalog<ResetGroup>, "/reset"),
       RouteOfDefinition("DELETE", "/v1/groups/", "delete_group", HandleCatalog<RemoveGroup>),
+      {"GET", "/v1/alerts", "alerts", 0, HandleCatalog<ListAlerts>},
+      RouteOfDefinition("GET", "/v1/alerts/", "alert", HandleCatalog<GetAlert>),
+      RouteOfDefinition("PUT", "/v1/alerts/", "put_alert", HandleCatalog<CreateAlert, kCreated>),
+      RouteOfDefinition("POST", "/v1/alerts/", "test_alert", HandleCatalog<TestAlert>, "/test"),
+      RouteOfDefinition("DELETE", "/v1/alerts/", "delete_alert", HandleCatalog<RemoveAlert>),
+      {"POST", "/v1/anomalies", "anomalies", kMaxDefinitionBodyBytes, HandleAnomalies,
+       RouteKind::kQuestion},
+      {"GET", "/v1/saved", "saved_items", 0, HandleCatalog<ListSavedItems>},
+      RouteOfDefinition("GET", "/v1/saved/", "saved_item", HandleCatalog<GetSavedItem>),
+      RouteOfDefinition("PUT", "/v1/saved/", "put_saved_item", HandleCatalog<SaveItem>),
+      RouteOfDefinition("DELETE", "/v1/saved/", "delete_saved_item",
+                        HandleCatalog<RemoveSavedItem>),
       RouteOfDefinition("POST", "/v1/buckets/", "start_deletion", HandleCatalog<StartDeletion>,
                         "/delete"),
       RouteOfDefinition("POST", "/v1/buckets/", "start_bucket_removal",

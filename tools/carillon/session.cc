@@ -210,13 +210,17 @@ void PrintWarning(std::string_view message) {
   PrintError(fmt::format("warning: {}", message));
 }
 
-void PrintError(std::string_view message) {
-  std::string line = "carillon: ";
-  for (const char c : message) {
+std::string EscapeControls(std::string_view text) {
+  std::string line;
+  for (const char c : text) {
     const bool control = static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
     line += control ? fmt::format("\\x{:02x}", static_cast<unsigned char>(c)) : std::string(1, c);
   }
-  line += '\n';
+  return line;
+}
+
+void PrintError(std::string_view message) {
+  const std::string line = "carillon: " + EscapeControls(message) + "\n";
   std::fputs(line.c_str(), stderr);
 }
 

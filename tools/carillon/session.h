@@ -83,6 +83,8 @@ class Session {
   Output out_{1};
 };
 
+// `text` with its control characters made visible, as \x0a.
+std::string EscapeControls(std::string_view text);
 // "carillon: `message`" on standard error, control characters made visible.
 void PrintError(std::string_view message);
 // The same, as "carillon: warning: `message`".

@@ -58,7 +58,7 @@ LAYERS = {
               "query", "client", "feed", "collector/formats", "collector/host", "collector/tenant"],
 }
 # Decisions only: they take time and chance as arguments.
-PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
+PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "server/node/",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",

@@ -25,7 +25,8 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
   ServerCore* core = node->core_.get();
   node->queries_ =
       std::make_unique<QueryService>(core->node(), &core->store(), &core->clock(), core->self());
-  node->followers_ = std::make_unique<FollowerService>(node->queries_->parts());
+  node->followers_ =
+      std::make_unique<FollowerService>(node->queries_->parts(), FollowerService::Options());
   node->groups_ = std::make_unique<GroupService>(node->queries_->parts(), node->followers_.get());
   node->catalog_ = std::make_unique<CatalogService>(CatalogService::Parts{
       .node = core->node(),

@@ -15,12 +15,12 @@ namespace {
 const VerbText kHookText = {
     .name = "hook",
     .group = kForDashboards,
-    .description = "Send each second's events to a program on a node's machine",
+    .description = "Send each second's events to a program over HTTP",
     .examples =
-        "A node POSTs each second of a bucket to a program on the same machine, in order, two\n"
-        "seconds after it ends. Each second is delivered at least once, and again when late\n"
-        "events arrive. If the node fails, another node takes over, so run the program on every\n"
-        "node's machine.\n\n"
+        "A node POSTs each second of a bucket to a program, in order, two seconds after it ends.\n"
+        "Each second is delivered at least once, and again when late events arrive. If the node\n"
+        "fails, another node takes over, so run a program at 127.0.0.1 on every node's machine.\n"
+        "A program on another machine must be in allowed_hosts of every node.\n\n"
         "  carillon hook create alarm http://127.0.0.1:9000/ --events --type web\n"
         "  carillon hook status\n"
         "  carillon hook replay alarm --from -1h",
@@ -162,7 +162,8 @@ void AddHook(CommandParser* parser, Session* session) {
        "  carillon hook create alarm http://127.0.0.1:9000/ --events\n"
        "  carillon hook create scores http://127.0.0.1:9001/ --events --store events:score"});
   create.Positional("NAME", &created->name, "name of the hook", Names::kOther);
-  create.Positional("URL", &created->url, "the program's URL, on the node's own machine",
+  create.Positional("URL", &created->url,
+                    "the program's URL, on the node's machine or in its allowed_hosts",
                     Names::kOther);
   create.Flag("--events", &created->events, "send events, not the keys of their chunks");
   create.Value("--type", &created->types, "only these types: web,api");

@@ -90,8 +90,8 @@ StatusOr<RestoreChoice> RestoreChoiceOf(const RestoreOptions& options, const std
   if (!options.with) return choice;
   for (const auto part : std::views::split(*options.with, ',')) {
     const std::string name(part.begin(), part.end());
-    if (name != "hooks" && name != "groups" && name != "accounts") {
-      return InvalidArgument("--with takes hooks, groups, and accounts, not '{}'", name);
+    if (name != "hooks" && name != "groups" && name != "alerts" && name != "accounts") {
+      return InvalidArgument("--with takes hooks, groups, alerts, and accounts, not '{}'", name);
     }
     choice.with.insert(name);
   }
@@ -327,7 +327,7 @@ void AddRestore(CommandParser* parser, Session* session) {
   verb.Value("--into", &options->into, "restore the bucket under this name");
   verb.Value("--ttl", &options->ttl, "of the buckets that it creates (as saved)");
   verb.Value("--with", &options->with,
-             "also restore hooks, groups, or accounts (users and tenants): hooks,groups");
+             "also restore hooks, groups, alerts, or accounts (users and tenants): hooks,groups");
   verb.Flag("--only-accounts", &options->only_accounts, "restore only the users and tenants");
   verb.Flag("--partial", &options->partial,
             "begin without reading all packs, and leave out what is damaged");

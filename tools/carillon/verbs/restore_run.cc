@@ -126,11 +126,15 @@ Status RestoreRun::ChooseBuckets() {
   if (needs_views) {
     Add(*views, {.range = kDefinitionsSecond, .filter = {.subtype = choice_.bucket}});
   }
-  for (const char* const name : {kHooksBucket, kGroupsBucket}) {
+  // The states of alerts are not saved: their bucket is only created.
+  const bool with_alerts = choice_.with.contains("alerts");
+  for (const auto& [name, is_wanted] :
+       {std::pair(kSavedItemsBucket, !choice_.bucket),
+        std::pair(kHooksBucket, choice_.with.contains("hooks")),
+        std::pair(kGroupsBucket, choice_.with.contains("groups")),
+        std::pair(kAlertStateBucket, with_alerts), std::pair(kAlertRulesBucket, with_alerts)}) {
     const backup::SavedBucket* const saved = state_.FindBucket(name);
-    if (saved != nullptr && IsSavedSystemBucket(*saved) && choice_.with.contains(name)) {
-      Add(*saved, {});
-    }
+    if (saved != nullptr && IsSavedSystemBucket(*saved) && is_wanted) Add(*saved, {});
   }
   return OkStatus();
 }

@@ -19,7 +19,7 @@ struct RestoreChoice {
   std::optional<Epoch> to = {};
   backup::LineFilter filter = {};
   std::optional<std::uint64_t> ttl_seconds = {};  // of the buckets of events that it creates
-  std::set<std::string> with = {};                // "hooks", "groups", "accounts"
+  std::set<std::string> with = {};                // "hooks", "groups", "alerts", "accounts"
   bool is_only_accounts = false;
   bool reads_first = true;
 };

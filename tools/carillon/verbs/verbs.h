@@ -20,6 +20,7 @@ namespace carillon {
   VERB(AddTypes)             \
   VERB(AddView)              \
   VERB(AddHook)              \
+  VERB(AddAlert)             \
   VERB(AddGraphite)          \
   VERB(AddConsume)           \
   VERB(AddGroup)             \

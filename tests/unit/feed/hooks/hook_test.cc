@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "feed/hooks/allowed_hosts.h"
 #include "feed/hooks/delivered.h"
 
 namespace carillon {
@@ -25,11 +26,11 @@ TEST(HookTest, WantsItsTypes) {
   EXPECT_TRUE(Hook().Wants("any"));
 }
 
-TEST(HookTest, CallsNobodyElse) {
+TEST(HookTest, CallsNobodyElseByDefault) {
   const auto check = [](std::string url) {
     Hook hook = SomeHook();
     hook.url = std::move(url);
-    return Validate(hook).ok();
+    return Validate(hook).ok() && AllowedHosts().Check(hook.url).ok();
   };
   EXPECT_TRUE(check("http://127.0.0.1:9000"));
   EXPECT_TRUE(check("http://localhost/x"));

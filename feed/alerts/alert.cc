@@ -1,0 +1,110 @@
+#include "feed/alerts/alert.h"
+
+#include "base/chunk_key.h"
+#include "base/json_writer.h"
+#include "feed/alerts/json_members.h"
+#include "feed/hooks/allowed_hosts.h"
+
+namespace carillon {
+
+std::string_view ToString(AlertFormat format) {
+  return format == AlertFormat::kAlertmanager ? "alertmanager" : "webhook";
+}
+
+StatusOr<AlertFormat> ParseAlertFormat(std::string_view name, std::string_view url) {
+  if (name.empty()) {
+    const bool is_alertmanager = url.substr(0, url.find('?')).ends_with("/api/v2/alerts");
+    return is_alertmanager ? AlertFormat::kAlertmanager : AlertFormat::kWebhook;
+  }
+  for (const AlertFormat format : {AlertFormat::kWebhook, AlertFormat::kAlertmanager}) {
+    if (name == ToString(format)) return format;
+  }
+  return InvalidArgument("unknown format '{}': expected alertmanager or webhook", name);
+}
+
+std::string Alert::RecordCell() const {
+  return fmt::format("alert-{:x}", id);
+}
+
+Status Validate(const Alert& alert) {
+  constexpr std::uint64_t kShortestInterval = 2;
+  constexpr std::uint64_t kLongestTime = 86'400;
+  constexpr std::size_t kMaxSummaryBytes = 1024;
+  constexpr std::size_t kMaxLinkBytes = 4096;
+  constexpr std::size_t kMaxBytes = std::size_t{32} << 10;
+  RETURN_IF_ERROR(CheckName("alert", alert.name));
+  if (alert.sql.empty() != alert.anomalies.has_value()) {
+    return InvalidArgument("an alert needs either sql or anomalies");
+  }
+  if (alert.anomalies) RETURN_IF_ERROR(CheckName("bucket", alert.anomalies->bucket));
+  if (alert.every_seconds < kShortestInterval || alert.every_seconds > kLongestTime) {
+    return InvalidArgument("an alert runs every {} to {} seconds", kShortestInterval, kLongestTime);
+  }
+  if (alert.for_seconds > kLongestTime) {
+    return InvalidArgument("an alert waits for at most {} seconds", kLongestTime);
+  }
+  if (!alert.url.empty()) RETURN_IF_ERROR(ParseUrlOrigin(alert.url).status());
+  if (alert.summary.size() > kMaxSummaryBytes) {
+    return InvalidArgument("a summary can have at most {} bytes", kMaxSummaryBytes);
+  }
+  // Pages show it as a link, so it must not be a script.
+  const bool is_address = alert.link.empty() || alert.link.starts_with("#/") ||
+                          alert.link.starts_with("http://") || alert.link.starts_with("https://");
+  if (!is_address || alert.link.size() > kMaxLinkBytes) {
+    return InvalidArgument("a link begins with http://, https://, or #/, and has at most {} bytes",
+                           kMaxLinkBytes);
+  }
+  if (EncodeAlert(alert).size() > kMaxBytes) {
+    return InvalidArgument("an alert's definition can have at most {} bytes", kMaxBytes);
+  }
+  return OkStatus();
+}
+
+std::string EncodeAlert(const Alert& alert) {
+  JsonWriter json;
+  json.BeginObject().Field("name", alert.name).Field("sql", alert.sql);
+  if (const std::optional<AnomalySource>& source = alert.anomalies) {
+    json.Key("anomalies").BeginObject().Field("bucket", source->bucket);
+    json.Field("where", source->where).Field("by", source->by).Field("errors", source->errors);
+    json.Field("duration", source->duration).EndObject();
+  }
+  json.Key("buckets").BeginArray();
+  for (const std::string& bucket : alert.buckets) json.Text(bucket);
+  json.EndArray().Field("every_seconds", alert.every_seconds);
+  json.Field("for_seconds", alert.for_seconds).Field("url", alert.url);
+  json.Field("format", ToString(alert.format)).Field("summary", alert.summary);
+  json.Field("link", alert.link).Field("owner", alert.owner).Field("id", alert.id);
+  return json.EndObject().Take() + "\n";
+}
+
+StatusOr<Alert> DecodeAlert(std::string_view line) {
+  simdjson::dom::parser parser;
+  const auto object = parser.parse(line);
+  JsonMembers json(object);
+  Alert alert{.name = json.Text("name"),
+              .sql = json.Text("sql"),
+              .buckets = json.Texts("buckets"),
+              .every_seconds = json.Number("every_seconds"),
+              .for_seconds = json.Number("for_seconds"),
+              .url = json.Text("url"),
+              .summary = json.Text("summary"),
+              .link = json.Text("link"),
+              .owner = json.Text("owner"),
+              .id = json.Number("id")};
+  JsonMembers source(object["anomalies"]);
+  if (alert.sql.empty()) {
+    alert.anomalies = AnomalySource{.bucket = source.Text("bucket"),
+                                    .where = source.Text("where"),
+                                    .by = source.Text("by"),
+                                    .errors = source.Text("errors"),
+                                    .duration = source.Text("duration")};
+  }
+  const StatusOr<AlertFormat> format = ParseAlertFormat(json.Text("format"), alert.url);
+  if (!json.ok() || !source.ok() || !format.ok() || !Validate(alert).ok()) {
+    return DataLoss("malformed alert definition");
+  }
+  alert.format = *format;
+  return alert;
+}
+
+}  // namespace carillon

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/system_buckets.h"
+
+// An alert runs a query at intervals, and reports each row of the result (docs/using/ALERTS.md).
+// Pure.
+namespace carillon {
+
+// Of the chunks in kAlertRulesBucket and kAlertStateBucket; their subtype is the alert's name.
+inline constexpr char kAlertType[] = "alert";
+inline constexpr char kAlertStateType[] = "state";
+
+// An ordinary bucket, which the first alert creates. It has an event for each change of state.
+inline constexpr char kAlertHistoryBucket[] = "alert_history";
+inline constexpr std::uint64_t kAlertHistoryTtlSeconds = std::uint64_t{90} * 86'400;
+
+inline constexpr std::size_t kMaxAlerts = 256;  // of a cluster
+
+// The events in which anomalies are sought. All but `bucket` are SQL expressions.
+struct AnomalySource {
+  std::string bucket;
+  std::string where = {};     // empty: all events
+  std::string by = {};        // each of its values is a series; empty: there is only one
+  std::string errors = {};    // true for an error; empty: by the status or the level
+  std::string duration = {};  // empty: by the common names of the field
+  friend bool operator==(const AnomalySource&, const AnomalySource&) = default;
+};
+
+enum class AlertFormat : std::uint8_t { kWebhook, kAlertmanager };
+// "webhook", "alertmanager".
+std::string_view ToString(AlertFormat format);
+// An empty `name` chooses by the path of `url`. INVALID_ARGUMENT: an unknown name.
+StatusOr<AlertFormat> ParseAlertFormat(std::string_view name, std::string_view url);
+
+struct Alert {
+  std::string name;
+  std::string sql = {};  // either this, or `anomalies`
+  std::optional<AnomalySource> anomalies = {};
+  std::vector<std::string> buckets = {};  // all that it may read, sorted
+  std::uint64_t every_seconds = 30;
+  std::uint64_t for_seconds = 0;  // a row fires when it has been there for so long
+  std::string url = {};           // empty: nothing is sent
+  AlertFormat format = AlertFormat::kWebhook;
+  std::string summary = {};
+  std::string link = {};
+  std::string owner = {};  // the user with whose rights it reads; empty: there were no users
+  std::uint64_t id = 0;    // no earlier alert of its name had it
+  friend bool operator==(const Alert&, const Alert&) = default;
+
+  // The cell in the keys of its records and its history.
+  std::string RecordCell() const;
+};
+
+// INVALID_ARGUMENT names what is wrong. It does not parse the SQL.
+Status Validate(const Alert& alert);
+
+// A line of JSON, and back. DATA_LOSS: no alert.
+std::string EncodeAlert(const Alert& alert);
+StatusOr<Alert> DecodeAlert(std::string_view line);
+
+}  // namespace carillon

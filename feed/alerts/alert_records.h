@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "feed/alerts/alert_state.h"
+#include "feed/bucket_store.h"
+
+// The states of an alert in kAlertStateBucket (docs/FORMATS.md, "Alerts"). Each round adds a
+// record, and the bucket's ttl removes it. A record decides the key of its successor, so of two
+// nodes that continue from one state, only one succeeds. Threads: any that may wait for the
+// cluster.
+namespace carillon {
+
+struct AlertRecord {
+  std::uint64_t second = 0;  // of its key
+  AlertState state;
+
+  // Of the key of its successor.
+  std::uint64_t NextSecond() const;
+};
+
+// The key of the alert's record in `second`, without its number.
+ChunkKey AlertRecordKey(const Alert& alert, std::uint64_t second);
+// Records before this second are about to expire, and do not count.
+std::uint64_t OldestAlertRecord(std::uint64_t now);
+
+// The newest record; nullopt: there is none. A record that is damaged has an empty state.
+// Cost: a list of the last minutes, or of up to the ttl if the alert has not run for long.
+StatusOr<std::optional<AlertRecord>> ReadAlertRecord(BucketStore* store, const Alert& alert);
+
+}  // namespace carillon

@@ -1,0 +1,167 @@
+#include "feed/alerts/alert_sink.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "feed/alerts/evaluation.h"
+#include "feed/alerts/notification.h"
+
+namespace carillon {
+
+AlertSink::AlertSink(BucketStore* store, Alert alert, AlertServices services)
+    : store_(store),
+      alert_(std::move(alert)),
+      services_(std::move(services)),
+      records_(store, kAlertStateBucket) {}
+
+FollowerSpec AlertSink::SpecOf(const Alert& alert) {
+  const ChunkKey key{Epoch(0), "1", kAlertType, kAlertType, alert.name, 0};
+  return {.name = "alert " + alert.name,
+          .bucket = {},
+          .since = 0,
+          .system_bucket = kAlertRulesBucket,
+          .owner_key = key,
+          .checkpoint_key = key,
+          .queried_bucket = alert.buckets.empty() ? kAlertRulesBucket : alert.buckets.front()};
+}
+
+void AlertSink::Unload(const Status& /*why*/) {
+  state_ = {};
+  was_read_ = is_current_ = false;
+  is_stored_ = true;
+  next_second_ = 0;
+  conflicts_ = 0;
+  store_trouble_.clear();
+}
+
+Sink::Backlog AlertSink::BacklogOf(const EpochSet& /*pending*/) const {
+  Backlog backlog;
+  if (state_.evaluated_at != 0) backlog.since = NextRoundAt(alert_, state_);
+  for (const std::string* trouble : {&store_trouble_, &state_.delivery_trouble, &state_.trouble}) {
+    if (!trouble->empty()) backlog.trouble = *trouble;
+  }
+  backlog.firing = std::ranges::count(state_.instances, AlertPhase::kFiring, &AlertInstance::phase);
+  return backlog;
+}
+
+Status AlertSink::ReadState() {
+  ASSIGN_OR_RETURN(std::optional<AlertRecord> record, ReadAlertRecord(store_, alert_));
+  const bool was_read = std::exchange(was_read_, true);
+  is_current_ = true;
+  if (!record) return OkStatus();
+  if (record->NextSecond() != next_second_) conflicts_ = 0;
+  next_second_ = record->NextSecond();
+  // What this node has sent without storing it must not be sent again.
+  if (was_read && !is_stored_ && state_.evaluated_at >= record->state.evaluated_at) {
+    return OkStatus();
+  }
+  const AlertState blind = std::exchange(state_, std::move(record->state));
+  // The failure that this node has raised meanwhile is still to be resolved.
+  if (!was_read && std::ranges::none_of(state_.instances, &AlertInstance::is_failure)) {
+    std::ranges::copy(blind.instances, std::back_inserter(state_.instances));
+  }
+  return OkStatus();
+}
+
+// The buckets of the definition decide who sees the rows, so the query may not come to read others.
+Status AlertSink::MayRead(const std::string& bucket) const {
+  if (std::ranges::find(alert_.buckets, bucket) == alert_.buckets.end()) {
+    return FailedPrecondition("the query reads '{}', which it did not at first: create it again",
+                              bucket);
+  }
+  return services_.may_read(alert_.owner, bucket);
+}
+
+StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
+  constexpr Duration kAfterConflict = std::chrono::seconds(1);
+  const Status read = is_current_ ? OkStatus() : ReadState();
+  const std::uint64_t now = store_->NowSeconds();
+  const std::uint64_t due_at = NextRoundAt(alert_, state_);
+  // A state from a clock that was far ahead does not stop the alert.
+  if (now < due_at && due_at <= now + 2 * alert_.every_seconds) {
+    return UntilSecond(due_at, store_->clock());
+  }
+  const QueryCaller caller{.may_read = [this](const std::string& bucket, const std::string&) {
+    return MayRead(bucket);
+  }};
+  const StatusOr<AlertEvaluation> evaluation =
+      was_read_ ? Evaluate(alert_, state_, now, services_.run_query, caller)
+                : Annotate(read, "cannot read the alert's state");
+  if (evaluation.status().code() == StatusCode::kCancelled) return evaluation.status();
+
+  AlertState next = state_;
+  Advance(alert_, evaluation.ok() ? *evaluation : FailedEvaluation(evaluation.status()), now,
+          &next);
+  if (!StoreState(next)) return kAfterConflict;
+  state_ = next;
+  Deliver();
+  if (state_ != next && !StoreState(state_)) {
+    is_stored_ = false;
+    return kAfterConflict;
+  }
+  const std::uint64_t next_at = std::min(NextRoundAt(alert_, state_), now + alert_.every_seconds);
+  return UntilSecond(next_at, store_->clock());
+}
+
+bool AlertSink::StoreState(const AlertState& state) {
+  // More conflicts without a new record mean that the bucket refuses the write.
+  constexpr int kMaxConflicts = 3;
+  if (!was_read_) return true;
+  const std::uint64_t now = store_->NowSeconds();
+  // Two nodes that both begin an alert most likely choose the same key.
+  if (next_second_ < OldestAlertRecord(now)) next_second_ = now - now % 60;
+  const Status stored =
+      records_.Store(AlertRecordKey(alert_, next_second_), EncodeAlertState(state), {}).status();
+  if (stored.code() == StatusCode::kAborted) {
+    is_current_ = false;
+    if (++conflicts_ <= kMaxConflicts) return false;
+  }
+  is_stored_ = stored.ok();
+  store_trouble_ = stored.ok() ? "" : fmt::format("cannot store its state: {}", Message(stored));
+  if (stored.ok()) {
+    next_second_ = AlertRecord{.second = next_second_, .state = state}.NextSecond();
+    conflicts_ = 0;
+  }
+  return true;
+}
+
+// One chunk for each round. Its key follows from its bytes, so a repetition adds nothing.
+Status AlertSink::StoreHistory() {
+  std::map<std::uint64_t, std::string> lines;  // by second
+  for (const AlertChange& change : state_.changes) {
+    if (change.is_stored) continue;
+    lines[change.instance.changed_at()] += HistoryEventOf(alert_, change.instance);
+  }
+  if (!lines.empty() && !store_->FindBucket(kAlertHistoryBucket)) {
+    return NotFound("no bucket '{0}' (create it: carillon bucket create {0})", kAlertHistoryBucket);
+  }
+  for (const auto& [second, events] : lines) {
+    const ChunkKey key{Epoch(second), "1",         alert_.RecordCell(),
+                       "ALERT",       alert_.name, Hash64(events) >> 2};
+    const Status stored = StoreLine(store_, kAlertHistoryBucket, key, events);
+    const bool is_deleted_or_expired =
+        stored.code() == StatusCode::kNotFound || stored.code() == StatusCode::kOutOfRange;
+    if (!is_deleted_or_expired) RETURN_IF_ERROR(stored);
+    for (AlertChange& change : state_.changes) {
+      if (change.instance.changed_at() == second) change.is_stored = true;
+    }
+  }
+  return OkStatus();
+}
+
+// People are told even if the history cannot be stored.
+void AlertSink::Deliver() {
+  Status trouble = Annotate(StoreHistory(), "cannot store the history");
+  if (const std::optional<std::string> body = NotificationOf(alert_, state_)) {
+    const Status sent = services_.post(alert_, *body);
+    if (sent.ok()) {
+      for (AlertChange& change : state_.changes) change.is_sent = true;
+    } else {
+      trouble = Annotate(sent, "cannot notify");
+    }
+  }
+  state_.delivery_trouble = Message(trouble);
+}
+
+}  // namespace carillon

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "feed/alerts/alert_records.h"
+#include "feed/alerts/run_query.h"
+#include "feed/follower.h"
+
+namespace carillon {
+
+// What alerts need of their node. All of it may be called from any thread.
+struct AlertServices {
+  RunQuery run_query;
+  // Whether the user `owner` may read the bucket now.
+  std::function<Status(const std::string& owner, const std::string& bucket)> may_read;
+  // Posts JSON to the alert's URL. OK: the response was 2xx.
+  std::function<Status(const Alert& alert, const std::string& body)> post;
+};
+
+// Runs the rounds of one alert on the node that owns it: evaluate, store the state, store the
+// history, notify. The stored state is the fence, so a node that has lost the alert sends nothing.
+// A notification is repeated if another node takes over before it is stored that it was sent.
+//
+// If the state cannot be stored, as on full disks, the alert goes on from memory. If it cannot be
+// read, the alert raises its own failure until it can.
+class AlertSink final : public Sink {
+ public:
+  // `store` outlives it.
+  AlertSink(BucketStore* store, Alert alert, AlertServices services);
+
+  static FollowerSpec SpecOf(const Alert& alert);
+
+  StatusOr<std::uint64_t> Load(const Checkpoint& /*checkpoint*/) override { return 0; }
+  StatusOr<Duration> Follow(const Turn& turn) override;
+  std::optional<std::uint64_t> NoteIfDone(std::uint64_t /*hour*/) const override { return {}; }
+  Backlog BacklogOf(const EpochSet& pending) const override;
+  void Unload(const Status& why) override;
+
+ private:
+  Status ReadState();
+  Status MayRead(const std::string& bucket) const;
+  // False: another node has stored a state, which is to be read.
+  bool StoreState(const AlertState& state);
+  Status StoreHistory();
+  void Deliver();
+
+  BucketStore* const store_;
+  const Alert alert_;
+  const AlertServices services_;
+  VersionedDocument records_;
+
+  AlertState state_;
+  bool was_read_ = false;    // `state_` continues a stored one, or there was none
+  bool is_current_ = false;  // no other node is known to have stored one since
+  bool is_stored_ = true;
+  std::uint64_t next_second_ = 0;  // of the next record; 0: it is the first
+  int conflicts_ = 0;              // in a row, for that second
+  std::string store_trouble_;
+};
+
+}  // namespace carillon

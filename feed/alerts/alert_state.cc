@@ -1,0 +1,169 @@
+#include "feed/alerts/alert_state.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "feed/alerts/json_members.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::uint64_t kRetrySeconds = 30;
+constexpr std::string_view kPhaseNames[] = {"pending", "firing", "resolved", "cancelled"};
+
+bool IsDone(const AlertChange& change) {
+  return change.is_stored && change.is_sent;
+}
+
+void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertInstance* instance,
+                AlertState* state) {
+  instance->phase = phase;
+  if (phase == AlertPhase::kFiring) instance->fired_at = now;
+  if (phase == AlertPhase::kResolved || phase == AlertPhase::kCancelled) {
+    instance->resolved_at = now;
+  }
+  const bool is_to_send = !alert.url.empty() && instance->fired_at != 0;
+  state->changes.push_back({.instance = *instance, .is_stored = false, .is_sent = !is_to_send});
+}
+
+void ForgetOldChanges(std::vector<AlertChange>* changes) {
+  const auto recent = static_cast<std::ptrdiff_t>(std::min(changes->size(), kRecentChanges));
+  const auto end = changes->end() - recent;
+  changes->erase(std::remove_if(changes->begin(), end, IsDone), end);
+  if (changes->size() <= kMaxWaitingChanges) return;
+  changes->erase(changes->begin(), changes->end() - kMaxWaitingChanges);
+}
+
+std::optional<AlertInstance> ReadInstance(simdjson::dom::element element) {
+  JsonMembers json(element);
+  AlertInstance instance{
+      .row = {.labels = json.TextsByName("labels"), .values = json.TextsByName("values")},
+      .active_at = json.Number("active_at"),
+      .fired_at = json.Number("fired_at"),
+      .resolved_at = json.Number("resolved_at")};
+  const auto* const phase = std::ranges::find(kPhaseNames, json.Get<std::string_view>("state"));
+  if (!json.ok() || phase == std::end(kPhaseNames)) return std::nullopt;
+  instance.phase = static_cast<AlertPhase>(phase - std::begin(kPhaseNames));
+  return instance;
+}
+
+}  // namespace
+
+std::string_view ToString(AlertPhase phase) {
+  return kPhaseNames[static_cast<std::size_t>(phase)];
+}
+
+std::uint64_t AlertInstance::changed_at() const {
+  return std::max({active_at, fired_at, resolved_at});
+}
+
+void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
+             AlertState* state) {
+  // The clock of another node may be behind, but no instance ends before it has begun.
+  for (const AlertInstance& one : state->instances) now = std::max(now, one.changed_at());
+  const bool has_gap = now > state->evaluated_at + LifetimeOfRound(alert);
+  std::vector<AlertRow> rows = evaluation.rows;
+  if (!evaluation.trouble.empty()) {
+    rows.insert(rows.begin(),
+                {.labels = {{"alertname", "CarillonAlertFailing"}, {"alert", alert.name}},
+                 .values = {{"error", evaluation.trouble}}});
+  }
+  std::vector<AlertInstance> instances;
+  for (AlertInstance& instance : state->instances) {
+    const auto row = std::ranges::find(rows, instance.row.labels, &AlertRow::labels);
+    const bool is_pending = instance.phase == AlertPhase::kPending;
+    const bool is_gone = row == rows.end() && evaluation.trouble.empty();
+    // Nobody knows whether a pending row was there while no round ran.
+    if (is_gone || (is_pending && has_gap)) {
+      EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, &instance,
+                 state);
+      continue;
+    }
+    if (row != rows.end()) {
+      instance.row = std::move(*row);
+      rows.erase(row);
+      const bool is_due = instance.is_failure() || now - instance.active_at >= alert.for_seconds;
+      if (is_pending && is_due) EnterPhase(alert, AlertPhase::kFiring, now, &instance, state);
+    }
+    instances.push_back(std::move(instance));
+  }
+  for (AlertRow& row : rows) {
+    AlertInstance instance{.row = std::move(row), .active_at = now};
+    if (instances.size() > kMaxAlertRows && !instance.is_failure()) break;
+    const bool waits = instance.is_failure() || alert.for_seconds > 0;
+    EnterPhase(alert, waits ? AlertPhase::kPending : AlertPhase::kFiring, now, &instance, state);
+    instances.push_back(std::move(instance));
+  }
+  state->instances = std::move(instances);
+  state->evaluated_at = now;
+  state->trouble = evaluation.trouble;
+  state->warnings = evaluation.warnings;
+  ForgetOldChanges(&state->changes);
+}
+
+std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state) {
+  const bool is_well = state.trouble.empty() && state.delivery_trouble.empty() &&
+                       std::ranges::all_of(state.changes, IsDone);
+  return state.evaluated_at +
+         (is_well ? alert.every_seconds : std::min(alert.every_seconds, kRetrySeconds));
+}
+
+std::uint64_t LifetimeOfRound(const Alert& alert) {
+  return 4 * std::max(alert.every_seconds, kRetrySeconds);
+}
+
+void WriteInstance(const AlertInstance& instance, JsonWriter* json) {
+  json->Field("state", ToString(instance.phase)).Key("labels").BeginObject();
+  for (const auto& [name, value] : instance.row.labels) json->Field(name, value);
+  json->EndObject().Key("values").BeginObject();
+  for (const auto& [name, value] : instance.row.values) json->Field(name, value);
+  json->EndObject().Field("active_at", instance.active_at).Field("fired_at", instance.fired_at);
+  json->Field("resolved_at", instance.resolved_at);
+}
+
+std::string EncodeAlertState(const AlertState& state) {
+  JsonWriter json;
+  json.BeginObject().Field("evaluated_at", state.evaluated_at).Field("trouble", state.trouble);
+  json.Field("delivery_trouble", state.delivery_trouble).Key("warnings").BeginArray();
+  for (const std::string& warning : state.warnings) json.Text(warning);
+  json.EndArray().Key("instances").BeginArray();
+  for (const AlertInstance& instance : state.instances) {
+    WriteInstance(instance, &json.BeginObject());
+    json.EndObject();
+  }
+  json.EndArray().Key("changes").BeginArray();
+  for (const AlertChange& change : state.changes) {
+    WriteInstance(change.instance, &json.BeginObject());
+    json.Key("stored").Bool(change.is_stored).Key("sent").Bool(change.is_sent).EndObject();
+  }
+  return json.EndArray().EndObject().Take() + "\n";
+}
+
+StatusOr<AlertState> DecodeAlertState(std::string_view line) {
+  const Status malformed = DataLoss("malformed state of an alert");
+  simdjson::dom::parser parser;
+  JsonMembers json(parser.parse(line));
+  AlertState state{.evaluated_at = json.Number("evaluated_at"),
+                   .trouble = json.Text("trouble"),
+                   .warnings = json.Texts("warnings"),
+                   .delivery_trouble = json.Text("delivery_trouble")};
+  for (const simdjson::dom::element element : json.Elements("instances")) {
+    std::optional<AlertInstance> instance = ReadInstance(element);
+    if (!instance) return malformed;
+    state.instances.push_back(*std::move(instance));
+  }
+  for (const simdjson::dom::element element : json.Elements("changes")) {
+    std::optional<AlertInstance> instance = ReadInstance(element);
+    if (!instance) return malformed;
+    JsonMembers marks(element);
+    state.changes.push_back({.instance = *std::move(instance),
+                             .is_stored = marks.Get<bool>("stored"),
+                             .is_sent = marks.Get<bool>("sent")});
+    if (!marks.ok()) return malformed;
+  }
+  if (!json.ok()) return malformed;
+  return state;
+}
+
+}  // namespace carillon

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/json_writer.h"
+#include "feed/alerts/alert.h"
+
+// What an alert remembers from one round to the next. Times are seconds since 1970. Pure.
+namespace carillon {
+
+inline constexpr std::size_t kMaxAlertRows = 100;
+inline constexpr std::size_t kMaxWaitingChanges = 250;
+inline constexpr std::size_t kRecentChanges = 20;
+
+using AlertLabels = std::map<std::string, std::string>;
+
+// Its labels identify it from round to round.
+struct AlertRow {
+  AlertLabels labels;
+  AlertLabels values = {};
+  friend bool operator==(const AlertRow&, const AlertRow&) = default;
+};
+
+// The result of one round.
+struct AlertEvaluation {
+  std::vector<AlertRow> rows = {};  // at most kMaxAlertRows, with different labels
+  std::string trouble = {};         // why rows may be missing; empty: none is
+  std::vector<std::string> warnings = {};
+};
+
+//   (a row appears) --> pending --(for_seconds)--> firing --(the row is gone)--> resolved
+//                          +--(the row is gone)--> cancelled
+enum class AlertPhase : std::uint8_t { kPending, kFiring, kResolved, kCancelled };
+std::string_view ToString(AlertPhase phase);
+
+struct AlertInstance {
+  AlertRow row;
+  AlertPhase phase = AlertPhase::kPending;
+  std::uint64_t active_at = 0;
+  std::uint64_t fired_at = 0;     // 0: it has not fired
+  std::uint64_t resolved_at = 0;  // also of one that is cancelled
+  friend bool operator==(const AlertInstance&, const AlertInstance&) = default;
+
+  // When it entered its phase.
+  std::uint64_t changed_at() const;
+  // Whether it is the alert's own failure, and not a row of the query.
+  bool is_failure() const { return row.labels.contains("alertname"); }
+};
+// Its members, in an object that is open.
+void WriteInstance(const AlertInstance& instance, JsonWriter* json);
+
+// An instance as it entered a phase.
+struct AlertChange {
+  AlertInstance instance;
+  bool is_stored = false;  // in the history
+  bool is_sent = false;    // or it is not to be sent
+  friend bool operator==(const AlertChange&, const AlertChange&) = default;
+};
+
+struct AlertState {
+  std::uint64_t evaluated_at = 0;
+  std::vector<AlertInstance> instances = {};  // pending or firing
+  // Oldest first: the last kRecentChanges, and those that are still to be stored or sent. Beyond
+  // kMaxWaitingChanges the oldest are lost.
+  std::vector<AlertChange> changes = {};
+  std::string trouble = {};  // of the last evaluation
+  std::vector<std::string> warnings = {};
+  std::string delivery_trouble = {};  // of the last notification, or of the history
+  friend bool operator==(const AlertState&, const AlertState&) = default;
+};
+
+// Applies a round. An evaluation with trouble ends no instance, since a row may only be missing.
+// If the trouble lasts for a second round, the alert's own failure fires.
+void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
+             AlertState* state);
+
+// When the next round is due. After trouble it comes within 30 s.
+std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state);
+// For how long the result of a round holds if no other follows: four rounds, and at least 2 min.
+std::uint64_t LifetimeOfRound(const Alert& alert);
+
+// A line of JSON, and back. DATA_LOSS: no state.
+std::string EncodeAlertState(const AlertState& state);
+StatusOr<AlertState> DecodeAlertState(std::string_view line);
+
+}  // namespace carillon

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+// Finds lasting changes of level in a series of events, for the dashboard and for alerts.
+// docs/design/0025-alerts.md explains the method. Pure.
+namespace carillon {
+
+// The events of one step of time.
+struct StepTally {
+  double events = 0;
+  double rated = 0;  // of them, those that are known to be errors or not
+  double errors = 0;
+  double timed = 0;         // those with a duration
+  double log_duration = 0;  // the sum of the natural logarithms of their durations
+};
+
+struct SeriesHistory {
+  std::uint64_t step_seconds = 0;  // at least 1
+  // Whole steps, the oldest first. Those before `first` show what is usual.
+  std::span<const StepTally> steps;
+  std::size_t first = 0;
+  // The same times of day on earlier days. Each has at least as many steps.
+  std::vector<std::span<const StepTally>> earlier_days = {};
+};
+
+enum class Measure : std::uint8_t {
+  kCount,     // events a second
+  kErrors,    // their share, from 0 to 1
+  kDuration,  // the geometric mean
+};
+inline constexpr std::array kMeasures = {Measure::kCount, Measure::kErrors, Measure::kDuration};
+// "count", "errors", "duration".
+std::string_view ToString(Measure measure);
+
+struct LevelChange {
+  // Only counts go down: fewer errors and shorter durations are not reported.
+  enum class Kind : std::uint8_t { kUp, kDown, kSilent, kNew };
+
+  Measure measure = Measure::kCount;
+  Kind kind = Kind::kUp;
+  std::size_t first = 0;  // the steps [first, limit)
+  std::size_t limit = 0;
+  bool is_ongoing = false;
+  bool began_earlier = false;  // than the first step: only earlier days show the change
+  double usual = 0;            // in the unit of the measure
+  double level = 0;
+  double score = 0;  // the logarithm of the likelihood ratio, in units of the series' own noise
+
+  bool rises() const { return kind == Kind::kUp || kind == Kind::kNew; }
+};
+// "up", "down", "silent", "new".
+std::string_view ToString(LevelChange::Kind kind);
+
+struct SeriesVerdict {
+  std::vector<LevelChange> changes;  // those that reach beyond the step `first` of the history
+  // By Measure: why it was not judged. Empty: it was, and is as usual apart from `changes`.
+  std::array<std::string_view, kMeasures.size()> not_judged = {};
+  std::optional<double> usual_rate;  // events a second
+};
+
+// Cost: linear in the steps of all days, for all but contrived series.
+SeriesVerdict JudgeSeries(const SeriesHistory& history);
+
+}  // namespace carillon

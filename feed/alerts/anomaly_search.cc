@@ -1,0 +1,284 @@
+#include "feed/alerts/anomaly_search.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "base/epoch_set.h"
+
+namespace carillon {
+namespace {
+
+constexpr char kDefaultErrors[] =
+    "greatest((status LIKE '5__')::int, (http.status LIKE '5__')::int, "
+    "(level::text ~* '^(err|crit|fatal)')::int) = 1";
+constexpr char kDefaultDuration[] = "coalesce(duration_ms, duration, latency_ms, ms)";
+constexpr std::size_t kMaxTallyRows = 100'000;
+
+// The tallies of one day's window.
+struct DayTallies {
+  std::vector<StepTally> all;
+  std::map<std::string, std::vector<StepTally>> by_name;
+  double events = 0;
+};
+
+// Runs the queries of one request. Each part of the user's SQL ends its line, as it may end with a
+// comment.
+class TallyReader {
+ public:
+  TallyReader(const AnomalyRequest& request, const RunQuery& run, const QueryCaller& caller,
+              AnomalyReport* report)
+      : source_(request.source),
+        run_(run),
+        caller_(caller),
+        report_(report),
+        window_(report->window),
+        given_(request.parameters),
+        parameters_(request.parameters),
+        name_(source_.by.empty()
+                  ? "null"
+                  : fmt::format("coalesce(left(({}\n)::text, 200), '(none)')", source_.by)) {}
+
+  StatusOr<DayTallies> Read(std::uint64_t shift) {
+    ASSIGN_OR_RETURN(QueryRows rows, run_(TallySql(shift), parameters_, caller_));
+    if (IsTooLarge(rows) && !is_narrowed_) {
+      RETURN_IF_ERROR(KeepCommonest(shift));
+      ASSIGN_OR_RETURN(rows, run_(TallySql(shift), parameters_, caller_));
+    }
+    if (rows.result.rows.size() > kMaxTallyRows) return InvalidArgument("too many series");
+    if (shift == 0) {
+      report_->is_partial = rows.is_partial;
+      report_->warnings = rows.warnings;
+      complete_to_ = rows.complete_to;
+    } else if (rows.is_partial) {
+      return Unavailable("some events cannot be read");
+    }
+    return TalliesOf(rows.result, window_.first - shift);
+  }
+
+  std::optional<std::uint64_t> complete_to() const { return complete_to_; }
+
+ private:
+  static constexpr std::size_t kColumns = 7;
+  static constexpr std::size_t kMaxNames = 1000;
+
+  std::string Among(std::uint64_t shift) const {
+    return fmt::format("FROM \"{}\" WHERE epoch >= {} AND epoch < {}{}", source_.bucket,
+                       window_.first - shift, window_.to - shift,
+                       source_.where.empty() ? "" : fmt::format(" AND ({}\n)", source_.where));
+  }
+
+  std::string TallySql(std::uint64_t shift) const {
+    const std::string logarithm =
+        fmt::format("CASE WHEN ({0}\n) > 0 THEN ln({0}\n) END", report_->duration);
+    return fmt::format(
+        "SELECT epoch - epoch % {0}, {1}, count(*), count({2}\n), count(*) FILTER (WHERE {2}\n), "
+        "count({3}), sum({3}) {4} GROUP BY 1, 2 LIMIT {5}",
+        window_.step, name_, report_->errors, logarithm, Among(shift), kMaxTallyRows + 1);
+  }
+
+  static bool IsTooLarge(const QueryRows& rows) {
+    std::set<std::string_view> names;
+    for (const std::vector<sql::Value>& row : rows.result.rows) {
+      if (row.size() == kColumns && names.size() <= kMaxNames) names.insert(row[1].text);
+    }
+    return rows.result.rows.size() > kMaxTallyRows || names.size() > kMaxNames;
+  }
+
+  // From here on, the other series have the name null.
+  Status KeepCommonest(std::uint64_t shift) {
+    ASSIGN_OR_RETURN(const QueryRows names,
+                     run_(fmt::format("SELECT {}, count(*) {} GROUP BY 1 ORDER BY 2 DESC LIMIT {}",
+                                      name_, Among(shift), kMaxNames),
+                          parameters_, caller_));
+    const auto texts = std::make_shared<std::deque<std::string>>();
+    parameters_.texts = texts;
+    std::vector<std::string> places = {"null"};
+    for (const std::vector<sql::Value>& row : names.result.rows) {
+      if (texts->size() == kMaxAnomalySeries) break;
+      parameters_.values.push_back(sql::Value::Text(texts->emplace_back(row.front().text)));
+      places.push_back(fmt::format("${}", parameters_.values.size()));
+    }
+    report_->series_left_out = names.result.rows.size() - texts->size();
+    name_ = fmt::format("CASE WHEN {0} IN ({1}) THEN {0} END", name_, fmt::join(places, ", "));
+    is_narrowed_ = true;
+    return OkStatus();
+  }
+
+  StatusOr<DayTallies> TalliesOf(const sql::Result& result, std::uint64_t first) const {
+    const std::size_t steps = (window_.to - window_.first) / window_.step;
+    DayTallies day{.all = std::vector<StepTally>(steps), .by_name = {}};
+    for (const std::vector<sql::Value>& row : result.rows) {
+      const auto second = static_cast<std::uint64_t>(sql::ToInteger(row.front()).value_or(0));
+      const std::uint64_t step = (second - first) / window_.step;
+      if (row.size() != kColumns || second < first || step >= steps) {
+        return InvalidArgument("where, by, errors, and duration must each be one SQL expression");
+      }
+      const auto number = [&](std::size_t i) { return sql::ToDouble(row[i]).value_or(0); };
+      const auto add = [&](StepTally* tally) {
+        tally->events += number(2);
+        tally->rated += number(3);
+        tally->errors += number(4);
+        tally->timed += number(5);
+        tally->log_duration += number(6);
+      };
+      add(&day.all[step]);
+      day.events += number(2);
+      if (row[1].is_null()) continue;
+      add(&day.by_name.try_emplace(std::string(row[1].text), steps).first->second[step]);
+    }
+    return day;
+  }
+
+  const AnomalySource& source_;
+  const RunQuery& run_;
+  const QueryCaller& caller_;
+  AnomalyReport* const report_;
+  const AnomalyWindow window_;
+  const QueryParameters given_;  // keeps the texts of the first of `parameters_`
+  QueryParameters parameters_;
+  std::string name_;  // the SQL of a series' name
+  bool is_narrowed_ = false;
+  std::optional<std::uint64_t> complete_to_;
+};
+
+// Of all days, so that a series that has been silent for the whole window is among them.
+std::vector<std::string> NamesByEvents(const std::vector<DayTallies>& days) {
+  std::map<std::string, double> events;
+  for (const DayTallies& day : days) {
+    for (const auto& [name, steps] : day.by_name) {
+      double sum = 0;
+      for (const StepTally& step : steps) sum += step.events;
+      events[name] = std::max(events[name], sum);
+    }
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, sum] : events) names.push_back(name);
+  std::ranges::stable_sort(names, std::greater(),
+                           [&](const auto& name) { return events.at(name); });
+  return names;
+}
+
+SeriesVerdict JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindow& window,
+                         const std::optional<std::string>& name) {
+  const std::vector<StepTally> silence(days.front().all.size());
+  const auto steps_of = [&](const DayTallies& day) {
+    const auto found = name ? day.by_name.find(*name) : day.by_name.end();
+    const auto& steps = !name ? day.all : found == day.by_name.end() ? silence : found->second;
+    return std::span(steps).first((window.to - window.first) / window.step);
+  };
+  SeriesHistory history{.step_seconds = window.step,
+                        .steps = steps_of(days.front()),
+                        .first = (window.from - window.first) / window.step};
+  for (std::size_t i = 1; i < days.size(); ++i) history.earlier_days.push_back(steps_of(days[i]));
+  return JudgeSeries(history);
+}
+
+// When all events begin or end, that is not repeated for each series.
+bool IsChangeOfAll(const LevelChange& change, const SeriesVerdict& all) {
+  return std::ranges::any_of(all.changes, [&](const LevelChange& one) {
+    const bool is_total =
+        one.kind == LevelChange::Kind::kNew || one.kind == LevelChange::Kind::kSilent;
+    const std::size_t margin = (one.limit - one.first) / 10 + 2;
+    return is_total && one.measure == Measure::kCount && change.measure == Measure::kCount &&
+           one.rises() == change.rises() && change.first <= one.first + margin &&
+           one.first <= change.first + margin;
+  });
+}
+
+void JudgeAll(const std::vector<DayTallies>& days, AnomalyReport* report) {
+  std::vector<std::string> names = NamesByEvents(days);
+  if (names.size() > kMaxAnomalySeries) {
+    report->series_left_out = std::max(report->series_left_out, names.size() - kMaxAnomalySeries);
+    names.resize(kMaxAnomalySeries);
+  }
+  report->series.push_back({.name = {}, .verdict = JudgeNamed(days, report->window, {})});
+  for (const std::string& name : names) {
+    report->series.push_back({.name = name, .verdict = JudgeNamed(days, report->window, name)});
+  }
+  for (const AnomalyReport::Series& series : report->series) {
+    for (const LevelChange& change : series.verdict.changes) {
+      if (series.name && IsChangeOfAll(change, report->series.front().verdict)) continue;
+      report->findings.push_back({.series = series.name, .change = change});
+    }
+  }
+  // The beginning of all events has the highest score, but is the least news.
+  const auto rank = [](const AnomalyReport::Finding& one) {
+    const bool is_beginning = !one.series && one.change.measure == Measure::kCount &&
+                              one.change.kind == LevelChange::Kind::kNew;
+    return std::tuple(one.change.is_ongoing, !is_beginning, one.change.score);
+  };
+  std::ranges::stable_sort(report->findings, std::greater(), rank);
+}
+
+}  // namespace
+
+StatusOr<AnomalyWindow> WindowOf(const AnomalyRequest& request, std::uint64_t now) {
+  constexpr std::uint64_t kLeastStep = 10;
+  constexpr std::uint64_t kMaxSteps = 900;
+  constexpr std::uint64_t kLeastStepsBefore = 16;
+  constexpr std::uint64_t kTimeInTransit = 5;
+  if (request.from >= request.to) return InvalidArgument("from must be before to");
+  if (request.to > kEveryEpoch.limit.value()) return InvalidArgument("to is out of range");
+  if (request.step == 0 || request.step > kEveryEpoch.limit.value()) {
+    return InvalidArgument("step must be a number of seconds above 0");
+  }
+  const std::uint64_t screen = request.to - request.from;
+  const std::uint64_t before = std::clamp<std::uint64_t>(screen, kHourSeconds, 6 * kHourSeconds);
+  const std::uint64_t least = std::max(kLeastStep, (before + screen + kMaxSteps - 1) / kMaxSteps);
+  const std::uint64_t step = (least + request.step - 1) / request.step * request.step;
+  AnomalyWindow window{.step = step, .from = request.from / step * step};
+  window.first =
+      window.from - std::min(window.from, std::max(before / step, kLeastStepsBefore) * step);
+  const std::uint64_t arrived = now - std::min(now, kTimeInTransit);
+  window.to = std::max(window.from, std::min(request.to, arrived) / step * step);
+  // The last is the same day of the week. A screen of days would be compared with itself.
+  for (const std::uint64_t days : {1U, 2U, 7U}) {
+    const std::uint64_t shift = (days * kDaySeconds + step / 2) / step * step;
+    if (shift + step >= screen && shift > 0 && shift <= window.first)
+      window.shifts.push_back(shift);
+  }
+  return window;
+}
+
+StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64_t now,
+                                      const RunQuery& run, const QueryCaller& caller) {
+  // Writers that are further behind are not waited for: their silence is an anomaly.
+  constexpr std::uint64_t kLongestWaitForWriters = 60;
+  const AnomalySource& source = request.source;
+  RETURN_IF_ERROR(CheckName("bucket", source.bucket));
+  AnomalyReport report;
+  ASSIGN_OR_RETURN(report.window, WindowOf(request, now));
+  report.errors = source.errors.empty() ? kDefaultErrors : source.errors;
+  if (report.errors == "false") report.errors = "null";
+  report.duration = source.duration.empty() ? kDefaultDuration : source.duration;
+
+  TallyReader reader(request, run, caller, &report);
+  std::vector<DayTallies> days(1);
+  ASSIGN_OR_RETURN(days.front(), reader.Read(0));
+  for (const std::uint64_t shift : report.window.shifts) {
+    StatusOr<DayTallies> day = reader.Read(shift);
+    if (day.status().code() == StatusCode::kCancelled) return day.status();
+    if (!day.ok()) {
+      report.warnings.push_back(
+          fmt::format("an earlier day is left out: {}", Message(day.status())));
+    } else if (day->events > 0) {
+      days.push_back(*std::move(day));
+    }
+  }
+  report.earlier_days = days.size() - 1;
+  if (const std::optional<std::uint64_t> complete_to = reader.complete_to()) {
+    AnomalyWindow& window = report.window;
+    const std::uint64_t end =
+        std::max(*complete_to + 1, now - std::min(now, kLongestWaitForWriters));
+    window.to = std::clamp(end / window.step * window.step, window.from, window.to);
+  }
+  JudgeAll(days, &report);
+  return report;
+}
+
+}  // namespace carillon

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "feed/alerts/alert.h"
+#include "feed/alerts/anomalies.h"
+#include "feed/alerts/run_query.h"
+
+// Reads the series of a bucket with SQL, and has JudgeSeries judge each. Pure but for `run`.
+namespace carillon {
+
+inline constexpr std::size_t kMaxAnomalySeries = 100;
+
+struct AnomalyRequest {
+  AnomalySource source;
+  QueryParameters parameters = {};  // of the source's SQL
+  std::uint64_t from = 0;           // the seconds [from, to): the screen
+  std::uint64_t to = 0;
+  std::uint64_t step = 0;  // seconds
+};
+
+// The seconds that are read for a request. All are multiples of `step`.
+struct AnomalyWindow {
+  std::uint64_t step = 0;   // a multiple of the request's
+  std::uint64_t first = 0;  // [first, from) shows what is usual
+  std::uint64_t from = 0;
+  std::uint64_t to = 0;                    // events that may still be on their way are left out
+  std::vector<std::uint64_t> shifts = {};  // how much earlier the earlier days are
+};
+// INVALID_ARGUMENT: an empty range, or a step that is out of range.
+StatusOr<AnomalyWindow> WindowOf(const AnomalyRequest& request, std::uint64_t now);
+
+struct AnomalyReport {
+  struct Series {
+    std::optional<std::string> name;  // nullopt: all events together
+    SeriesVerdict verdict;
+  };
+  struct Finding {
+    std::optional<std::string> series;
+    LevelChange change;
+  };
+
+  AnomalyWindow window;
+  std::string errors;  // the SQL that was used
+  std::string duration;
+  std::size_t earlier_days = 0;     // that have events
+  std::vector<Series> series;       // all events, and then by their number
+  std::vector<Finding> findings;    // ongoing changes first, and then by score
+  std::size_t series_left_out = 0;  // at least so many rare ones count only among all events
+  bool is_partial = false;
+  std::vector<std::string> warnings;
+
+  std::uint64_t SecondOf(std::size_t step) const { return window.first + step * window.step; }
+};
+
+// Errors: those of WindowOf and `run`. An earlier day that cannot be read is a warning.
+// Cost: four queries over the window, and two more if the source has very many series.
+StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64_t now,
+                                      const RunQuery& run, const QueryCaller& caller);
+
+}  // namespace carillon

@@ -1,0 +1,270 @@
+#include "server/catalog/alerts.h"
+
+#include <algorithm>
+#include <mutex>
+#include <set>
+
+#include "feed/alerts/alert_records.h"
+#include "feed/alerts/evaluation.h"
+
+namespace carillon {
+namespace {
+
+// An alert that reads no bucket, such as a heartbeat, belongs to the whole cluster.
+StatusOr<DefinitionSummary> SummarizeAlert(std::string_view line) {
+  ASSIGN_OR_RETURN(const Alert alert, DecodeAlert(line));
+  return DefinitionSummary{.name = alert.name,
+                           .bucket = alert.buckets.empty() ? kEveryBucket : alert.buckets.front(),
+                           .target = kAlertHistoryBucket,
+                           .label = "alert " + alert.name,
+                           .more_buckets = alert.buckets};
+}
+
+template <typename Request>
+StatusOr<Alert> AlertOfRequest(const Request& request) {
+  Alert alert{.name = request.name(),
+              .sql = request.sql(),
+              .for_seconds = request.for_seconds(),
+              .url = request.url(),
+              .summary = request.summary(),
+              .link = request.link()};
+  if (request.has_every_seconds()) alert.every_seconds = request.every_seconds();
+  if (request.has_anomalies()) {
+    const v1::AnomalySource& source = request.anomalies();
+    alert.anomalies = AnomalySource{.bucket = source.bucket(),
+                                    .where = source.where(),
+                                    .by = source.by(),
+                                    .errors = source.errors(),
+                                    .duration = source.duration()};
+  }
+  ASSIGN_OR_RETURN(alert.format, ParseAlertFormat(request.format(), alert.url));
+  RETURN_IF_ERROR(Validate(alert));
+  return alert;
+}
+
+// A URL reaches any port of the nodes' machines, so the admin of one bucket may not choose it.
+Status RequireUrlRight(const CatalogCall& call) {
+  return RequireAdmin(call, kAlertKind, kEveryBucket);
+}
+
+void WriteAlertMessage(const CatalogCall& call, const Alert& alert, v1::Alert* message) {
+  message->set_name(alert.name);
+  message->set_sql(alert.sql);
+  if (alert.anomalies) {
+    v1::AnomalySource* const source = message->mutable_anomalies();
+    source->set_bucket(alert.anomalies->bucket);
+    source->set_where(alert.anomalies->where);
+    source->set_by(alert.anomalies->by);
+    source->set_errors(alert.anomalies->errors);
+    source->set_duration(alert.anomalies->duration);
+  }
+  for (const std::string& bucket : alert.buckets) message->add_buckets(bucket);
+  message->set_every_seconds(alert.every_seconds);
+  message->set_for_seconds(alert.for_seconds);
+  if (const StatusOr<UrlOrigin> origin = ParseUrlOrigin(alert.url); origin.ok()) {
+    message->set_url(RequireUrlRight(call).ok() ? alert.url : origin->ToString());
+  }
+  message->set_format(std::string(ToString(alert.format)));
+  message->set_summary(alert.summary);
+  message->set_link(alert.link);
+  message->set_owner(alert.owner);
+  message->set_id(alert.id);
+}
+
+void WriteInstanceMessage(const AlertInstance& instance, v1::AlertInstance* message) {
+  message->mutable_labels()->insert(instance.row.labels.begin(), instance.row.labels.end());
+  message->mutable_values()->insert(instance.row.values.begin(), instance.row.values.end());
+  message->set_state(std::string(ToString(instance.phase)));
+  message->set_active_at(instance.active_at);
+  message->set_fired_at(instance.fired_at);
+  message->set_resolved_at(instance.resolved_at);
+}
+
+const char* NameOfAlertState(const AlertState& state) {
+  if (!state.trouble.empty()) return "failing";
+  if (state.instances.empty()) return "ok";
+  const bool fires =
+      std::ranges::count(state.instances, AlertPhase::kFiring, &AlertInstance::phase) > 0;
+  return fires ? "firing" : "pending";
+}
+
+void WriteAlertStatus(BucketStore* store, const Alert& alert, v1::AlertStatus* status) {
+  const StatusOr<std::optional<AlertRecord>> record = ReadAlertRecord(store, alert);
+  status->set_state("unknown");
+  if (!record.ok() || !*record) {
+    return status->set_trouble(record.ok() ? "no round is stored yet" : ToString(record.status()));
+  }
+  const AlertState& state = (*record)->state;
+  if (state.evaluated_at + LifetimeOfRound(alert) < store->NowSeconds()) {
+    status->set_trouble("no recent round is stored: see carillon ring status");
+  } else {
+    status->set_state(NameOfAlertState(state));
+    status->set_trouble(state.trouble);
+  }
+  status->set_evaluated_at(state.evaluated_at);
+  status->set_delivery_trouble(state.delivery_trouble);
+  for (const std::string& warning : state.warnings) status->add_warnings(warning);
+  for (const AlertInstance& one : state.instances)
+    WriteInstanceMessage(one, status->add_instances());
+  const std::size_t recent = std::min(state.changes.size(), kRecentChanges);
+  for (const AlertChange& change : std::span(state.changes).last(recent)) {
+    WriteInstanceMessage(change.instance, status->add_changes());
+  }
+}
+
+Status DescribeAlert(const CatalogCall& call, const Definition& one, bool with_status,
+                     v1::Alert* message) {
+  ASSIGN_OR_RETURN(const Alert alert, DecodeAlert(one.line));
+  WriteAlertMessage(call, alert, message);
+  if (with_status) WriteAlertStatus(call.store(), alert, message->mutable_status());
+  return OkStatus();
+}
+
+// Evaluates the alert once with the caller's rights, and sets the buckets that it reads.
+// `is_new`: the caller must also be allowed to define an alert on them.
+StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, Alert* alert) {
+  if (!call.run_query) return Unimplemented("SQL is not available on this node");
+  std::mutex mutex;
+  std::set<std::string> buckets;
+  Status unknown;
+  QueryCaller caller = QueryCallerOf(call);
+  caller.may_read = [&](const std::string& bucket, const std::string& /*view*/) -> Status {
+    const std::lock_guard lock(mutex);
+    RETURN_IF_ERROR(unknown);
+    RETURN_IF_ERROR(call.require(Right::kRead, bucket));
+    if (is_new) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, bucket));
+    // A query would take the name for an event type, and fail whenever there are no such events.
+    if (!call.store()->FindBucket(bucket)) {
+      unknown = InvalidArgument(
+          "no bucket or view '{0}': for an event type, write FROM events WHERE type = '{0}'",
+          bucket);
+    }
+    buckets.insert(bucket);
+    return unknown;
+  };
+  const AlertState none;
+  ASSIGN_OR_RETURN(AlertEvaluation evaluation,
+                   Evaluate(*alert, none, call.store()->NowSeconds(), call.run_query, caller));
+  // A run may end before it has looked at each source.
+  if (!alert->sql.empty()) {
+    RETURN_IF_ERROR(call.run_query("EXPLAIN " + alert->sql, {}, caller).status());
+  }
+  alert->buckets.assign(buckets.begin(), buckets.end());
+  return evaluation;
+}
+
+Status PrepareAlertBuckets(CatalogHost* host) {
+  for (const auto& [name, ttl] : {std::pair(kAlertHistoryBucket, kAlertHistoryTtlSeconds),
+                                  std::pair(kAlertStateBucket, kAlertStateTtlSeconds)}) {
+    if (host->store()->FindBucket(name)) continue;
+    const Status created = host->CreateBucket(name, {.ttl_seconds = ttl});
+    if (created.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(created);
+  }
+  const std::optional<BucketProperties> states = host->store()->FindBucket(kAlertStateBucket);
+  if (!states || IsSystemBucket(kAlertStateBucket, *states)) return OkStatus();
+  return FailedPrecondition("a user's bucket has the name of the system bucket '{}': remove it",
+                            kAlertStateBucket);
+}
+
+}  // namespace
+
+const DefinitionKind kAlertKind = {.type = kAlertType,
+                                   .bucket = kAlertRulesBucket,
+                                   .request_type = "",
+                                   .limit = kMaxAlerts,
+                                   .right_to_see = Right::kRead,
+                                   .has_own_bucket = false,
+                                   .summarize = SummarizeAlert,
+                                   .level = kLevel3};
+
+Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& request,
+                   v1::CreateAlertResponse* response) {
+  ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request));
+  if (!alert.url.empty()) {
+    RETURN_IF_ERROR(RequireUrlRight(call));
+    RETURN_IF_ERROR(call.allowed_hosts.Check(alert.url));
+  }
+  RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
+  RETURN_IF_ERROR(TryAlert(call, /*is_new=*/true, &alert).status());
+  if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
+  for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
+  alert.owner = call.user;
+  const auto decide = [&](const Definitions& all,
+                          std::uint64_t serial) -> StatusOr<std::optional<std::string>> {
+    RETURN_IF_ERROR(CheckRoomFor(kAlertKind, all, alert.name));
+    alert.id = serial;
+    RETURN_IF_ERROR(Validate(alert));  // it has grown
+    RETURN_IF_ERROR(PrepareAlertBuckets(call.host));
+    return EncodeAlert(alert);
+  };
+  RETURN_IF_ERROR(StoreDefinition(call, kAlertKind, alert.name, decide));
+  WriteAlertMessage(call, alert, response->mutable_alert());
+  return OkStatus();
+}
+
+Status ListAlerts(const CatalogCall& call, const v1::ListAlertsRequest& request,
+                  v1::ListAlertsResponse* response) {
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+  for (const Definition* one : VisibleDefinitions(call, kAlertKind, all, request.bucket())) {
+    RETURN_IF_ERROR(DescribeAlert(call, *one, request.status(), response->add_alerts()));
+  }
+  return OkStatus();
+}
+
+Status GetAlert(const CatalogCall& call, const v1::GetAlertRequest& request,
+                v1::GetAlertResponse* response) {
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+  ASSIGN_OR_RETURN(const Definition* const one,
+                   FindDefinition(call, kAlertKind, all, request.name()));
+  return DescribeAlert(call, *one, request.status(), response->mutable_alert());
+}
+
+Status TestAlert(const CatalogCall& call, const v1::TestAlertRequest& request,
+                 v1::TestAlertResponse* response) {
+  Alert alert;
+  if (request.sql().empty() && !request.has_anomalies()) {
+    ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+    ASSIGN_OR_RETURN(const Definition* const one,
+                     FindDefinition(call, kAlertKind, all, request.name()));
+    ASSIGN_OR_RETURN(alert, DecodeAlert(one->line));
+  } else {
+    ASSIGN_OR_RETURN(alert, AlertOfRequest(request));
+  }
+  ASSIGN_OR_RETURN(AlertEvaluation evaluation, TryAlert(call, /*is_new=*/false, &alert));
+  response->set_trouble(std::exchange(evaluation.trouble, {}));
+  for (const std::string& warning : evaluation.warnings) response->add_warnings(warning);
+  AlertState state;
+  Advance(alert, evaluation, call.store()->NowSeconds(), &state);
+  for (const AlertInstance& one : state.instances) {
+    WriteInstanceMessage(one, response->add_instances());
+  }
+  return OkStatus();
+}
+
+Status RemoveAlert(const CatalogCall& call, const v1::RemoveAlertRequest& request,
+                   v1::RemoveAlertResponse* /*response*/) {
+  return RemoveDefinition(call, kAlertKind, request.name());
+}
+
+QueryCaller QueryCallerOf(const CatalogCall& call) {
+  const auto may_read = [&call](const std::string& bucket, const std::string& /*view*/) {
+    return call.require(Right::kRead, bucket);
+  };
+  return {.may_read = may_read, .is_cancelled = call.is_cancelled};
+}
+
+Status CheckAlertOwner(const UserSection& users, const std::string& owner,
+                       const std::string& bucket) {
+  if (owner.empty() || users.users.empty()) return OkStatus();
+  const auto user = users.users.find(owner);
+  // As for any caller: the dictionaries have text from the events of all buckets.
+  const std::string needed = bucket == "dictionaries" ? kEveryBucket : bucket;
+  if (user != users.users.end() && user->second.May(Right::kRead, needed)) return OkStatus();
+  return MakeStatus(
+      StatusCode::kPermissionDenied,
+      fmt::format(
+          "the alert's owner '{}' {}: create the alert again as another user", owner,
+          user == users.users.end() ? "was removed" : fmt::format("lacks 'read' on '{}'", needed)));
+}
+
+}  // namespace carillon

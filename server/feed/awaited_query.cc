@@ -1,0 +1,51 @@
+#include "server/feed/awaited_query.h"
+
+#include <chrono>
+#include <future>
+#include <utility>
+
+#include "server/query/query_service.h"
+
+namespace carillon {
+namespace {
+
+// Also waits for a query that it has cancelled, since that may still call `caller`.
+StatusOr<QueryRows> AwaitQuery(QueryService* queries, const std::string& sql,
+                               const QueryParameters& parameters, const QueryCaller& caller) {
+  constexpr auto kLongestQuery = std::chrono::seconds(60);
+  constexpr auto kPollEvery = std::chrono::milliseconds(100);
+  const auto promise = std::make_shared<std::promise<StatusOr<QueryAnswer>>>();
+  std::future<StatusOr<QueryAnswer>> future = promise->get_future();
+  const CancelFlag cancelled = queries->Ask(
+      {.sql = sql,
+       .parameters = parameters.values,
+       .texts = parameters.texts,
+       .allow_partial = caller.allows_partial,
+       .may_read = caller.may_read},
+      {}, [promise](StatusOr<QueryAnswer> one) { promise->set_value(std::move(one)); });
+  const Instant deadline = SystemClock().Now() + kLongestQuery;
+  Status ended;
+  while (ended.ok() && future.wait_for(kPollEvery) != std::future_status::ready) {
+    if (caller.is_cancelled && caller.is_cancelled()) {
+      ended = Cancelled("the query was cancelled");
+    } else if (SystemClock().Now() >= deadline) {
+      ended = DeadlineExceeded("the query took more than {} s", kLongestQuery.count());
+    }
+  }
+  if (!ended.ok()) *cancelled = true;
+  StatusOr<QueryAnswer> answer = future.get();
+  if (!answer.ok()) return ended.ok() ? answer.status() : ended;
+  QueryRows rows{.result = std::move(answer->result),
+                 .is_partial = answer->partial || answer->progress.read.unreadable > 0,
+                 .warnings = std::move(answer->warnings)};
+  if (answer->complete_to) rows.complete_to = answer->complete_to->value();
+  return rows;
+}
+
+}  // namespace
+
+RunQuery AwaitedQueries(QueryService* queries) {
+  return std::bind_front(AwaitQuery, queries);
+}
+
+}  // namespace carillon

@@ -1,0 +1,144 @@
+#include "feed/alerts/alert_state.h"
+
+#include <gmock/gmock.h>
+
+#include "feed/alerts/evaluation.h"
+#include "feed/alerts/notification.h"
+
+namespace carillon {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+class AlertStateTest : public testing::Test {
+ protected:
+  // One round, 30 s after the last, with a row for each letter. Returns its changes.
+  std::vector<std::string> Round(std::string_view letters, const std::string& trouble = "") {
+    AlertEvaluation evaluation{.trouble = trouble};
+    for (const char letter : letters) evaluation.rows.push_back({.labels = {{"k", {letter}}}});
+    for (AlertChange& change : state_.changes) change.is_stored = change.is_sent = true;
+    Advance(alert_, evaluation, now_ += 30, &state_);
+    EXPECT_EQ(DecodeAlertState(EncodeAlertState(state_)).value(), state_);
+    std::vector<std::string> changes;
+    for (const auto& [instance, is_stored, is_sent] : state_.changes) {
+      if (is_stored) continue;
+      const std::string name = instance.is_failure() ? "failure" : instance.row.labels.at("k");
+      changes.push_back(fmt::format("{} {}", name, ToString(instance.phase)));
+    }
+    return changes;
+  }
+
+  Alert alert_{.name = "a", .sql = "SELECT 1", .for_seconds = 60, .url = "http://127.0.0.1:1/"};
+  AlertState state_;
+  std::uint64_t now_ = 1'800'000'000 - 30;
+};
+
+TEST_F(AlertStateTest, ARowFiresWhenItHasLasted) {
+  EXPECT_THAT(Round("xy"), ElementsAre("x pending", "y pending"));
+  EXPECT_THAT(Round("x"), ElementsAre("y cancelled"));
+  EXPECT_FALSE(NotificationOf(alert_, state_));
+  EXPECT_THAT(Round("xy"), ElementsAre("x firing", "y pending"));
+  EXPECT_THAT(Round(""), ElementsAre("x resolved", "y cancelled"));
+}
+
+TEST_F(AlertStateTest, TroubleEndsNothingAndFiresWhenItLasts) {
+  Round("x");
+  Round("x");
+  Round("xy");
+  EXPECT_THAT(Round("", "down"), ElementsAre("failure pending"));
+  EXPECT_THAT(Round("", "still down"), ElementsAre("failure firing"));
+  EXPECT_THAT(Round("y"), ElementsAre("x resolved", "y firing", "failure resolved"));
+}
+
+TEST_F(AlertStateTest, TimeWithoutRoundsDoesNotCountAsLasting) {
+  Round("x");
+  now_ += 3600;
+  EXPECT_THAT(Round("x"), ElementsAre("x cancelled", "x pending"));
+}
+
+TEST_F(AlertStateTest, TheStateStaysSmallWhileNothingCanBeSent) {
+  alert_.for_seconds = 0;
+  for (int round = 0; round < 50; ++round) {
+    AlertEvaluation evaluation{.trouble = round % 5 == 0 ? "" : "partial"};
+    for (std::size_t i = 0; i < kMaxAlertRows; ++i) {
+      evaluation.rows.push_back({.labels = {{"k", fmt::format("{} {}", round, i)}}});
+    }
+    Advance(alert_, evaluation, now_ += 30, &state_);
+    EXPECT_LE(state_.instances.size(), kMaxAlertRows + 2);
+    EXPECT_LE(state_.changes.size(), kMaxWaitingChanges);
+  }
+}
+
+TEST_F(AlertStateTest, AlertmanagerGetsWhatFiresInEachRound) {
+  alert_.format = AlertFormat::kAlertmanager;
+  alert_.for_seconds = 0;
+  Round("x");
+  EXPECT_THAT(Round("x"), IsEmpty());
+  const std::string head = R"([{"labels":{"alertname":"a","k":"x"},"annotations":{},)"
+                           R"("startsAt":"2027-01-15T08:00:00Z","endsAt":)";
+  EXPECT_EQ(NotificationOf(alert_, state_), head + R"("2027-01-15T08:02:30Z"}])");
+  Round("");
+  EXPECT_EQ(NotificationOf(alert_, state_), head + R"("2027-01-15T08:01:00Z"}])");
+  Round("");
+  EXPECT_FALSE(NotificationOf(alert_, state_));
+}
+
+TEST_F(AlertStateTest, TextOfEventsStaysTextInAChat) {
+  alert_.for_seconds = 0;
+  Advance(alert_, {.rows = {{.labels = {{"k", "`<!channel>\n\"&"}}}}}, now_, &state_);
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
+              HasSubstr(R"("text":"a firing `k='&lt;!channel&gt; \"&amp;`")"));
+}
+
+TEST(AlertEvaluationTest, StringsAreLabelsWithNamesThatAlertmanagerTakes) {
+  using sql::Value;
+  const std::string text = std::string(199, 'x') + "\xc3\xa9";
+  QueryRows rows;
+  rows.result.names = {"http.route", "http_route", "alertname", "5xx", "none", "n"};
+  rows.result.rows = {{Value::Text("/a"), Value::Bool(true), Value::Text(text), Value::Double(0.5),
+                       Value::Null(), Value::Integer(7)}};
+  const AlertRow row{.labels = {{"http_route", "/a"},
+                                {"http_route_2", "true"},
+                                {"alertname_2", std::string(199, 'x') + "..."}},
+                     .values = {{"_5xx", "0.5"}, {"n", "7"}}};
+  EXPECT_THAT(EvaluationOf(rows).rows, ElementsAre(row));
+  EXPECT_EQ(EvaluationOf(rows).trouble, "");
+  rows.is_partial = true;
+  EXPECT_THAT(EvaluationOf(rows).trouble, HasSubstr("partial"));
+}
+
+TEST(AlertEvaluationTest, RowsThatAreLeftOutAreTrouble) {
+  QueryRows rows;
+  rows.result.names = {"status"};
+  rows.result.rows = {{sql::Value::Integer(500)}, {sql::Value::Integer(503)}};
+  EXPECT_THAT(EvaluationOf(rows).trouble, HasSubstr("same labels"));
+  std::deque<std::string> texts;
+  rows.result.rows.clear();
+  for (std::size_t i = 0; i <= kMaxAlertRows; ++i) {
+    EXPECT_EQ(EvaluationOf(rows).trouble, "");
+    rows.result.rows.push_back({sql::Value::Text(texts.emplace_back(std::to_string(i)))});
+  }
+  EXPECT_THAT(EvaluationOf(rows).trouble, HasSubstr("more than 100 rows"));
+}
+
+TEST(AlertTest, IsReadAsItWasWritten) {
+  const Alert alert{.name = "a",
+                    .anomalies = AnomalySource{.bucket = "shop", .where = "a = '\"'", .by = "type"},
+                    .buckets = {"shop"},
+                    .url = "https://pager.example/x",
+                    .format = AlertFormat::kAlertmanager,
+                    .link = "#/now",
+                    .owner = "ann",
+                    .id = 7};
+  EXPECT_EQ(DecodeAlert(EncodeAlert(alert)).value(), alert);
+  for (const char* line : {"", "[]", R"({"name":"a"})"}) {
+    EXPECT_EQ(DecodeAlert(line).status().code(), StatusCode::kDataLoss);
+    EXPECT_EQ(DecodeAlertState(line).status().code(), StatusCode::kDataLoss);
+  }
+  EXPECT_FALSE(Validate(Alert{.name = "a", .sql = "SELECT 1", .link = "javascript:x()"}).ok());
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,0 +1,235 @@
+#include <map>
+#include <memory>
+
+#include <fmt/ranges.h>
+
+#include "base/units.h"
+#include "client/catalog.h"
+#include "proto/json_of_message.h"
+#include "tools/carillon/input/time_text.h"
+#include "tools/carillon/output/table.h"
+#include "tools/carillon/verbs/verbs.h"
+
+namespace carillon {
+namespace {
+
+const VerbText kAlertText = {
+    .name = "alert",
+    .group = kForDashboards,
+    .description = "Run a query at intervals, and notify Alertmanager or a webhook",
+    .examples =
+        "Each row of the query's result is one alert. Its strings are labels, which identify it,\n"
+        "and its numbers are values. The alert ends when its row is gone. One node runs the\n"
+        "query; if that node fails, another takes over.\n\n"
+        "  carillon alert create errors \"SELECT country, count(*) AS n FROM events\n"
+        "    WHERE time > '-5m' AND status >= 500 GROUP BY country HAVING count(*) > 100\"\n"
+        "  carillon alert create traffic --anomalies --by type\n"
+        "  carillon alert list",
+};
+
+struct AlertOptions {
+  std::string name;
+  std::string sql;
+  bool anomalies = false;
+  std::string where;
+  std::string by;
+  std::string errors;
+  std::string duration;
+  std::uint64_t every = 30;
+  std::uint64_t wait = 0;
+  std::string url;
+  std::string format;
+  std::string summary;
+  std::string link;
+};
+
+template <typename Request>
+StatusOr<Request> AlertRequestOf(const Session& session, const AlertOptions& options) {
+  Request request;
+  request.set_name(options.name);
+  request.set_sql(options.sql);
+  if (options.anomalies) {
+    if (!options.sql.empty()) return InvalidArgument("give either a query or --anomalies");
+    v1::AnomalySource* const source = request.mutable_anomalies();
+    source->set_bucket(session.options.bucket);
+    source->set_where(options.where);
+    source->set_by(options.by);
+    source->set_errors(options.errors);
+    source->set_duration(options.duration);
+  } else if (!(options.where + options.by + options.errors + options.duration).empty()) {
+    return InvalidArgument("--where, --by, --errors, and --duration need --anomalies");
+  }
+  request.set_every_seconds(options.every);
+  request.set_for_seconds(options.wait);
+  request.set_url(options.url);
+  request.set_format(options.format);
+  request.set_summary(options.summary);
+  request.set_link(options.link);
+  return request;
+}
+
+// "country=BR page=home", by name.
+std::string PairsText(const google::protobuf::Map<std::string, std::string>& pairs) {
+  std::vector<std::string> words;
+  for (const auto& [name, value] : std::map<std::string, std::string>(pairs.begin(), pairs.end())) {
+    words.push_back(fmt::format("{}={}", name, value));
+  }
+  return EscapeControls(fmt::format("{}", fmt::join(words, " ")));
+}
+
+std::string InstanceTable(const google::protobuf::RepeatedPtrField<v1::AlertInstance>& instances) {
+  Table table({{"since"}, {"state"}, {"labels"}, {"values"}});
+  for (const v1::AlertInstance& one : instances) {
+    const Epoch since(std::max({one.active_at(), one.fired_at(), one.resolved_at()}));
+    table.Add({FormatTime(since), one.state(), PairsText(one.labels()), PairsText(one.values())});
+  }
+  return table.Render();
+}
+
+std::string TroubleOfAlert(const v1::AlertStatus& status) {
+  return EscapeControls(status.trouble().empty() ? status.delivery_trouble() : status.trouble());
+}
+
+Outcome RunAlertCreate(Session* session, const AlertOptions& options) {
+  if (options.sql.empty() && !options.anomalies) {
+    return UsageError(InvalidArgument("give a query, or --anomalies"));
+  }
+  ASSIGN_OR_USAGE(const auto request, AlertRequestOf<v1::CreateAlertRequest>(*session, options));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const StatusOr<v1::Alert> alert = catalog->CreateAlert(request);
+  if (!alert.ok()) return OutcomeOfRequest(alert.status());
+  if (session->json()) return session->out().Write(MessageJson(*alert) + "\n");
+  return session->out().Write(
+      fmt::format("created alert {0}: see carillon alert show {0}\n", alert->name()));
+}
+
+Outcome RunAlertList(Session* session) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const std::vector<v1::Alert> all, catalog->ListAlerts());
+  if (session->json()) {
+    for (const v1::Alert& one : all) RETURN_IF_ERROR(session->out().Write(MessageJson(one) + "\n"));
+    return ExitCode::kDone;
+  }
+  if (all.empty()) return session->out().Write("no alerts: see carillon alert create --help\n");
+  Table table(
+      {{"alert"}, {"state"}, {"rows", kRight}, {"every", kRight}, {"buckets"}, {"trouble"}});
+  for (const v1::Alert& alert : all) {
+    table.Add({alert.name(), alert.status().state(),
+               std::to_string(alert.status().instances_size()), FormatTtl(alert.every_seconds()),
+               fmt::format("{}", fmt::join(alert.buckets(), ",")), TroubleOfAlert(alert.status())});
+  }
+  return session->out().Write(table.Render());
+}
+
+Outcome RunAlertShow(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const v1::Alert alert, catalog->AlertStatus(name));
+  if (session->json()) return session->out().Write(MessageJson(alert) + "\n");
+  const v1::AlertStatus& status = alert.status();
+  std::string text;
+  const auto line = [&](std::string_view title, const std::string& value) {
+    if (!value.empty()) text += fmt::format("{:<11}{}\n", title, EscapeControls(value));
+  };
+  line("alert", alert.name());
+  line("summary", alert.summary());
+  line("query", alert.sql());
+  line("anomalies", alert.anomalies().bucket());
+  line("where", alert.anomalies().where());
+  line("by", alert.anomalies().by());
+  line("errors", alert.anomalies().errors());
+  line("duration", alert.anomalies().duration());
+  line("every", FormatTtl(alert.every_seconds()));
+  line("for", alert.for_seconds() == 0 ? "" : FormatTtl(alert.for_seconds()));
+  line("to", alert.url().empty() ? "" : fmt::format("{} ({})", alert.url(), alert.format()));
+  line("link", alert.link());
+  line("owner", alert.owner());
+  line("state", status.state());
+  line("evaluated", status.evaluated_at() == 0 ? "" : FormatTime(Epoch(status.evaluated_at())));
+  line("trouble", status.trouble());
+  line("delivery", status.delivery_trouble());
+  for (const std::string& warning : status.warnings()) line("warning", warning);
+  if (!status.instances().empty()) text += "\n" + InstanceTable(status.instances());
+  if (!status.changes().empty()) text += "\nrecent changes:\n" + InstanceTable(status.changes());
+  return session->out().Write(text);
+}
+
+Outcome RunAlertTest(Session* session, const AlertOptions& options) {
+  ASSIGN_OR_USAGE(const auto request, AlertRequestOf<v1::TestAlertRequest>(*session, options));
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const StatusOr<v1::TestAlertResponse> tested = catalog->TestAlert(request);
+  if (!tested.ok()) return OutcomeOfRequest(tested.status());
+  for (const std::string& warning : tested->warnings()) PrintWarning(warning);
+  if (!tested->trouble().empty()) PrintWarning(tested->trouble());
+  const std::string table = tested->instances().empty() ? "no rows: the alert would not fire\n"
+                                                        : InstanceTable(tested->instances());
+  RETURN_IF_ERROR(session->out().Write(session->json() ? MessageJson(*tested) + "\n" : table));
+  return tested->trouble().empty() ? ExitCode::kDone : ExitCode::kPartial;
+}
+
+Outcome RunAlertRemove(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  RETURN_IF_ERROR(catalog->RemoveAlert(name));
+  return session->out().Write(fmt::format("removed alert {}\n", name));
+}
+
+void AddAlertSource(Command* command, AlertOptions* options) {
+  command->Positional("NAME", &options->name, "name of the alert", Names::kOther);
+  command->OptionalPositional("SQL", &options->sql, "a SELECT; each row is one alert");
+  command->Flag("--anomalies", &options->anomalies,
+                "in place of SQL: lasting changes of the count, errors, or durations in --bucket");
+  command->Value("--where", &options->where, "with --anomalies: only these events, in SQL");
+  command->Value("--by", &options->by, "with --anomalies: judge each value of this field too");
+  command->Value("--errors", &options->errors, "with --anomalies: what an error is, in SQL");
+  command->Value("--duration", &options->duration, "with --anomalies: the field with the duration");
+}
+
+}  // namespace
+
+void AddAlert(CommandParser* parser, Session* session) {
+  Command alert = parser->root().AddVerb(kAlertText);
+  alert.RequireVerb();
+
+  auto created = std::make_shared<AlertOptions>();
+  Command create = alert.AddVerb(
+      {"create", "", "Define an alert",
+       "The query needs a time range such as time > '-5m'. A URL on another machine must be in\n"
+       "allowed_hosts of every node. Without --to, changes are only stored and shown.\n\n"
+       "  carillon alert create quiet \"SELECT count(*) AS n FROM events WHERE time > '-5m'\n"
+       "    HAVING count(*) = 0\" --for 2m --to http://127.0.0.1:9093/api/v2/alerts\n"
+       "  carillon alert create countries --anomalies --by country"});
+  AddAlertSource(&create, created.get());
+  create.TimeSpan("--every", &created->every, "time between two runs of the query");
+  create.TimeSpan("--for", &created->wait, "a row fires when it has been there for so long");
+  create.Value("--to", &created->url, "URL of Alertmanager's /api/v2/alerts, or of a webhook");
+  create.Choice("--as", &created->format, {"alertmanager", "webhook"},
+                "format of the requests; by default the URL decides");
+  create.Value("--summary", &created->summary, "a sentence for the people who are notified");
+  create.Value("--link", &created->link, "URL of a board or a runbook");
+  create.OnRun([=] { return RunAlertCreate(session, *created); });
+
+  alert.AddVerb({"list", "", "List all alerts and their state", "  carillon alert list"})
+      .OnRun([=] { return RunAlertList(session); });
+
+  auto shown = std::make_shared<std::string>();
+  Command show = alert.AddVerb({"show", "", "Show an alert, its rows, and its recent changes",
+                                "  carillon alert show quiet"});
+  show.Positional("NAME", shown.get(), "the alert", Names::kOther);
+  show.OnRun([=] { return RunAlertShow(session, *shown); });
+
+  auto tested = std::make_shared<AlertOptions>();
+  Command test =
+      alert.AddVerb({"test", "", "Run an alert once, and store and send nothing",
+                     "With SQL or --anomalies, it tries an alert that is not defined yet.\n\n"
+                     "  carillon alert test quiet\n"
+                     "  carillon alert test pages --anomalies --by page"});
+  AddAlertSource(&test, tested.get());
+  test.OnRun([=] { return RunAlertTest(session, *tested); });
+
+  auto removed = std::make_shared<std::string>();
+  Command remove =
+      alert.AddVerb({"remove", "", "Remove an alert", "  carillon alert remove quiet"});
+  remove.Positional("NAME", removed.get(), "the alert", Names::kOther);
+  remove.OnRun([=] { return RunAlertRemove(session, *removed); });
+}
+
+}  // namespace carillon
