@@ -3,7 +3,7 @@
 import { h } from './dom.js';
 import { tree } from './event-list.js';
 import { longText } from './long-text.js';
-import { count, tenths } from './numbers.js';
+import { count, digits } from './numbers.js';
 import { isTime } from './series.js';
 import { day, precise, second } from './time.js';
 
@@ -32,11 +32,7 @@ export function answerTable({ columns, rows }) {
         class: numeric[at] ? (most[at] > 0 ? 'number bar' : 'number') : null,
         css: most[at] > 0 ? { '--share': Math.max(0, value / most[at]) } : {},
       },
-      typeof value === 'number' && numeric[at]
-        ? Number.isInteger(value)
-          ? count(value)
-          : tenths(value)
-        : textOf(value),
+      typeof value === 'number' && numeric[at] ? digits(value) : textOf(value),
     );
   const rowOf = (/** @type {any[]} */ row) => h('tr', {}, ...row.map(cell));
   /** @param {Event} event */
@@ -64,7 +60,11 @@ export function answerTable({ columns, rows }) {
       h('tbody', {}, ...shown.slice(0, firstRows).map(rowOf)),
     ),
     shown.length > firstRows
-      ? h('button', { class: 'small', onclick: showRest }, `Show ${count(shown.length - firstRows)} more rows`)
+      ? h(
+          'button',
+          { class: 'small', onclick: showRest },
+          `Show ${count(shown.length - firstRows)} more rows`,
+        )
       : null,
     rows.length > mostRows
       ? h(

@@ -3,7 +3,7 @@
 import { call } from './api.js';
 import { name as quoted, question, sql } from './sql.js';
 
-const defining = new Set(['views', 'hooks', 'groups']);
+const defining = new Set(['views', 'hooks', 'groups', 'alert-rules', 'saved-items']);
 
 /**
  * Dictionaries to unpack events with, ids that were seen, and definitions. With a ttl, a bucket named `groups` is a user's.
@@ -12,6 +12,7 @@ const defining = new Set(['views', 'hooks', 'groups']);
 export const ofStore = ({ name, ttl, max_chunk_bytes }) =>
   name === 'dictionaries' ||
   (name === 'copy-status' && ttl === '15d') ||
+  (name === 'alert-state' && ttl === '3d') ||
   /^claims-\d+s$/.test(name) ||
   (defining.has(name) && ttl === 'forever') ||
   (name === 'jobs' && max_chunk_bytes === 1048573);
@@ -34,6 +35,10 @@ export function questionTo(name, select) {
   const all = question(sql`SELECT * FROM ${quoted(name)}`).sql;
   const [, bin, time] = /\bdate_(?:bin|trunc)\s*\(([^)]*)\)\s+AS\s+("[^"]+"|\w+)/i.exec(select) ?? [];
   if (!time) return `${all} LIMIT 1000`;
-  const first = /day|week|month|quarter|year/i.test(bin) ? "'-90d'" : /h(our)?s?'/i.test(bin) ? "'-2d'" : '$1';
+  const first = /day|week|month|quarter|year/i.test(bin)
+    ? "'-90d'"
+    : /h(our)?s?'/i.test(bin)
+      ? "'-2d'"
+      : '$1';
   return `${all} WHERE ${time} >= ${first}\nORDER BY ${time} DESC LIMIT 10000`;
 }

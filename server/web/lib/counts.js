@@ -5,7 +5,7 @@ import { ask, openFrom } from './api.js';
 import { among, join, sql, stepOf, text } from './sql.js';
 
 /** @typedef {{from: number, to: number, step: number}} Steps `from` and `to` lie on steps */
-/** @typedef {{names: Map<string, Map<number, number>>, openFrom: number, partial: boolean}} Counts counts by name and start of a step; the first second that may still grow */
+/** @typedef {{names: Map<string, Map<number, number>>, openFrom: number, partial: boolean, warnings: string[]}} Counts counts by name and start of a step; the first second that may still grow */
 
 /** With more, the rarest values are counted as one. */
 const mostRows = 20000;
@@ -15,16 +15,21 @@ const againMs = 60000;
 /** Longer names are cut. */
 export const longestName = 200;
 export const others = '(others)';
+/** The name of the events that lack the field. */
+export const none = '(none)';
 
-/** @param {{bucket: string, by: string, where: import('./filter.js').Test[]}} of */
+/** The name of the row in which an event is counted. @param {string} by a field */
+export const rowName = (by) => sql`left(${text(by)}, ${longestName})`;
+
+/** @param {{bucket: string, by: string, where: import('./sql.js').Sql[]}} of `by`: '' makes one row */
 export function countsOf({ bucket, by, where }) {
   /** @type {Counts} */
-  let kept = { names: new Map(), openFrom: 0, partial: false };
+  let kept = { names: new Map(), openFrom: 0, partial: false, warnings: [] };
   let step = 0;
   let allAt = 0;
   /** The commonest values, when there are too many. @type {import('./sql.js').Sql | null} */
   let common = null;
-  const value = sql`left(${text(by)}, ${longestName})`;
+  const value = by ? rowName(by) : sql`${'events'}::text`;
 
   /** @param {Steps} steps @param {AbortSignal} signal @returns {Promise<Counts>} */
   async function read(steps, signal) {
@@ -44,13 +49,20 @@ export function countsOf({ bucket, by, where }) {
     }
     const names = all ? new Map() : kept.names;
     for (const [start, found, events] of answer.rows) {
-      const key = found ?? (common ? others : '(none)');
+      const key = found ?? (common ? others : none);
       names.set(key, (names.get(key) ?? new Map()).set(start, events));
     }
     for (const counts of names.values())
       for (const start of counts.keys()) if (start < steps.from) counts.delete(start);
     if (all) [step, allAt] = [steps.step, Date.now()];
-    kept = { names, openFrom: openFrom(answer), partial: answer.partial };
+    // Counts that lack some events are not kept.
+    if (answer.partial) allAt = 0;
+    kept = {
+      names,
+      openFrom: openFrom(answer),
+      partial: answer.partial,
+      warnings: all ? (answer.warnings ?? []) : kept.warnings,
+    };
     return kept;
   }
 

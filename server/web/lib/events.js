@@ -1,11 +1,14 @@
 // Reads events with their second and type. Of a very large one only the start comes at first.
 
 import { ask, chunkLines } from './api.js';
+import { parseJson } from './json.js';
 import { among, name, sql } from './sql.js';
 
+/** @typedef {{at: string, rank: number | null}} Cursor the place of an event: its exact time, and its order among those of that time */
 /**
  * @typedef {object} Read
  * @property {number} time seconds since 1970, as exactly as the event says
+ * @property {Cursor} [cursor] only of events that a query found
  * @property {string} type @property {string} subtype as it was filed
  * @property {any} event null: too large to come along
  * @property {string} start of its text, when it is too large
@@ -18,20 +21,38 @@ const startCharacters = 400;
 
 const columns = sql`time, type, subtype, length(event::text) AS size,
   CASE WHEN length(event::text) <= ${wholeCharacters} THEN event END AS event,
-  CASE WHEN length(event::text) > ${wholeCharacters} THEN left(event::text, ${startCharacters}) END AS start`;
+  CASE WHEN length(event::text) > ${wholeCharacters} THEN left(event::text, ${startCharacters}) END AS start,
+  random() AS rank`;
+
+/** random() is the same for an event in every query, so it orders the events of one time. */
+const orders = {
+  time: sql`time, random()`,
+  'time DESC': sql`time DESC, random() DESC`,
+  'random()': sql`random()`,
+};
+
+/**
+ * The condition for the events that come after one in an order. Without a rank, the cursor is all events of its time.
+ * @param {Cursor} cursor @param {'time' | 'time DESC'} order @param {boolean} including
+ */
+export function behind({ at, rank }, order, including) {
+  const sign = order === 'time' ? sql`>` : sql`<`;
+  const last = including ? sql`${sign}=` : sign;
+  if (rank === null) return sql`time ${last} ${at}`;
+  return sql`time ${sign}= ${at} AND (time ${sign} ${at} OR random() ${last} ${rank})`;
+}
 
 /**
  * @param {Parameters<typeof among>[0]} range @param {'time' | 'time DESC' | 'random()'} order @param {number} limit
- * @param {AbortSignal} signal
+ * @param {AbortSignal} [signal]
  * @returns {Promise<{events: Read[], answer: import('./api.js').Answer}>}
  */
 export async function readEvents(range, order, limit, signal) {
-  const orders = { time: sql`time`, 'time DESC': sql`time DESC`, 'random()': sql`random()` };
   const answer = await ask(
     sql`SELECT ${columns} ${among(range)} ORDER BY ${orders[order]} LIMIT ${limit}`,
     signal,
   );
-  const events = answer.rows.map(([at, type, subtype, size, event, start]) => {
+  const events = answer.rows.map(([at, type, subtype, size, event, start, rank]) => {
     const time = Date.parse(at) / 1000;
     const whole = async (/** @type {AbortSignal | undefined} */ signal) =>
       event ??
@@ -42,7 +63,7 @@ export async function readEvents(range, order, limit, signal) {
           signal,
         )
       ).rows[0]?.[0];
-    return { time, type, subtype, event, start, size, whole };
+    return { time, cursor: { at, rank }, type, subtype, event, start, size, whole };
   });
   return { events, answer };
 }
@@ -52,7 +73,7 @@ export async function readEvents(range, order, limit, signal) {
 /** What is no object stands in one. @param {string} text */
 function parsed(text) {
   try {
-    const event = JSON.parse(text);
+    const event = parseJson(text);
     if (event && typeof event === 'object') return event;
   } catch {
     // Whoever stored it did not send JSON.

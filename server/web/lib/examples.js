@@ -1,6 +1,7 @@
 // Questions to begin with, made of the fields that the events of this bucket have.
 
 import { readEvents } from './events.js';
+import { writtenWhere } from './filter-sql.js';
 import { fieldsOf, measured, unique } from './sample.js';
 
 const sampled = 200;
@@ -9,9 +10,17 @@ const during = 'time >= $1 AND time < $2';
 /** A name as a person would write it, in quotes only where it needs them. @param {string} name */
 const written = (name) => (/^[a-z_][a-z0-9_.]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
 
+/** @param {string} bucket @param {string} filter a valid one */
+const source = (bucket, filter) =>
+  `FROM ${written(bucket)} WHERE ${[during, writtenWhere(filter)].filter(Boolean).join('\n  AND ')}`;
+
 /** @param {string} bucket */
-export const firstQuestion = (bucket) =>
-  `SELECT date_bin($3, time) AS t, type, count(*) AS events\nFROM ${written(bucket)} WHERE ${during}\nGROUP BY 1, 2 ORDER BY 1`;
+export const firstQuestion = (bucket, filter = '') =>
+  `SELECT date_bin($3, time) AS t, type, count(*) AS events\n${source(bucket, filter)}\nGROUP BY 1, 2 ORDER BY 1`;
+
+/** @param {string} bucket */
+export const eventsQuery = (bucket, filter = '') =>
+  `SELECT time, type, subtype, event\n${source(bucket, filter)}\nORDER BY time DESC LIMIT 50`;
 
 /**
  * @param {string} bucket @param {{from: number, to: number}} range @param {AbortSignal} signal
@@ -24,13 +33,13 @@ export async function examplesFor(bucket, range, signal) {
   const word = fields.find(
     (field) => !measured(field) && !unique(field) && field.distinct > 1 && field.name !== 'subtype',
   );
-  const from = `FROM ${written(bucket)} WHERE ${during}`;
+  const from = source(bucket, '');
   return [
     ['Events by type', firstQuestion(bucket)],
     ...(number
       ? /** @type {[string, string][]} */ ([
           [
-            `Slowest tenth of ${number}`,
+            `90th percentile of ${number}`,
             `SELECT date_bin($3, time) AS t, type, percentile_cont(0.9) WITHIN GROUP (ORDER BY ${written(number)}) AS p90\n${from}\nGROUP BY 1, 2 ORDER BY 1`,
           ],
         ])
@@ -43,6 +52,6 @@ export async function examplesFor(bucket, range, signal) {
           ],
         ])
       : []),
-    ['Last events', `SELECT time, type, subtype, event\n${from}\nORDER BY time DESC LIMIT 50`],
+    ['Last events', eventsQuery(bucket)],
   ];
 }

@@ -3,7 +3,7 @@
 
 import { reach } from './api.js';
 import { epochOf, isNotice, lineOf, Progress, splitter } from './progress.js';
-import { passing, join, written } from './sql.js';
+import { join, written } from './sql.js';
 import { now } from './time.js';
 
 /** The next answer begins so many seconds before the newest event, for what is committed meanwhile. */
@@ -17,7 +17,7 @@ const mostBehind = 15;
 const catchUpSeconds = 5;
 
 /**
- * @param {{bucket: string, where: import('./filter.js').Test[]}} of
+ * @param {{bucket: string, where: import('./sql.js').Sql[]}} of
  * @param {{take: (lines: import('./events.js').Line[]) => void, skip: (from: number, to: number) => void,
  *   warn: (text: string) => void}} to `take` hears of no lines when an answer begins; `skip`: these seconds are left out;
  *   `warn`: the node cannot know of some late events
@@ -38,7 +38,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     if (next < missed) skip(next, (next = missed));
     progress.begin();
     const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
-    if (where.length) query.set('where', written(join(passing(where), ' AND ')));
+    if (where.length) query.set('where', written(join(where, ' AND ')));
     const answer = await reach(`v1/events?${query}`, { signal: end.signal }).catch((error) => {
       if (!end.signal.aborted) throw error;
     });

@@ -1,6 +1,6 @@
 // What fields some events have, and their commonest values. Pure.
 
-/** @typedef {{name: string, count: number, distinct: number, number: boolean, top: string[]}} Field */
+/** @typedef {{name: string, count: number, distinct: number, number: boolean, top: string[], values: Map<string, number>}} Field */
 
 const mostValues = 4;
 /** Longer values are nothing to count: each is its own. */
@@ -32,6 +32,7 @@ export function fieldsOf(events) {
   return [...seen].map(([name, { count, numbers, values }]) => ({
     name,
     count,
+    values,
     distinct: values.size,
     number: numbers === count,
     top: [...values]
@@ -43,7 +44,45 @@ export function fieldsOf(events) {
 }
 
 /** Numbers that are measured, rather than a few codes. @param {Field} field */
-export const measured = (field) => field.number && field.distinct > 12;
+export const measured = (field) => field.number && field.distinct > 12 && !isId(field.name);
+
+/** Does the name say that the field identifies something? @param {string} name */
+export const isId = (name) => /(^|[_.-])(id|ID|uuid)$|[a-z]I[dD]$/.test(name);
 
 /** Is each value its own, as those of an id are? @param {Field} field */
-export const unique = (field) => !field.number && field.distinct >= Math.max(30, field.count / 3);
+export function unique(field) {
+  // One user among thousands may still cause most events.
+  const dominates = (field.values.get(field.top[0]) ?? 0) > field.count / 5;
+  return !dominates && (!field.number || isId(field.name)) && field.distinct >= Math.max(30, field.count / 3);
+}
+
+/** How far apart two shares are, so that 1% and 10% count as much as 40% and 62% (Cohen's h). @param {number} a @param {number} b */
+export const apart = (a, b) => 2 * Math.abs(Math.asin(Math.sqrt(a)) - Math.asin(Math.sqrt(b)));
+
+/**
+ * The fields of two samples, each with the values whose shares differ most. A value that vanished is among them.
+ * @param {any[]} events @param {any[]} others @returns {Field[]} those that differ most come first
+ */
+export function contrasted(events, others) {
+  const sides = [events, others].map((some) => ({
+    size: some.length || 1,
+    fields: new Map(fieldsOf(some).map((one) => [one.name, one.values])),
+  }));
+  return fieldsOf([...events, ...others])
+    .map((field) => {
+      const [a, b] = sides.map(
+        ({ size, fields }) =>
+          (/** @type {string} */ value) =>
+            (fields.get(field.name)?.get(value) ?? 0) / size,
+      );
+      const values = [...field.values.keys()].filter((value) => value.length <= longest);
+      const ranked = values
+        .map((value) => ({ value, far: apart(a(value), b(value)) }))
+        .sort((x, y) => y.far - x.far);
+      const top = ranked.slice(0, mostValues).map(({ value }) => value);
+      // The node compares the percentiles of measures.
+      return { field: { ...field, top }, far: measured(field) ? 1 : (ranked[0]?.far ?? 0) };
+    })
+    .sort((x, y) => y.far - x.far)
+    .map(({ field }) => field);
+}

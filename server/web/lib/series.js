@@ -51,7 +51,7 @@ export function seriesOf({ columns, rows, complete_to: completeTo }) {
     .map(([name, line]) => ({ name, values: line }))
     .sort((a, b) => weight(b.values) - weight(a.values))
     .slice(0, mostSeries);
-  return { from: times[0], step, series };
+  return { from: times[0], step, series, leftOut: lines.size - series.length };
 }
 
 /** @param {string} name @param {any[][]} rows @param {number} at */

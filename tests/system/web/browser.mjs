@@ -1,6 +1,9 @@
 // A headless Chromium with the packages of package.json.
 
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** `tests/system/web/install` puts them there. */
 export const require = createRequire(new URL('../../../build/web-tools/', import.meta.url));
@@ -13,3 +16,44 @@ export const launch = (...words) =>
     executablePath: process.env.CHROMIUM,
     args: [...quiet, '--no-first-run', ...words],
   });
+
+/** A busy machine is slow; what does not come by then does not come. */
+export const patienceMs = 60000;
+
+/** Returns a function that waits until the text of an element of `page` is as it should be. */
+export const readerOf = (page) => async (selector, pattern) => {
+  const element = page.locator(selector).first();
+  let text = '';
+  for (const end = Date.now() + patienceMs; Date.now() < end; await sleep(100)) {
+    text = await element.innerText({ timeout: patienceMs }).catch((error) => String(error));
+    if (pattern.test(text)) return text;
+  }
+  assert.match(text, pattern, selector);
+  return text;
+};
+
+/** What axe finds on the open page in both themes, wide and narrow, and whether the page is wider than the screen. */
+export async function violationsOf(page, name) {
+  await page.evaluate(readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8'));
+  // A theme changes nothing but colours.
+  const colours = { runOnly: ['color-contrast', 'link-in-text-block'] };
+  const found = [];
+  for (const [colorScheme, width] of [
+    ['dark', 1440],
+    ['dark', 390],
+    ['light', 390],
+    ['light', 1440],
+  ]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 900 });
+    const options = { resultTypes: ['violations'], ...(colorScheme === 'dark' ? colours : {}) };
+    const { violations } = await page.evaluate((options) => window.axe.run(options), options);
+    for (const { id, nodes } of violations)
+      found.push(
+        `${name} ${colorScheme} ${width}: ${id} ${nodes.map(({ html }) => html.slice(0, 160)).join(' | ')}`,
+      );
+    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+      found.push(`${name} ${width}: it scrolls sideways`);
+  }
+  return found;
+}

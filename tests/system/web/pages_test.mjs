@@ -9,14 +9,12 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 
-import { launch, require } from './browser.mjs';
+import { launch, patienceMs, readerOf, violationsOf } from './browser.mjs';
 import { Ring } from './ring.mjs';
 
 /** With few events, so that axe has less to read. */
 const pages = ['now?q=type:login', 'query', 'tail?q=type:login', 'time', 'ring', 'data'];
 const history = 900;
-/** A busy machine is slow; what does not come by then does not come. */
-const patienceMs = 60000;
 const ring = new Ring();
 /** When the bank began to decline cards. */
 const trouble = Math.floor(Date.now() / 10000) * 10 - 120;
@@ -53,17 +51,7 @@ async function open(hash, address = home) {
   await page.goto(address + hash);
 }
 
-/** Waits until the text of an element is as it should be. */
-async function reads(selector, pattern, ms = patienceMs) {
-  const element = page.locator(selector).first();
-  let text = '';
-  for (const end = Date.now() + ms; Date.now() < end; await sleep(100)) {
-    text = await element.innerText({ timeout: ms }).catch((error) => String(error));
-    if (pattern.test(text)) return text;
-  }
-  assert.match(text, pattern, selector);
-  return text;
-}
+const reads = (selector, pattern) => readerOf(page)(selector, pattern);
 
 const clock = (time) => new Date(time * 1000).toTimeString().slice(0, 8);
 
@@ -246,7 +234,8 @@ test('Tail loses no event and shows none twice when its connection breaks', asyn
   server.closeAllConnections();
   const to = Math.floor(Date.now() / 1000);
   const stored = async () => {
-    const sql = "SELECT epoch, count(*) FROM events WHERE type = 'api' AND epoch >= $1 AND epoch < $2 GROUP BY 1";
+    const sql =
+      "SELECT epoch, count(*) FROM events WHERE type = 'api' AND epoch >= $1 AND epoch < $2 GROUP BY 1";
     const answer = await fetch(`${home}v1/query`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
@@ -288,31 +277,12 @@ test('it works under a path behind a proxy', async () => {
 });
 
 test('axe finds nothing on any page, in both themes, wide and narrow', async () => {
-  const source = require('fs').readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
   const found = [];
-  // A theme changes nothing but colours.
-  const colours = { resultTypes: ['violations'], runOnly: ['color-contrast', 'link-in-text-block'] };
   for (const name of pages) {
     await open(`#/${name}`);
     await page.waitForFunction(() => !/Reading/.test(document.querySelector('main').textContent));
-    await page.evaluate(source);
-    for (const colorScheme of ['light', 'dark']) {
-      for (const width of [1440, 390]) {
-        await page.emulateMedia({ colorScheme });
-        await page.setViewportSize({ width, height: 900 });
-        const { violations } = await page.evaluate(
-          (options) => window.axe.run(options),
-          colorScheme === 'dark' ? colours : { resultTypes: ['violations'] },
-        );
-        for (const { id, nodes } of violations)
-          found.push(
-            `${name} ${colorScheme} ${width}: ${id} ${nodes.map(({ html }) => html.slice(0, 160)).join(' | ')}`,
-          );
-      }
-    }
+    found.push(...(await violationsOf(page, name)));
   }
-  await page.emulateMedia({ colorScheme: 'light' });
-  await page.setViewportSize({ width: 1440, height: 900 });
   assert.deepEqual(found, []);
 });
 
@@ -358,20 +328,6 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await reads('.members', /node4\s+alive\s+\S+\s+64/);
   await reads('#what-moves', /^Nothing$/);
   await reads('#who-is-hurt', /^Nobody$/);
-});
-
-test('Data shows a user without all rights the parts that the user may see', async () => {
-  const limited = await browser.newPage();
-  limited.setDefaultTimeout(patienceMs);
-  // As a node answers a user who may read one bucket (docs/operating/RIGHTS.md).
-  await limited.route(/v1\/(tenants|collectors|sizes)/, (route) =>
-    route.fulfill({ status: 403, json: { detail: 'may not do this' } }),
-  );
-  await limited.goto(`${home}#/data`);
-  await limited.waitForSelector('text=Sizes need the right read on all buckets');
-  assert.match(await limited.innerText('#buckets tbody'), /^events\s+[\d.,]+\s+–\s+–\s+–/m);
-  assert.match(await limited.innerText('.data-body'), /Tenants\s+This part needs the right admin/);
-  await limited.close();
 });
 
 test('the browser complained of nothing', () => {

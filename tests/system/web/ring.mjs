@@ -3,6 +3,8 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -18,12 +20,19 @@ export class Ring {
   #cli;
   /** Does the bank decline cards in this second? @type {(second: number) => boolean} */
   declining = () => false;
+  /** What `feed` sends. */
+  eventsAt = (second) => eventsOf(second, this.declining(second));
+  #login = {};
   feeding = new AbortController();
 
   /** What `carillon WORDS` prints. */
   async carillon(...words) {
     const { stdout } = await promisify(execFile)(this.#cli, words, {
-      env: { ...process.env, CARILLON_ENDPOINT: this.nodes.map(({ grpc }) => grpc).join(',') },
+      env: {
+        ...process.env,
+        CARILLON_ENDPOINT: this.nodes.map(({ grpc }) => grpc).join(','),
+        ...this.#login,
+      },
       maxBuffer: 1 << 26,
     });
     return stdout;
@@ -74,19 +83,34 @@ export class Ring {
     if (!answer.ok) throw new Error(`the collector answered ${answer.status}: ${await answer.text()}`);
   }
 
-  /** The last seconds at once, then each second as it passes. */
-  async feed(seconds) {
-    const end = Math.floor(Date.now() / 1000);
-    const past = spawn(this.#cli, ['load', '-', '--time-field', '/timestamp'], {
+  /** Stores events with `carillon load`. */
+  async load(events, ...words) {
+    const load = spawn(this.#cli, ['load', '-', '--time-field', '/timestamp', ...words], {
       env: { ...process.env, CARILLON_ENDPOINT: this.nodes[0].grpc },
       stdio: ['pipe', 'ignore', 'inherit'],
     });
-    for (let second = end - seconds; second < end; ++second)
-      for (const event of eventsOf(second, this.declining(second)))
-        past.stdin.write(JSON.stringify(event) + '\n');
-    past.stdin.end();
-    const loaded = new Promise((done, fail) =>
-      past.on('close', (code) => (code === 0 ? done() : fail(new Error(`load ended with ${code}`)))),
+    load.stdin.end(events.map((event) => JSON.stringify(event) + '\n').join(''));
+    const [code] = await once(load, 'close');
+    if (code !== 0) throw new Error(`load ended with ${code}`);
+  }
+
+  /** Returns the token of a new user who may read one bucket. From now on all need a login, so the feed ends. */
+  async createReader(name, bucket) {
+    this.feeding.abort();
+    await this.fed;
+    const file = join(this.directory, 'password');
+    writeFileSync(file, 'a password for a test', { mode: 0o600 });
+    this.#login = { CARILLON_PASSWORD_FILE: file };
+    await this.carillon('user', 'create', 'admin', '--password-file', file);
+    await this.carillon('--user', 'admin', 'user', 'create', name, '--read', bucket, '--no-password');
+    return (await this.carillon('--user', 'admin', 'user', 'token', name)).trim();
+  }
+
+  /** The last seconds at once, then each second as it passes. */
+  async feed(seconds) {
+    const end = Math.floor(Date.now() / 1000);
+    const loaded = this.load(
+      Array.from({ length: seconds }, (_, at) => this.eventsAt(end - seconds + at)).flat(),
     );
     this.fed = this.#follow(end);
     await loaded;
@@ -96,7 +120,7 @@ export class Ring {
     const { signal } = this.feeding;
     for (; !signal.aborted; ++second) {
       await sleep(Math.max(0, (second + 1) * 1000 - Date.now()), null, { signal }).catch(() => {});
-      if (!signal.aborted) await this.post(eventsOf(second, this.declining(second)));
+      if (!signal.aborted) await this.post(this.eventsAt(second));
     }
   }
 

@@ -2,7 +2,7 @@
 // history that is loaded and events that are posted live fit together.
 
 /** A generator of numbers in [0, 1) that depends on `seed` alone. */
-function randomOf(seed) {
+export function randomOf(seed) {
   let state = (seed ^ 0x9e3779b9) >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -3,44 +3,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { countAlert, filterOfCondition, leadOf, queryAlert } from '../../../server/web/lib/alert-sql.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
-import { courseOf } from '../../../server/web/lib/change.js';
-import { having, tests } from '../../../server/web/lib/filter.js';
+import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
+import { calm, newsOf, told } from '../../../server/web/lib/news.js';
 import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
-import { fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
+import { contrasted, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
-import { count } from '../../../server/web/lib/numbers.js';
-import { among, join, name, passing, question, sql, written } from '../../../server/web/lib/sql.js';
-import { full, precise, setUtc, zoneName } from '../../../server/web/lib/time.js';
-
-test('a filter is a list of tests', () => {
-  assert.deepEqual(tests('type:checkout ms>500 -country:BE "no answer" -bank'), [
-    ['type', '=', 'checkout'],
-    ['ms', '>', 500],
-    ['country', '!=', 'BE'],
-    ['', 'text', 'no answer'],
-    ['', 'no text', 'bank'],
-  ]);
-  assert.deepEqual(tests('https://a.b/c 12:30'), [
-    ['', 'text', 'https://a.b/c'],
-    ['', 'text', '12:30'],
-  ]);
-});
-
-test('a filter holds any value, and one of each field', () => {
-  const odd = 'a "b" \\ c\n<d>';
-  const filter = having('type:web page:/', 'page', odd);
-  assert.deepEqual(tests(filter), [
-    ['type', '=', 'web'],
-    ['page', '=', odd],
-  ]);
-});
+import { count, digits } from '../../../server/web/lib/numbers.js';
+import { among, name, question, sql } from '../../../server/web/lib/sql.js';
+import { panelsOf } from '../../../server/web/lib/saved.js';
+import { timeOf } from '../../../server/web/lib/time-text.js';
+import { dayStart, full, now, precise, setUtc, zoneName } from '../../../server/web/lib/time.js';
+import { rangeOf } from '../../../server/web/lib/view.js';
 
 test('values are parameters, and names are quoted', () => {
-  const range = { bucket: 'a"b', from: 1, to: 2, where: tests('page:"x\' OR 1" http.status>200 50%') };
+  const range = { bucket: 'a"b', from: 1, to: 2, where: whereOf('page:"x\' OR 1" http.status>200 50%') };
   assert.deepEqual(question(sql`SELECT count(*) ${among(range)}`), {
     sql:
       'SELECT count(*) FROM "a""b" WHERE epoch >= $1 AND epoch < $2 AND (event->$3)::text = $4' +
@@ -51,8 +32,8 @@ test('values are parameters, and names are quoted', () => {
 });
 
 test('where no parameters are taken, a text cannot leave its quotes', () => {
-  const where = join(passing(tests(`page:"x' OR 'a'='a" ms>5`)), ' AND ');
-  assert.equal(written(where), `(event->'page')::text = 'x'' OR ''a''=''a' AND event->'ms' > 5`);
+  const where = writtenWhere(`page:"x' OR 'a'='a" ms>5`);
+  assert.equal(where, `(event->'page')::text = 'x'' OR ''a''=''a' AND event->'ms' > 5`);
 });
 
 test('lines come whole out of pieces that end anywhere', () => {
@@ -83,57 +64,173 @@ test('a reader of events that is cut off loses none and reads none twice', () =>
   assert.equal(progress.size, 2);
 });
 
-/** Counts that stray as those of independent events do, the same at each run. */
-function counts(length, mean, seed = 1) {
-  let state = seed;
-  const random = () => (state = (state * 48271) % 2147483647) / 2147483647;
-  return Array.from({ length }, (_, at) => {
-    const limit = Math.exp(-mean(at));
-    let drawn = 0;
-    for (let product = random(); product > limit; product *= random()) ++drawn;
-    return drawn;
-  });
-}
-
-test('chance is no news', () => {
-  let told = 0;
-  for (let seed = 1; seed <= 500; ++seed)
-    for (const mean of [0.3, 2, 20]) told += courseOf(counts(180, () => mean, seed)).changes.length;
-  assert.ok(told <= 3, `${told} of 1500`);
+const change = (series, measure, kind, usual, level, start = 0) => ({
+  series,
+  measure,
+  kind,
+  usual,
+  level,
+  start,
+  end: null,
+});
+const judged = (series, ...measures) => ({
+  series,
+  judged: measures,
+  not_judged: [{ measure: 'count', reason: 'too few' }],
 });
 
-test('a lasting change is found where it began', () => {
-  for (const [mean, factor] of [
-    [6, 6],
-    [20, 3],
-    [20, 0],
-    [5, 0],
-  ]) {
-    const [change] = courseOf(counts(180, (at) => (at < 140 ? mean : mean * factor))).changes;
-    assert.ok(
-      Math.abs(change.first - 140) <= 2 && change.last >= 178,
-      JSON.stringify({ mean, factor, change }),
+test('a change is told in words, of the row that has it', () => {
+  setUtc(true);
+  const start = dayStart(now());
+  const words = (...what) => told(change(...what, start), 60).join('');
+  assert.equal(words('web', 'count', 'up', 2, 7.2), 'web is 3.6 times its usual since 00:00.');
+  assert.equal(words(null, 'count', 'down', 9, 1), 'The rate is down to 11% of its usual since 00:00.');
+  assert.equal(words(null, 'count', 'silent', 9, 0), 'No events since 00:00.');
+  assert.equal(words('api', 'errors', 'up', 0.003, 0.17), 'api has 17% errors since 00:00, usually 0.30%.');
+  assert.equal(
+    words('api', 'duration', 'up', 40, 164),
+    'api is 4.1 times slower since 00:00: 164, usually 40.',
+  );
+
+  const series = [judged(null), judged('a'), judged('b')];
+  const subjects = (...changes) => newsOf({ changes, series }).map((one) => one.series);
+  assert.deepEqual(
+    subjects(change(null, 'errors', 'up', 0.01, 0.1), change('a', 'errors', 'up', 0.01, 0.2)),
+    ['a'],
+  );
+  assert.deepEqual(subjects(change(null, 'count', 'down', 9, 4), change('a', 'count', 'up', 1, 3)), [
+    null,
+    'a',
+  ]);
+  assert.deepEqual(subjects(change(null, 'count', 'silent', 3, 0), change('a', 'count', 'down', 2, 1)), [
+    null,
+    'a',
+  ]);
+});
+
+test('only what was judged is called usual', () => {
+  const said = (series, more) => calm({ series, series_left_out: 0, partial: false, ...more });
+  const all = judged(null, 'count', 'errors');
+  assert.deepEqual(said([all, judged('a', 'count')]), ['Rates and errors are as usual.', '']);
+  assert.deepEqual(said([all, judged('a')], { series_left_out: 2 })[1], '3 rows are not judged.');
+  assert.deepEqual(said([judged(null)]), ['', 'Not judged: too few.']);
+  assert.equal(said([all], { partial: true })[0], '');
+  assert.deepEqual(said([], { trouble: 'Too many queries.' }), ['', 'Not judged: Too many queries.']);
+});
+
+test('a chart becomes the query of an alert', () => {
+  const chart = { bucket: 'events', filter: 'type:order', by: 'dc' };
+  const window = `time >= '-310s' AND time < '-10s'\n  AND "type" = 'order'`;
+  assert.equal(
+    countAlert(chart, { above: true, threshold: 9, minutes: 5 }),
+    `SELECT "dc" AS "dc", count(*) AS events\nFROM events WHERE ${window}\nGROUP BY 1 HAVING count(*) > 9`,
+  );
+  // A group without events has no row that could be too small.
+  assert.doesNotMatch(countAlert(chart, { above: false, threshold: 9, minutes: 5 }), /GROUP BY/);
+  assert.equal(
+    queryAlert({ sql: "SELECT '$3' FROM events WHERE time < $2;", labels: [], column: '' }, { minutes: 1 }),
+    "SELECT '$3' FROM events WHERE time < (now() - interval '10 s')",
+  );
+});
+
+test('a firing alert leads to a filter that loses none of its events', () => {
+  assert.equal(
+    filterOfCondition(
+      `time > '-5m' AND type = 'a AND b''s' AND (x = 1 OR y = 2) AND http.status >= 500 AND NOT z = 1`,
+    ),
+    `type:"a AND b's" http.status>=500`,
+  );
+  assert.equal(filterOfCondition("a = 1 AND b = 2 OR c = 'x'"), '');
+  const lead = (alert, labels) =>
+    Object.values(leadOf({ buckets: ['shop'], link: '', sql: '', ...alert }, labels));
+  const sql = `SELECT http.route AS page, upper(os) AS os, country, count(*) FILTER (WHERE ok = 1) FROM shop
+    WHERE type = 'order' AND time > '-5m' GROUP BY 1, 2, 3`;
+  assert.deepEqual(lead({ sql }, { page: '/a', os: 'IOS', country: 'BR' }), [
+    'shop',
+    'type:order http.route:/a country:BR',
+    'http.route:/a country:BR',
+  ]);
+  const labels = { series: 'BR', measure: 'count', kind: 'down' };
+  const wanted = ['shop', 'type:order country:BR', 'country:BR'];
+  assert.deepEqual(
+    lead({ anomalies: { bucket: 'shop', where: "type = 'order'", by: 'country' } }, labels),
+    wanted,
+  );
+  assert.deepEqual(
+    lead({ anomalies: { bucket: 'shop' }, link: '#/now?q=type:order&by=country' }, labels),
+    wanted,
+  );
+});
+
+test('a board that another client wrote shows the panels that make sense', () => {
+  const board = (content) => panelsOf({ kind: 'board', buckets: ['a'], content });
+  const panels = [
+    null,
+    { kind: 'constructor', params: '' },
+    { kind: 'chart' },
+    { kind: 'chart', params: 'q=x' },
+  ];
+  assert.deepEqual(board(JSON.stringify({ panels })), [
+    { kind: 'chart', title: 'chart', params: 'q=x', buckets: ['a'] },
+  ]);
+  assert.deepEqual(['', 'null', '{"panels":7}'].flatMap(board), []);
+});
+
+test('a time is read as the command line reads it, or is refused', () => {
+  const at = (text) => Date.parse(text) / 1000;
+  const present = at('2026-12-26T23:30Z');
+  for (const [text, utc, inBerlin = utc] of [
+    ['1798269141', '2026-12-26T07:12:21Z'],
+    ['now-1h30m', '2026-12-26T22:00Z'],
+    ['4:45', '2026-12-26T04:45Z', '2026-12-27T03:45Z'],
+    ['Yesterday 04:45:10', '2026-12-25T04:45:10Z', '2026-12-26T03:45:10Z'],
+    ['2026-02-28', '2026-02-28T00:00Z', '2026-02-27T23:00Z'],
+    ['2026-12-18T13:57:00-05:30', '2026-12-18T19:27Z'],
+  ])
+    assert.deepEqual(
+      [timeOf(text, present), timeOf(text, present, () => 3600)],
+      [at(utc), at(inBerlin)],
+      text,
     );
-    assert.ok(Math.abs(change.factor - factor) < 0.2 * factor + 0.05, String(change.factor));
-  }
+  for (const text of [
+    '',
+    '-5',
+    '24:00',
+    '2026-02-30',
+    '2026-13-01',
+    '1798269141000',
+    '12/18/2026',
+    'today13:00',
+  ])
+    assert.equal(timeOf(text, present), null, text);
+
+  const range = (query) => rangeOf(new URLSearchParams(query), 9000);
+  assert.deepEqual(range(''), { from: 8100, to: 9000, live: true, span: 900 });
+  assert.deepEqual(range('from=-2h&to=-1h'), { from: 1800, to: 5400, live: false, span: 3600 });
+  assert.deepEqual(range('from=100&to=160'), { from: 100, to: 160, live: false, span: 60 });
+  assert.deepEqual(
+    [range('to=soon').error, range('from=9&to=8').error],
+    ['"soon" is no time.', 'The time range must end after it begins.'],
+  );
 });
 
-test('what comes in bursts does as usual', () => {
-  const mail = Array.from({ length: 180 }, (_, at) => (at % 12 === 0 ? 24 : 0));
-  assert.deepEqual(courseOf(mail).changes, []);
+test('a value that vanished is among those that differ', () => {
+  const sample = (countries) =>
+    Array.from({ length: 200 }, (_, at) => ({
+      host: `h${at % 2}`,
+      country: countries[at % countries.length],
+    }));
+  const [first] = contrasted(sample([...'ABCDEFGHI']), sample([...'ABCDEFGHIZ']));
+  assert.deepEqual([first.name, first.top[0]], ['country', 'Z']);
 });
 
-test('a row that fell silent stays news while its events are on the screen', () => {
-  for (const end of [20, 60, 100]) {
-    const { usual, changes } = courseOf(counts(180, (at) => (at < end ? 20 : 0)));
-    assert.deepEqual(changes, [{ first: end, last: 179, factor: 0 }]);
-    assert.ok(Math.abs(usual - 20) < 3, String(usual));
-  }
-});
-
-test('in a young store a row is judged by the time since events came', () => {
-  const row = counts(180, (at) => (at >= 140 && at < 170 ? 40 : 0));
-  assert.deepEqual(courseOf(row, 140).changes, [{ first: 170, last: 179, factor: 0 }]);
+test('a number has the digits that tell it from its neighbours', () => {
+  assert.deepEqual(
+    [0.0042, 0.9958, 0.99999972, 1 / 3, -1234567.891, 1200, 0.1 + 0.2, 2.5e-9, 1e30, 99.99999999999999].map(
+      (one) => digits(one),
+    ),
+    ['0.0042', '0.9958', '0.9999997', '0.333333', '-1,234,567.89', '1,200', '0.3', '2.5e-9', '1e+30', '100'],
+  );
 });
 
 test('the first question to a view fits its bins', () => {
@@ -144,7 +241,14 @@ test('the first question to a view fits its bins', () => {
   assert.equal(asked('epoch'), 'SELECT * FROM "a""b" LIMIT 1000');
 });
 
-const problem = (severity, node, text, kind = 'some') => ({ kind, severity, node, buckets: [], text, next: '' });
+const problem = (severity, node, text, kind = 'some') => ({
+  kind,
+  severity,
+  node,
+  buckets: [],
+  text,
+  next: '',
+});
 
 test('the first problem of the list is the headline', () => {
   assert.deepEqual(healthOf([]), { level: 'well', headline: 'All is well.', hurt: [], risk: [] });
@@ -205,6 +309,7 @@ test('rows by time are lines, and other rows are not', () => {
   assert.deepEqual(lines, {
     from: 1.7e9,
     step: 10,
+    leftOut: 0,
     series: [
       { name: 'a', values: [0, 10, null, 30] },
       { name: 'b', values: [1, 1, null, 1] },
@@ -222,13 +327,24 @@ test('numbers and times are written for people', () => {
 });
 
 test('the busiest are those who take most of anything between two looks', () => {
-  const use = (who, requests, bytes_in = 0) => ({ who, call: 'PutChunk', object: 'events', requests, bytes_in, bytes_out: 0 });
+  const use = (who, requests, bytes_in = 0) => ({
+    who,
+    call: 'PutChunk',
+    object: 'events',
+    requests,
+    bytes_in,
+    bytes_out: 0,
+  });
   const before = [
     { name: 'node1', up_us: 1e6, uses: [use('ann', 5), use('bob', 7, 100), use('idle', 9)] },
     { name: 'node2', up_us: 9e6, uses: [use('ann', 1000)] },
   ];
   const now = [
-    { name: 'node1', up_us: 3e6, uses: [use('ann', 25), use('bob', 9, 4100), use('idle', 9), use('new', 50)] },
+    {
+      name: 'node1',
+      up_us: 3e6,
+      uses: [use('ann', 25), use('bob', 9, 4100), use('idle', 9), use('new', 50)],
+    },
     { name: 'node2', up_us: 1e6, uses: [use('ann', 3)] }, // it began anew
     { name: 'node3', error: 'is away' },
   ];

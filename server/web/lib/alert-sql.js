@@ -1,0 +1,135 @@
+// From a chart to the query of an alert, and from a firing alert back to its events. Pure.
+
+import { writtenWhere } from './filter-sql.js';
+import { allOf, canHave, errorOf, having, literal } from './filter.js';
+import { name, text, written, writtenName } from './sql.js';
+import { viewOf } from './view.js';
+
+/** @typedef {{above: boolean, threshold: number, minutes: number}} Limit */
+
+/** The window of an alert ends this long ago: newer seconds may still grow. */
+const lagSeconds = 10;
+const stringsAndComments = /'(?:[^']|'')*'|"(?:[^"]|"")*"|--[^\n]*|\/\*.*?\*\//.source;
+const quotedName = (/** @type {string} */ one) => written(name(one));
+
+/**
+ * Fires for each row with too many events, or if all rows together have too few: a row without events has no group.
+ * @param {{bucket: string, filter: string, by: string}} chart @param {Limit} limit
+ */
+export function countAlert({ bucket, filter, by }, { above, threshold, minutes }) {
+  const label = above && by ? `${written(text(by))} AS ${quotedName(by)}, ` : '';
+  const window = `time >= '-${minutes * 60 + lagSeconds}s' AND time < '-${lagSeconds}s'`;
+  const where = [window, writtenWhere(filter)].filter(Boolean).join('\n  AND ');
+  const groups = label ? 'GROUP BY 1 ' : '';
+  return `SELECT ${label}count(*) AS events\nFROM ${writtenName(bucket)} WHERE ${where}\n${groups}HAVING count(*) ${above ? '>' : '<'} ${threshold}`;
+}
+
+/**
+ * A query of the page over its last whole step. With a column, it fires for the rows that pass the limit.
+ * @param {{sql: string, labels: string[], column: string}} query `labels`: the columns that name a row
+ * @param {Limit} limit
+ */
+export function queryAlert({ sql, labels, column }, { above, threshold, minutes }) {
+  const step = `interval '${minutes} min'`;
+  const isBinned = new RegExp(`${stringsAndComments}|(\\$3)\\b`, 'gs');
+  const recent = `now() - interval '${lagSeconds} s'`;
+  const end = [...sql.matchAll(isBinned)].some(([, found]) => found)
+    ? `date_bin(${step}, ${recent})`
+    : `(${recent})`;
+  const values = /** @type {Record<string, string>} */ ({ $1: `(${end} - ${step})`, $2: end, $3: step });
+  const inner = sql
+    .replace(new RegExp(`${stringsAndComments}|\\$\\d+`, 'gs'), (found) => values[found] ?? found)
+    .replace(/[;\s]+$/, '');
+  if (!column) return inner;
+  const outputs = [...labels, column].map(quotedName).join(', ');
+  return `SELECT ${outputs} FROM (\n${inner}\n) AS chart WHERE ${quotedName(column)} ${above ? '>' : '<'} ${threshold}`;
+}
+
+const plainField = /[a-z_][\w.]*|"[^"]+"/.source;
+const unquoted = (/** @type {string} */ field) => field.replace(/^"|"$/g, '');
+
+/** The comparisons of fields with constants that all events of a condition meet, as a filter. @param {string} condition */
+export function filterOfCondition(condition) {
+  /** @type {string[]} */
+  const strings = [];
+  let rest = condition.replace(
+    /'((?:[^']|'')*)'/g,
+    (_, inner) => `'${strings.push(inner.replaceAll("''", "'")) - 1}'`,
+  );
+  while (/\([^()]*\)/.test(rest)) rest = rest.replace(/\([^()]*\)/g, '?');
+  if (/\b(or|case)\b/i.test(rest)) return '';
+  const comparison = new RegExp(
+    `^\\s*(${plainField})\\s*(=|<>|!=|[<>]=?)\\s*(?:'(\\d+)'|(-?[\\d.]+))\\s*$`,
+    'i',
+  );
+  return rest
+    .split(/\band\b/i)
+    .flatMap((part) => {
+      const [, field = '', sign, string, number] = comparison.exec(part) ?? [];
+      if (!canHave(unquoted(field), '') || /^(time|epoch)$/i.test(field)) return [];
+      const term =
+        unquoted(field) +
+        ({ '=': ':', '<>': '!=' }[sign] ?? sign) +
+        (number ?? literal(strings[Number(string)]));
+      return errorOf(term) ? [] : term;
+    })
+    .join(' ');
+}
+
+/** The first WHERE clause of a query. That of a FILTER chooses only what is counted. @param {string} sql */
+function conditionIn(sql) {
+  const words = sql.replace(new RegExp(stringsAndComments, 'gs'), (found) => '?'.repeat(found.length));
+  const span = /(?<!\(\s*)\bwhere\b(.*?)(\b(group|having|order|limit)\b|$)/dis.exec(words)?.indices?.[1];
+  return span ? sql.slice(...span) : '';
+}
+
+/** The field that a column of a query shows as it is, if it does. @param {string} sql @param {string} label */
+function fieldOfLabel(sql, label) {
+  const outputs = new RegExp(
+    `(?:\\bselect|,)\\s*(${plainField})(?:::text)?(?:\\s+as\\s+(${plainField}))?\\s*(?=,|\\bfrom\\b)`,
+    'gi',
+  );
+  for (const [, field, alias] of sql.matchAll(outputs)) {
+    const shown = unquoted(alias ?? field);
+    if ([shown, shown.replaceAll('.', '_'), shown.split('.').at(-1)].includes(label)) return unquoted(field);
+  }
+  return '';
+}
+
+/**
+ * Where to look for the cause of an alert. `filter` is near the alert's own events: it has only the conditions that a
+ * filter can express. `segment` has only the labels, to find what else happens to the same country or host.
+ * @param {any} alert @param {Record<string, string>} labels of one instance
+ * @returns {{bucket: string, filter: string, segment: string}}
+ */
+export function leadOf(alert, labels) {
+  const { page, params } = viewOf(alert.link.startsWith('#/') ? alert.link : '');
+  const isChart = alert.link.startsWith('#/') && page !== 'query' && !errorOf(params.get('q') ?? '');
+  const by = (isChart && params.get('by')) || '';
+  /** @type {[string, string | undefined][]} */
+  const pairs = alert.anomalies
+    ? [[by || fieldOfLabel(`SELECT ${alert.anomalies.by} AS series FROM`, 'series'), labels.series]]
+    : Object.entries(labels).map(([label, value]) => [
+        by && [by, by.replace(/\W/g, '_')].includes(label) ? by : fieldOfLabel(alert.sql, label),
+        value,
+      ]);
+  const known = /** @type {[string, string][]} */ (
+    pairs.filter(([field, value]) => value && canHave(field, value))
+  );
+  const narrowed = (/** @type {string} */ filter, /** @type {typeof known} */ some) =>
+    some.reduce(
+      (all, [field, value]) =>
+        having(all, field, value === '(none)' ? null : value.replace(/^\(empty\)$/, '')),
+      filter,
+    );
+  const condition = alert.anomalies ? alert.anomalies.where : conditionIn(alert.sql);
+  const own = isChart ? allOf(params.get('q') ?? '') : filterOfCondition(condition ?? '');
+  return {
+    bucket: alert.anomalies?.bucket ?? alert.buckets[0] ?? 'events',
+    filter: narrowed(own, known),
+    segment: narrowed(
+      '',
+      known.filter(([field]) => field !== 'type' && field !== 'subtype'),
+    ),
+  };
+}

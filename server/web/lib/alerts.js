@@ -1,0 +1,87 @@
+// The node's alerts, and their states in words and in a table.
+
+import { call } from './api.js';
+import { h } from './dom.js';
+import { told } from './news.js';
+import { digits, lasting } from './numbers.js';
+import { head, number, table } from './table.js';
+import { now, when } from './time.js';
+import { address } from './view.js';
+
+/** @typedef {{labels: Record<string, string>, values: Record<string, string>, state: string, active_at: number, fired_at: number, resolved_at: number}} Instance */
+
+/** The most urgent first. */
+const states = ['firing', 'failing', 'unknown', 'pending', 'ok'];
+
+/** @param {string} name */
+export const alertPath = (name) => `v1/alerts/${encodeURIComponent(name)}`;
+/** @param {{name: string}} alert */
+export const alertAddress = ({ name }) => address('alerts', null, { name });
+/** @param {any} alert @returns {string} */
+export const stateOf = (alert) => alert.status?.state ?? 'unknown';
+
+/** The most urgent first. @param {AbortSignal} signal @returns {Promise<any[]>} */
+export async function listAlerts(signal) {
+  const { alerts } = await call('v1/alerts?status=1', { signal });
+  return alerts.sort(
+    (/** @type {any} */ a, /** @type {any} */ b) => states.indexOf(stateOf(a)) - states.indexOf(stateOf(b)),
+  );
+}
+
+/** An alert that cannot be checked raises one more instance. @param {Instance['labels']} labels */
+const isOwnFailure = (labels) => 'alertname' in labels;
+
+/** Those that fire or are about to, the oldest first. @param {any} alert @returns {Instance[]} */
+export const activeOf = (alert) =>
+  /** @type {Instance[]} */ (alert.status?.instances ?? [])
+    .filter(({ labels }) => !isOwnFailure(labels))
+    .sort((a, b) => Number(b.state === 'firing') - Number(a.state === 'firing') || a.active_at - b.active_at);
+
+/** The change that an instance of an anomaly alert reports. @param {Pick<Instance, 'labels' | 'values'>} instance @returns {import('./news.js').Change | null} */
+export function changeOf({ labels, values }) {
+  const start = Number(values.start);
+  if (!['count', 'errors', 'duration'].includes(labels.measure) || !labels.kind || !start) return null;
+  const { series = null, measure } = /** @type {any} */ (labels);
+  const [usual, level] = [Number(values.usual), Number(values.level)];
+  const kind = labels.kind === 'up' ? (usual ? 'up' : 'new') : level ? 'down' : 'silent';
+  return { series, measure, kind, start, end: null, usual, level };
+}
+
+/** "country BR, share 0.17" @param {Pick<Instance, 'labels' | 'values'>} instance */
+export function instanceText(instance) {
+  if (isOwnFailure(instance.labels)) return `cannot be checked: ${instance.values.error}`;
+  const change = changeOf(instance);
+  if (change) return told(change, 1).join('').replace(/\.$/, '');
+  const values = Object.entries(instance.values).map(([name, value]) => [
+    name,
+    value && Number.isFinite(Number(value)) ? digits(Number(value), 4) : value,
+  ]);
+  return [...Object.entries(instance.labels), ...values].map((pair) => pair.join(' ')).join(', ');
+}
+
+/** What keeps an alert from working. @param {any} alert @returns {string} */
+export const troubleOf = ({ status }) =>
+  status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : '');
+
+/** @param {any[]} alerts */
+export const alertsTable = (alerts) =>
+  table(
+    'Alerts',
+    head(['alert', 'state'], ['since', 'checked'], ['for']),
+    alerts.map((alert) => {
+      const active = activeOf(alert);
+      const { evaluated_at: checked = 0 } = alert.status ?? {};
+      const rows =
+        active.slice(0, 3).map(instanceText).join('; ') +
+        (active.length > 3 ? `; ${active.length - 3} more` : '');
+      return h(
+        'tr',
+        {},
+        h('th', { scope: 'row' }, h('a', { href: alertAddress(alert) }, alert.name)),
+        h('td', { class: `state-${stateOf(alert)}` }, stateOf(alert)),
+        number(active.length ? when(active[0].active_at) : '–'),
+        number(checked ? `${lasting(Math.round(Math.max(0, now() - checked)))} ago` : 'not yet'),
+        h('td', { class: 'long' }, rows, ' ', h('span', { class: 'wrong' }, troubleOf(alert))),
+      );
+    }),
+  );

@@ -1,0 +1,41 @@
+// The answer to a query as Query and the boards show it: its warnings, its lines, and its table.
+
+import { answerTable } from './answer-table.js';
+import { h, patch } from './dom.js';
+import { plotView } from './plot.js';
+import { seriesOf } from './series.js';
+import { stepFor } from './time.js';
+
+/** $1, $2, and $3. The first step is whole. @param {import('./view.js').Range} range */
+export function parametersOf({ from, to, span }) {
+  const step = stepFor(span, 200);
+  const start = Math.floor(from / step) * step;
+  return [...[start, Math.ceil(to)].map((time) => new Date(time * 1000).toISOString()), `${step} s`];
+}
+
+/** @param {string} label of the table @param {boolean} [brief] lines need no table */
+export function answerView(label, brief = false) {
+  const warnings = h('ul', {
+    class: 'warnings',
+    'aria-live': 'polite',
+    'aria-label': 'Warnings',
+    hidden: true,
+  });
+  const plot = plotView();
+  plot.element.hidden = true;
+  const table = h('div', { class: 'wide answer', tabindex: 0, role: 'region', 'aria-label': label });
+
+  /** @param {import('./api.js').Answer} answer */
+  function show(answer) {
+    warnings.hidden = !answer.warnings?.length;
+    patch(warnings, ...(answer.warnings ?? []).map((warning) => h('li', {}, `Warning: ${warning}`)));
+    const lines = seriesOf(answer);
+    plot.element.hidden = !lines;
+    if (lines) plot.show(lines);
+    table.hidden = brief && Boolean(lines);
+    // Not patched: a folded value holds its own content.
+    if (!table.hidden && !(brief && table.querySelector('details[open]')))
+      table.replaceChildren(answerTable(answer));
+  }
+  return { elements: [warnings, plot.element, table], warnings, show };
+}

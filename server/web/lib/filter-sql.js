@@ -1,0 +1,68 @@
+// What a filter means in SQL. A term about a field that an event lacks is false, and its negation is true. Pure.
+
+import { parse } from './filter.js';
+import { field, join, sql, text, written } from './sql.js';
+
+/** @typedef {import('./sql.js').Sql} Sql */
+/** @typedef {import('./filter.js').Pattern} Pattern */
+
+const signs = { '<': sql`<`, '<=': sql`<=`, '>': sql`>`, '>=': sql`>=` };
+
+/** A pattern of LIKE that matches only this. @param {string} value */
+export const escapedLike = (value) => value.replace(/[\\%_]/g, '\\$&');
+
+/** @param {Pattern} pattern */
+const piecesOf = ({ kind, text }) => (kind === 'wildcard' ? text.split('*') : [text]);
+
+/** @param {Sql} subject @param {Pattern & {kind: 'regex'}} pattern */
+const searched = (subject, { text, ignoresCase }) =>
+  ignoresCase ? sql`${subject} ~* ${text}` : sql`${subject} ~ ${text}`;
+
+/** Anywhere in the event, as it stands in JSON. @param {Pattern} pattern */
+function anywhere(pattern) {
+  if (pattern.kind === 'regex') return searched(sql`event::text`, pattern);
+  const pieces = piecesOf(pattern).map((piece) => escapedLike(JSON.stringify(piece).slice(1, -1)));
+  return sql`event::text ILIKE ${`%${pieces.join('%')}%`}`;
+}
+
+/** @param {Sql[]} pieces */
+const anyOf = (pieces) => (pieces.length === 1 ? pieces[0] : sql`(${join(pieces, ' OR ')})`);
+
+/** @param {string} path @param {Pattern[]} patterns */
+function inField(path, patterns) {
+  const subject = text(path);
+  const exact = patterns.filter(({ kind }) => kind === 'exact').map((one) => sql`${one.text}`);
+  const pieces = patterns.flatMap((one) => {
+    if (one.kind === 'exact') return [];
+    if (one.kind === 'regex') return searched(subject, one);
+    if (one.text === '*') return sql`${subject} IS NOT NULL`;
+    return sql`${subject} ILIKE ${piecesOf(one).map(escapedLike).join('%')}`;
+  });
+  if (exact.length === 1) pieces.unshift(sql`${subject} = ${exact[0]}`);
+  if (exact.length > 1) pieces.unshift(sql`${subject} IN (${join(exact, ', ')})`);
+  return anyOf(pieces);
+}
+
+/** A condition that can stand beside AND and OR as it is. @param {import('./filter.js').Filter} filter @returns {Sql} */
+export function conditionOf(filter) {
+  switch (filter.kind) {
+    case 'match':
+      return filter.field ? inField(filter.field, filter.patterns) : anywhere(filter.patterns[0]);
+    case 'compare':
+      return sql`${field(filter.field)} ${signs[filter.sign]} ${filter.value}`;
+    case 'not':
+      return sql`(${conditionOf(filter.part)}) IS NOT TRUE`;
+    case 'or':
+      return anyOf(filter.parts.map(conditionOf));
+    case 'and':
+      return filter.parts.length === 1
+        ? conditionOf(filter.parts[0])
+        : sql`(${join(filter.parts.map(conditionOf), ' AND ')})`;
+  }
+}
+
+/** The conditions that an event must meet; none for an empty filter. Throws a FilterError. @param {string} filter */
+export const whereOf = (filter) => parse(filter).map(conditionOf);
+
+/** The same as one text with its values in it; '' for an empty filter. @param {string} filter */
+export const writtenWhere = (filter) => written(join(whereOf(filter), ' AND '));

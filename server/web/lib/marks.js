@@ -1,0 +1,75 @@
+// Where the value of a field matches the terms of a filter. The node decides which events match; this only
+// points at the places. Pure.
+
+import { parse, termsOf } from './filter.js';
+
+/** @typedef {[from: number, to: number]} Span */
+/** @typedef {(field: string, value: unknown) => Span[]} Marker spans of `String(value)`, in order and apart */
+
+/** Of a longer text only the start is searched, and a regular expression gets less. */
+const maxCharacters = 20000;
+const maxForRegex = 500;
+
+const escaped = (/** @type {string} */ text) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+
+/** A browser backtracks, so an expression from a link could stop the page. @param {string} regex */
+const isCheap = (regex) =>
+  !/\)[*+{]/.test(regex) && (regex.match(/[*+?{]/g)?.length ?? 0) <= 2 && regex.split('(').length < 6;
+
+/** @param {RegExp} regex @param {string} text @returns {Span[]} */
+const spansOf = (regex, text) =>
+  [...text.matchAll(regex)]
+    .filter(([found]) => found)
+    .map(({ 0: found, index }) => [index, index + found.length]);
+
+/** The pieces between the stars, one after the other. @param {string[]} pieces @param {string} text @returns {Span[]} */
+function inOrder(pieces, text) {
+  /** @type {Span[]} */
+  const spans = [];
+  for (const piece of pieces.filter(Boolean)) {
+    const regex = new RegExp(escaped(piece), 'gi');
+    regex.lastIndex = spans.at(-1)?.[1] ?? 0;
+    const found = regex.exec(text);
+    if (!found) return [];
+    spans.push([found.index, regex.lastIndex]);
+  }
+  return spans;
+}
+
+/** @param {import('./filter.js').Pattern} pattern @param {boolean} anywhere @param {string} text @returns {Span[]} */
+function matchesOf(pattern, anywhere, text) {
+  if (pattern.kind === 'regex')
+    return isCheap(pattern.text)
+      ? spansOf(new RegExp(pattern.text, pattern.ignoresCase ? 'gsi' : 'gs'), text.slice(0, maxForRegex))
+      : [];
+  if (pattern.kind === 'wildcard') return inOrder(pattern.text.split('*'), text);
+  if (anywhere) return spansOf(new RegExp(escaped(pattern.text), 'gi'), text);
+  return text === pattern.text ? [[0, text.length]] : [];
+}
+
+/** @param {import('./filter.js').Compare} term @param {any} value */
+const holds = ({ sign, value: bound }, value) =>
+  typeof value === typeof bound &&
+  { '<': value < bound, '<=': value <= bound, '>': value > bound, '>=': value >= bound }[sign];
+
+/** @param {string} filter a valid one @returns {Marker} */
+export function markerOf(filter) {
+  const terms = termsOf(parse(filter)).flatMap(({ term, negated }) => (negated ? [] : [term]));
+  return (field, value) => {
+    const text = String(value).slice(0, maxCharacters);
+    const found = terms
+      .filter((term) => term.field === field || term.field === '')
+      .flatMap((term) => {
+        if (term.kind === 'match') return term.patterns.flatMap((one) => matchesOf(one, !term.field, text));
+        return holds(term, value) ? [/** @type {Span} */ ([0, text.length])] : [];
+      });
+    /** @type {Span[]} */
+    const merged = [];
+    for (const [from, to] of found.sort((a, b) => a[0] - b[0])) {
+      const last = merged.at(-1);
+      if (last && from <= last[1]) last[1] = Math.max(last[1], to);
+      else merged.push([from, to]);
+    }
+    return merged;
+  };
+}

@@ -1,0 +1,128 @@
+// A chart, a search, or a query in a small frame that refreshes itself. Its title leads to the whole page.
+
+import { answerView, parametersOf } from './answer-view.js';
+import { ask, every, messageOf } from './api.js';
+import { chartView, splitOf } from './chart-view.js';
+import { watchChart } from './chart.js';
+import { h, patch } from './dom.js';
+import { columnsHead, eventRow } from './event-list.js';
+import { readEvents } from './events.js';
+import { whereOf } from './filter-sql.js';
+import { errorOf, having } from './filter.js';
+import { markerOf } from './marks.js';
+import { address, bucketOf, columnsOf, rangeOf } from './view.js';
+
+/** @typedef {{element: HTMLElement, close: () => void}} PanelView */
+
+const latestEvents = 10;
+const bars = 90;
+
+/** A longer range costs more and changes less. @param {URLSearchParams} params */
+export const refreshSecondsOf = (params) =>
+  Math.min(300, Math.max(5, Math.round(rangeOf(params).span / 360)));
+
+/** @param {string} page @param {string} title @param {URLSearchParams} params */
+function frameOf(page, title, params) {
+  const says = h('p', { class: 'says' }, 'Reading…');
+  const element = h(
+    'section',
+    { class: `panel of-${page}` },
+    h('h2', {}, h('a', { href: address(page, params) }, title)),
+    says,
+  );
+  /** @param {Error | null} error */
+  const failed = (error) => {
+    element.classList.toggle('stale', Boolean(error));
+    says.classList.toggle('wrong', Boolean(error));
+    if (error) patch(says, messageOf(error));
+  };
+  const wrong = errorOf(params.get('q') ?? '');
+  if (wrong) failed(new Error(`The filter is not understood. ${wrong.message}`));
+  return { element, says, failed, isValid: !wrong };
+}
+
+/** @param {string} title @param {URLSearchParams} params of Now @returns {PanelView} */
+export function chartPanel(title, params) {
+  const { element, says, failed, isValid } = frameOf('now', title, params);
+  if (!isValid) return { element, close: () => {} };
+  const [filter, by] = [params.get('q') ?? '', splitOf(params)];
+  const open = (/** @type {import('./view.js').Changes} */ changes) =>
+    (location.hash = address('now', params, changes));
+  const chart = chartView(
+    { filter, by, hrefOf: (q) => address('now', params, { q, by: null }) },
+    { zoom: (from, to) => open({ from, to }), select: (from, to) => open({ select: `${from}-${to}` }) },
+  );
+  chart.lanes.hidden = true;
+  element.append(chart.more, chart.lanes);
+  const close = watchChart(
+    {
+      bucket: bucketOf(params),
+      where: whereOf(filter),
+      by,
+      bars,
+      range: () => rangeOf(params),
+      seconds: refreshSecondsOf(params),
+    },
+    (counted, verdict) => {
+      patch(says, chart.sentence(counted, verdict));
+      chart.show(counted, verdict);
+    },
+    failed,
+  );
+  return { element, close };
+}
+
+/** @param {string} title @param {URLSearchParams} params of Search @returns {PanelView} */
+function searchPanel(title, params) {
+  const { element, says, failed, isValid } = frameOf('search', title, params);
+  if (!isValid) return { element, close: () => {} };
+  const [bucket, filter, columns] = [bucketOf(params), params.get('q') ?? '', columnsOf(params)];
+  const only = (/** @type {string} */ field, /** @type {string} */ value) =>
+    address('search', params, { q: having(filter, field, value) });
+  const rows = element.appendChild(h('div', { class: 'results' }));
+  /** @param {AbortSignal} signal */
+  async function read(signal) {
+    // Do not pull away what a person reads.
+    if (rows.querySelector('details[open]')) return;
+    const { from, to, span } = rangeOf(params);
+    const { events, answer } = await readEvents(
+      { bucket, from, to, where: whereOf(filter) },
+      'time DESC',
+      latestEvents,
+      signal,
+    );
+    patch(
+      says,
+      answer.partial
+        ? 'Some events cannot be read now.'
+        : events.length
+          ? ''
+          : 'No events match in this time.',
+    );
+    const make = { bucket, columns, filter: only, marks: markerOf(filter), dated: span > 43200 };
+    rows.replaceChildren(
+      columns.length && events.length ? columnsHead(columns) : '',
+      ...events.map((event) => eventRow(event, make)),
+    );
+  }
+  return { element, close: every(refreshSecondsOf(params), read, failed) };
+}
+
+/** @param {string} title @param {URLSearchParams} params of Query @returns {PanelView} */
+function queryPanel(title, params) {
+  const { element, says, failed } = frameOf('query', title, params);
+  const shown = answerView(title, true);
+  element.append(...shown.elements);
+  /** @param {AbortSignal} signal */
+  async function read(signal) {
+    const answer = await ask(
+      { sql: params.get('sql') ?? '', parameters: parametersOf(rangeOf(params)) },
+      signal,
+    );
+    patch(says, answer.partial ? 'Some events cannot be read now.' : '');
+    shown.show(answer);
+  }
+  return { element, close: every(refreshSecondsOf(params), read, failed) };
+}
+
+export const panelViews = { chart: chartPanel, search: searchPanel, query: queryPanel };

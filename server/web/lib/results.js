@@ -1,0 +1,91 @@
+// The events that a search finds, a page at a time. A page begins behind an event, and not at a count, so events
+// that arrive or are deleted meanwhile move nothing.
+
+import { messageOf } from './api.js';
+import { h, patch } from './dom.js';
+import { columnsHead, eventRow } from './event-list.js';
+import { behind, readEvents } from './events.js';
+
+/** @typedef {import('./events.js').Cursor} Cursor */
+
+const pageSize = 100;
+const aroundSize = 25;
+
+/**
+ * @param {{range: import('./sql.js').Events, oldestFirst: boolean, around: Cursor | null}} of `around`: begins with the
+ *   events on both sides of this one
+ * @param {import('./event-list.js').Make} make @param {AbortSignal} signal
+ */
+export function resultsView({ range, oldestFirst, around }, make, signal) {
+  /** @type {import('./events.js').Read[]} */
+  let shown = [];
+  const head = h('div', { 'aria-hidden': 'true' });
+  const rows = h('div', {});
+  const says = h('p', { role: 'status', class: 'none' }, 'Reading…');
+  const [above, below] = [false, true].map((down) => {
+    const more = async () => {
+      button.disabled = true;
+      await read(down, shown.at(down ? -1 : 0)?.cursor ?? null, pageSize);
+      button.disabled = false;
+    };
+    const button = h(
+      'button',
+      { hidden: true, onclick: more },
+      down === oldestFirst ? 'Newer events' : 'Older events',
+    );
+    return button;
+  });
+  const element = h('section', { class: 'results', 'aria-label': 'Events' }, above, head, rows, says, below);
+
+  /** @param {import('./events.js').Read} event */
+  function rowOf(event) {
+    const row = eventRow(event, make);
+    const { at, rank } = /** @type {Cursor} */ (event.cursor);
+    if (around && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank)
+      row.setAttribute('aria-current', 'true');
+    return row;
+  }
+
+  /** Adds a page at one end. @param {boolean} down @param {Cursor | null} cursor @param {number} size @param {boolean} [including] */
+  async function read(down, cursor, size, including = false) {
+    const order = down === oldestFirst ? 'time' : 'time DESC';
+    try {
+      const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, including)] : [])];
+      const { events, answer } = await readEvents({ ...range, where }, order, size + 1, signal);
+      const page = events.slice(0, size);
+      if (!down) page.reverse();
+      shown = down ? [...shown, ...page] : [...page, ...shown];
+      rows[down ? 'append' : 'prepend'](...page.map(rowOf));
+      (down ? below : above).hidden = events.length <= size;
+      says.className = answer.partial ? 'wrong' : 'none';
+      patch(
+        says,
+        answer.partial
+          ? 'Some events cannot be read now, and are missing here.'
+          : shown.length
+            ? ''
+            : 'No events.',
+      );
+    } catch (error) {
+      says.className = 'wrong';
+      if (!signal.aborted) patch(says, messageOf(error));
+    }
+  }
+
+  async function begin() {
+    if (!around) return read(true, null, pageSize);
+    await read(true, around, aroundSize + 1, true);
+    await read(false, around, aroundSize);
+    rows.querySelector('[aria-current]')?.scrollIntoView({ block: 'center' });
+  }
+
+  /** @param {string[]} columns none: a line with the first fields */
+  function showColumns(columns) {
+    make = { ...make, columns };
+    patch(head, columns.length ? columnsHead(columns) : null);
+    rows.replaceChildren(...shown.map(rowOf));
+  }
+
+  showColumns(make.columns ?? []);
+  return { element, showColumns, events: () => shown, ready: begin() };
+}

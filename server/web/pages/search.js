@@ -1,0 +1,131 @@
+// The events that match a filter: how many and when, and the events themselves in pages and columns.
+
+import { alertButton } from '../lib/alert-dialog.js';
+import { messageOf } from '../lib/api.js';
+import { counterOf } from '../lib/chart.js';
+import { h, patch } from '../lib/dom.js';
+import { filterBar, refuseFilter } from '../lib/filter-bar.js';
+import { notUnderstood } from '../lib/filter-form.js';
+import { whereOf } from '../lib/filter-sql.js';
+import { having } from '../lib/filter.js';
+import { lanesView } from '../lib/lanes.js';
+import { markerOf } from '../lib/marks.js';
+import { of } from '../lib/numbers.js';
+import { resultsView } from '../lib/results.js';
+import { fieldsOf } from '../lib/sample.js';
+import { saveButton } from '../lib/save-dialog.js';
+import { sql } from '../lib/sql.js';
+import { precise } from '../lib/time.js';
+import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
+
+export const title = 'Search';
+export const bucketed = true;
+const maxOffered = 60;
+
+/** The event that the address points at. @param {URLSearchParams} params @returns {import('../lib/events.js').Cursor | null} */
+function aroundOf(params) {
+  const [at, rank] = params.get('around')?.split(',') ?? [];
+  return Date.parse(at) ? { at, rank: Number(rank) || null } : null;
+}
+
+/** @param {HTMLElement} main @param {URLSearchParams} params */
+export function open(main, params) {
+  const bar = filterBar('search', params);
+  if (!bar.isValid) return refuseFilter(main, bar.element);
+  const end = new AbortController();
+  const filter = params.get('q') ?? '';
+  const bucket = bucketOf(params);
+  const range = rangeOf(params);
+  const around = aroundOf(params);
+  const oldestFirst = params.get('order') === 'oldest';
+  const results = resultsView(
+    { range: { bucket, from: range.from, to: range.to, where: whereOf(filter) }, oldestFirst, around },
+    {
+      filter: (field, value) => link('search', { q: having(filter, field, value) }),
+      marks: markerOf(filter),
+      columns: columnsOf(params),
+      dated: range.span > 43200,
+    },
+    end.signal,
+  );
+  const headline = h('h1', { class: 'headline' }, 'Reading…');
+  const warnings = h('ul', { class: 'warnings', hidden: true });
+  const zoom = (/** @type {number} */ from, /** @type {number} */ to) => go('search', { from, to });
+  const lanes = lanesView({ zoom, select: zoom });
+  lanes.element.classList.add('plain');
+  bar.tools.append(
+    columnsChooser(params, results),
+    h(
+      'button',
+      { onclick: () => go('search', { order: oldestFirst ? null : 'oldest' }) },
+      oldestFirst ? 'Newest first' : 'Oldest first',
+    ),
+    range.live ? h('button', { onclick: refresh }, 'Refresh') : '',
+    saveButton('search'),
+    alertButton('search'),
+  );
+  main.replaceChildren(headline, bar.element, warnings, around ? '' : lanes.element, results.element);
+
+  async function count() {
+    if (around) return patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
+    // The first and the last bar may reach beyond the range.
+    const where = [
+      sql`epoch >= ${Math.floor(range.from)} AND epoch < ${Math.ceil(range.to)}`,
+      ...whereOf(filter),
+    ];
+    const chart = await counterOf({ bucket, where, by: '' })(range, end.signal);
+    const events = chart.rows[0]?.sum ?? 0;
+    patch(
+      headline,
+      filter ? `${of(events, 'event matches', 'events match')}.` : `${of(events, 'event')}.`,
+      chart.partial ? h('small', {}, ' Some events cannot be read now, so there may be more.') : '',
+    );
+    warnings.hidden = chart.warnings.length === 0;
+    patch(warnings, ...chart.warnings.map((one) => h('li', {}, `Warning: ${one}`)));
+    lanes.element.hidden = events === 0;
+    const href = link('now', { q: filter });
+    lanes.show({ ...chart, what: '', lanes: chart.rows.map((row) => ({ ...row, href })) });
+  }
+  count().then(
+    () => bar.check(end.signal),
+    (error) => {
+      lanes.element.hidden = true;
+      results.element.hidden = bar.isRefused(error);
+      patch(headline, results.element.hidden ? notUnderstood : messageOf(error));
+    },
+  );
+  return () => end.abort();
+}
+
+/** @param {URLSearchParams} params @param {ReturnType<typeof resultsView>} results */
+function columnsChooser(params, results) {
+  let columns = columnsOf(params);
+  const list = h('div', { class: 'menu' });
+  /** @param {string} name @param {boolean} wanted */
+  const choose = (name, wanted) => {
+    columns = [...columns.filter((one) => one !== name), ...(wanted ? [name] : [])];
+    note('search', { columns: columns.join(',') });
+    results.showColumns(columns);
+  };
+  const element = h('details', { class: 'chooser' }, h('summary', {}, 'Columns'), list);
+  element.addEventListener('toggle', async () => {
+    if (!element.open) return;
+    await results.ready;
+    const fields = fieldsOf(results.events().flatMap(({ event }) => event ?? [])).sort(
+      (a, b) => b.count - a.count,
+    );
+    const names = fields.map(({ name }) => name).filter((name) => !name.includes(',') && name !== 'subtype');
+    const boxes = [...new Set([...columns, ...names.slice(0, maxOffered)])].sort().map((name) => {
+      const box = h('input', {
+        type: 'checkbox',
+        checked: columns.includes(name),
+        onchange: () => choose(name, box.checked),
+      });
+      return h('label', {}, box, h('bdi', {}, name));
+    });
+    list.replaceChildren(
+      ...(boxes.length ? boxes : [h('p', { class: 'none' }, 'These events have no fields.')]),
+    );
+  });
+  return element;
+}
