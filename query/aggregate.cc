@@ -5,7 +5,6 @@
 #include <cmath>
 
 #include "base/event_time.h"
-#include "base/hash.h"
 #include "query/compound.h"
 
 namespace carillon::sql {
@@ -260,10 +259,7 @@ bool AggregateState::Add(AggregateKind kind, const Value& value) {
   } else if (IsExtreme(kind)) {
     AddExtreme(kind, value);
   } else if (IsDistinct(kind)) {
-    thread_local Bytes encoded;
-    encoded.clear();
-    sql::Encode(value, &encoded);
-    more()->distinct.Add(Hash64(encoded));
+    more()->distinct.Add(DistinctCounter::HashOf(value));
     if (kind == AggregateKind::kSketchedDistinct) Shrink();
   } else if (IsSum(kind) && (value.is_number() || value.kind == Kind::kInterval)) {
     AddNumber(value);

@@ -63,12 +63,6 @@ inline bool HasSketch(AggregateKind kind) {
   return IsDistinct(kind) || kind == AggregateKind::kQuantile;
 }
 
-// Whether AggregateState::memory can change when a value is added.
-inline bool TakesMemory(AggregateKind kind) {
-  return kind != AggregateKind::kCount && kind != AggregateKind::kSum &&
-         kind != AggregateKind::kAverage;
-}
-
 struct Aggregate {
   AggregateKind kind = AggregateKind::kCount;
   std::optional<Expression> argument;  // none: count(*)
@@ -113,7 +107,6 @@ class AggregateState {
   // `value`: of the argument; for count(*), anything but null. False: the value has a type that the
   // aggregate is not made for, as a string for a sum, and is skipped.
   bool Add(AggregateKind kind, const Value& value);
-  void AddMany(std::uint64_t rows) { count_ += rows; }  // of count(*)
   // As Add of `count` numbers to a sum or an average. `doubles`: null if all are integers.
   void AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles);
   // For callers that add many values at once.

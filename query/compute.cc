@@ -26,18 +26,24 @@ namespace {
 
 // `wanted`: as of Partial::Finish.
 StatusOr<Result> FinishSelect(const Query& query, const std::vector<bool>& wanted,
-                              const Partial& source, Limits limits, const Finished& finished) {
+                              const Partial& source, const Limits& limits,
+                              const Finished& finished) {
   if (query.inner == nullptr) return source.Finish(wanted);
-  const bool is_reader = query.inner->inner == nullptr;
-  ASSIGN_OR_RETURN(const Result inner,
-                   FinishSelect(*query.inner, OutputsReadBy(query), source, limits, finished));
-  if (!wanted.empty()) limits.rows = SIZE_MAX;  // only memory limits the rows of an inner SELECT
-  Partial outer(&query, limits);
-  if (is_reader && !finished.grouped.empty()) RETURN_IF_ERROR(outer.Merge(finished.grouped));
-  for (std::size_t part = 0; is_reader && part < finished.rows.size(); ++part) {
+  const std::vector<bool> read = OutputsReadBy(query);
+  Limits own = limits;
+  if (!wanted.empty()) own.rows = SIZE_MAX;  // only memory limits the rows of an inner SELECT
+  Partial outer(&query, own);
+  if (query.inner->inner != nullptr) {
+    ASSIGN_OR_RETURN(const Result inner,
+                     FinishSelect(*query.inner, read, source, limits, finished));
+    RETURN_IF_ERROR(AddRows(query, inner, &outer, finished.rows.size()));
+    return outer.Finish(wanted);
+  }
+  if (!finished.grouped.empty()) RETURN_IF_ERROR(outer.Merge(finished.grouped));
+  for (std::size_t part = 0; part < finished.rows.size(); ++part) {
     RETURN_IF_ERROR(AddEncodedRows(query, finished.rows[part], &outer, part));
   }
-  RETURN_IF_ERROR(AddRows(query, inner, &outer, finished.rows.size()));
+  RETURN_IF_ERROR(outer.AddResultOf(source, read, finished.rows.size()));
   return outer.Finish(wanted);
 }
 

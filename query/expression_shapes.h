@@ -5,10 +5,8 @@
 // Forms of expressions that need not be computed for every row. Pure.
 namespace carillon::sql {
 
-// Bins of whole seconds: the same for all events of a second.
-bool IsOfSecond(const Query& query, const Expression& expression);
-
-// Whether a condition is true of all numbers above some bound, or below it, and of no others.
-bool HasOneBound(const Expression& condition);
+// Whether `expression` reads `time` only through functions that drop the fraction of a second, as
+// date_trunc('minute', time) and extract(hour FROM time) do.
+bool IgnoresFractions(const Query& query, const Expression& expression);
 
 }  // namespace carillon::sql

@@ -10,16 +10,18 @@
 #include <string>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
 #include "base/budget.h"
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/status.h"
 #include "query/query.h"
+#include "query/top_rows.h"
 #include "query/warnings.h"
 
 namespace carillon::sql {
+
+class GroupTable;  // query/group_table.h
+struct RowBatch;   // query/value_vector.h
 
 // What a query may hold in memory, on each node and where all comes together.
 struct Limits {
@@ -29,14 +31,6 @@ struct Limits {
   std::shared_ptr<Budget> budget = {};
   // Is called between rows, every few milliseconds at least. Its error ends the computation.
   std::function<Status()> poll = {};
-};
-
-// Where a row comes from: rows that sort alike come in this order.
-struct Place {
-  std::uint64_t epoch = 0;
-  std::uint64_t chunk = 0;  // a hash of its key
-  std::uint64_t line = 0;
-  friend auto operator<=>(const Place&, const Place&) = default;
 };
 
 // An answer: rows of values, in their order.
@@ -59,50 +53,46 @@ std::vector<std::string> WarningsOf(const Result& result);
 class Partial {
  public:
   explicit Partial(const Query* query, const Limits& limits = {});
+  ~Partial();
 
   // The rows that follow are of one chunk, until the next call.
   void BeginChunk() {
     chunk_group_.reset();
-    chunk_keys_.clear();
-    ++chunk_;
+    for (Bytes& key : chunk_keys_) key.clear();
   }
   // Adds a row of the query's columns, if it meets the conditions; those that a chunk's key tells
   // are not looked at again (MayCount). INVALID_ARGUMENT: a limit is reached; the message names a
   // way out. Other errors are those of Limits::budget and Limits::poll.
   Status Add(std::span<const Value> row, const Place& place);
   // The same of a row that is known to meet the conditions.
-  Status AddPassed(std::span<const Value> row, const Place& place) {
-    RETURN_IF_ERROR(CountWork(scratch_.bytes()));
-    scratch_.Clear();
-    return query_->groups ? AddToGroup(row, 1) : AddRow(row, place);
-  }
-  // `count` rows like this one, of a query that CountsOnly.
+  Status AddPassed(std::span<const Value> row, const Place& place);
+  // `count` rows like this one, of a query that groups. count(*) takes constant time.
   Status AddMany(std::span<const Value> row, std::uint64_t count);
+  // Many rows of a query that groups. Errors as of Add.
+  Status AddBatch(const RowBatch& batch);
+  // As AddRows (query/scan.h) of inner.Finish(wanted). Inner groups are not copied, and they are
+  // sorted only if their order can matter.
+  Status AddResultOf(const Partial& inner, const std::vector<bool>& wanted, std::uint64_t part);
 
-  // For whoever sums up many rows by himself: the group of a row, and its aggregates, which stay
-  // where they are. AddMemory: what they have grown by. Errors as of Add.
-  StatusOr<std::size_t> GroupOfRow(std::span<const Value> row);
-  AggregateState* StateOf(std::size_t group, std::size_t aggregate) {
-    return &states_[group * query_->aggregates.size() + aggregate];
-  }
-  Status AddMemory(std::size_t bytes) {
-    memory_ += bytes;
-    return CheckMemory();
+  // Of a query that does not group: whether a row with these values of the sort keys would be kept.
+  bool Admits(std::span<const Value> keys, const Place& place) const {
+    return rows_.Admits(keys, place);
   }
   // Counts a row whose texts took `bytes`, and calls Limits::poll when that is due.
   Status CountWork(std::size_t bytes) const {
     work_ += kWorkOfRow + bytes;
     return work_ < kWorkPerPoll ? OkStatus() : Poll();
   }
-  // What AggregateState::Add is to be called with. It changes when memory runs out.
-  AggregateKind KindOfAggregate(std::size_t aggregate) const;
-  // Counts a value that AggregateState::Add has skipped.
-  void CountSkipped(std::size_t aggregate, const Value& value);
+  // Calls Limits::poll.
+  Status Poll() const;
   Warnings* warnings() { return &warnings_; }
   // Of a query over an inner one: takes over what is known about the inner rows.
   void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
 
   Status Merge(const Partial& other);
+  // The same, but it copies only the smaller of the two if both have the same Query object.
+  // Afterwards `other` can only be destroyed.
+  Status Merge(Partial&& other);
   // DATA_LOSS: not what Encode of a partial result of this query wrote.
   Status Merge(ByteSpan encoded);
   // `wanted`: as of Finish; aggregates that only other outputs need are written as of no rows.
@@ -116,7 +106,7 @@ class Partial {
   // SELECT, and Limits::rows does not apply.
   StatusOr<Result> Finish(const std::vector<bool>& wanted = {}) const;
 
-  std::size_t groups() const { return keys_.size(); }
+  std::size_t groups() const;
   std::size_t rows() const { return rows_.size(); }
   std::size_t memory() const { return memory_; }
 
@@ -124,35 +114,23 @@ class Partial {
   static constexpr std::size_t kWorkOfRow = 1 << 10;
   static constexpr std::size_t kWorkPerPoll = 64 * kWorkOfRow;
 
-  struct Row {
-    std::vector<Value> values;  // what it is sorted by, then the outputs
-    std::unique_ptr<std::string> texts;
-    Place place;
-  };
-  // The group of the rows of a chunk in which a column has this text.
-  struct RecentGroup {
-    std::uint64_t chunk = 0;
-    std::string text;
-    std::size_t group = 0;
-  };
   bool Passes(std::span<const Value> row, std::size_t conditions);
-  StatusOr<std::size_t> GroupOf(std::string_view key);
-  Status EncodeKeys(std::span<const Value> row);
-  RecentGroup* RecentOf(std::span<const Value> row);
+  StatusOr<std::uint32_t> GroupOfRow(std::span<const Value> row);
   Status AddToGroup(std::span<const Value> row, std::uint64_t count);
+  void CountSkipped(std::size_t aggregate, const Value& value);
   Status AddRow(std::span<const Value> row, const Place& place);
-  Status Keep(std::vector<Value> values, const Place& place);
-  bool IsBefore(std::span<const Value> a, const Place& a_place, const Row& b) const;
-  void Prune();
-  Status CheckMemory();
-  Status Reserve();
-  Status Poll() const;
-  Status MergeState(std::size_t group, std::size_t aggregate, const AggregateState& other);
+  Status Keep(std::span<const Value> values, const Place& place);
+  // `more`: bytes that are about to be added.
+  Status CheckMemory(std::size_t more = 0);
+  Status CheckMemoryAndPoll();
+  Status MergeGroups(Encoding encoding, Decoder* decoder);
+  Status MergeRows(Decoder* decoder);
+
+  // These are in partial_finish.cc.
   StatusOr<Result> FinishGroups(const std::vector<bool>& wanted) const;
-  std::vector<bool> AggregatesFor(const std::vector<bool>& wanted) const;
   StatusOr<Result> FinishRows() const;
   std::vector<bool> EstimatedSlots() const;
-  void MarkEstimates(const std::vector<bool>& wanted, Result* result) const;
+  void AddMarks(const std::vector<bool>& wanted, Result* result) const;
 
   const Query* const query_;
   const Limits limits_;
@@ -161,29 +139,16 @@ class Partial {
   std::size_t memory_ = 0;
   Lease lease_;                   // covers memory_
   mutable std::size_t work_ = 0;  // since the last poll
-  bool is_shrunk_ = false;        // count(DISTINCT) did not fit the memory, and uses sketches
   std::vector<bool> estimated_;   // of the query's columns
 
-  struct KeyHash {
-    std::size_t operator()(std::string_view key) const { return Hash64(key); }
-  };
-  absl::flat_hash_map<std::string_view, std::size_t, KeyHash> groups_;  // of keys_
-  std::deque<std::string> keys_;                                        // encoded
-  std::deque<AggregateState> states_;  // of the first group, of the second, ...
-  std::string key_;                    // of the row at hand
-  std::string last_key_;
-  std::size_t last_group_ = 0;
-  bool groups_by_chunk_ = false;  // all events of a chunk are of one group
-  std::optional<std::size_t> chunk_group_;
-  std::uint64_t chunk_ = 1;
+  std::unique_ptr<GroupTable> groups_;
+  Bytes key_;                      // of the row at hand
   std::vector<bool> is_of_chunk_;  // of each of the query's keys: the same for all of a chunk
-  std::vector<Bytes> chunk_keys_;  // those, encoded, once one was wanted
+  std::vector<Bytes> chunk_keys_;  // those, encoded; empty: not known yet
+  std::optional<std::uint32_t> chunk_group_;  // if all events of the chunk are of one group
 
-  std::optional<std::uint32_t> differing_;  // the column, if no other key differs within a chunk
-  std::vector<RecentGroup> recent_;         // at a hash of their text
-
-  std::vector<Row> rows_;
-  std::size_t bound_ = 0;  // no row behind this one is wanted; 0: not known yet
+  TopRows rows_;               // the sort keys, then the outputs
+  std::vector<Value> values_;  // of the row at hand
 };
 
 }  // namespace carillon::sql

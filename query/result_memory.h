@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,9 @@ namespace carillon::sql {
 // so that threads seldom touch the budget. Errors: the budget's refusal.
 Status CoverMemory(std::size_t bytes, Lease* lease);
 
+// INVALID_ARGUMENT: the strings of a result take more than `max_bytes`.
+Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes);
+
 // The memory of a final result that is being built. Errors: the budget's refusal; INVALID_ARGUMENT:
 // the strings exceed Limits::memory.
 class ResultMemory {
@@ -25,6 +29,8 @@ class ResultMemory {
   Status AddRow(std::size_t values);
   // Appends `value` with a copy of its text.
   Status Append(Value value, std::vector<Value>* row);
+  // Appends a row with copies of its strings: AddRow, and Append of each value.
+  Status AppendRow(std::span<const Value> values, Result* result);
   // The last call: `result` owns the texts and the lease.
   void MoveTo(Result* result);
 

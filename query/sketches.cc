@@ -1,10 +1,13 @@
 #include "query/sketches.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <numbers>
 #include <utility>
+
+#include "base/hash.h"
 
 namespace carillon::sql {
 namespace {
@@ -47,9 +50,11 @@ void FailDecoder(Decoder* decoder) {
 
 }  // namespace
 
-void DistinctCounter::Add(std::uint64_t hash) {
-  if (is_estimate()) return Register(hash);
-  hashes_.insert(hash);
+std::uint64_t DistinctCounter::HashOf(const Value& value) {
+  thread_local Bytes encoded;
+  encoded.clear();
+  sql::Encode(value, &encoded);
+  return Hash64(encoded);
 }
 
 void DistinctCounter::Register(std::uint64_t hash) {
@@ -61,8 +66,7 @@ void DistinctCounter::Register(std::uint64_t hash) {
 
 void DistinctCounter::RegisterHashes() {
   registers_.resize(std::size_t{1} << kBits);
-  for (const std::uint64_t hash : hashes_) Register(hash);
-  absl::flat_hash_set<std::uint64_t>().swap(hashes_);
+  std::exchange(hashes_, {}).ForEach([this](std::uint64_t hash) { Register(hash); });
 }
 
 void DistinctCounter::Shrink() {
@@ -71,8 +75,16 @@ void DistinctCounter::Shrink() {
 
 void DistinctCounter::Merge(const DistinctCounter& other) {
   if (!other.is_estimate()) {
-    if (!is_estimate() && hashes_.empty()) hashes_.reserve(other.hashes_.size());
-    for (const std::uint64_t hash : other.hashes_) Add(hash);
+    if (!is_estimate()) hashes_.Reserve(other.hashes_.size());
+    // Each hash waits in a ring until its slot has been fetched.
+    std::array<std::uint64_t, 16> waiting;
+    std::size_t count = 0;
+    other.hashes_.ForEach([&](std::uint64_t hash) {
+      Prefetch(hash);
+      if (count >= waiting.size()) Add(waiting[count % waiting.size()]);
+      waiting[count++ % waiting.size()] = hash;
+    });
+    for (std::size_t i = 0; i < std::min(count, waiting.size()); ++i) Add(waiting[i]);
     return;
   }
   RegisterHashes();
@@ -105,7 +117,8 @@ void DistinctCounter::Encode(bool shrunk, Bytes* out) const {
     PutVarint(out, kExact + 1);
     out->append(registers_.begin(), registers_.end());
   } else if (hashes_.size() <= kExact) {
-    std::vector<std::uint64_t> sorted(hashes_.begin(), hashes_.end());
+    std::vector<std::uint64_t> sorted;
+    hashes_.ForEach([&](std::uint64_t hash) { sorted.push_back(hash); });
     std::ranges::sort(sorted);
     PutVarint(out, sorted.size());
     for (const std::uint64_t hash : sorted) PutFixed(out, hash);
@@ -116,7 +129,7 @@ void DistinctCounter::Encode(bool shrunk, Bytes* out) const {
     sketch.Encode(shrunk, out);
   } else {
     PutVarint(out, hashes_.size() + 1);
-    for (const std::uint64_t hash : hashes_) PutFixed(out, hash);
+    hashes_.ForEach([out](std::uint64_t hash) { PutFixed(out, hash); });
   }
 }
 
@@ -129,8 +142,8 @@ void DistinctCounter::Decode(Decoder* decoder) {
   }
   if (size > kExact) --size;
   if (size > decoder->remaining() / 8) return FailDecoder(decoder);
-  hashes_.reserve(size);
-  for (; size > 0; --size) hashes_.insert(decoder->Fixed<std::uint64_t>());
+  hashes_.Reserve(size);
+  for (; size > 0; --size) hashes_.Insert(decoder->Fixed<std::uint64_t>());
 }
 
 void Quantiles::Add(double value) {
@@ -151,6 +164,10 @@ void Quantiles::AddToBucket(std::int32_t bucket, std::uint64_t count) {
     return;
   }
   auto& [first, counts] = bucket < 0 ? negative_ : positive_;
+  if (const auto at = static_cast<std::size_t>(bucket - first); at < counts.size()) {
+    counts[at] += count;
+    return;
+  }
   if (counts.empty()) first = bucket;
   if (bucket < first) {
     counts.insert(counts.begin(), static_cast<std::size_t>(first - bucket), 0);
@@ -204,10 +221,11 @@ double Quantiles::At(double fraction) const {
   const auto below = static_cast<std::uint64_t>(std::min(rank, 0x1p63));
   const double part = rank - std::floor(rank);
   if (count_ > kExact) return std::lerp(AtRank(below), AtRank(below + 1), part);
-  std::vector<double> sorted = values_;
-  std::ranges::sort(sorted);
-  const double low = sorted[below];
-  return low + (sorted[std::min<std::size_t>(below + 1, sorted.size() - 1)] - low) * part;
+  std::vector<double> values = values_;
+  const auto low = values.begin() + static_cast<std::ptrdiff_t>(below);
+  std::ranges::nth_element(values, low);
+  const double high = low + 1 == values.end() ? *low : *std::min_element(low + 1, values.end());
+  return *low + (high - *low) * part;
 }
 
 void Quantiles::Encode(bool with_bounds, Bytes* out) const {

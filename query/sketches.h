@@ -5,10 +5,10 @@
 #include <limits>
 #include <vector>
 
-#include <absl/container/flat_hash_set.h>
-
 #include "base/bytes.h"
 #include "base/coding.h"
+#include "query/hash_set.h"
+#include "query/value.h"
 
 // What stands for many values in little memory, merges, and does not depend on the order in which
 // values came. Pure; one caller at a time. Bytes: docs/FORMATS.md, "Partial results".
@@ -21,14 +21,18 @@ class DistinctCounter {
   // So many hashes are never replaced by a sketch.
   static constexpr std::size_t kExact = 4096;
 
+  // Values that group together have one hash. Stored results contain it, so it never changes.
+  static std::uint64_t HashOf(const Value& value);
+
   // `hash`: 64 good bits of the value.
-  void Add(std::uint64_t hash);
+  void Add(std::uint64_t hash) { is_estimate() ? Register(hash) : hashes_.Insert(hash); }
+  void Prefetch(std::uint64_t hash) const { hashes_.Prefetch(hash); }  // announces an Add
   void Merge(const DistinctCounter& other);
   // Becomes a sketch if it has more than kExact hashes.
   void Shrink();
   std::uint64_t Count() const;
   bool is_estimate() const { return !registers_.empty(); }
-  std::size_t memory() const { return hashes_.capacity() * 9 + registers_.capacity(); }
+  std::size_t memory() const { return hashes_.memory() + registers_.capacity(); }
 
   // `shrunk`: as after Shrink.
   void Encode(bool shrunk, Bytes* out) const;
@@ -39,7 +43,7 @@ class DistinctCounter {
   void Register(std::uint64_t hash);
   void RegisterHashes();
 
-  absl::flat_hash_set<std::uint64_t> hashes_;
+  HashSet hashes_;
   std::vector<std::uint8_t> registers_;  // 2^kBits of a sketch, else none
 };
 

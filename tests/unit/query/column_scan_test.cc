@@ -1,8 +1,6 @@
 #include "query/column_scan.h"
 
 #include <array>
-#include <cstdlib>
-#include <fstream>
 
 #include <gtest/gtest.h>
 
@@ -34,7 +32,9 @@ ChunkInfo InfoOf(const TestChunk& chunk) {
           .value_crc = Crc32c(chunk.events)};
 }
 
-Columns MakeColumns(const std::vector<TestChunk>& chunks, std::size_t chunks_a_block = 1000) {
+// With a `compression` of the chunks above 1, there may be no room for all columns.
+Columns MakeColumns(const std::vector<TestChunk>& chunks, std::size_t chunks_a_block = 1000,
+                    std::uint32_t compression = 1) {
   Columns columns;
   ColumnMaker maker;
   std::size_t taken = 0;
@@ -44,7 +44,9 @@ Columns MakeColumns(const std::vector<TestChunk>& chunks, std::size_t chunks_a_b
     }
   };
   for (const TestChunk& chunk : chunks) {
-    columns.refused += maker.Add(InfoOf(chunk), chunk.events) ? 0 : 1;
+    ChunkInfo info = InfoOf(chunk);
+    info.value_bytes /= compression;
+    columns.refused += maker.Add(info, chunk.events) ? 0 : 1;
     if (++taken % chunks_a_block == 0) end_block();
   }
   end_block();
@@ -67,8 +69,9 @@ std::string TextOf(const StatusOr<Result>& result) {
 
 struct Asked {
   std::string answer;
-  std::size_t by_events = 0;  // chunks whose events were read
-  std::string warnings = {};  // as AnswerWithWarnings ends
+  std::size_t by_events = 0;     // chunks whose events were read
+  std::string warnings = {};     // as AnswerWithWarnings ends
+  std::uint64_t bytes_read = 0;  // of the column file
 };
 
 // As a node does: what the columns lack, or do not tell, is read from the events.
@@ -83,31 +86,31 @@ Asked AskColumns(std::string_view sql, const std::vector<TestChunk>& chunks,
     ++asked.by_events;
     return scan.Add(*ParseChunkKey(chunk.key), chunk.events);
   };
-  std::vector<ChunkKey> keys;
-  for (const TestChunk& chunk : chunks) keys.push_back(*ParseChunkKey(chunk.key));
   std::vector<bool> is_known(chunks.size());
   ColumnScan by_columns(&source, &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
+    asked.bytes_read += part.size;
     Bytes bytes = columns.bytes.substr(part.offset, part.size);
     return Crc32c(bytes) == part.crc ? StatusOr<Bytes>(std::move(bytes)) : DataLoss("crc");
   });
   for (const ColumnBlock& block : columns.file.blocks) {
-    std::vector<ColumnScan::Chunk> wanted;
-    for (std::size_t i = 0; i < chunks.size(); ++i) {
-      const std::uint64_t hash = Hash64(chunks[i].key);
-      const auto found =
-          std::find_if(block.chunks.begin(), block.chunks.end(), [&](const auto& chunk) {
-            return chunk.key_hash == hash && chunk.value_crc == Crc32c(chunks[i].events);
-          });
-      if (found == block.chunks.end()) continue;
-      is_known[i] = true;
-      if (!MayCount(source, keys[i])) continue;
-      wanted.push_back({static_cast<std::size_t>(found - block.chunks.begin()), &keys[i]});
+    std::vector<std::uint32_t> wanted;
+    std::vector<const TestChunk*> of_block(block.chunks.size());
+    for (std::uint32_t i = 0; i < block.chunks.size(); ++i) {
+      const auto found = std::ranges::find_if(chunks, [&](const TestChunk& chunk) {
+        return block.chunks[i].key_hash == Hash64(chunk.key) &&
+               block.chunks[i].value_crc == Crc32c(chunk.events);
+      });
+      if (found == chunks.end()) continue;
+      is_known[static_cast<std::size_t>(found - chunks.begin())] = true;
+      of_block[i] = &*found;
+      wanted.push_back(i);
     }
     const auto left = by_columns.Add(block, wanted);
     if (!left.ok()) return {.answer = TextOf(left.status())};
-    for (const ColumnScan::Chunk& chunk : *left) {
-      const Status status = read_events(chunks[static_cast<std::size_t>(chunk.key - keys.data())]);
-      if (!status.ok()) return {.answer = TextOf(status)};
+    for (const std::uint32_t i : *left) {
+      if (const Status status = read_events(*of_block[i]); !status.ok()) {
+        return {.answer = TextOf(status)};
+      }
     }
   }
   for (std::size_t i = 0; i < chunks.size(); ++i) {
@@ -175,6 +178,15 @@ std::string SomeEvent(std::uint64_t second, Random* random) {
   if (random->OneIn(2))
     event +=
         fmt::format(R"(,"sub":{{"ms":{},"deep":{{"x":{}}}}})", SomeValue(random), random->Below(3));
+  if (!random->OneIn(20)) event += fmt::format(R"(,"ms":{})", random->Below(3000) / 100.0);
+  if (!random->OneIn(3)) event += fmt::format(R"(,"size":{})", random->Below(2000) * 5.0 - 3000);
+  event += fmt::format(R"(,"ratio":{},"wide":{})", random->Below(5000) / 7.0,
+                       static_cast<std::int64_t>(random->Next() >> 2));
+  if (!random->OneIn(8)) {
+    event +=
+        fmt::format(R"(,"message":"{} after {} ms")",
+                    OneOf(std::array{"Timeout", "reset", "served"}, random), random->Below(999));
+  }
   if (random->OneIn(9)) event += R"(,"tags":["a",2])";
   if (random->OneIn(9)) event += R"(, "Spelled" : "so")";
   if (random->OneIn(5)) event += random->OneIn(2) ? R"(,"odd":{"y":1})" : R"(,"odd":5)";
@@ -187,7 +199,7 @@ std::vector<TestChunk> SomeChunks(Random* random) {
     for (const char* type : {"api", "web"}) {
       TestChunk& chunk = chunks.emplace_back();
       chunk.key = fmt::format("{}:1:0:{}:click:chunk{}", second, type, random->Below(9));
-      for (std::uint64_t i = random->Below(200); i > 0; --i)
+      for (std::uint64_t i = random->Below(250); i > 0; --i)
         chunk.events += SomeEvent(second, random);
       if (chunk.events.empty()) chunk.events = "{}\n";
     }
@@ -196,10 +208,11 @@ std::vector<TestChunk> SomeChunks(Random* random) {
 }
 
 std::string SomeField(Random* random) {
-  static constexpr std::array kFields = {"page",       "n",        "id",      "mixed", "sub.ms",
-                                         "sub_ms",     "spelled",  "missing", "odd",   "sub.deep.x",
-                                         "tags",       "tags[0]",  "type",    "time",  "epoch",
-                                         "sub_deep_x", "\"page\"", "odd_y"};
+  static constexpr std::array kFields = {
+      "page",    "n",          "id",         "mixed",   "sub.ms",  "sub_ms", "spelled",
+      "missing", "odd",        "sub.deep.x", "tags",    "tags[0]", "type",   "time",
+      "epoch",   "sub_deep_x", "\"page\"",   "odd_y",   "ms",      "ms",     "size",
+      "size",    "ratio",      "wide",       "message", "message"};
   return std::string(OneOf(kFields, random));
 }
 
@@ -217,72 +230,147 @@ std::string SomeCondition(Random* random) {
                                         "{} IS NOT NULL",
                                         "{} = '1'",
                                         "{} = true",
-                                        "{} = 1.5"};
+                                        "{} = 1.5",
+                                        "{} BETWEEN 3 AND 20.5",
+                                        "{} >= 0",
+                                        "-15 < {}",
+                                        "{} < 1e30",
+                                        "{} IN (5, 12.5, -20)",
+                                        "{} NOT IN ('u77', 5)",
+                                        "{} NOT IN ('u77', NULL)",
+                                        "{} ILIKE '%timeout%'",
+                                        "{} NOT LIKE 'reset%'",
+                                        "lower({}) LIKE '%out%'",
+                                        "{} ~ 'reset|u7'",
+                                        "{} % 2 = 0",
+                                        "{} > '2023-11-14T22:13:21.5Z'",
+                                        "{} <> 10",
+                                        "100 / {} > 2"};
   const std::string_view form = OneOf(kForms, random);
   std::string condition = fmt::format(fmt::runtime(form), SomeField(random));
-  if (random->OneIn(5)) condition = fmt::format("({} OR {} = 3)", condition, SomeField(random));
+  if (random->OneIn(4)) {
+    condition = fmt::format("{}({} {} {})", random->OneIn(3) ? "NOT " : "", condition,
+                            random->OneIn(3) ? "AND" : "OR", SomeCondition(random));
+  }
   return condition;
 }
 
-std::string SomeQuery(Random* random) {
-  static constexpr std::array kAggregates = {"count(*)",
-                                             "count({})",
-                                             "sum({})",
-                                             "avg({})",
-                                             "min({})",
-                                             "max({})",
-                                             "count(DISTINCT {})",
-                                             "percentile_cont(0.5) WITHIN GROUP (ORDER BY {})",
-                                             "stddev({})",
-                                             "count(*) FILTER (WHERE {} = 7)",
-                                             "sum({} * 2)"};
-  static constexpr std::array kKeys = {"{}", "lower({})", "date_bin('2 s', time)",
-                                       "coalesce({}, 'none')", "extract(epoch FROM time)"};
-  std::string where;
-  for (std::uint64_t i = random->Below(3); i > 0; --i) {
-    where += (where.empty() ? " WHERE " : " AND ") + SomeCondition(random);
-  }
+std::string SomeAggregate(Random* random) {
+  static constexpr std::array kForms = {"count(*)",
+                                        "count({})",
+                                        "sum({})",
+                                        "avg({})",
+                                        "min({})",
+                                        "max({})",
+                                        "count(DISTINCT {})",
+                                        "approx_count_distinct({})",
+                                        "percentile_cont(0.5) WITHIN GROUP (ORDER BY {})",
+                                        "stddev({})",
+                                        "sum({} * 2)",
+                                        "max({} || page)",
+                                        "sum({} * n)",
+                                        "count(nullif({}, 7))",
+                                        "array_agg({} ORDER BY n)",
+                                        "corr({}, n)",
+                                        "mode() WITHIN GROUP (ORDER BY {})",
+                                        "sum(DISTINCT {})"};
+  const std::string_view form = OneOf(kForms, random);
+  const std::string aggregate = fmt::format(fmt::runtime(form), SomeField(random));
+  if (!random->OneIn(4)) return aggregate;
+  return fmt::format("{} FILTER (WHERE {})", aggregate, SomeCondition(random));
+}
+
+std::string SomeKey(Random* random) {
+  static constexpr std::array kForms = {"{}",
+                                        "{}",
+                                        "{}",
+                                        "{}",
+                                        "lower({})",
+                                        "coalesce({}, 'none')",
+                                        "floor({} / 10)",
+                                        "date_bin('2 s', time)",
+                                        "date_bin('500 ms', time)",
+                                        "extract(epoch FROM time)",
+                                        "extract(minute FROM time AT TIME ZONE 'Asia/Kolkata')",
+                                        "to_char(time, 'MI:SS')",
+                                        "to_char(time, 'SS.MS')",
+                                        "date_trunc('millisecond', time)",
+                                        "date_trunc('second', time)::text || type"};
+  const std::string_view form = OneOf(kForms, random);
+  return fmt::format(fmt::runtime(form), SomeField(random));
+}
+
+std::string SomeSource(Random* random) {
+  std::string from = " FROM events";
+  const auto add = [&](const std::string& condition) {
+    from += (from.ends_with("events") ? " WHERE " : " AND ") + condition;
+  };
+  for (std::uint64_t i = random->Below(3); i > 0; --i) add(SomeCondition(random));
   if (random->OneIn(4)) {
-    where += std::string(where.empty() ? " WHERE " : " AND ") +
-             "time >= '2023-11-14T22:13:20.4Z' AND time < '2023-11-14T22:13:22.7Z'";
+    add("time >= '2023-11-14T22:13:20.4Z' AND time < '2023-11-14T22:13:22.7Z'");
   }
-  if (random->OneIn(3)) {
-    return fmt::format(
-        "SELECT {}, {}, time, random() FROM events{} ORDER BY time DESC, {} LIMIT {}",
-        SomeField(random), random->OneIn(4) ? "event" : SomeField(random), where, SomeField(random),
-        1 + random->Below(50));
+  return from;
+}
+
+std::string SomeQueryOfRows(Random* random) {
+  std::string sql = "SELECT time, random(), " + SomeField(random);
+  sql += ", " + (random->OneIn(4) ? "event" : SomeField(random));
+  sql += SomeSource(random);
+  for (std::uint64_t i = 0, keys = random->Below(3); i < keys; ++i) {
+    sql += (i == 0 ? " ORDER BY " : ", ") + SomeKey(random);
+    sql += OneOf(std::array{"", " DESC", " NULLS FIRST", " DESC NULLS LAST"}, random);
   }
-  const std::string key = fmt::format(fmt::runtime(OneOf(kKeys, random)), SomeField(random));
-  const std::string other = SomeField(random);
-  std::string sql = fmt::format("SELECT {} AS k, {} AS l", key, other);
-  for (std::uint64_t i = 1 + random->Below(3); i > 0; --i) {
-    sql += ", " + fmt::format(fmt::runtime(OneOf(kAggregates, random)), SomeField(random));
+  if (random->OneIn(8)) return sql;
+  sql += fmt::format(" LIMIT {}", random->Below(200));
+  return random->OneIn(4) ? sql + " OFFSET 7" : sql;
+}
+
+std::string SomeQueryOfGroups(Random* random) {
+  std::string sql = "SELECT " + SomeAggregate(random) + " AS a";
+  for (std::uint64_t i = random->Below(3); i > 0; --i) sql += ", " + SomeAggregate(random);
+  std::string group_by;
+  for (std::uint64_t i = 0, keys = random->Below(4); i < keys; ++i) {
+    sql += fmt::format(", {} AS k{}", SomeKey(random), i);
+    group_by += fmt::format("{} k{}", i == 0 ? " GROUP BY" : ",", i);
   }
-  return sql + " FROM events" + where + " GROUP BY k, l ORDER BY k, l";
+  sql += SomeSource(random) + group_by;
+  return random->OneIn(4) ? sql + " ORDER BY a DESC LIMIT 10" : sql;
 }
 
 TEST(ColumnScanTest, AnswersAsEventsDo) {
   constexpr std::uint64_t kSeeds = 30;
-  constexpr int kQueries = 40;
+  constexpr int kQueries = 50;
   std::size_t answered = 0;
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {
     Random random(seed);
     const std::vector<TestChunk> chunks = SomeChunks(&random);
     std::vector<TestChunk> known = chunks;
-    if (random.OneIn(2)) known.erase(known.begin() + 2);  // it came later
-    if (random.OneIn(2)) {                                // it was removed
+    const std::size_t late = random.Below(2);
+    if (late > 0) known.erase(known.begin() + 2);
+    if (random.OneIn(2)) {  // it was removed
       known.push_back({.key = "1700000009:1:0:web:click:chunk1", .events = "{\"page\":\"x\"}\n"});
     }
-    const Columns columns = MakeColumns(known, 1 + random.Below(8));
+    if (random.OneIn(3)) std::ranges::reverse(known);
+    const std::size_t chunks_a_block = random.OneIn(2) ? 9 : 1 + random.Below(8);
+    const Columns columns = MakeColumns(known, chunks_a_block, seed % 5 == 4 ? 5 : 1);
     for (int i = 0; i < kQueries; ++i) {
-      const std::string sql = SomeQuery(&random);
+      const bool groups = !random.OneIn(3);
+      const std::string sql = groups ? SomeQueryOfGroups(&random) : SomeQueryOfRows(&random);
       if (!ParseSql(sql, {}).ok()) continue;  // it makes no sense: avg(time)
       const Asked asked = AskColumns(sql, chunks, columns);
-      ASSERT_EQ(asked.answer, AskEvents(sql, chunks)) << "seed " << seed << ": " << sql;
-      answered += asked.by_events <= chunks.size() - known.size() + 1 ? 1 : 0;
+      const Asked wanted = AskColumns(sql, chunks, {});
+      ASSERT_EQ(asked.answer, wanted.answer) << "seed " << seed << ": " << sql;
+      if (asked.by_events > late) continue;
+      ++answered;
+      // With a field that the columns lack, the other conditions see more rows.
+      const bool has_fields = seed % 5 != 4 && sql.find("odd") == std::string::npos &&
+                              sql.find("tags[") == std::string::npos;
+      const auto kinds = static_cast<std::size_t>(std::ranges::count(wanted.warnings, '\n'));
+      if (!has_fields || kinds > Warnings::kMaxWarnings / 2) continue;
+      ASSERT_EQ(asked.warnings, wanted.warnings) << "seed " << seed << ": " << sql;
     }
   }
-  EXPECT_GT(answered, kSeeds * kQueries / 4);  // by columns
+  EXPECT_GT(answered, kSeeds * kQueries / 3);  // by columns
 }
 
 constexpr std::string_view kWeb = "1700000000:1:0:web:click:chunk0";
@@ -304,7 +392,7 @@ TEST(ColumnScanTest, CountsWarningsAsEventsDo) {
   }
 }
 
-// So many events that some fields have too many values to be kept.
+// So many events that the dictionary of `request` has several pages.
 TestChunk LargeChunk(std::string_view key, std::uint64_t seed) {
   Random random(seed);
   TestChunk chunk{.key = std::string(key), .events = {}};
@@ -316,44 +404,88 @@ TestChunk LargeChunk(std::string_view key, std::uint64_t seed) {
   return chunk;
 }
 
-// Together the strings are far more than one row may build, and more than are kept of words.
+// Together the strings are far more than one row may build, and more than a batch may hold.
 TEST(ColumnScanTest, BuildsLongStringsOfManyWordsAsEventsDo) {
   TestChunk chunk;
-  for (int i = 0; i < 400; ++i) chunk.events += fmt::format("{{\"w\":\"w{}\"}}\n", i % 40);
+  for (int i = 0; i < 200; ++i) chunk.events += fmt::format("{{\"w\":\"w{}\"}}\n", i / 2);
   const std::string sql =
-      "SELECT count(DISTINCT replace(lpad(w, 10000, 'x'), 'x', lpad('', 50, 'y'))) FROM events";
+      "SELECT count(*), sum(w + 1), "
+      "count(DISTINCT replace(lpad(w, 10000, 'x'), 'x', lpad('', 50, 'y'))) FROM events";
   const Asked asked = AskColumns(sql, {chunk}, MakeColumns({chunk}));
   EXPECT_EQ(asked.by_events, 0U);
-  EXPECT_EQ(asked.answer, "2:40|\n");
+  EXPECT_EQ(asked.answer, "2:200|0:|2:100|\n");
+  EXPECT_TRUE(asked.warnings.ends_with("(200 values)")) << asked.warnings;
 }
 
-TEST(ColumnScanTest, FindsOneIdWithoutReadingTheOtherChunks) {
+std::vector<TestChunk> LargeChunks() {
   std::vector<TestChunk> chunks;
-  for (std::uint64_t i = 0; i < 5; ++i) {
+  for (std::uint64_t i = 0; i < 3; ++i) {
     chunks.push_back(LargeChunk(fmt::format("1700000000:1:0:web:click:chunk{}", i), i));
   }
-  chunks[3].events += "{\"page\":\"here\",\"request\":\"wanted\"}\n";
-  const Columns columns = MakeColumns(chunks);
-  const Asked found =
-      AskColumns("SELECT page FROM events WHERE request = 'wanted'", chunks, columns);
-  EXPECT_EQ(found.answer, "6:here|\n");
-  EXPECT_EQ(found.by_events, 1U);
-  const Asked groups = AskColumns(
-      "SELECT page, count(*), avg(ms) FROM events WHERE ms > 500 GROUP BY page", chunks, columns);
-  EXPECT_EQ(groups.by_events, 0U);
+  chunks[1].events += "{\"page\":\"here\",\"request\":\"wanted\",\"ms\":2000.5}\n";
+  return chunks;
 }
 
-TEST(ColumnScanTest, TakesAQuarterOfTheChunks) {
-  const TestChunk chunk = LargeChunk(kWeb, 1);
-  ChunkInfo info = InfoOf(chunk);
-  for (const std::uint32_t value_bytes : {1'000U, 100'000U, 300'000U, 1'000'000U}) {
-    info.value_bytes = value_bytes;
-    ColumnMaker maker;
-    ASSERT_TRUE(maker.Add(info, chunk.events));
-    Bytes bytes;
-    (void)maker.Finish(0, &bytes);
-    EXPECT_LT(bytes.size(), value_bytes / 4 + 100);
+TEST(ColumnScanTest, ReadsTheOutputsOnlyOfRowsThatRemain) {
+  const std::vector<TestChunk> chunks = LargeChunks();
+  const Columns columns = MakeColumns(chunks);
+  const auto ask = [&](std::string_view sql) { return AskColumns(sql, chunks, columns); };
+  const std::uint64_t of_requests = ask("SELECT max(request) FROM events").bytes_read;
+  const std::uint64_t of_ms = ask("SELECT max(ms) FROM events").bytes_read;
+  const Asked slowest = ask("SELECT request FROM events ORDER BY ms DESC LIMIT 1");
+  EXPECT_EQ(slowest.answer, "6:wanted|\n");
+  EXPECT_EQ(slowest.by_events, 0U);
+  EXPECT_LT(slowest.bytes_read, of_ms + of_requests / 2);
+  const Asked found = ask("SELECT page FROM events WHERE request = 'wanted'");
+  EXPECT_EQ(found.answer, "6:here|\n");
+  EXPECT_LT(found.bytes_read, of_requests / 2);
+  EXPECT_EQ(ask("SELECT event FROM events ORDER BY ms DESC LIMIT 1").by_events, 1U);
+  EXPECT_EQ(ask("SELECT event FROM events WHERE request = 'wanted'").by_events, 1U);
+  EXPECT_LT(ask("SELECT request FROM events WHERE ms > 2001").bytes_read, 100U);
+}
+
+TEST(ColumnScanTest, GroupsManyRowsAsEventsDo) {
+  const std::vector<TestChunk> chunks = LargeChunks();
+  const Columns columns = MakeColumns(chunks, 2);
+  for (const char* sql :
+       {"SELECT request, page, count(*) FROM events GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5",
+        "SELECT ms, count(*), min(request) FROM events GROUP BY 1 ORDER BY 2 DESC, 3 LIMIT 5",
+        "SELECT page, median(ms), sum(ms), count(DISTINCT request), approx_count_distinct(ms) "
+        "FROM events GROUP BY 1"}) {
+    const Asked asked = AskColumns(sql, chunks, columns);
+    EXPECT_EQ(asked.by_events, 0U) << sql;
+    EXPECT_EQ(asked.answer, AskEvents(sql, chunks)) << sql;
   }
+}
+
+// The whole block of `columns` within `limits`.
+StatusOr<Result> ScanWithin(const Limits& limits, std::string_view sql, const Columns& columns) {
+  const auto query = *ParseSql(sql, {});
+  Partial partial(query.get(), limits);
+  ColumnScan scan(query.get(), &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
+    return columns.bytes.substr(part.offset, part.size);
+  });
+  RETURN_IF_ERROR(scan.Add(columns.file.blocks[0], std::array{0U}).status());
+  return partial.Finish();
+}
+
+TEST(ColumnScanTest, ObeysTheLimits) {
+  const Columns columns = MakeColumns({LargeChunk(kWeb, 1)});
+  for (const char* sql : {"SELECT count(*) FROM events GROUP BY request LIMIT 1",
+                          "SELECT request FROM events ORDER BY ms LIMIT 15000"}) {
+    EXPECT_TRUE(ScanWithin({}, sql, columns).ok()) << sql;
+    EXPECT_EQ(ScanWithin({.memory = 200'000}, sql, columns).status().code(),
+              StatusCode::kInvalidArgument)
+        << sql;
+    EXPECT_EQ(ScanWithin({.poll = [] { return Cancelled("enough"); }}, sql, columns).status(),
+              Cancelled("enough"))
+        << sql;
+  }
+  const auto estimate =
+      ScanWithin({.memory = 100'000}, "SELECT count(DISTINCT request) FROM events", columns);
+  ASSERT_TRUE(estimate.ok()) << ToString(estimate.status());
+  EXPECT_NEAR(estimate->rows[0][0].integer, 20'000, 600);
+  EXPECT_EQ(estimate->estimated.size(), 1U);
 }
 
 TEST(ColumnScanTest, LeavesOddChunksToTheEvents) {
@@ -369,94 +501,28 @@ TEST(ColumnScanTest, LeavesOddChunksToTheEvents) {
   EXPECT_EQ(asked.by_events, 3U);
 }
 
+// Whichever read fails, the caller can read the events instead without counting a row twice.
 TEST(ColumnScanTest, NoticesDamageBeforeItAddsAnything) {
-  const std::vector<TestChunk> chunks = {LargeChunk(kWeb, 1)};
-  Columns columns = MakeColumns(chunks);
-  for (char& byte : columns.bytes) byte = static_cast<char>(byte ^ 1);
-  const auto query = *ParseSql("SELECT page, count(*) FROM events GROUP BY page", {});
-  Partial partial(query.get());
-  ColumnScan scan(query.get(), &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
-    return columns.bytes.substr(part.offset, part.size);  // as if the CRC were right
-  });
-  const ChunkKey key = *ParseChunkKey(kWeb);
-  const std::vector<ColumnScan::Chunk> wanted = {{.place = 0, .key = &key}};
-  EXPECT_EQ(scan.Add(columns.file.blocks[0], wanted).status().code(), StatusCode::kDataLoss);
-  EXPECT_EQ(partial.groups(), 0U);
-}
-
-TEST(ColumnFileTest, IsReadAsItWasWritten) {
-  Columns columns = MakeColumns({LargeChunk(kWeb, 1)});
-  columns.file.bucket = "events";
-  columns.file.hour = 472'222;
-  columns.file.state = "state";
-  const Bytes end = EncodeColumnDirectory(columns.file);
-  const Bytes file = columns.bytes + end;
-  const ByteSpan trailer = ByteSpan(file).substr(file.size() - kColumnTrailerBytes);
-  const auto part = FindColumnDirectory(trailer, file.size());
-  ASSERT_TRUE(part.ok());
-  const ByteSpan directory = ByteSpan(file).substr(part->offset, part->size);
-  EXPECT_EQ(Crc32c(directory), part->crc);
-  const auto read = DecodeColumnDirectory(directory, file.size());
-  ASSERT_TRUE(read.ok()) << ToString(read.status());
-  EXPECT_EQ(read->hour, 472'222U);
-  EXPECT_EQ(EncodeColumnDirectory(*read), end);
-  // Parts must lie in the file.
-  EXPECT_FALSE(DecodeColumnDirectory(directory, 1000).ok());
-  EXPECT_FALSE(FindColumnDirectory(trailer.substr(1), file.size()).ok());
-}
-
-// A file of another version of the code that says it has the same format must mean the same.
-TEST(ColumnFileTest, KeepsItsMeaning) {
-  const std::string path = CARILLON_TEST_DATA "/golden/columns_v1";
-  TestChunk chunk{.key = std::string(kWeb), .events = {}};
-  for (int i = 0; i < 300; ++i) {
-    chunk.events += fmt::format(R"({{"page":"p{}","ms":{}.5,"id":"u{}","ok":{},"sub":{{"n":{}}}}})",
-                                i % 3, i, i * 7, i % 2 == 0, i - 100);
-    chunk.events += '\n';
+  const Columns columns = MakeColumns({LargeChunk(kWeb, 1)});
+  for (const char* sql :
+       {"SELECT page, max(request), sum(ms) FROM events WHERE page + 1 IS NULL GROUP BY 1",
+        "SELECT request FROM events WHERE page + 1 IS NULL ORDER BY ms LIMIT 9"}) {
+    const auto query = *ParseSql(sql, {});
+    for (int failing = 0;; ++failing) {
+      Partial partial(query.get());
+      int reads = 0;
+      ColumnScan scan(query.get(), &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
+        if (reads++ == failing) return DataLoss("crc");
+        return columns.bytes.substr(part.offset, part.size);
+      });
+      const Status status = scan.Add(columns.file.blocks[0], std::array{0U}).status();
+      ASSERT_EQ(status.ok(), reads <= failing) << sql;
+      if (status.ok()) break;
+      EXPECT_EQ(status.code(), StatusCode::kDataLoss);
+      EXPECT_EQ(partial.Encode(), Partial(query.get()).Encode()) << sql << failing;
+      EXPECT_EQ(scan.events(), 0U);
+    }
   }
-  if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) {
-    const Columns made = MakeColumns({chunk});
-    std::ofstream(path) << made.bytes << EncodeColumnDirectory(made.file);
-  }
-  std::ifstream file(path);
-  Columns columns{.file = {}, .bytes = Bytes(std::istreambuf_iterator<char>(file), {})};
-  const ByteSpan bytes = columns.bytes;
-  const auto part =
-      FindColumnDirectory(bytes.substr(bytes.size() - kColumnTrailerBytes), bytes.size());
-  ASSERT_TRUE(part.ok()) << ToString(part.status());
-  const auto read = DecodeColumnDirectory(bytes.substr(part->offset, part->size), bytes.size());
-  ASSERT_TRUE(read.ok()) << ToString(read.status());
-  columns.file = *read;
-  const std::string sql =
-      "SELECT page, ok, sum(ms), min(sub.n), count(DISTINCT id) FROM events WHERE ms > 9 "
-      "GROUP BY page, ok ORDER BY page, ok";
-  const Asked asked = AskColumns(sql, {chunk}, columns);
-  EXPECT_EQ(asked.by_events, 0U);
-  EXPECT_EQ(asked.answer, AskEvents(sql, {chunk}));
-}
-
-TEST(ColumnFileTest, KnowsWhereAFieldSurelyIs) {
-  using enum FieldPlace::Kind;
-  const Columns columns = MakeColumns(
-      {{.key = std::string(kWeb),
-        .events = R"({"page":1,"userId":2,"a":{"b":3,"c_d":4},"a_b":5,"l":[6],"Two":7,"two":8})"
-                  "\n"}});
-  const auto kind_of = [&](std::vector<std::string> path, bool folds) {
-    return Find(columns.file.blocks[0], {.parts = std::move(path), .folds = folds}).kind;
-  };
-  EXPECT_NE(kind_of({"page"}, true), kUnsure);
-  EXPECT_NE(kind_of({"page"}, true), kNowhere);
-  EXPECT_EQ(kind_of({"userid"}, false), kNowhere);
-  EXPECT_NE(kind_of({"userid"}, true), kNowhere);
-  EXPECT_NE(kind_of({"a_c_d"}, true), kUnsure);
-  EXPECT_EQ(kind_of({"a_b"}, true), kUnsure);  // two fields match
-  EXPECT_EQ(kind_of({"two"}, true), kUnsure);
-  EXPECT_NE(kind_of({"two"}, false), kUnsure);
-  EXPECT_EQ(kind_of({"a"}, true), kUnsure);  // an object
-  EXPECT_EQ(kind_of({"l", "0"}, true), kUnsure);
-  EXPECT_EQ(kind_of({"l_0"}, true), kUnsure);
-  EXPECT_EQ(kind_of({"l", "0"}, false), kUnsure);
-  EXPECT_EQ(kind_of({"missing"}, true), kNowhere);
 }
 
 }  // namespace

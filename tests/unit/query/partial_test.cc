@@ -134,7 +134,7 @@ TEST(PartialTest, SaysWhenAnAnswerIsTooLarge) {
   const auto query = ParseSql("SELECT n, count(*) FROM events GROUP BY n", {});
   ASSERT_TRUE(query.ok());
   std::string events;
-  for (int i = 0; i < 10'000; ++i) events += fmt::format("{{\"n\":{}}}\n", i);
+  for (int i = 0; i < 50'000; ++i) events += fmt::format("{{\"n\":{}}}\n", i);
   Partial partial(&**query, {.memory = 1 << 20});
   Scan scan(&**query, &partial);
   const Status status = scan.Add(*ParseChunkKey(TestChunk().key), events);
@@ -142,7 +142,55 @@ TEST(PartialTest, SaysWhenAnAnswerIsTooLarge) {
   EXPECT_THAT(std::string(Message(status)), ::testing::HasSubstr("group more coarsely"));
 }
 
-// Groups are remembered by a text for as long as a chunk lasts.
+TEST(PartialTest, NeedsLittleMemoryForAGroup) {
+  const auto query = *ParseSql("SELECT n, count(*) FROM events GROUP BY n", {});
+  for (const int groups : {3'000, 30'000}) {
+    Partial partial(query.get());
+    ASSERT_TRUE(partial.Merge(PartOf(*query, CountingEvents(0, groups))).ok());
+    EXPECT_LT(partial.memory(), 80U * groups);
+  }
+}
+
+TEST(PartialTest, TakesOverTheLargerOfTwoParts) {
+  const auto budget = std::make_shared<Budget>(Budget::Options{.limit = 50 << 20});
+  for (const char* sql : {"SELECT n % 700, count(*), max(n::text), sum(n) FROM events GROUP BY 1",
+                          "SELECT n, n::text FROM events ORDER BY n % 7 DESC, n LIMIT 900"}) {
+    const auto query = *ParseSql(sql, {});
+    const Bytes small = PartOf(*query, CountingEvents(0, 10));
+    const Bytes large = PartOf(*query, CountingEvents(10, 2000));
+    Partial copied(query.get());
+    ASSERT_TRUE(copied.Merge(small).ok() && copied.Merge(large).ok());
+    Partial moved(query.get(), {.budget = budget});
+    auto other = std::make_unique<Partial>(query.get(), Limits{.budget = budget});
+    ASSERT_TRUE(moved.Merge(small).ok() && other->Merge(large).ok());
+    ASSERT_TRUE(moved.Merge(std::move(*other)).ok());
+    other.reset();
+    EXPECT_GE(budget->used(), moved.memory());
+    EXPECT_EQ(EncodeRows(*moved.Finish()), EncodeRows(*copied.Finish())) << sql;
+  }
+  EXPECT_EQ(budget->used(), 0U);
+}
+
+TEST(PartialTest, ReadsInnerGroupsDirectlyAsItReadsTheirRows) {
+  for (const char* sql :
+       {"SELECT c, count(*), max(k), sum(q) FROM (SELECT n % 90 k, count(*) c, 7 / (n % 90) q "
+        "FROM events GROUP BY n % 90 HAVING min(n) <> 5) s WHERE k <> 9 GROUP BY c",
+        "SELECT max(m) AS m FROM (SELECT median(n) m FROM events) s",
+        "SELECT count(*), max(c) FROM (SELECT count(*) c FROM events WHERE n < 0) s",
+        "SELECT k FROM (SELECT n % 300 k FROM events GROUP BY 1) s WHERE k > 9 LIMIT 99",
+        "SELECT sum(n) FROM (SELECT n FROM events GROUP BY n ORDER BY n DESC LIMIT 3) s"}) {
+    const auto query = *ParseSql(sql, {});
+    Partial inner(query->inner.get());
+    ASSERT_TRUE(inner.Merge(PartOf(*query->inner, CountingEvents(0, 2000))).ok());
+    const std::vector<bool> wanted = OutputsReadBy(*query);
+    Partial direct(query.get());
+    ASSERT_TRUE(direct.AddResultOf(inner, wanted, 0).ok());
+    Partial by_rows(query.get());
+    ASSERT_TRUE(AddRows(*query, *inner.Finish(wanted), &by_rows).ok());
+    EXPECT_EQ(EncodeRows(*direct.Finish()), EncodeRows(*by_rows.Finish())) << sql;
+  }
+}
+
 TEST(PartialTest, GroupsByWhatDiffersInAChunkAndWhatDoesNot) {
   const auto query = ParseSql(
       "SELECT date_bin('2 s', time) AS t, v, type, count(*) FROM events GROUP BY 1, 2, 3 "

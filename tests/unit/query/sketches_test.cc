@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include <gtest/gtest.h>
 
@@ -28,6 +29,28 @@ TEST(DistinctCounterTest, EstimatesWithoutBiasAndWithinItsError) {
       sum += error;
     }
     EXPECT_LT(std::abs(sum / kRounds), 0.005) << size;
+  }
+}
+
+TEST(DistinctCounterTest, CountsExactlyThroughMergesAndBytes) {
+  for (std::uint64_t seed = 0; seed < 30; ++seed) {
+    Random random(seed);
+    const std::uint64_t different = 1 + random.Below(random.OneIn(2) ? 40 : 9000);
+    std::set<std::uint64_t> model;
+    DistinctCounter all;
+    for (int part = 0; part < 4; ++part) {
+      DistinctCounter one;
+      for (std::uint64_t i = random.Below(different); i > 0; --i) {
+        one.Add(*model.insert(random.Below(different) * 0x9e3779b97f4a7c15).first);  // also 0
+      }
+      Bytes bytes;
+      one.Encode(false, &bytes);
+      Decoder decoder(bytes);
+      DistinctCounter read;
+      read.Decode(&decoder);
+      all.Merge(read);
+      ASSERT_EQ(all.Count(), model.size()) << seed;
+    }
   }
 }
 

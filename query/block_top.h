@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "query/block_columns.h"
+#include "query/block_evaluator.h"
+#include "query/partial.h"
+
+namespace carillon::sql {
+
+// For a query with LIMIT that does not group: drops from `rows` those that cannot be among the
+// first, given the other rows and those that `partial` has. It reads only the sort keys, so that
+// the outputs are read for the remaining rows alone. It drops nothing if a sort key raises a
+// warning, which must count every row. Requires: the block has the sort keys, and all `rows` meet
+// the conditions. Errors: those of `evaluator`.
+Status KeepFirstRows(const Query& query, const Partial& partial, BlockColumns* columns,
+                     BlockEvaluator* evaluator, std::vector<std::uint32_t>* rows);
+
+}  // namespace carillon::sql

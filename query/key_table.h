@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/coding.h"
+
+namespace carillon::sql {
+
+// Numbers different byte strings from 0, in the order of their first arrival. It is a hash table
+// with open addressing over copies of the keys in an arena: a key takes its length plus 23 to 42
+// bytes. Pure; one caller at a time.
+//
+// Requires: fewer than 2^31 keys, each shorter than 4 GiB.
+class KeyTable {
+ public:
+  // The number of `key`. A new key gets the old size().
+  std::uint32_t Add(std::string_view key);
+  // Add of each key. Faster in a large table, because the cache misses overlap.
+  void AddAll(std::span<const std::string_view> keys, std::uint32_t* numbers);
+
+  // Valid as long as the table, also if it grows or is moved.
+  std::string_view key(std::size_t number) const {
+    return {keys_[number] + sizeof(std::uint32_t), LoadFixed<std::uint32_t>(keys_[number])};
+  }
+  std::size_t size() const { return keys_.size(); }
+  std::size_t memory() const {
+    return arena_bytes_ + keys_.capacity() * sizeof(const char*) + slots_.size() * sizeof(Slot);
+  }
+
+ private:
+  struct Slot {
+    std::uint32_t hash = 0;   // its high bits choose the slot, so growing reads no key
+    std::uint32_t entry = 0;  // the key's number plus 1; 0: the slot is free
+  };
+
+  void MakeRoom(std::size_t more_keys);
+  std::uint32_t Insert(std::string_view key, std::uint32_t hash);
+  const char* Copy(std::string_view key);
+
+  std::vector<Slot> slots_;  // a power of two of them
+  int shift_ = 0;            // turns a hash into the index of its first slot
+  std::vector<const char*> keys_;
+  std::vector<std::unique_ptr<char[]>> arena_;  // for each key a u32 with its size, then its bytes
+  std::span<char> unused_;                      // of the arena's last page
+  std::size_t arena_bytes_ = 0;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace carillon::sql {
+
+// A partition of rows into classes. The rows of a class are equal in some columns, so an expression
+// over these columns is computed once for each class. Equal rows may be in different classes.
+struct RowClasses {
+  std::vector<std::uint32_t> of_rows;
+  std::vector<std::uint32_t> examples;  // of each class, the position of one of its rows
+};
+
+// Builds RowClasses from one column after another, by table lookups and without hashing. If the
+// table would be too large, every row becomes a class of its own. Pure; one caller at a time.
+class RowClassifier {
+ public:
+  explicit RowClassifier(std::size_t rows)
+      : max_range_(std::min(kMaxRange, kRangePerRow * rows)), codes_(rows) {}
+
+  // Separates the rows whose `code_at(position)` differs. Requires: all codes are below `range`.
+  template <typename CodeAt>
+  void Split(std::uint64_t range, const CodeAt& code_at) {
+    if (!MakeRoom(range)) return;
+    const auto factor = static_cast<std::uint32_t>(range);
+    for (std::size_t i = 0; i < codes_.size(); ++i) {
+      codes_[i] = codes_[i] * factor + static_cast<std::uint32_t>(code_at(i));
+    }
+    range_ *= range;
+  }
+  // As Split, for numbers whose range is not known.
+  template <typename NumberAt>
+  void SplitByNumbers(const NumberAt& number_at) {
+    std::uint64_t greatest = 0;
+    for (std::size_t i = 0; i < codes_.size(); ++i) {
+      greatest = std::max<std::uint64_t>(greatest, number_at(i));
+    }
+    Split(std::min<std::uint64_t>(greatest, kMaxRange) + 1, number_at);
+  }
+  void SplitAll() { is_split_up_ = true; }
+
+  // The last call.
+  RowClasses Finish();
+
+ private:
+  // Of the lookup table, which must be cleared.
+  static constexpr std::size_t kMaxRange = 1 << 21;
+  static constexpr std::size_t kRangePerRow = 256;
+
+  // False: there is nothing to split, or no room for it.
+  bool MakeRoom(std::uint64_t range);
+  // Replaces the codes by the numbers of their classes, and returns an example of each.
+  std::vector<std::uint32_t> Renumber();
+
+  const std::size_t max_range_;
+  std::vector<std::uint32_t> codes_;
+  std::uint64_t range_ = 1;  // of codes_
+  bool is_split_up_ = false;
+};
+
+}  // namespace carillon::sql
