@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
@@ -197,7 +198,8 @@ FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
     const bool is_same = path.folds ? EqualFolded(other, name) : field.path == path.parts;
     // "a_0" may be the first of the list a.
     const bool may_hold =
-        path.folds ? name.size() > other.size() && name[other.size()] == '_' &&
+        path.folds ? name.size() > other.size() + 1 && name[other.size()] == '_' &&
+                         IsDigit(name[other.size() + 1]) &&
                          EqualFolded(std::string_view(name).substr(0, other.size()), other)
                    : IsWithin(field.path, path.parts);
     if (field.has_lists && may_hold) return {};
