@@ -101,7 +101,7 @@ class JsonScanner {
     while (at_ < end_) {
       if (at_ < fast_end_) {
         // With this bit set [ is { and ] is }.
-        const unsigned found = Find<'{', '}'>(0x20) | Find<'"', '"'>(0x00);
+        const unsigned found = Find<'{', '}'>(0x20) | Find<'"', '\\'>(0x00);
         if (found == 0) {
           at_ += 16;
           continue;
@@ -116,6 +116,8 @@ class JsonScanner {
           if (!TakeString(&inside, &has_escapes)) return false;
           continue;
         }
+        case '\\':  // it would hide a quote from ForEachMember
+          return false;
         case '{':
         case '[':
           ++depth;
