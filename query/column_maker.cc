@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kMostFields = 2000;  // of a block, objects included
 constexpr int kMaxDepth = 32;
+constexpr std::size_t kFlushRows = 1024;  // their words fit the processor's cache
 constexpr std::size_t kCostPercent = 45;  // of what the chunks take
 constexpr std::size_t kRecordBytes = 48;  // of a chunk on disk, beside its key and value
 constexpr std::size_t kChunkBytes = 10;   // of a chunk in the directory
@@ -46,6 +47,7 @@ struct ColumnMaker::State {
   std::deque<Member> members{1};  // the first is the event itself
   std::uint64_t event = 0;        // counts all that were begun
   std::size_t rows = 0;
+  std::size_t flushed_rows = 0;
   std::uint64_t stored_bytes = 0;
   std::size_t raw_bytes = 0;
   std::vector<ColumnBlock::Chunk> chunks;
@@ -65,6 +67,7 @@ struct ColumnMaker::State {
   std::int64_t Time(std::int64_t second);
   std::uint32_t IndexOfName(ChunkKey key);
   std::vector<Stored> EncodeFields(std::size_t room) const;
+  void Flush();
   void Clear();
 };
 
@@ -175,7 +178,10 @@ bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
   scratch.Clear();
   told = {};
   JsonScanner json(line, readable);
-  if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0') return false;
+  if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0' ||
+      json.at() != line.data() + line.size()) {
+    return false;
+  }
   times.push_back(Time(second));
   ++rows;
   return true;
@@ -188,6 +194,11 @@ std::uint32_t ColumnMaker::State::IndexOfName(ChunkKey key) {
       name_indexes.try_emplace(key, static_cast<std::uint32_t>(names.size()));
   if (is_new) names.push_back(std::move(key));
   return found->second;
+}
+
+void ColumnMaker::State::Flush() {
+  for (Member& member : members) member.column.Flush();
+  flushed_rows = rows;
 }
 
 bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
@@ -216,6 +227,7 @@ bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
                             .value_bytes = chunk.value_bytes,
                             .raw_bytes = static_cast<std::uint32_t>(raw_bytes)});
   state_->raw_bytes += raw_bytes;
+  if (state_->rows >= state_->flushed_rows + kFlushRows) state_->Flush();
   state_->stored_bytes += kRecordBytes + key.size() + chunk.value_bytes;
   return true;
 }
@@ -255,6 +267,7 @@ std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room) const {
 
 void ColumnMaker::State::Clear() {
   rows = 0;
+  flushed_rows = 0;
   stored_bytes = 0;
   raw_bytes = 0;
   chunks.clear();
@@ -267,11 +280,12 @@ void ColumnMaker::State::Clear() {
   }
   for (Member& member : members) {
     member.is_met = member.has_objects = member.has_lists = false;
-    member.column.Clear();
+    member.column = FieldColumn();
   }
 }
 
 ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
+  state_->Flush();
   ColumnBlock block{.offset = offset};
   const auto append = [&](const EncodedColumn& column) {
     file->append(column.bytes);

@@ -182,6 +182,13 @@ bool AreSentences(std::span<const Word> words) {
   return static_cast<std::size_t>(sentences) * 2 > words.size();
 }
 
+// Ids are compared as a whole, and each page of them has about the same trigrams.
+bool AreIds(std::span<const Word> words) {
+  return !AreSentences(words) && std::ranges::all_of(words, [&](const Word& word) {
+    return word.bytes.size() == words[0].bytes.size();
+  });
+}
+
 EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint32_t> codes) {
   const std::size_t bytes = BytesOfWords(words);
   unsigned page_bits = kMostWordsBits;
@@ -197,8 +204,9 @@ EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint
     writer.PutPiece(page);
     const bool has_filters = page.size() >= kLeastFilteredBytes;
     const bool has_values = has_filters && !AreSentences(some);
+    const bool has_trigrams = has_filters && !AreIds(some);
     PutString(writer.head(), has_values ? EncodeValueFilter(some, kKeptFilterBits) : "");
-    PutString(writer.head(), has_filters ? EncodeTrigramFilter(some, page.size() / 8) : "");
+    PutString(writer.head(), has_trigrams ? EncodeTrigramFilter(some, page.size() / 8) : "");
   }
   return writer.Finish(ColumnValues::Form::kWords);
 }
@@ -219,51 +227,54 @@ EncodedColumn EncodeIntegers(std::span<const std::int64_t> integers) {
 }
 
 bool FieldColumn::Add(std::size_t row, const Word& word) {
-  if (!word.is_string && word.bytes == "null") return true;
-  if (codes_.size() < row) codes_.resize(row);
-  Codes& known = word.is_string ? of_strings_ : of_others_;
-  const std::size_t hash = Hash64(word.bytes);
-  if (const auto found = known.find(word.bytes, hash); found != known.end()) {
-    codes_.push_back(found->second);
-    return true;
-  }
-  if (!ValueOfWord(word)) return false;
-  auto* const copy = static_cast<char*>(bytes_.allocate(word.bytes.size() + 1, 1));
-  std::ranges::copy(word.bytes, copy);
-  words_.push_back({.bytes = {copy, word.bytes.size()}, .is_string = word.is_string});
-  codes_.push_back(static_cast<std::uint32_t>(words_.size()));
-  known.emplace(words_.back().bytes, codes_.back());
+  if (!word.is_string && !ValueOfWord(word)) return word.bytes == "null";
+  added_keys_ += word.bytes;
+  added_keys_ += word.is_string ? '\1' : '\0';
+  added_.push_back({.row = static_cast<std::uint32_t>(row),
+                    .size = static_cast<std::uint32_t>(word.bytes.size() + 1)});
   return true;
 }
 
 void FieldColumn::CutTo(std::size_t rows) {
-  if (codes_.size() <= rows) return;
-  codes_.resize(rows);
-  const std::size_t used = codes_.empty() ? 0 : std::ranges::max(codes_);
-  for (; words_.size() > used; words_.pop_back()) {
-    (words_.back().is_string ? of_strings_ : of_others_).erase(words_.back().bytes);
+  for (; !added_.empty() && added_.back().row >= rows; added_.pop_back()) {
+    added_keys_.erase(added_keys_.size() - added_.back().size);
   }
 }
 
-void FieldColumn::Clear() {
-  codes_ = std::vector<std::uint32_t>();
-  words_ = std::vector<Word>();
-  for (Codes* const known : {&of_strings_, &of_others_}) {
-    const std::size_t size = known->size();
-    *known = Codes();
-    known->reserve(size);
+void FieldColumn::Flush() {
+  if (added_.empty()) return;
+  std::vector<std::string_view> keys(added_.size());
+  const char* key = added_keys_.data();
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    keys[i] = {key, added_[i].size};
+    key += added_[i].size;
   }
-  bytes_.release();
+  std::vector<std::uint32_t> numbers(keys.size());
+  keys_.AddAll(keys, numbers.data());
+  codes_.resize(added_.back().row + 1);
+  for (std::size_t i = 0; i < keys.size(); ++i) codes_[added_[i].row] = numbers[i] + 1;
+  added_.clear();
+  added_keys_.clear();
+}
+
+std::vector<Word> FieldColumn::Words() const {
+  std::vector<Word> words(keys_.size());
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string_view key = keys_.key(i);
+    words[i] = {.bytes = key.substr(0, key.size() - 1), .is_string = key.back() != '\0'};
+  }
+  return words;
 }
 
 EncodedColumn FieldColumn::Encode(std::size_t rows) const {
+  const std::vector<Word> words = Words();
   std::vector<std::uint32_t> codes = codes_;
   codes.resize(rows);
   constexpr std::size_t kFewWords = 64;
   const auto present = rows - static_cast<std::size_t>(std::ranges::count(codes, 0U));
-  if (words_.size() > std::max(kFewWords, present / kRowsPerFrequentWord)) {
+  if (words.size() > std::max(kFewWords, present / kRowsPerFrequentWord)) {
     Scaling scaling;
-    if (const auto of_words = NumbersOfWords(words_, &scaling)) {
+    if (const auto of_words = NumbersOfWords(words, &scaling)) {
       std::vector<std::uint64_t> numbers(rows);
       for (std::size_t row = 0; row < rows; ++row) {
         if (codes[row] != 0) numbers[row] = (*of_words)[codes[row] - 1];
@@ -271,21 +282,22 @@ EncodedColumn FieldColumn::Encode(std::size_t rows) const {
       return EncodeNumbers(scaling, numbers);
     }
   }
-  return EncodeWords(words_, codes);
+  return EncodeWords(words, codes);
 }
 
 EncodedColumn FieldColumn::EncodeFilters(std::size_t rows) const {
   constexpr std::size_t kRunRows = std::size_t{1} << kRunBits;
   ColumnWriter writer;
   PutFixed(writer.head(), static_cast<std::uint8_t>(kRunBits));
-  std::vector<std::size_t> listed_until(words_.size());  // the end of the last run with the word
+  const std::vector<Word> all = Words();
+  std::vector<std::size_t> listed_until(all.size());  // the end of the last run with the word
   for (std::size_t first = 0; first < rows; first += kRunRows) {
     const std::size_t limit = first + kRunRows;
     std::vector<Word> words;
     for (std::size_t row = first; row < std::min(limit, codes_.size()); ++row) {
       const std::uint32_t code = codes_[row];
       if (code == 0 || std::exchange(listed_until[code - 1], limit) == limit) continue;
-      words.push_back(words_[code - 1]);
+      words.push_back(all[code - 1]);
     }
     PutString(writer.head(), EncodeValueFilter(words, kLeftOutFilterBits));
     PutString(writer.head(), EncodeTrigramFilter(words, 8 + BytesOfWords(words) / 16));

@@ -2,15 +2,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory_resource>
 #include <span>
-#include <string_view>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
-#include "base/hash.h"
 #include "query/column_values.h"
+#include "query/key_table.h"
 #include "query/word_page.h"
 
 // Writes the columns that ColumnValues reads (docs/FORMATS.md, "Column file"). Pure.
@@ -33,27 +29,28 @@ class FieldColumn {
  public:
   // Rows ascend; those between have null. Copies the word. False: it is no JSON value.
   bool Add(std::size_t row, const Word& word);
-  // Forgets all rows from `rows` on.
+  // Forgets all rows from `rows` on. Requires: they were added after the last Flush.
   void CutTo(std::size_t rows);
-  // Forgets all rows, and expects as many different values again.
-  void Clear();
+  // Looks up the added words in the dictionary. Many at once are faster than each alone.
+  void Flush();
 
-  // Both stand for `rows` rows, at least all that were added.
+  // Both stand for `rows` rows, at least all that were added. Requires: these are flushed.
   EncodedColumn Encode(std::size_t rows) const;
   // In the form kLeftOut: only filters, for each run of rows.
   EncodedColumn EncodeFilters(std::size_t rows) const;
 
  private:
-  struct BytesHash {
-    std::size_t operator()(std::string_view bytes) const { return Hash64(bytes); }
+  struct Added {
+    std::uint32_t row = 0;
+    std::uint32_t size = 0;  // of its key
   };
-  using Codes = absl::flat_hash_map<std::string_view, std::uint32_t, BytesHash>;
+  std::vector<Word> Words() const;
 
-  std::vector<std::uint32_t> codes_;  // 0 is null, n is words_[n - 1]
-  std::vector<Word> words_;           // in the order of their first rows
-  Codes of_strings_;
-  Codes of_others_;
-  std::pmr::monotonic_buffer_resource bytes_;  // of words_
+  // The key of a word is its bytes, and then a byte that is 1 for a string.
+  KeyTable keys_;
+  std::vector<std::uint32_t> codes_;  // 0 is null, n is key n - 1
+  std::vector<Added> added_;
+  Bytes added_keys_;
 };
 
 }  // namespace carillon::sql

@@ -4,7 +4,6 @@
 #include <array>
 #include <cstring>
 
-#include "base/ascii.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
 #include "query/byte_vector.h"
@@ -17,26 +16,26 @@ enum class PageLayout : std::uint8_t { kWords = 0, kHexIds = 1 };
 constexpr char kHexPlace = '\0';  // in the shape of ids
 constexpr std::size_t kMaxIdBytes = 128;
 
+// Without a branch, which random digits would mispredict.
 bool IsLowerHexDigit(char c) {
-  return IsDigit(c) || (c >= 'a' && c <= 'f');
+  return std::min(static_cast<unsigned>(c - '0') / 10, static_cast<unsigned>(c - 'a') / 6) == 0;
 }
 
 // What UUIDs, trace ids, and their like have in common: each byte is the same in all of them, or it
 // is a hex digit, and then kHexPlace. Empty: the words are no such ids.
 std::string ShapeOfIds(std::span<const Word> words) {
   std::string shape(words[0].bytes.substr(0, kMaxIdBytes));
-  std::string differs(shape.size(), 0);
-  std::string is_other(shape.size(), 0);
   for (const Word& word : words) {
     if (!word.is_string || word.bytes.size() != shape.size()) return {};
-    for (std::size_t i = 0; i < shape.size(); ++i) {
-      differs[i] = static_cast<char>(differs[i] | (word.bytes[i] ^ shape[i]));
-      is_other[i] = static_cast<char>(is_other[i] | (IsLowerHexDigit(word.bytes[i]) ? 0 : 1));
-    }
   }
   for (std::size_t i = 0; i < shape.size(); ++i) {
-    if (shape[i] == kHexPlace || (differs[i] != 0 && is_other[i] != 0)) return {};
-    if (differs[i] != 0) shape[i] = kHexPlace;
+    if (shape[i] == kHexPlace) return {};
+    if (std::ranges::all_of(words, [&](const Word& word) { return word.bytes[i] == shape[i]; }))
+      continue;
+    if (!std::ranges::all_of(words,
+                             [&](const Word& word) { return IsLowerHexDigit(word.bytes[i]); }))
+      return {};
+    shape[i] = kHexPlace;
   }
   return shape;
 }

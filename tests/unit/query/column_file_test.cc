@@ -134,6 +134,7 @@ TEST(ColumnDirectoryTest, KnowsWhereAFieldSurelyIs) {
   EXPECT_EQ(kind_of({"l"}, true), kKept);
   EXPECT_EQ(kind_of({"l", "0"}, true), kUnsure);
   EXPECT_EQ(kind_of({"l_0"}, true), kUnsure);
+  EXPECT_EQ(kind_of({"l_size"}, true), kNowhere);
   EXPECT_EQ(kind_of({"l", "0"}, false), kUnsure);
   EXPECT_EQ(kind_of({"missing"}, true), kNowhere);
 }
@@ -146,6 +147,13 @@ TEST(ColumnMakerTest, LeavesOutTheLargestFieldsUntilTheBlockFits) {
     ExpectColumnsOf(events, made);
     EXPECT_EQ(made.Open("text")->form(), ColumnValues::Form::kLeftOut);
     EXPECT_EQ(made.Open("page")->form() == ColumnValues::Form::kWords, value_bytes > 100);
+  }
+}
+
+TEST(ColumnMakerTest, RefusesLinesThatTheReaderWouldReadDifferently) {
+  using namespace std::string_view_literals;
+  for (const std::string_view line : {R"({"l":[\"a"],"b":1})"sv, "{\"b\":1}\0x"sv}) {
+    EXPECT_FALSE(ColumnMaker().Add({.key = *ParseChunkKey("1:1:0:t::chunk0")}, line)) << line;
   }
 }
 
