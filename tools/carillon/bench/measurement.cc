@@ -1,12 +1,11 @@
 #include "tools/carillon/bench/measurement.h"
 
-#include <unistd.h>
+#include <time.h>
 
 #include <algorithm>
 #include <condition_variable>
 #include <fstream>
 #include <mutex>
-#include <sstream>
 
 namespace carillon {
 namespace {
@@ -114,17 +113,10 @@ void Measurement::Add(const Measurement& slice) {
 }
 
 double CpuSecondsOf(int pid) {
-  std::ifstream file(fmt::format("/proc/{}/stat", pid));
-  std::string line;
-  std::getline(file, line);
-  const std::size_t paren = line.rfind(')');
-  if (paren == std::string::npos) return 0;
-  std::istringstream fields(line.substr(paren + 2));
-  std::string skipped;
-  double user = 0, system = 0;
-  for (int i = 0; i < 11; ++i) fields >> skipped;
-  fields >> user >> system;
-  return (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+  clockid_t clock = 0;
+  timespec used{};
+  if (::clock_getcpuclockid(pid, &clock) != 0 || ::clock_gettime(clock, &used) != 0) return 0;
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
 std::uint64_t ProcNumber(int pid, const char* file, const std::string& name) {

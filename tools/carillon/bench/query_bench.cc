@@ -1,275 +1,282 @@
 #include "tools/carillon/bench/query_bench.h"
 
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
+#include <algorithm>
+#include <atomic>
 #include <fstream>
-#include <map>
 #include <thread>
 
-#include "base/random.h"
-#include "client/second_writer.h"
+#include <absl/strings/str_split.h>
+
+#include "base/chunk_key.h"
+#include "base/epoch_set.h"
 #include "tools/carillon/bench/child_node.h"
-#include "tools/carillon/bench/local_cluster.h"
 #include "tools/carillon/bench/measurement.h"
-#include "tools/carillon/bench/node_meter.h"
-#include "tools/carillon/bench/other_program.h"
+#include "tools/carillon/bench/query_engines.h"
+#include "tools/carillon/bench/query_events.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kSeconds = 600;
+constexpr std::size_t kVariations = 3;
+constexpr std::uint64_t kClosedSeconds = 2 * kHourSeconds;
+constexpr std::uint64_t kArrivalSeconds = 4;  // between two batches of new events
 
-// The first two columns of every answer are a text and a count.
-struct Question {
-  const char* name;
-  const char* carillon;
-  const char* duckdb;      // FROM is put behind it
-  const char* clickhouse;  // likewise
-};
-constexpr Question kQuestions[] = {
-    {"count, average, p99 of a type",
-     "SELECT subtype, count(*), avg(tuning.ms), percentile_cont(0.99) WITHIN GROUP (ORDER BY "
-     "tuning.ms) FROM events WHERE time > '-1h' AND type = 'WEB' GROUP BY subtype",
-     "SELECT subtype, count(*), avg(tuning.ms), quantile_cont(tuning.ms, 0.99) FROM {} "
-     "WHERE type = 'WEB' GROUP BY subtype",
-     "SELECT visitParamExtractString(line, 'subtype') AS s, count(), "
-     "avg(visitParamExtractFloat(line, 'ms')), quantile(0.99)(visitParamExtractFloat(line, 'ms')) "
-     "FROM {} WHERE visitParamExtractString(line, 'type') = 'WEB' GROUP BY s"},
-    {"errors by page",
-     "SELECT page, count(*) FROM events WHERE time > '-1h' AND status >= 500 GROUP BY page",
-     "SELECT page, count(*) FROM {} WHERE status >= 500 GROUP BY page",
-     "SELECT visitParamExtractString(line, 'page') AS p, count() FROM {} "
-     "WHERE visitParamExtractUInt(line, 'status') >= 500 GROUP BY p"},
-    {"one user's events",
-     "SELECT page, count(*) FROM events WHERE time > '-1h' AND \"user\" = 'u12345' GROUP BY page",
-     "SELECT page, count(*) FROM {} WHERE \"user\" = 'u12345' GROUP BY page",
-     "SELECT visitParamExtractString(line, 'page') AS p, count() FROM {} "
-     "WHERE visitParamExtractString(line, 'user') = 'u12345' GROUP BY p"},
+struct Cost {
+  double cpu_seconds = 0;
+  double seconds = 0;
 };
 
-std::string MakeEvent(std::uint64_t epoch, Random* random) {
-  static constexpr std::array kSubtypes = {"view", "click", "buy"};
-  static constexpr std::array kPages = {"home", "search", "hotel", "checkout"};
-  static constexpr std::array kStatuses = {200, 200, 200, 404, 500};
-  return fmt::format(
-      R"({{"timestamp":{},"type":"{}","subtype":"{}","user":"u{}","page":"{}","status":{},)"
-      R"("request":"{:016x}","tuning":{{"ms":{:.3f},"db":{}}},"geo":{{"country":"nl",)"
-      R"("city":"Amsterdam"}},"browser":"Mozilla/5.0 (X11; Linux x86_64) Firefox/{}.0"}})",
-      epoch, random->OneIn(2) ? "WEB" : "API", kSubtypes[random->Below(3)], random->Below(100'000),
-      kPages[random->Below(4)], kStatuses[random->Below(5)], random->Next(),
-      static_cast<double>(random->Below(1000) * random->Below(1000)) / 1000, random->Below(50),
-      100 + random->Below(40));
+template <typename Work>
+StatusOr<Cost> CostOf(const QueryEngine& engine, const Work& work) {
+  const double cpu_before = engine.CpuSeconds();
+  const Instant began = SystemClock().Now();
+  RETURN_IF_ERROR(work());
+  return Cost{.cpu_seconds = engine.CpuSeconds() - cpu_before,
+              .seconds = std::chrono::duration<double>(SystemClock().Now() - began).count()};
 }
 
-using Counts = std::map<std::string, std::int64_t>;
-
-// Of lines such as `"view",123,4.5`.
-Counts CountsOf(std::string_view csv) {
-  Counts counts;
-  while (!csv.empty()) {
-    const std::string_view line = csv.substr(0, csv.find('\n'));
-    csv.remove_prefix(std::min(line.size() + 1, csv.size()));
-    const std::size_t comma = std::min(line.find(','), line.size());
-    std::string name(line.substr(0, comma));
-    std::erase(name, '"');
-    const std::string rest(line.substr(std::min(comma + 1, line.size())));
-    counts[name] = std::strtoll(rest.c_str(), nullptr, 10);
-  }
-  return counts;
+double MedianCost(std::vector<Cost> costs, double Cost::*measure) {
+  std::ranges::sort(costs, {}, measure);
+  return costs[costs.size() / 2].*measure;
 }
 
-// Whoever answers questions about the events.
-class Answerer {
- public:
-  struct Answer {
-    Counts counts;
-    double cpu_seconds = 0;
-  };
-  virtual ~Answerer() = default;
-  virtual const char* name() const = 0;
-  virtual StatusOr<Answer> Ask(const Question& question) = 0;
-};
+void ResetPeakMemory(const QueryEngine& engine) {
+  for (const int pid : engine.pids()) std::ofstream(fmt::format("/proc/{}/clear_refs", pid)) << 5;
+}
 
-class Nodes final : public Answerer {
+double PeakMegabytes(const QueryEngine& engine) {
+  std::uint64_t kib = 0;
+  for (const int pid : engine.pids()) kib = std::max(kib, ProcNumber(pid, "status", "VmHWM:"));
+  return static_cast<double>(kib) * 1024 / 1e6;
+}
+
+class QueryBench {
  public:
-  static StatusOr<std::unique_ptr<Nodes>> Start(const QueryBenchOptions& options,
-                                                const std::string& lines) {
-    auto nodes = std::make_unique<Nodes>();
-    ASSIGN_OR_RETURN(nodes->cluster_, LocalCluster::Start(options.nodes, options.directory));
-    const ClientOptions connection{.endpoints = nodes->cluster_->endpoints(),
-                                   .timeout = std::chrono::minutes(10)};
-    ASSIGN_OR_RETURN(nodes->client_, Client::Connect(connection));
-    ASSIGN_OR_RETURN(nodes->admin_, ClusterAdmin::Connect(connection));
-    ASSIGN_OR_RETURN(nodes->meter_, NodeMeter::Make(nodes->admin_.get(), connection));
-    RETURN_IF_ERROR(nodes->Load(lines));
-    std::this_thread::sleep_for(std::chrono::seconds(3));  // until they are at rest
-    return nodes;
-  }
-  const char* name() const override { return "carillon"; }
-  StatusOr<Answer> Ask(const Question& question) override {
-    ASSIGN_OR_RETURN(const double before, CpuSeconds());
-    ASSIGN_OR_RETURN(const SqlAnswer answer, client_->Query({.sql = question.carillon}, {}));
-    ASSIGN_OR_RETURN(const double after, CpuSeconds());
-    Answer result{.counts = {}, .cpu_seconds = after - before};
-    for (const auto& row : answer.rows) result.counts[row[0].text] = row[1].integer;
-    return result;
+  QueryBench(const QueryBenchOptions& options, const std::string& directory,
+             std::vector<std::unique_ptr<QueryEngine>> engines,
+             std::function<void(std::string_view)> progress)
+      : options_(options),
+        file_(directory + "/events.ndjson"),
+        engines_(std::move(engines)),
+        progress_(std::move(progress)),
+        events_(1, options.users != 0 ? options.users : options.events / 14 + 1) {}
+
+  StatusOr<std::vector<QueryFigure>> Run() {
+    const auto wants = [this](const char* part) {
+      part_ = part;
+      return IsInNameList(part, options_.parts);
+    };
+    // An hour counts as over a minute after its end.
+    const std::uint64_t end = (Now() - 120) / kHourSeconds * kHourSeconds;
+    QueryTarget closed{.table = "closed", .seconds = EpochsFrom(end - kClosedSeconds, end)};
+    if (const bool has_writes = wants("writes"); wants("closed") || has_writes)
+      RETURN_IF_ERROR(Fill(&closed, options_.events));
+    if (wants("closed")) RETURN_IF_ERROR(AskAll(QueriesOfBusyHours(), &closed));
+    if (wants("arriving")) RETURN_IF_ERROR(RunArriving());
+    if (wants("week")) {
+      QueryTarget week{.table = "week", .seconds = EpochsFrom(end - 7 * kDaySeconds, end)};
+      RETURN_IF_ERROR(Fill(&week, options_.events * 15 / 100 + 1));
+      RETURN_IF_ERROR(AskAll(QueriesOfQuietWeek(), &week));
+    }
+    if (wants("writes")) RETURN_IF_ERROR(RunWrites(closed));
+    return std::move(figures_);
   }
 
  private:
-  Status Load(const std::string& lines) {
-    const auto writer = SecondWriter::Create(client_.get(), {});
-    std::ifstream file(lines);
-    for (std::string line; std::getline(file, line);) {
-      const auto member = [&line](std::string_view name) {
-        const std::size_t begin = line.find(name) + name.size();
-        return line.substr(begin, line.find_first_of("\",", begin) - begin);
+  static std::uint64_t Now() { return WallSeconds(SystemClock().WallNow()); }
+  QueryEngine& carillon() const { return *engines_.front(); }
+
+  // Loads a table into each program. Carillon comes last, so that new events follow at once.
+  Status Fill(QueryTarget* target, std::uint64_t events) {
+    progress_(fmt::format("{}: generating events", part_));
+    RETURN_IF_ERROR(events_.Write(file_, target->seconds, events));
+    target->id = events_.last_id();
+    target->user = events_.last_user();
+    const auto first = static_cast<std::ptrdiff_t>(figures_.size());
+    for (auto engine = engines_.rbegin(); engine != engines_.rend(); ++engine) {
+      progress_(fmt::format("{}: loading into {}", part_, (*engine)->name()));
+      ResetPeakMemory(**engine);
+      const auto load = [&]() -> Status {
+        RETURN_IF_ERROR((*engine)->Load(target->table, file_));
+        RETURN_IF_ERROR((*engine)->Optimize(target->table));
+        return engine->get() == &carillon() ? AwaitColumns(target) : OkStatus();
       };
-      const Epoch epoch(std::strtoull(member("\"timestamp\":").c_str(), nullptr, 10));
-      RETURN_IF_ERROR(writer->Add(epoch, member("\"type\":\""), member("\"subtype\":\""), line));
+      ASSIGN_OR_RETURN(const Cost cost, CostOf(**engine, load));
+      figures_.insert(figures_.begin() + first, {.part = part_,
+                                                 .question = "load",
+                                                 .program = (*engine)->name(),
+                                                 .is_query = false,
+                                                 .cpu_seconds = cost.cpu_seconds,
+                                                 .seconds = cost.seconds,
+                                                 .peak_mb = PeakMegabytes(**engine)});
     }
-    return writer->Finish();
-  }
-  StatusOr<double> CpuSeconds() {
-    ASSIGN_OR_RETURN(const std::vector<NodeUsage> all, meter_->Read());
-    double sum = 0;
-    for (const NodeUsage& one : all) sum += one.cpu_seconds;
-    return sum;
+    return OkStatus();
   }
 
-  std::unique_ptr<LocalCluster> cluster_;
-  std::unique_ptr<Client> client_;
-  std::unique_ptr<ClusterAdmin> admin_;
-  std::unique_ptr<NodeMeter> meter_;
-};
-
-class DuckDb final : public Answerer {
- public:
-  DuckDb(std::string directory, std::string lines)
-      : directory_(std::move(directory)), lines_(std::move(lines)) {}
-  const char* name() const override { return "duckdb"; }
-  StatusOr<Answer> Ask(const Question& question) override {
-    const std::string sql =
-        fmt::format(fmt::runtime(question.duckdb), fmt::format("read_ndjson('{}')", lines_));
-    ASSIGN_OR_RETURN(
-        const ProgramResult result,
-        RunProgram({"duckdb", "-csv", "-noheader", "-c", sql}, "", directory_ + "/duckdb.log"));
-    return Answer{.counts = CountsOf(result.output), .cpu_seconds = result.cpu_seconds};
-  }
-
- private:
-  const std::string directory_;
-  const std::string lines_;
-};
-
-// A server of its own, on loopback, with the lines in a table of one column.
-class ClickHouse final : public Answerer {
- public:
-  static StatusOr<std::unique_ptr<ClickHouse>> Start(const std::string& directory,
-                                                     const std::string& lines) {
-    auto server = std::make_unique<ClickHouse>();
-    server->log_ = directory + "/clickhouse.log";
-    // It takes no port of the system's choice.
-    server->port_ = fmt::format("{}", 20'000 + ::getpid() % 10'000);
-    const std::string config = directory + "/clickhouse.xml";
-    std::ofstream(config) << fmt::format(
-        "<yandex><logger><level>error</level><console>1</console></logger>"
-        "<tcp_port>{0}</tcp_port><listen_host>127.0.0.1</listen_host><path>{1}/clickhouse/</path>"
-        "<tmp_path>{1}/clickhouse-tmp/</tmp_path><mark_cache_size>100000000</mark_cache_size>"
-        "<users_config>{2}</users_config><default_profile>default</default_profile>"
-        "<default_database>default</default_database><profiles><default/></profiles>"
-        "<quotas><default/></quotas><users><default><password></password><networks>"
-        "<ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default>"
-        "</users></yandex>",
-        server->port_, directory, config);
-    ASSIGN_OR_RETURN(server->pid_, StartProgram({"clickhouse-server", "--config-file=" + config},
-                                                "", STDERR_FILENO, server->log_));
-    Status status;
-    for (int i = 0; i < 100; ++i) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(100));
-      status = server->Run("CREATE TABLE events (line String) ENGINE = Log", "").status();
-      if (status.ok()) break;
+  // Until the nodes have been all but idle for longer than they wait between two looks at an hour.
+  Status AwaitColumns(QueryTarget* target) {
+    constexpr int kCalmSeconds = 20;
+    constexpr double kCalmCpuSeconds = 0.5;  // of each node in that time
+    const double most = kCalmCpuSeconds * static_cast<double>(options_.nodes);
+    double used = 0;
+    for (int calm = 0; calm < kCalmSeconds || carillon().IsWriting(); ++calm) {
+      RETURN_IF_ERROR(LetEventsArrive(target));
+      const double before = carillon().CpuSeconds();
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+      used += carillon().CpuSeconds() - before;
+      // Blocks of the new events never end, so only a busy second counts then.
+      if (is_arriving_) used = carillon().CpuSeconds() - before;
+      if (used <= most) continue;
+      used = 0;
+      calm = 0;
     }
-    RETURN_IF_ERROR(status);
-    RETURN_IF_ERROR(server->Run("INSERT INTO events FORMAT TSV", lines).status());
-    return server;
-  }
-  ~ClickHouse() override {
-    if (pid_ <= 0) return;
-    (void)::kill(pid_, SIGKILL);  // its data is temporary
-    (void)::waitpid(pid_, nullptr, 0);
-  }
-  const char* name() const override { return "clickhouse"; }
-  StatusOr<Answer> Ask(const Question& question) override {
-    const double before = CpuSecondsOf(pid_);
-    ASSIGN_OR_RETURN(
-        const ProgramResult result,
-        Run(fmt::format(fmt::runtime(question.clickhouse), "events") + " FORMAT CSV", ""));
-    return Answer{.counts = CountsOf(result.output), .cpu_seconds = CpuSecondsOf(pid_) - before};
+    return OkStatus();
   }
 
- private:
-  StatusOr<ProgramResult> Run(const std::string& sql, const std::string& input) {
-    return RunProgram({"clickhouse-client", "--host", "127.0.0.1", "--port", port_, "--query", sql},
-                      input, log_);
+  // Adds the events up to now, at the rate of the closed hours.
+  Status LetEventsArrive(QueryTarget* target) {
+    const EpochRange seconds = EpochsFrom(target->seconds.limit.value(), Now());
+    if (!is_arriving_ || seconds.limit.value() < seconds.first.value() + kArrivalSeconds) {
+      return OkStatus();
+    }
+    const std::uint64_t length = seconds.limit.value() - seconds.first.value();
+    RETURN_IF_ERROR(events_.Write(file_, seconds, options_.events * length / kClosedSeconds + 1));
+    for (const auto& engine : engines_) RETURN_IF_ERROR(engine->Load(target->table, file_));
+    target->seconds.limit = seconds.limit;
+    return OkStatus();
   }
 
-  int pid_ = 0;
-  std::string port_;
-  std::string log_;
+  Status RunArriving() {
+    const std::uint64_t now = Now();
+    const std::uint64_t first = (now - 1) / kHourSeconds * kHourSeconds;
+    QueryTarget target{.table = "arriving", .seconds = EpochsFrom(first, now)};
+    is_arriving_ = true;
+    RETURN_IF_ERROR(Fill(&target, options_.events / 2 + 1));
+    RETURN_IF_ERROR(AskAll(QueriesOfBusyHours(), &target));
+    is_arriving_ = false;
+    return OkStatus();
+  }
+
+  // Each program answers once, and all answers must agree.
+  Status AskEach(const BenchQuery& query, const QueryTarget& target, std::span<QueryFigure> figures,
+                 std::span<std::vector<Cost>> costs) {
+    TextRows ours;
+    for (std::size_t i = 0; i < engines_.size(); ++i) {
+      QueryEngine& engine = *engines_[i];
+      const std::string sql = SqlOf(query, engine.dialect(), target, variation_);
+      const std::string what = fmt::format("{}, {}: {}", part_, query.name, engine.name());
+      progress_(what);
+      ResetPeakMemory(engine);
+      StatusOr<TextRows> rows = TextRows();
+      const auto ask = [&] {
+        rows = engine.Ask(sql);
+        return rows.ok() ? OkStatus() : Annotate(rows.status(), what);
+      };
+      ASSIGN_OR_RETURN(costs[i].emplace_back(), CostOf(engine, ask));
+      figures[i].peak_mb = std::max(figures[i].peak_mb, PeakMegabytes(engine));
+      if (i == 0) ours = *rows;
+      const Status same = CompareAnswers(query, ours, *rows);
+      if (!same.ok()) return Annotate(same, what + " differs from carillon");
+    }
+    return OkStatus();
+  }
+
+  // The variations of a query lie a round apart, so that they meet different states of the hour.
+  Status AskAll(std::span<const BenchQuery> queries, QueryTarget* target) {
+    const std::size_t width = engines_.size();
+    std::vector<QueryFigure> figures;
+    for (const BenchQuery& query : queries) {
+      for (const auto& engine : engines_) {
+        figures.push_back({.part = part_, .question = query.name, .program = engine->name()});
+      }
+    }
+    std::vector<std::vector<Cost>> costs(figures.size());
+    for (std::size_t round = 1; round <= kVariations; ++round) {
+      for (std::size_t i = 0; i < queries.size(); ++i) {
+        const auto ask = [&] {
+          return AskEach(queries[i], *target, std::span(figures).subspan(i * width, width),
+                         std::span(costs).subspan(i * width, width));
+        };
+        RETURN_IF_ERROR(LetEventsArrive(target));
+        ++variation_;
+        RETURN_IF_ERROR(ask());
+        if (round == kVariations) RETURN_IF_ERROR(ask());
+      }
+    }
+    for (std::size_t i = 0; i < figures.size(); ++i) {
+      figures[i].again_cpu_seconds = costs[i].back().cpu_seconds;
+      figures[i].again_seconds = costs[i].back().seconds;
+      costs[i].pop_back();
+      figures[i].cpu_seconds = MedianCost(costs[i], &Cost::cpu_seconds);
+      figures[i].seconds = MedianCost(costs[i], &Cost::seconds);
+      figures_.push_back(figures[i]);
+    }
+    return OkStatus();
+  }
+
+  // One load, while a client asks a query every second if `with_queries`.
+  StatusOr<Cost> LoadBeside(const QueryTarget& closed, bool with_queries) {
+    const std::uint64_t now = Now();
+    RETURN_IF_ERROR(events_.Write(file_, EpochsFrom(now - 60, now), options_.events / 8 + 1));
+    std::atomic<bool> is_loaded = false;
+    Status asked;
+    std::thread client([&] {
+      const std::span<const BenchQuery> queries = QueriesOfBusyHours();
+      for (Instant next = SystemClock().Now(); with_queries && !is_loaded && asked.ok();) {
+        const BenchQuery& query = queries[++variation_ % queries.size()];
+        asked = carillon().Ask(SqlOf(query, Dialect::kCarillon, closed, variation_)).status();
+        next += std::chrono::seconds(1);
+        std::this_thread::sleep_for(next - SystemClock().Now());
+      }
+    });
+    StatusOr<Cost> cost = CostOf(carillon(), [&] { return carillon().Load("writes", file_); });
+    is_loaded = true;
+    client.join();
+    RETURN_IF_ERROR(asked);
+    return cost;
+  }
+
+  Status RunWrites(const QueryTarget& closed) {
+    std::array<std::vector<Cost>, 2> costs;
+    for (std::size_t turn = 0; turn < 2 * kVariations; ++turn) {
+      progress_(fmt::format("writes: load {} of {}", turn + 1, 2 * kVariations));
+      ASSIGN_OR_RETURN(costs[turn % 2].emplace_back(), LoadBeside(closed, turn % 2 == 1));
+    }
+    for (std::size_t i = 0; i < costs.size(); ++i) {
+      figures_.push_back({.part = part_,
+                          .question = i == 0 ? "load alone" : "load beside queries",
+                          .program = carillon().name(),
+                          .is_query = false,
+                          .cpu_seconds = MedianCost(costs[i], &Cost::cpu_seconds),
+                          .seconds = MedianCost(costs[i], &Cost::seconds),
+                          .peak_mb = PeakMegabytes(carillon())});
+    }
+    return OkStatus();
+  }
+
+  const QueryBenchOptions options_;
+  const std::string file_;
+  const std::vector<std::unique_ptr<QueryEngine>> engines_;
+  const std::function<void(std::string_view)> progress_;
+  ShopEvents events_;
+  std::string part_;
+  bool is_arriving_ = false;
+  std::uint64_t variation_ = 0;
+  std::vector<QueryFigure> figures_;
 };
-
-StatusOr<QueryFigure> Measure(const Question& question, Answerer* answerer, Counts* right) {
-  QueryFigure figure{.question = question.name, .program = answerer->name()};
-  const auto ask = [&](double* cpu_seconds, double* seconds) -> Status {
-    const Instant began = SystemClock().Now();
-    ASSIGN_OR_RETURN(const Answerer::Answer answer, answerer->Ask(question));
-    *seconds = std::chrono::duration<double>(SystemClock().Now() - began).count();
-    *cpu_seconds = answer.cpu_seconds;
-    if (right->empty()) *right = answer.counts;
-    return answer.counts == *right
-               ? OkStatus()
-               : DataLoss("{}: {} returned a different count", question.name, answerer->name());
-  };
-  RETURN_IF_ERROR(ask(&figure.cpu_seconds, &figure.seconds));
-  RETURN_IF_ERROR(ask(&figure.again_cpu_seconds, &figure.again_seconds));
-  return figure;
-}
 
 }  // namespace
 
 StatusOr<std::vector<QueryFigure>> RunQueryBench(
     const QueryBenchOptions& options, const std::function<void(std::string_view)>& progress) {
+  const std::vector<std::string> parts = absl::StrSplit(options.parts, ',');
+  for (const std::string& part : parts) {
+    if (IsInNameList(part, kQueryBenchParts)) continue;
+    return InvalidArgument("--parts: no part '{}'; choose among {}", part, kQueryBenchParts);
+  }
   ASSIGN_OR_RETURN(const auto directory, TemporaryDirectory::Make(options.directory));
-  const std::string lines = directory->path() + "/events.ndjson";
-  progress("generating events");
-  {
-    Random random(1);
-    std::ofstream file(lines);
-    const std::uint64_t first = WallSeconds(SystemClock().WallNow()) - kSeconds - 60;
-    for (std::uint64_t i = 0; i < options.events; ++i) {
-      file << MakeEvent(first + i * kSeconds / options.events, &random) << '\n';
-    }
-    if (!file.flush()) return Unavailable("cannot write {}", lines);
-  }
-  progress("storing events");
-  std::vector<std::unique_ptr<Answerer>> all;
-  ASSIGN_OR_RETURN(all.emplace_back(), Nodes::Start(options, lines));
-  if (IsOnPath("duckdb")) all.push_back(std::make_unique<DuckDb>(directory->path(), lines));
-  if (IsOnPath("clickhouse-server") && IsOnPath("clickhouse-client")) {
-    ASSIGN_OR_RETURN(all.emplace_back(), ClickHouse::Start(directory->path(), lines));
-  }
-  std::vector<QueryFigure> figures;
-  for (const Question& question : kQuestions) {
-    Counts right;
-    for (const std::unique_ptr<Answerer>& one : all) {
-      progress(fmt::format("{}: {}", question.name, one->name()));
-      ASSIGN_OR_RETURN(figures.emplace_back(), Measure(question, one.get(), &right));
-    }
-  }
-  return figures;
+  ASSIGN_OR_RETURN(auto engines, StartQueryEngines(directory->path(), options.nodes));
+  return QueryBench(options, directory->path(), std::move(engines), progress).Run();
 }
 
 }  // namespace carillon
