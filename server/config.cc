@@ -102,7 +102,7 @@ const Key kKeys[] = {
      "# 0: never.",
      Number{&ServerConfig::watermark_free_percent, 0, 90}},
     {"columns_percent",
-     "How much of the disks the column files of hours that are over may take (percent); 0: none.",
+     "How much of the disks the column files may take (percent); 0: none.",
      Number{&ServerConfig::columns_percent, 0, 50}},
     {"index_cache_mib", "Memory for blocks, filters, and indexes of the index (MiB).",
      Number{&ServerConfig::index_cache_mib, 8, 65'536}},

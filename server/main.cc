@@ -116,7 +116,7 @@ std::shared_ptr<Metrics> MakeMetrics() {
 }
 
 void Register(const QueryService& queries, Metrics* metrics) {
-  metrics->AddGauge("column_bytes", "Bytes of column files, which are made of hours that are over.",
+  metrics->AddGauge("column_bytes", "Bytes of column files.",
                     [&queries] { return static_cast<double>(queries.column_bytes()); });
 }
 

@@ -1,5 +1,7 @@
 #include "server/local/chunk_owners.h"
 
+#include "base/coding.h"
+#include "base/hash.h"
 #include "ring/hash_ring.h"
 #include "ring/preference_list.h"
 
@@ -25,6 +27,23 @@ std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key) cons
     if (up_[homes[i]] || IsSelf(homes[i])) return homes[i];
   }
   return kNobody;
+}
+
+ChunkOwners::Shares ChunkOwners::SharesOf(const std::string& bucket) const {
+  if (state_->FindBucket(bucket) == nullptr) return {};
+  const std::uint32_t n_val = RulesOf(*state_, bucket).now.n_val;
+  std::map<std::size_t, Bytes> partitions;
+  for (std::size_t partition = 0; partition < state_->placement.size(); ++partition) {
+    const std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition], n_val);
+    if (homes.empty() || (!up_[homes.front()] && !IsSelf(homes.front()))) return {};
+    PutVarint(&partitions[homes.front()], partition);
+  }
+  Shares shares;
+  for (auto& [member, numbers] : partitions) {
+    PutVarint(&numbers, state_->partition_bits);
+    shares[member] = Hash64(numbers);
+  }
+  return shares;
 }
 
 bool ChunkOwners::IsOurs(const std::string& bucket, const ChunkKey& key) const {

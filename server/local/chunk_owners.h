@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,6 +24,11 @@ class ChunkOwners {
 
   // Whether that is this node. False if there is no such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
+
+  // By member: a hash of the partitions whose chunks it computes. Empty: the first replica of some
+  // partition is down, or there is no such bucket. Cost: a look at each partition.
+  using Shares = std::map<std::size_t, std::uint64_t>;
+  Shares SharesOf(const std::string& bucket) const;
 
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }

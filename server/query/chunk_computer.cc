@@ -3,7 +3,8 @@
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <map>
+#include <numeric>
+#include <span>
 
 #include "base/coding.h"
 #include "base/event_time.h"
@@ -11,7 +12,7 @@
 #include "query/column_scan.h"
 #include "query/fingerprint.h"
 #include "server/query/column_files.h"
-#include "server/query/view_pieces.h"
+#include "server/query/compute_pieces.h"
 
 namespace carillon {
 namespace {
@@ -37,10 +38,11 @@ class ChunkComputer::Job {
   // No more can help at once.
   std::size_t pieces() const {
     const std::vector<ChunkInfo>& chunks = task_.chunks;
+    if (!task_.hours.empty()) return computer_->width_;
     if (chunks.empty()) return 0;
     const std::uint64_t seconds =
         chunks.back().key.epoch.value() - chunks.front().key.epoch.value();
-    return std::min<std::size_t>(chunks.size(), seconds / kEdge + 2);
+    return std::min<std::size_t>(chunks.size(), seconds / kEdgeSeconds + 2);
   }
   void SetThreads(std::size_t threads) { left_ = threads; }
 
@@ -53,7 +55,7 @@ class ChunkComputer::Job {
     if (next_ < pieces_.size()) {
       const ComputeTurns::Turn turn(&computer_->turns_);
       for (std::size_t i = next_++; i < pieces_.size() && status.ok(); i = next_++) {
-        status = ComputePiece(pieces_[i], &mine);
+        status = Compute(pieces_[i], &mine);
       }
     }
     if (!status.ok()) mine = {};  // at once: other queries may be waiting for the memory
@@ -65,16 +67,6 @@ class ChunkComputer::Job {
   }
 
  private:
-  struct Piece {
-    std::size_t first = 0;  // of order_
-    std::size_t limit = 0;
-    bool is_whole = true;                           // no event is left out for its time
-    std::shared_ptr<const OpenColumnFile> columns;  // null: there are none
-    std::uint32_t block = 0;
-  };
-
-  static constexpr std::uint64_t kEdge = 5;  // seconds
-
   // Never UNAVAILABLE, which would mean a damaged column file.
   Status Poll() const {
     ComputeTurns::Yield();
@@ -84,72 +76,43 @@ class ChunkComputer::Job {
     return task_.limits.poll ? task_.limits.poll() : OkStatus();
   }
 
-  std::uint64_t EpochAt(std::size_t place) const {
-    return task_.chunks[order_[place]].key.epoch.value();
-  }
-
-  // Of the chunks from `first` on, those of the same kEdge seconds end here.
-  std::size_t EndOfPart(std::size_t first, std::size_t limit) const {
-    const std::uint64_t part = EpochAt(first) / kEdge;
-    while (first < limit && EpochAt(first) / kEdge == part) ++first;
-    return first;
-  }
-
-  // Minutes; shorter pieces where the range begins, and where new seconds come.
-  std::uint64_t PieceOf(std::uint64_t epoch) const {
-    constexpr std::uint64_t kMinute = 60;
-    const std::uint64_t minute = epoch / kMinute;
-    const auto now = static_cast<std::uint64_t>(task_.now_us / kSecondUs) / kMinute;
-    const std::uint64_t first = sql::SecondsOf(source_.times).first.value() / kMinute;
-    const bool is_edge = minute == first || minute + 1 >= now;
-    return is_edge ? epoch / kEdge * kEdge : minute * kMinute;
-  }
-
   void CutPieces() {
-    const std::vector<ChunkInfo>& chunks = task_.chunks;
-    // By the second that a piece begins with, then the block's number, from 1; 0: no columns.
-    using Name = std::pair<std::uint64_t, std::uint32_t>;
-    std::map<Name, std::vector<std::uint32_t>> pieces;
-    std::map<std::uint64_t, std::shared_ptr<const OpenColumnFile>> files;  // by hour
-    hashes_.reserve(chunks.size());
-    for (std::uint32_t i = 0; i < chunks.size(); ++i) {
-      const std::uint64_t epoch = chunks[i].key.epoch.value();
-      const std::uint64_t hour = epoch / ViewPiece::kHour;
-      hashes_.push_back(Hash64(ToString(chunks[i].key)));
-      if (computer_->columns_ != nullptr && !files.contains(hour)) {
-        files[hour] = computer_->columns_->Find({.bucket = task_.bucket, .hour = hour});
-      }
-      const std::shared_ptr<const OpenColumnFile>& file = files[hour];
-      const auto place = file ? file->Find(hashes_[i], chunks[i].value_crc) : std::nullopt;
-      const Name name =
-          place ? Name(hour * ViewPiece::kHour, place->block + 1) : Name(PieceOf(epoch), 0);
-      pieces[name].push_back(i);
+    const auto find = [this](std::uint64_t hour) -> std::shared_ptr<const HourColumns> {
+      if (computer_->columns_ == nullptr) return nullptr;
+      return computer_->columns_->Find({.bucket = task_.bucket, .hour = hour});
+    };
+    pieces_ = CutChunks(task_.chunks, source_.times, task_.now_us, find);
+    for (const AskedHour& asked : task_.hours) {
+      const std::shared_ptr<const HourColumns> columns = find(asked.hour);
+      if (columns == nullptr || !Matches(asked, *columns)) continue;
+      hours_.hours.push_back(asked.hour);
+      hours_.events += CutHour(columns, source_.times, &pieces_);
     }
-    for (const auto& [name, places] : pieces) {
-      Piece& piece = pieces_.emplace_back();
-      piece.first = order_.size();
-      order_.insert(order_.end(), places.begin(), places.end());
-      piece.limit = order_.size();
-      if (name.second > 0) {
-        piece.columns = files[name.first / ViewPiece::kHour];
-        piece.block = name.second - 1;
-      }
-      for (std::size_t i = piece.first; i < piece.limit; ++i) {
-        const auto second = static_cast<std::int64_t>(EpochAt(i)) * kSecondUs;
-        const bool is_cut =
-            second < source_.times.first || second + kSecondUs > source_.times.limit;
-        piece.is_whole = piece.is_whole && !is_cut;
-      }
-    }
+    is_repeated_ = NoteQuery();
   }
 
-  PartialCache::Key KeyOf(const Piece& piece) const {
-    Bytes text = fingerprint_;
-    for (std::size_t i = piece.first; i < piece.limit; ++i) {
-      PutFixed(&text, hashes_[order_[i]]);
-      PutFixed(&text, task_.chunks[order_[i]].value_crc);
+  bool Matches(const AskedHour& asked, const HourColumns& columns) const {
+    const StampMatch match = MatchStamp(
+        columns.stamp(), {.token = asked.token, .share = task_.share, .chunks = columns.chunks()},
+        static_cast<std::uint64_t>(task_.now_us / kSecondUs));
+    if (match == StampMatch::kOutdated && !columns.has_left_out()) {
+      computer_->columns_->ReportOutdated({.bucket = task_.bucket, .hour = asked.hour});
     }
-    const Hash128Value hash = Hash128(text);
+    return match == StampMatch::kMatches;
+  }
+
+  // Whether an earlier query had the same source. Its entry in the cache has its now().
+  bool NoteQuery() {
+    Bytes now;
+    PutFixed(&now, static_cast<std::uint64_t>(task_.now_us));
+    const PartialCache::Key key = KeyOf(Digest());
+    if (const auto earlier = computer_->kept_.Find(key)) return earlier->partial != now;
+    computer_->kept_.Keep(key, {.partial = now, .counts = {}});
+    return false;
+  }
+
+  PartialCache::Key KeyOf(const Digest& chunks) const {
+    const Hash128Value hash = Hash128(fingerprint_ + EncodeDigest(chunks));
     return {hash.low, hash.high};
   }
 
@@ -164,31 +127,48 @@ class ChunkComputer::Job {
     return true;
   }
 
-  Status ComputePiece(const Piece& piece, Computed* mine) {
-    RETURN_IF_ERROR(Poll());
-    const PartialCache::Key key = KeyOf(piece);
-    bool is_kept = false;
-    if (piece.is_whole) {
-      ASSIGN_OR_RETURN(is_kept, AddKept(key, mine->partial.get(), &mine->counts));
-    }
-    if (is_kept) return OkStatus();
-    sql::Partial partial(&source_, limits_);
-    ComputeCounts counts;
-    const std::size_t missing = mine->missing.size();
-    if (piece.columns == nullptr) {
-      RETURN_IF_ERROR(ComputeByEvents(piece, &partial, &counts, &mine->missing));
-    } else {
-      RETURN_IF_ERROR(ComputeByColumns(piece, &partial, &counts, &mine->missing));
-    }
-    mine->counts.Add(counts);
-    // What has more groups than this is seldom asked again, and costs to keep.
+  // A result of its own costs a piece an encoding and a merge. That pays for events. It pays for a
+  // block only if the result is small, or if the query is known to come again.
+  bool IsWorthKeeping(const ComputePiece& piece, const sql::Partial& result) const {
     constexpr std::size_t kMaxGroups = 10'000;
-    const bool is_small =
-        partial.groups() <= kMaxGroups && partial.memory() <= computer_->kept_.max_bytes() / 2;
-    if (piece.is_whole && missing == mine->missing.size() && is_small) {
-      computer_->kept_.Keep(key, {.partial = partial.Encode(), .counts = counts});
+    constexpr std::size_t kFewGroups = 1000;
+    constexpr std::size_t kFewBytes = 128 << 10;
+    if (piece.block != nullptr && !is_repeated_) {
+      return result.groups() <= kFewGroups && result.memory() <= kFewBytes;
     }
-    return mine->partial->Merge(partial);
+    return result.groups() <= kMaxGroups && result.memory() <= computer_->kept_.max_bytes() / 2;
+  }
+
+  Status Compute(const ComputePiece& piece, Computed* mine) {
+    RETURN_IF_ERROR(Poll());
+    if (!piece.is_whole) return AddPiece(piece, mine);
+    const PartialCache::Key key = KeyOf(piece.chunks);
+    ASSIGN_OR_RETURN(const bool is_kept, AddKept(key, mine->partial.get(), &mine->counts));
+    if (is_kept) return OkStatus();
+    // The best rows so far let the scan pass over the rows of later blocks.
+    const bool is_new_list = !source_.groups && !is_repeated_;
+    if (piece.block != nullptr && (has_large_blocks_ || is_new_list)) return AddPiece(piece, mine);
+
+    Computed own;
+    own.partial = std::make_unique<sql::Partial>(&source_, limits_);
+    RETURN_IF_ERROR(AddPiece(piece, &own));
+    if (!IsWorthKeeping(piece, *own.partial)) {
+      if (piece.block != nullptr) has_large_blocks_ = true;
+    } else if (own.missing.empty() && own.hours.missing.empty()) {
+      computer_->kept_.Keep(key, {.partial = own.partial->Encode(), .counts = own.counts});
+    }
+    return Merge(std::move(own), mine);
+  }
+
+  Status AddPiece(const ComputePiece& piece, Computed* into) {
+    return piece.block == nullptr ? AddEvents(piece, into) : AddColumns(piece, into);
+  }
+
+  static Status Merge(Computed from, Computed* into) {
+    into->counts.Add(from.counts);
+    into->missing.insert(into->missing.end(), from.missing.begin(), from.missing.end());
+    std::ranges::move(from.hours.missing, std::back_inserter(into->hours.missing));
+    return into->partial->Merge(std::move(*from.partial));
   }
 
   static void Count(const sql::Scan& scan, ComputeCounts* counts) {
@@ -196,89 +176,108 @@ class ChunkComputer::Job {
     counts->unreadable += scan.counts().unreadable;
   }
 
-  Status ComputeByEvents(const Piece& piece, sql::Partial* partial, ComputeCounts* counts,
-                         std::vector<std::uint32_t>* missing) {
-    sql::Scan scan(&source_, partial);
-    for (std::size_t i = piece.first; i < piece.limit;) {
-      // While a minute was new, its parts were pieces.
-      const std::size_t limit = EndOfPart(i, piece.limit);
-      bool is_part_kept = false;
-      if (piece.is_whole && limit - i < piece.limit - piece.first) {
-        ASSIGN_OR_RETURN(is_part_kept,
-                         AddKept(KeyOf({.first = i, .limit = limit}), partial, counts));
-      }
-      for (; i < limit && !is_part_kept; ++i) {
-        RETURN_IF_ERROR(ComputeChunk(order_[i], &scan, counts, missing));
-      }
-      i = limit;
+  // Adds what is kept of a part of a piece. While a minute was new, its parts were pieces.
+  StatusOr<bool> AddKeptPart(std::span<const std::uint32_t> places, Computed* into) {
+    Digest chunks;
+    for (const std::uint32_t place : places) {
+      const ChunkInfo& chunk = task_.chunks[place];
+      chunks.Add(DigestOfChunk(Hash64(ToString(chunk.key)), chunk.value_crc));
     }
-    Count(scan, counts);
+    return AddKept(KeyOf(chunks), into->partial.get(), &into->counts);
+  }
+
+  Status AddEvents(const ComputePiece& piece, Computed* into) {
+    const auto part_of = [this](std::uint32_t place) {
+      return task_.chunks[place].key.epoch.value() / kEdgeSeconds;
+    };
+    sql::Scan scan(&source_, into->partial.get());
+    for (auto first = piece.places.begin(); first != piece.places.end();) {
+      const auto limit = std::find_if(first, piece.places.end(), [&](std::uint32_t place) {
+        return part_of(place) != part_of(*first);
+      });
+      const std::span<const std::uint32_t> part(first, limit);
+      first = limit;
+      if (is_repeated_ && piece.is_whole && part.size() < piece.places.size()) {
+        ASSIGN_OR_RETURN(const bool is_kept, AddKeptPart(part, into));
+        if (is_kept) continue;
+      }
+      for (const std::uint32_t place : part) {
+        ASSIGN_OR_RETURN(const bool is_here, AddChunk(task_.chunks[place], &scan, &into->counts));
+        if (!is_here) into->missing.push_back(place);
+      }
+    }
+    Count(scan, &into->counts);
     return OkStatus();
   }
 
-  Status ComputeByColumns(const Piece& piece, sql::Partial* partial, ComputeCounts* counts,
-                          std::vector<std::uint32_t>* missing) {
-    sql::ColumnScan columns(&source_, partial, [&](const sql::FilePart& part) {
-      counts->bytes += part.size;
-      return piece.columns->Read(part);
+  Status AddColumns(const ComputePiece& piece, Computed* into) {
+    const OpenColumnFile& file = *piece.block->file;
+    sql::ColumnScan columns(&source_, into->partial.get(), [&](const sql::FilePart& part) {
+      into->counts.bytes += part.size;
+      return file.Read(part);
     });
-    const sql::ColumnBlock& block = piece.columns->content().blocks[piece.block];
-    std::vector<std::uint32_t> asked(block.chunks.size());  // places in the task
-    std::vector<sql::ColumnScan::Chunk> chunks;
-    for (std::size_t i = piece.first; i < piece.limit; ++i) {
-      const ChunkInfo& chunk = task_.chunks[order_[i]];
-      const std::size_t place = piece.columns->Find(hashes_[order_[i]], chunk.value_crc)->chunk;
-      asked[place] = order_[i];
-      chunks.push_back({.place = place, .key = &chunk.key});
+    std::vector<std::uint32_t> asked = piece.in_block;
+    if (asked.empty()) {
+      asked.resize(piece.block->content->chunks.size());
+      std::iota(asked.begin(), asked.end(), 0);
     }
-    std::sort(chunks.begin(), chunks.end(),
-              [](const auto& a, const auto& b) { return a.place < b.place; });
-    StatusOr<std::vector<sql::ColumnScan::Chunk>> left = columns.Add(block, chunks);
+    StatusOr<std::vector<std::uint32_t>> left = columns.Add(*piece.block->content, asked);
     if (!left.ok()) {
       const StatusCode code = left.status().code();
       if (code != StatusCode::kDataLoss && code != StatusCode::kUnavailable) return left.status();
-      const HourName hour = {.bucket = task_.bucket, .hour = piece.columns->content().hour};
+      const HourName hour = {.bucket = task_.bucket, .hour = file.content().hour};
       LogWarning("columns of {}, hour {}: {}; rebuilding them", hour.bucket, hour.hour,
                  Message(left.status()));
       computer_->columns_->Remove(hour);
-      left = std::move(chunks);
+      return AddEventsOfBlock(piece, asked, into);
     }
-    counts->chunks += piece.limit - piece.first - left->size();
-    counts->events += columns.events();
-    // In the pieces that there are without columns: within one, two spellings of a name are an
-    // error.
-    for (auto chunk = left->begin(); chunk != left->end();) {
-      sql::Scan scan(&source_, partial);
-      const std::uint64_t begin = PieceOf(chunk->key->epoch.value());
-      for (; chunk != left->end() && PieceOf(chunk->key->epoch.value()) == begin; ++chunk) {
-        RETURN_IF_ERROR(ComputeChunk(asked[chunk->place], &scan, counts, missing));
+    into->counts.chunks += asked.size() - left->size();
+    into->counts.events += columns.events();
+    return AddEventsOfBlock(piece, *left, into);
+  }
+
+  // In the pieces that there are without columns: within one, two spellings of a name are an error.
+  Status AddEventsOfBlock(const ComputePiece& piece, const std::vector<std::uint32_t>& chunks,
+                          Computed* into) {
+    const sql::ColumnBlock& block = *piece.block->content;
+    const auto start_of = [&](std::uint32_t chunk) {
+      return StartOfPiece(block.chunks[chunk].epoch, source_.times, task_.now_us);
+    };
+    for (auto chunk = chunks.begin(); chunk != chunks.end();) {
+      sql::Scan scan(&source_, into->partial.get());
+      const std::uint64_t start = start_of(*chunk);
+      for (; chunk != chunks.end() && start_of(*chunk) == start; ++chunk) {
+        const ChunkInfo info = block.InfoOf(block.chunks[*chunk]);
+        if (!sql::MayCount(source_, info.key)) continue;
+        ASSIGN_OR_RETURN(const bool is_here, AddChunk(info, &scan, &into->counts));
+        if (is_here) continue;
+        if (piece.places.empty()) {
+          into->hours.missing.push_back(info.key);
+        } else {
+          const auto at = std::ranges::lower_bound(piece.in_block, *chunk) - piece.in_block.begin();
+          into->missing.push_back(piece.places[static_cast<std::size_t>(at)]);
+        }
       }
-      Count(scan, counts);
+      Count(scan, &into->counts);
     }
     return OkStatus();
   }
 
-  Status ComputeChunk(std::uint32_t place, sql::Scan* scan, ComputeCounts* counts,
-                      std::vector<std::uint32_t>* missing) {
+  // False: the chunk is not whole on this node.
+  StatusOr<bool> AddChunk(const ChunkInfo& chunk, sql::Scan* scan, ComputeCounts* counts) {
     RETURN_IF_ERROR(Poll());
-    const ChunkInfo& chunk = task_.chunks[place];
     const StatusOr<StoredChunk> stored =
         computer_->store_->ReadChunk({.partition = {}, .bucket = task_.bucket, .key = chunk.key});
-    if (!stored.ok() || stored->value_crc != chunk.value_crc) {
-      missing->push_back(place);
-      return OkStatus();
-    }
+    if (!stored.ok() || stored->value_crc != chunk.value_crc) return false;
     const StatusOr<Bytes> events =
         computer_->opener_.Open(task_.bucket, chunk.key, stored->value.view());
-    if (!events.ok()) {
-      missing->push_back(place);
-      return OkStatus();
-    }
+    if (!events.ok()) return false;
     Lease lease(limits_.budget);
     RETURN_IF_ERROR(lease.Cover(events->size() + stored->value.size()));
     ++counts->chunks;
     counts->bytes += stored->value.size();
-    return scan->Add(chunk.key, *events);
+    RETURN_IF_ERROR(scan->Add(chunk.key, *events));
+    return true;
   }
 
   void Join(Status status, Computed mine) {
@@ -287,9 +286,7 @@ class ChunkComputer::Job {
       if (all_.partial == nullptr) {
         all_ = std::move(mine);
       } else {
-        status = all_.partial->Merge(*mine.partial);
-        all_.counts.Add(mine.counts);
-        all_.missing.insert(all_.missing.end(), mine.missing.begin(), mine.missing.end());
+        status = Merge(std::move(mine), &all_);
       }
     }
     if (!status.ok() && status_.ok()) {
@@ -304,6 +301,8 @@ class ChunkComputer::Job {
     if (ended_.exchange(true)) return;
     if (!status_.ok()) return done_(status_);
     std::sort(all_.missing.begin(), all_.missing.end());
+    hours_.missing = std::move(all_.hours.missing);
+    all_.hours = std::move(hours_);
     done_(std::move(all_));
   }
 
@@ -314,9 +313,10 @@ class ChunkComputer::Job {
   const Done done_;
   sql::Limits limits_;  // with Poll
   std::once_flag cut_;
-  std::vector<Piece> pieces_;
-  std::vector<std::uint32_t> order_;   // places of chunks, piece after piece
-  std::vector<std::uint64_t> hashes_;  // of the chunks' keys
+  std::vector<ComputePiece> pieces_;
+  ComputedHours hours_;
+  bool is_repeated_ = false;
+  std::atomic<bool> has_large_blocks_{false};  // the result of one was not worth keeping
   std::atomic<std::size_t> next_{0};
   std::atomic<bool> has_failed_{false};  // status_ has the error
   std::atomic<bool> ended_{false};

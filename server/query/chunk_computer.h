@@ -34,21 +34,23 @@ struct ComputeTask {
   std::int64_t now_us = 0;        // when it was asked
   // Of each thread. Its poll is called by all of them at once, and its error ends the task.
   sql::Limits limits;
+  std::vector<AskedHour> hours = {};  // as of ComputeRequest
+  std::uint64_t share = 0;
 };
 struct Computed {
   std::unique_ptr<sql::Partial> partial;
   ComputeCounts counts;
   std::vector<std::uint32_t> missing;  // places of chunks that are not whole on this node
+  ComputedHours hours;
 };
 
 // Computes partial results over the chunks that this node has on its disks. Each task gets a thread
 // at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
 // that write and read. Threads: any, at once.
 //
-// It works by pieces of time: minutes, and 5 s at the edges of what is asked. The result of a piece
-// is kept under the query and exactly the chunks that were read. So a question that is asked again
-// costs what is new. Where there is a column file of the hour, its blocks are the pieces, and
-// events are read only for what the columns do not tell.
+// It works by pieces (compute_pieces.h). The result of a piece is kept under the query and exactly
+// the chunks that were read. So a question that is asked again costs what is new. Of a block of a
+// column file, events are read only for what the columns do not tell.
 class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;

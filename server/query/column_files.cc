@@ -1,9 +1,9 @@
 #include "server/query/column_files.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
-#include "base/checksum.h"
-#include "base/hash.h"
 #include "base/log.h"
 
 namespace carillon {
@@ -12,18 +12,31 @@ namespace {
 constexpr std::string_view kEnding = ".columns";
 constexpr std::string_view kTemporary = ".tmp";
 
-// "events-481234.columns". nullopt: not made by NameOf.
-std::string NameOf(const HourName& hour) {
-  return fmt::format("{}-{}{}", hour.bucket, hour.hour, kEnding);
+struct FileName {
+  HourName hour;
+  std::uint32_t number = 0;
+};
+
+// "events-481234.columns" for the number 0, else "events-481234.2.columns".
+std::string NameOf(const HourName& hour, std::uint32_t number) {
+  return fmt::format("{}-{}{}{}", hour.bucket, hour.hour,
+                     number == 0 ? "" : fmt::format(".{}", number), kEnding);
 }
-std::optional<HourName> HourOf(std::string_view name) {
+
+// nullopt: not made by NameOf.
+std::optional<FileName> ParseFileName(std::string_view name) {
   if (!name.ends_with(kEnding)) return std::nullopt;
   name.remove_suffix(kEnding.size());
   const std::size_t dash = name.rfind('-');
   if (dash == std::string_view::npos) return std::nullopt;
-  const auto hour = ParseDecimal("hour", name.substr(dash + 1), UINT32_MAX);
-  if (!hour.ok()) return std::nullopt;
-  return HourName{.bucket = std::string(name.substr(0, dash)), .hour = *hour};
+  const std::string_view numbers = name.substr(dash + 1);
+  const std::size_t dot = numbers.find('.');
+  const auto hour = ParseDecimal("hour", numbers.substr(0, dot), UINT32_MAX);
+  const auto number = ParseDecimal(
+      "number", dot == std::string_view::npos ? "0" : numbers.substr(dot + 1), INT32_MAX);
+  if (!hour.ok() || !number.ok()) return std::nullopt;
+  return FileName{.hour = {.bucket = std::string(name.substr(0, dash)), .hour = *hour},
+                  .number = static_cast<std::uint32_t>(*number)};
 }
 
 std::string FolderOf(const std::string& directory) {
@@ -31,48 +44,6 @@ std::string FolderOf(const std::string& directory) {
 }
 
 }  // namespace
-
-StatusOr<std::shared_ptr<const OpenColumnFile>> OpenColumnFile::Open(FileSystem* files,
-                                                                     const std::string& path) {
-  std::shared_ptr<OpenColumnFile> opened(new OpenColumnFile);
-  ASSIGN_OR_RETURN(opened->file_, files->OpenReadable(path));
-  ASSIGN_OR_RETURN(const std::uint64_t size, opened->file_->Size());
-  Bytes trailer(std::min<std::uint64_t>(size, sql::kColumnTrailerBytes), '\0');
-  RETURN_IF_ERROR(
-      opened->file_->ReadAt(size - trailer.size(), trailer.size(), trailer.data()).status());
-  ASSIGN_OR_RETURN(const sql::FilePart part, sql::FindColumnDirectory(trailer, size));
-  ASSIGN_OR_RETURN(const Bytes directory, opened->Read(part));
-  ASSIGN_OR_RETURN(opened->content_, sql::DecodeColumnDirectory(directory, size));
-  std::uint32_t block = 0;
-  for (const sql::ColumnBlock& one : opened->content_.blocks) {
-    for (std::uint32_t chunk = 0; chunk < one.chunks.size(); ++chunk) {
-      opened->places_.emplace(one.chunks[chunk].key_hash, Place{.block = block, .chunk = chunk});
-    }
-    ++block;
-    constexpr std::size_t kFieldBytes = 200;
-    opened->memory_ += one.chunks.size() * 2 * (sizeof(one.chunks[0]) + sizeof(Place)) +
-                       one.fields.size() * kFieldBytes;
-  }
-  return opened;
-}
-
-std::optional<OpenColumnFile::Place> OpenColumnFile::Find(std::uint64_t key_hash,
-                                                          std::uint32_t value_crc) const {
-  const auto found = places_.find(key_hash);
-  if (found == places_.end()) return std::nullopt;
-  const Place& place = found->second;
-  const bool is_same = content_.blocks[place.block].chunks[place.chunk].value_crc == value_crc;
-  return is_same ? std::optional(place) : std::nullopt;
-}
-
-StatusOr<Bytes> OpenColumnFile::Read(const sql::FilePart& part) const {
-  Bytes bytes(part.size, '\0');
-  ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(part.offset, part.size, bytes.data()));
-  if (got != part.size || Crc32c(bytes) != part.crc) {
-    return DataLoss("{} bytes at {} of a column file are damaged", part.size, part.offset);
-  }
-  return bytes;
-}
 
 ColumnFiles::ColumnFiles(FileSystem* files, std::vector<std::string> directories)
     : files_(files), directories_(std::move(directories)) {
@@ -84,43 +55,58 @@ void ColumnFiles::Know(const std::string& folder) {
   if (!names.ok()) return;
   for (const std::string& name : *names) {
     const std::string path = fmt::format("{}/{}", folder, name);
-    const std::optional<HourName> hour = HourOf(name);
-    const auto file = hour ? files_->OpenReadable(path) : Internal("nobody's");
+    const std::optional<FileName> parsed = ParseFileName(name);
+    const auto file = parsed ? files_->OpenReadable(path) : Internal("nobody's");
     const auto size = file.ok() ? (*file)->Size() : StatusOr<std::uint64_t>(file.status());
-    // An hour has two files after a crash between the new one and the end of the old one.
-    const bool is_known = size.ok() && known_.emplace(*hour, Known{path, *size}).second;
-    const bool is_in_the_way = hour ? size.ok() && !is_known : name.ends_with(kTemporary);
+    // Two disks have the same name after a crash between the new file and the end of the old one.
+    const bool is_known = parsed && size.ok() &&
+                          known_[parsed->hour].emplace(parsed->number, File{path, *size}).second;
+    const bool is_in_the_way = parsed ? size.ok() && !is_known : name.ends_with(kTemporary);
     if (is_in_the_way) (void)files_->Remove(path);  // best effort: the next start tries again
   }
 }
 
-std::shared_ptr<const OpenColumnFile> ColumnFiles::Find(const HourName& hour) {
+StatusOr<std::shared_ptr<const HourColumns>> ColumnFiles::Open(const HourName& hour, Files* files) {
+  HourColumns::Files opened;
+  for (auto& [number, file] : *files) {
+    std::shared_ptr<const OpenColumnFile> one = file.open.lock();
+    if (one == nullptr) {
+      auto read = OpenColumnFile::Open(files_, file.path, number);
+      if (!read.ok()) return Annotate(read.status(), file.path);
+      one = *std::move(read);
+    }
+    if (one->content().bucket != hour.bucket || one->content().hour != hour.hour) {
+      return DataLoss("{}: the file belongs to another hour", file.path);
+    }
+    file.open = one;
+    opened.push_back(std::move(one));
+  }
+  return std::make_shared<const HourColumns>(std::move(opened));
+}
+
+std::shared_ptr<const HourColumns> ColumnFiles::Find(const HourName& hour) {
   const std::lock_guard lock(mutex_);
   const auto known = known_.find(hour);
   if (known == known_.end()) return nullptr;
-  const auto found = std::find_if(open_.begin(), open_.end(),
-                                  [&](const Entry& entry) { return entry.hour == hour; });
-  if (found != open_.end()) {
+  const auto found = std::ranges::find(open_, hour, &Entry::hour);
+  if (found != open_.end() && found->is_current) {
     open_.splice(open_.begin(), open_, found);
-    return found->file;
+    return found->columns;
   }
-  auto opened = OpenColumnFile::Open(files_, known->second.path);
-  if (opened.ok() &&
-      ((*opened)->content().bucket != hour.bucket || (*opened)->content().hour != hour.hour)) {
-    opened = DataLoss("the file belongs to another hour");
-  }
+  auto opened = Open(hour, &known->second);
+  if (found != open_.end()) open_.erase(found);
   if (!opened.ok()) {
     const StatusCode code = opened.status().code();
     const bool is_lost = code == StatusCode::kDataLoss || code == StatusCode::kNotFound;
-    LogWarning("{}: {}; {}", known->second.path, Message(opened.status()),
+    LogWarning("{}; {}", Message(opened.status()),
                is_lost ? "rebuilding the file" : "queries read the events instead");
-    if (is_lost) RemoveKnown(hour);
+    if (is_lost) RemoveKnown(hour, nullptr);
     return nullptr;
   }
-  open_.push_front({.hour = hour, .file = *opened});
+  open_.push_front({.hour = hour, .columns = *opened});
   std::size_t memory = 0;
   for (auto entry = open_.begin(); entry != open_.end();) {
-    memory += entry->file->memory();
+    memory += entry->columns->memory();
     entry = memory > kOpenBytes && entry != open_.begin() ? open_.erase(entry) : std::next(entry);
   }
   return *std::move(opened);
@@ -128,38 +114,62 @@ std::shared_ptr<const OpenColumnFile> ColumnFiles::Find(const HourName& hour) {
 
 void ColumnFiles::Remove(const HourName& hour) {
   const std::lock_guard lock(mutex_);
-  RemoveKnown(hour);
+  RemoveKnown(hour, nullptr);
 }
 
-void ColumnFiles::RemoveKnown(const HourName& hour) {
+void ColumnFiles::Remove(const HourName& hour, const Numbers& numbers) {
+  const std::lock_guard lock(mutex_);
+  RemoveKnown(hour, &numbers);
+}
+
+void ColumnFiles::RemoveKnown(const HourName& hour, const Numbers* numbers) {
   const auto known = known_.find(hour);
   if (known == known_.end()) return;
-  std::erase_if(open_, [&](const Entry& entry) { return entry.hour == hour; });
-  (void)files_->Remove(known->second.path);  // best effort: the next start finds it again
-  known_.erase(known);
+  const std::size_t removed = std::erase_if(known->second, [&](const auto& file) {
+    if (numbers != nullptr && !numbers->contains(file.first)) return false;
+    (void)files_->Remove(file.second.path);  // best effort: the next start finds it again
+    return true;
+  });
+  if (removed > 0) std::erase_if(open_, [&](const Entry& entry) { return entry.hour == hour; });
+  if (known->second.empty()) known_.erase(known);
 }
 
 void ColumnFiles::ForgetLost() {
   const std::lock_guard lock(mutex_);
   std::vector<HourName> lost;
-  for (const auto& [hour, known] : known_) {
-    if (!files_->Exists(known.path)) lost.push_back(hour);
+  const auto is_lost = [this](const auto& file) { return !files_->Exists(file.second.path); };
+  for (const auto& [hour, files] : known_) {
+    if (std::ranges::any_of(files, is_lost)) lost.push_back(hour);
   }
-  for (const HourName& hour : lost) RemoveKnown(hour);
+  for (const HourName& hour : lost) RemoveKnown(hour, nullptr);
+}
+
+void ColumnFiles::ReportOutdated(const HourName& hour) {
+  const std::lock_guard lock(mutex_);
+  if (known_.contains(hour)) outdated_.insert(hour);
+}
+
+std::set<HourName> ColumnFiles::TakeOutdated() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(outdated_, {});
 }
 
 std::map<HourName, std::uint64_t> ColumnFiles::List() const {
   const std::lock_guard lock(mutex_);
   std::map<HourName, std::uint64_t> sizes;
-  for (const auto& [hour, known] : known_) sizes.emplace_hint(sizes.end(), hour, known.size);
+  for (const auto& [hour, files] : known_) {
+    std::uint64_t& size = sizes.emplace_hint(sizes.end(), hour, 0)->second;
+    for (const auto& [number, file] : files) size += file.size;
+  }
   return sizes;
 }
 
 std::uint64_t ColumnFiles::UsedOn(const std::string& directory) const {
+  const std::string folder = FolderOf(directory) + "/";
   const std::lock_guard lock(mutex_);
   std::uint64_t used = 0;
-  for (const auto& [hour, known] : known_) {
-    used += known.path.starts_with(FolderOf(directory) + "/") ? known.size : 0;
+  for (const auto& [hour, files] : known_) {
+    for (const auto& [number, file] : files) used += file.path.starts_with(folder) ? file.size : 0;
   }
   return used;
 }
@@ -195,17 +205,22 @@ StatusOr<std::unique_ptr<ColumnFiles::Writer>> ColumnFiles::Write(const HourName
     most = space->free_bytes;
   }
   if (folder.empty()) return Unavailable("no disk is available for column files");
-  std::unique_ptr<Writer> writer(new Writer(this, hour, folder + "/" + NameOf(hour)));
-  const std::string path = writer->path_ + std::string(kTemporary);
-  if (files_->Exists(path)) RETURN_IF_ERROR(files_->Remove(path));
-  ASSIGN_OR_RETURN(writer->file_, files_->Create(path));
+  std::unique_ptr<Writer> writer(new Writer(this, hour, folder));
+  if (files_->Exists(writer->temporary_)) RETURN_IF_ERROR(files_->Remove(writer->temporary_));
+  ASSIGN_OR_RETURN(writer->file_, files_->Create(writer->temporary_));
   return writer;
 }
+
+ColumnFiles::Writer::Writer(ColumnFiles* all, HourName hour, std::string folder)
+    : all_(all),
+      hour_(std::move(hour)),
+      folder_(std::move(folder)),
+      temporary_(fmt::format("{}/{}{}", folder_, NameOf(hour_, 0), kTemporary)) {}
 
 ColumnFiles::Writer::~Writer() {
   if (file_ == nullptr) return;
   file_.reset();
-  (void)all_->files_->Remove(path_ + std::string(kTemporary));  // best effort
+  (void)all_->files_->Remove(temporary_);  // best effort
 }
 
 Status ColumnFiles::Writer::Append(ByteSpan bytes) {
@@ -215,17 +230,20 @@ Status ColumnFiles::Writer::Append(ByteSpan bytes) {
   return OkStatus();
 }
 
-Status ColumnFiles::Writer::Finish(const sql::ColumnFile& content) {
+Status ColumnFiles::Writer::Finish(const sql::ColumnFile& content, const Numbers& replaced) {
   RETURN_IF_ERROR(Append(sql::EncodeColumnDirectory(content)));
   RETURN_IF_ERROR(file_->Close());
   const std::lock_guard lock(all_->mutex_);
-  RETURN_IF_ERROR(all_->files_->Rename(path_ + std::string(kTemporary), path_));
+  all_->RemoveKnown(hour_, &replaced);
+  const auto others = all_->known_.find(hour_);
+  const std::uint32_t number =
+      others == all_->known_.end() ? 0 : others->second.rbegin()->first + 1;
+  const std::string path = fmt::format("{}/{}", folder_, NameOf(hour_, number));
+  RETURN_IF_ERROR(all_->files_->Rename(temporary_, path));
   file_.reset();
-  const auto last = all_->known_.find(hour_);
-  const bool is_elsewhere = last != all_->known_.end() && last->second.path != path_;
-  if (is_elsewhere) all_->RemoveKnown(hour_);
-  std::erase_if(all_->open_, [&](const Entry& entry) { return entry.hour == hour_; });
-  all_->known_[hour_] = {.path = path_, .size = size_};
+  all_->known_[hour_][number] = {.path = path, .size = size_};
+  const auto open = std::ranges::find(all_->open_, hour_, &Entry::hour);
+  if (open != all_->open_.end()) open->is_current = false;
   return OkStatus();
 }
 

@@ -3,15 +3,15 @@
 #include <atomic>
 
 #include "base/mailbox_thread.h"
-#include "query/column_maker.h"
+#include "server/query/column_builder.h"
 #include "server/query/column_files.h"
 #include "server/query/column_upkeep.h"
 #include "server/query/query_run.h"
 
 namespace carillon {
 
-// Makes column files of the hours that are over, from the chunks that this node computes with: one
-// thread that does what ColumnUpkeep decides, and gives way to all others.
+// Makes column files from the chunks that this node computes with: one thread that does what
+// ColumnUpkeep decides, and gives way to all others.
 class ColumnKeeper {
  public:
   struct Options {
@@ -31,33 +31,21 @@ class ColumnKeeper {
   StatusOr<ColumnUpkeep::Hours> ListHours() const;
   void KnowFiles();
   bool KeepNext();
-  StatusOr<ColumnUpkeep::Looked> LookAt(const HourName& hour, const Digest& state);
-  // What a file has of its hour.
-  enum class Coverage : std::uint8_t { kGood, kLacksMany, kHasRemoved };
-  StatusOr<Coverage> Compare(const HourName& hour, const OpenColumnFile& file,
-                             const ChunkOwners& places);
-  static bool IsOurs(const HourName& hour, const ChunkInfo& chunk, const ChunkOwners& places);
-  StatusOr<ColumnUpkeep::Looked> Make(const HourName& hour, const Digest& state,
-                                      const ChunkOwners& places);
-  bool Take(const HourName& hour, const ChunkInfo& chunk);
-  // Calls `visit` with each chunk of the hour.
-  Status ForEachChunk(const HourName& hour, const std::function<Status(const ChunkInfo&)>& visit);
   std::uint64_t Now() const { return WallSeconds(parts_.clock->WallNow()); }
 
   const NodeContext parts_;
   const Store* const store_;
   ColumnFiles* const files_;
   const Options options_;
-  ChunkOpener opener_;
   ColumnUpkeep upkeep_;
-  sql::ColumnMaker maker_;
+  std::atomic<bool> stopping_{false};
+  ColumnBuilder builder_;
   bool knows_hours_ = false;
   Instant looked_at_{};    // at the hours
   Instant rests_until_{};  // does not look before
   // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
-  std::atomic<bool> stopping_{false};
   MailboxThread<> thread_;
 };
 

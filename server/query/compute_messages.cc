@@ -19,6 +19,14 @@ Bytes Encode(const ComputeRequest& order) {
     PutVarint(&out, chunk.value_bytes);
     PutFixed(&out, chunk.value_crc);
   }
+  if (order.hours.empty()) return out;
+  PutFixed(&out, order.share);
+  PutVarint(&out, order.hours.size());
+  for (const AskedHour& hour : order.hours) {
+    PutVarint(&out, hour.hour);
+    PutFixed(&out, hour.token.low);
+    PutFixed(&out, hour.token.high);
+  }
   return out;
 }
 
@@ -38,6 +46,15 @@ StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
     chunk.value_crc = decoder.Fixed<std::uint32_t>();
     if (decoder.failed()) break;
     ASSIGN_OR_RETURN(chunk.key, ParseChunkKey(text));
+  }
+  if (decoder.remaining() > 0) {
+    order.share = decoder.Fixed<std::uint64_t>();
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      AskedHour& hour = order.hours.emplace_back();
+      hour.hour = decoder.Varint();
+      hour.token.low = decoder.Fixed<std::uint64_t>();
+      hour.token.high = decoder.Fixed<std::uint64_t>();
+    }
   }
   if (!decoder.Done()) return InvalidArgument("malformed compute request");
   return order;
@@ -61,6 +78,12 @@ Bytes Encode(const ComputeReply& reply) {
   PutVarint(&out, reply.missing.size());
   for (const std::uint32_t place : reply.missing) PutVarint(&out, place);
   PutString(&out, reply.partial);
+  if (reply.hours.hours.empty()) return out;
+  PutVarint(&out, reply.hours.hours.size());
+  for (const std::uint64_t hour : reply.hours.hours) PutVarint(&out, hour);
+  PutVarint(&out, reply.hours.events);
+  PutVarint(&out, reply.hours.missing.size());
+  for (const ChunkKey& key : reply.hours.missing) PutString(&out, ToString(key));
   return out;
 }
 
@@ -76,6 +99,17 @@ StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
     reply.missing.push_back(static_cast<std::uint32_t>(decoder.Varint()));
   }
   reply.partial = decoder.String();
+  if (decoder.remaining() > 0) {
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      reply.hours.hours.push_back(decoder.Varint());
+    }
+    reply.hours.events = decoder.Varint();
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      StatusOr<ChunkKey> key = ParseChunkKey(decoder.String());
+      if (!key.ok()) return DataLoss("malformed compute response");
+      reply.hours.missing.push_back(*std::move(key));
+    }
+  }
   if (!decoder.Done()) return DataLoss("malformed compute response");
   return reply;
 }

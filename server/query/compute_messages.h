@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "query/value.h"
 #include "server/node/input.h"
+#include "server/query/column_stamp.h"
 
 // What a node asks another one to compute over chunks that it holds: bodies of a call by frames
 // (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
@@ -21,6 +22,9 @@ struct ComputeRequest {
   std::vector<sql::Value> parameters;  // their texts live elsewhere
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // key, size, and CRC, as their manifest lists them
+  // From level 3, instead of chunks: hours to compute from column files whose stamp matches.
+  std::vector<AskedHour> hours = {};
+  std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
 };
 
 struct ComputeCounts {
@@ -39,10 +43,19 @@ struct ComputeCounts {
   }
 };
 
+// What a member has made of the hours of a request.
+struct ComputedHours {
+  std::vector<std::uint64_t> hours;  // those whose stamp matched; nothing of the others is computed
+  std::uint64_t events = 0;          // of their seconds in the query's range
+  std::vector<ChunkKey> missing;     // of their chunks: needed, and not whole here
+  friend bool operator==(const ComputedHours&, const ComputedHours&) = default;
+};
+
 struct ComputeReply {
   Bytes partial;  // sql::Partial::Encode
   ComputeCounts counts;
   std::vector<std::uint32_t> missing;  // places of chunks that are not whole here
+  ComputedHours hours = {};
 };
 
 Bytes Encode(const ComputeRequest& order);

@@ -44,6 +44,9 @@ sql::Result Explanation::Tell(const sql::Query& source) const {
   if (passed_over > 0) lines.push_back(fmt::format("  {} skipped by their keys", passed_over));
   if (counted > 0) lines.push_back(fmt::format("  {} counted from metadata, not read", counted));
   if (summed > 0) lines.push_back(fmt::format("{} events come from stored counts", summed));
+  if (unlisted > 0) {
+    lines.push_back(fmt::format("{} hours come from column files, and are not listed", unlisted));
+  }
   if (kept > 0)
     lines.push_back(fmt::format("{} hours and days come from the stored results of view {}", kept,
                                 source.view));

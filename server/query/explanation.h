@@ -25,6 +25,7 @@ struct Explanation {
   std::uint64_t fetched = 0;      // of the chunks: read by the node that was asked
   std::uint64_t summed = 0;       // events that come from blocks of counts
   std::uint64_t kept = 0;         // hours and days of a view
+  std::uint64_t unlisted = 0;     // hours that come from column files alone
   std::map<std::string, Share> shares;
 
   // One column, a line a row, as PostgreSQL answers.

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "feed/documents.h"
 #include "net/frames/call.h"
+#include "ring/bucket_change.h"
 #include "server/node/node_view.h"
 #include "server/query/count_index.h"
 #include "server/query/view_checker.h"
@@ -23,11 +24,17 @@ constexpr auto kCheckCancelEvery = std::chrono::milliseconds(50);
 // What is read first where the newest rows are wanted.
 constexpr std::uint64_t kFirstWindowSeconds = 32;
 constexpr std::size_t kFirstChunks = 64;
+constexpr std::uint64_t kChunksBeforeHours = 256;     // then the rest is asked for by hours
 constexpr std::uint64_t kFirstBytes = 1 << 20;        // of values, where any rows will do
 constexpr std::uint64_t kMaxBytesAtOnce = 128 << 20;  // of values
 // A longer window is halved if it has more chunks than were listed so far, within these bounds.
 constexpr std::uint64_t kLeastOfWindow = 1'000;
 constexpr std::uint64_t kMostOfWindow = 10'000;
+constexpr std::size_t kChunksAtOnce = 20'000;  // pages are collected up to so many
+// A shorter range is listed without a look at the tokens.
+constexpr std::uint64_t kLeastSecondsOfHours = 600;
+constexpr std::uint64_t kMaxHoursAtOnce = 256;  // each keeps a file open
+constexpr std::uint64_t kEventsAtOnce = 50'000'000;
 
 // Takes the chunks out that are of `epoch` or later. Chunks are by epoch.
 std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chunks) {
@@ -72,6 +79,8 @@ std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string
 struct QueryRun::Share {
   std::size_t member = 0;
   Chunks chunks;
+  std::vector<AskedHour> hours;
+  std::uint64_t partitions = 0;  // as of ChunkOwners::Shares, if there are hours
   std::promise<StatusOr<ComputeReply>> reply;
   std::unique_ptr<sql::Partial> here;  // of this node, instead of the reply's bytes
   Lease memory;                        // for the reply's bytes
@@ -156,17 +165,25 @@ Status QueryRun::ReadAll() {
   if (all.first >= all.limit) return OkStatus();
   if (!source_->view.empty()) return ReadView(all);
   if (newest_first_) return ReadNewest(all);
-  return BlockCounter::CanAnswer(*source_) ? ReadCounts(all) : Read(all);
+  return BlockCounter::CanAnswer(*source_) ? ReadCounts(all) : ReadHours(all);
+}
+
+// The last seconds are often enough.
+Status QueryRun::ReadNewest(const EpochRange& all) {
+  EpochRange left = all;
+  RETURN_IF_ERROR(ReadWindows(&left, kChunksBeforeHours));
+  return left.first < left.limit && !HasEnough() ? ReadHours(left) : OkStatus();
 }
 
 // Windows grow over time with few chunks. One that turns out to have many is halved, until its last
-// seconds are found.
-Status QueryRun::ReadNewest(const EpochRange& all) {
+// seconds are found. Ends once `most_listed` chunks were listed; `left` has the rest.
+Status QueryRun::ReadWindows(EpochRange* left, std::uint64_t most_listed) {
+  const EpochRange all = *left;
   const std::uint64_t now = WallSeconds(time_.wall);
   std::uint64_t limit = all.limit.value();
   std::uint64_t size = kFirstWindowSeconds;
   std::uint64_t crowded_from = kMaxEpoch;  // many chunks lie between it and `limit`
-  while (limit > all.first.value() && !HasEnough()) {
+  while (limit > all.first.value() && !HasEnough() && explanation_.chunks < most_listed) {
     RETURN_IF_ERROR(CheckCancelled());
     const std::uint64_t end = std::min(limit, now);
     if (crowded_from < end) size = std::max((end - crowded_from) / 2, kFirstWindowSeconds);
@@ -184,6 +201,7 @@ Status QueryRun::ReadNewest(const EpochRange& all) {
     }
     RETURN_IF_ERROR(Read(window, std::move(page)));
     limit = window.first.value();
+    left->limit = window.first;
     if (explanation_.chunks - listed < most / 4) {
       size *= 4;
     } else {
@@ -193,13 +211,100 @@ Status QueryRun::ReadNewest(const EpochRange& all) {
   return OkStatus();
 }
 
-// Blocks of counts, and the lists of the rest.
-Status QueryRun::ReadCounts(const EpochRange& all) {
-  // The watermark comes first: the blocks then have every second that it calls complete.
-  const std::uint64_t last = all.limit.value() - 1;
+// It comes before tokens and blocks: these then have every second that it calls complete.
+Status QueryRun::ReadWatermark(const EpochRange& range) {
+  const std::uint64_t last = range.limit.value() - 1;
   ASSIGN_OR_RETURN(const SecondsAnswer page,
                    ListFor(order_, parts_, source_->bucket, EpochsFrom(last, last + 1)));
   NoteCompleteness(page);
+  return OkStatus();
+}
+
+// The hours of `range` that have chunks, ascending. nullopt: the range must be listed.
+StatusOr<std::optional<std::vector<AskedHour>>> QueryRun::ListHours(const EpochRange& range) {
+  // Any first rows will do, and a list finds them sooner.
+  const bool stops_early =
+      !source_->groups && source_->order.empty() && source_->limit != sql::Query::kNoLimit;
+  if (stops_early || source_->explain == sql::Explain::kPlan || !parts_.store->IsUpgraded() ||
+      range.limit.value() - range.first.value() < kLeastSecondsOfHours) {
+    return std::nullopt;
+  }
+  if (!answer_.complete_to) RETURN_IF_ERROR(ReadWatermark(range));
+  const StatusOr<HoursAnswer> tokens = ListTokens(parts_.store, source_->bucket, range);
+  if (!tokens.ok() || tokens->partial) return std::nullopt;  // the list reports why
+  std::vector<AskedHour> hours;
+  for (const auto& [hour, token] : tokens->tokens) hours.push_back({.hour = hour, .token = token});
+  return hours;
+}
+
+// Ever more hours at once, from the newest if the newest rows are wanted.
+Status QueryRun::ReadHours(const EpochRange& range) {
+  const ChunkOwners::Shares members = places_->SharesOf(source_->bucket);
+  if (members.empty()) return ReadListed(range);
+  ASSIGN_OR_RETURN(const auto hours, ListHours(range));
+  if (!hours || hours->empty()) return ReadListed(range);
+  std::span<const AskedHour> left = *hours;
+  EpochRange unread = range;
+  std::uint64_t at_once = newest_first_ ? 1 : 3;
+  while (!left.empty() && !(newest_first_ && HasEnough())) {
+    RETURN_IF_ERROR(CheckCancelled());
+    const std::size_t count = std::min<std::size_t>(at_once, left.size());
+    const std::span<const AskedHour> batch = newest_first_ ? left.last(count) : left.first(count);
+    left = newest_first_ ? left.first(left.size() - count) : left.subspan(count);
+    EpochRange seconds = unread;
+    if (!left.empty() && newest_first_) {
+      seconds.first = unread.limit = EpochsOfHour(batch.front().hour).first;
+    } else if (!left.empty()) {
+      seconds.limit = unread.first = EpochsOfHour(batch.back().hour).limit;
+    }
+    const std::uint64_t before = answer_.progress.listed_events;
+    const Status status = ReadBatch(seconds, batch, members);
+    unlisted_.clear();
+    RETURN_IF_ERROR(status);
+    if (progress_) progress_(answer_.progress);
+    const std::uint64_t of_hour = (answer_.progress.listed_events - before) / count + 1;
+    at_once = std::clamp<std::uint64_t>(kEventsAtOnce / of_hour, 1,
+                                        std::min(at_once * 8, kMaxHoursAtOnce));
+  }
+  return OkStatus();
+}
+
+// Members compute the hours whose stamps match. The rest of `range` is listed, also its hours
+// without a token: only a list reports that a disk with their events was lost.
+Status QueryRun::ReadBatch(const EpochRange& range, std::span<const AskedHour> hours,
+                           const ChunkOwners::Shares& members) {
+  const std::optional<BucketProperties> bucket = parts_.store->FindBucket(source_->bucket);
+  std::vector<AskedHour> asked;
+  for (const AskedHour& hour : hours) {
+    if (!bucket || IsClosed(*bucket)) break;
+    // A list hides what is older than the ttl, also if it was written with a longer one.
+    const std::uint64_t expires_at = hour.hour * kHourSeconds + bucket->ttl_seconds;
+    if (bucket->ttl_seconds == 0 || OutlastsQuery(expires_at, WallSeconds(time_.wall))) {
+      asked.push_back(hour);
+    }
+  }
+  if (!asked.empty()) RETURN_IF_ERROR(ComputeHours(asked, members));
+  EpochSet to_list;
+  to_list.Add(range);
+  for (const auto& [hour, done] : unlisted_) {
+    if (done.size() < members.size()) continue;
+    to_list.Erase(EpochsOfHour(hour));
+    ++explanation_.unlisted;
+  }
+  for (const EpochRange& one : to_list.ranges()) RETURN_IF_ERROR(ReadListed(one));
+  return OkStatus();
+}
+
+Status QueryRun::ReadListed(EpochRange range) {
+  // Rows that members have computed of the batch may be older than those of the range.
+  const bool may_stop = newest_first_ && unlisted_.empty();
+  return may_stop ? ReadWindows(&range, UINT64_MAX) : Read(range);
+}
+
+// Blocks of counts, and the lists of the rest.
+Status QueryRun::ReadCounts(const EpochRange& all) {
+  RETURN_IF_ERROR(ReadWatermark(all));
+  const std::uint64_t last = all.limit.value() - 1;
   EpochRange whole = all;  // without the seconds that the range of time cuts
   const auto start_of = [](Epoch epoch) {
     return static_cast<std::int64_t>(epoch.value()) * kSecondUs;
@@ -215,7 +320,7 @@ Status QueryRun::ReadCounts(const EpochRange& all) {
   answer_.progress.listed_events += counter.events();
   left.Add({.first = all.first, .limit = whole.first});
   left.Add({.first = whole.limit, .limit = all.limit});
-  for (const EpochRange& range : left.ranges()) RETURN_IF_ERROR(Read(range));
+  for (const EpochRange& range : left.ranges()) RETURN_IF_ERROR(ReadHours(range));
   return OkStatus();
 }
 
@@ -318,6 +423,7 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
 
 Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> first_page) {
   const bool in_order = source_->order.empty();
+  const bool from_end = newest_first_ && unlisted_.empty();
   std::optional<Epoch> from = range.first;
   Chunks chunks;
   while (from) {
@@ -328,7 +434,8 @@ Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> firs
     NoteCompleteness(page);
     RETURN_IF_ERROR(Count(page.seconds, &chunks));
     from = page.next_from;
-    if (newest_first_) continue;
+    const bool stops_early = in_order && !source_->groups;
+    if (from_end || (from && !stops_early && chunks.size() < kChunksAtOnce)) continue;
     // The last minute of a page is computed with the rest of it, which the next page has.
     Chunks rest;
     if (page.next_from) rest = TakeFrom(page.next_from->value() / 60 * 60, &chunks);
@@ -336,7 +443,7 @@ Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> firs
     chunks = std::move(rest);
     if (in_order && HasEnough()) break;
   }
-  return newest_first_ ? ComputeNewest(std::move(chunks)) : OkStatus();
+  return from_end ? ComputeNewest(std::move(chunks)) : OkStatus();
 }
 
 // Not all at once: the first rows may be enough, and members of version 0.2 finish a share that is
@@ -362,7 +469,12 @@ Status QueryRun::ComputeInOrder(const Chunks& chunks) {
 
 // From the end, ever more at once, until there are enough rows.
 Status QueryRun::ComputeNewest(Chunks chunks) {
-  for (std::size_t some = kFirstChunks; !chunks.empty() && !HasEnough(); some *= 4) {
+  std::size_t some = 0;
+  for (std::uint64_t events = 0;
+       some < std::min(chunks.size(), kFirstChunks) && events <= source_->wanted_rows();) {
+    events += chunks[chunks.size() - ++some].events;
+  }
+  for (; !chunks.empty() && !HasEnough(); some *= 8) {
     const std::size_t first = chunks.size() - std::min(some, chunks.size());
     RETURN_IF_ERROR(Compute(TakeFrom(chunks[first].key.epoch.value(), &chunks)));
     if (progress_) progress_(answer_.progress);
@@ -381,7 +493,12 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
     ++explanation_.seconds;
     listed_.Add(second);
     explanation_.chunks += second.chunks.size();
+    const auto done = unlisted_.find(second.epoch.value() / kHourSeconds);
     for (const ChunkInfo& chunk : second.chunks) {
+      if (done != unlisted_.end() &&
+          done->second.contains(places_->Of(source_->bucket, chunk.key))) {
+        continue;
+      }
       answer_.progress.listed_events += chunk.events;
       if (!sql::MayCount(*source_, chunk.key)) {
         ++explanation_.passed_over;
@@ -402,25 +519,31 @@ void QueryRun::StartShare(const std::shared_ptr<Share>& share) {
     limits.poll = [poll = std::move(limits.poll), cancelled = share->cancelled] {
       return cancelled->load() ? Cancelled("the query was cancelled") : poll();
     };
-    return parts_.computer->Start(
-        {.query = shared_query_,
-         .bucket = source_->bucket,
-         .chunks = share->chunks,
-         .now_us = now_us_,
-         .limits = std::move(limits)},
-        [share, clock = parts_.clock](StatusOr<Computed> computed) {
-          if (!computed.ok()) return share->End(*clock, computed.status());
-          share->here = std::move(computed->partial);
-          share->End(*clock, ComputeReply{.partial = {},
-                                          .counts = computed->counts,
-                                          .missing = std::move(computed->missing)});
-        });
+    return parts_.computer->Start({.query = shared_query_,
+                                   .bucket = source_->bucket,
+                                   .chunks = share->chunks,
+                                   .now_us = now_us_,
+                                   .limits = std::move(limits),
+                                   .hours = share->hours,
+                                   .share = share->partitions},
+                                  [share, clock = parts_.clock](StatusOr<Computed> computed) {
+                                    if (!computed.ok())
+                                      return share->End(*clock, computed.status());
+                                    share->here = std::move(computed->partial);
+                                    share->End(*clock,
+                                               ComputeReply{.partial = {},
+                                                            .counts = computed->counts,
+                                                            .missing = std::move(computed->missing),
+                                                            .hours = std::move(computed->hours)});
+                                  });
   }
   const Bytes order = Encode(ComputeRequest{.sql = shared_sql_,
                                             .now_us = now_us_,
                                             .parameters = order_.parameters,
                                             .bucket = source_->bucket,
-                                            .chunks = share->chunks});
+                                            .chunks = share->chunks,
+                                            .hours = share->hours,
+                                            .share = share->partitions});
   share->id = ComputeIdOf(order);
   share->memory = Lease(node_budget_);
   const Member& member = places_->MemberOf(share->member);
@@ -470,7 +593,9 @@ Status QueryRun::TakeShare(Share* share, Instant began, Chunks* left) {
     left->insert(left->end(), share->chunks.begin(), share->chunks.end());
     return OkStatus();
   }
-  RETURN_IF_ERROR(share->here ? partial_->Merge(*share->here) : partial_->Merge(reply->partial));
+  if (share->chunks.empty() && reply->hours.hours.empty()) return OkStatus();
+  RETURN_IF_ERROR(share->here ? partial_->Merge(std::move(*share->here))
+                              : partial_->Merge(reply->partial));
   share->here.reset();
   answer_.progress.read.Add(reply->counts);
   explained.read.Add(reply->counts);
@@ -478,11 +603,14 @@ Status QueryRun::TakeShare(Share* share, Instant began, Chunks* left) {
   for (const std::uint32_t place : reply->missing) {
     if (place < share->chunks.size()) left->push_back(share->chunks[place]);
   }
+  for (const std::uint64_t hour : reply->hours.hours) unlisted_[hour].insert(share->member);
+  for (const ChunkKey& key : reply->hours.missing) left->push_back({.key = key});
+  answer_.progress.listed_events += reply->hours.events;
   return OkStatus();
 }
 
 Status QueryRun::Compute(Chunks chunks) {
-  std::map<std::size_t, std::shared_ptr<Share>> shares;
+  Shares shares;
   Chunks left;  // for this thread
   for (ChunkInfo& chunk : chunks) {
     const std::size_t member = places_->Of(source_->bucket, chunk.key);
@@ -505,6 +633,22 @@ Status QueryRun::Compute(Chunks chunks) {
     explanation_.fetched += left.size();
     return OkStatus();
   }
+  return RunShares(shares, std::move(left));
+}
+
+// Fills unlisted_. A member that fails has computed no hour.
+Status QueryRun::ComputeHours(const std::vector<AskedHour>& hours,
+                              const ChunkOwners::Shares& members) {
+  Shares shares;
+  for (const auto& [member, partitions] : members) {
+    shares[member] = std::make_shared<Share>(
+        Share{.member = member, .chunks = {}, .hours = hours, .partitions = partitions});
+  }
+  return RunShares(shares, {});
+}
+
+// `left`: for this thread.
+Status QueryRun::RunShares(const Shares& shares, Chunks left) {
   const Instant began = parts_.clock->Now();
   for (const auto& [member, share] : shares) {
     if (order_.waits) order_.waits(places_->MemberOf(member).name, began, std::nullopt);

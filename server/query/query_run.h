@@ -1,5 +1,9 @@
 #pragma once
 
+#include <map>
+#include <set>
+#include <span>
+
 #include "server/local/chunk_owners.h"
 #include "server/query/explanation.h"
 #include "server/query/query_service.h"
@@ -33,7 +37,8 @@ class QueryRun {
 
  private:
   using Chunks = std::vector<ChunkInfo>;
-  struct Share;  // what one member computes of a page
+  struct Share;  // what one member computes of a page, or of some hours
+  using Shares = std::map<std::size_t, std::shared_ptr<Share>>;  // by member
 
   template <typename Attempt>
   auto UntilNothingIsRemoved(const Attempt& attempt);
@@ -42,6 +47,13 @@ class QueryRun {
   Status ReadAll();
   bool HasEnough() const;
   Status ReadNewest(const EpochRange& all);
+  Status ReadWindows(EpochRange* left, std::uint64_t most_listed);
+  Status ReadWatermark(const EpochRange& range);
+  Status ReadHours(const EpochRange& range);
+  StatusOr<std::optional<std::vector<AskedHour>>> ListHours(const EpochRange& range);
+  Status ReadBatch(const EpochRange& range, std::span<const AskedHour> hours,
+                   const ChunkOwners::Shares& members);
+  Status ReadListed(EpochRange range);
   Status ReadCounts(const EpochRange& all);
   Status Read(const EpochRange& range, std::optional<SecondsAnswer> first_page = {});
   void NoteCompleteness(const SecondsAnswer& page);
@@ -50,6 +62,8 @@ class QueryRun {
   Status ComputeInOrder(const Chunks& chunks);
   Status Compute(Chunks chunks);
   Status ComputeNewest(Chunks chunks);
+  Status ComputeHours(const std::vector<AskedHour>& hours, const ChunkOwners::Shares& members);
+  Status RunShares(const Shares& shares, Chunks left);
   void StartShare(const std::shared_ptr<Share>& share);
   void CancelShare(Share* share) const;
   Status TakeShare(Share* share, Instant began, Chunks* left);
@@ -73,6 +87,8 @@ class QueryRun {
   std::unique_ptr<StoredGroups> kept_;  // of the view that is asked
   bool newest_first_ = false;           // the first rows are wanted, the newest first
   std::unique_ptr<ChunkOwners> places_;
+  // Of the batch at hand, by hour: the members that have computed their share without a list.
+  std::map<std::uint64_t, std::set<std::size_t>> unlisted_;
   ChunkOpener opener_;
   QueryAnswer answer_;
   Explanation explanation_;

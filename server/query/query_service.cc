@@ -213,7 +213,8 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
     ComputeReply result{
         .partial = computed->partial->Encode(AllowedEncoding(parts_, sql::Encoding::kFull)),
         .counts = computed->counts,
-        .missing = std::move(computed->missing)};
+        .missing = std::move(computed->missing),
+        .hours = std::move(computed->hours)};
     computed->partial.reset();
     // Not the query's own budget: its end takes a while, and would come on a thread that serves.
     StatusOr<SharedBytes> bytes = Charge(options_.limits.budget, SharedBytes(Encode(result)));
@@ -224,7 +225,9 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
                    .bucket = decoded->bucket,
                    .chunks = decoded->chunks,
                    .now_us = decoded->now_us,
-                   .limits = limits},
+                   .limits = limits,
+                   .hours = decoded->hours,
+                   .share = decoded->share},
                   reply);
 }
 

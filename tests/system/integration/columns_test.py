@@ -32,29 +32,32 @@ class ColumnsTest(support.NodeTest):
             self.stop(self.node)
         self.node = self.start(config=support.SMALL_SEGMENTS + f"columns_percent = {percent}\n")
 
-    def load(self, numbers):
+    def load(self, numbers, seconds=HOUR):
         lines = [json.dumps({
-            "timestamp": self.first + number % HOUR, "type": "WEB", "n": number,
+            "timestamp": self.first + number % seconds, "type": "WEB", "n": number,
             "page": self.random.choice(["home", "search", "hotel"]), "id": f"id-{number}",
             "userId" if number % HOUR < HOUR // 2 else "userid": number % 7,
             "status": self.random.choice([200, 200, 404, 500]), "kind": number % 3,
             "ms": self.random.randrange(1_000_000) / 1000}) for number in numbers]
         self.assert_done(self.node.cli("load", "-", stdin="\n".join(lines).encode()))
 
+    def query(self, sql):
+        with self.node.client() as client:
+            answer = client.request("POST", "/v1/query", body=json.dumps({"sql": sql}))
+        self.assertEqual(answer.status, 200, answer)
+        return answer.json()
+
     def ask(self):
         """The rows of all answers, sorted where the question does not. No question is asked twice
         in the same words: the node would know the answer."""
         answers = []
         self.asked += 1
-        with self.node.client() as client:
-            for sql in QUESTIONS:
-                if "WHERE" not in sql:
-                    sql = sql.replace("FROM events", "FROM events WHERE true")
-                sql = sql.replace("WHERE", f"WHERE epoch >= {self.first} AND n > -{self.asked} AND")
-                answer = client.request("POST", "/v1/query", body=json.dumps({"sql": sql}))
-                self.assertEqual(answer.status, 200, answer)
-                rows = answer.json()["rows"]
-                answers.append(rows if "ORDER BY" in sql else sorted(rows))
+        for sql in QUESTIONS:
+            if "WHERE" not in sql:
+                sql = sql.replace("FROM events", "FROM events WHERE true")
+            sql = sql.replace("WHERE", f"WHERE epoch >= {self.first} AND n > -{self.asked} AND")
+            rows = self.query(sql)["rows"]
+            answers.append(rows if "ORDER BY" in sql else sorted(rows))
         return answers
 
     def stamp(self):
@@ -91,6 +94,24 @@ class ColumnsTest(support.NodeTest):
         self.wait_until(lambda: not self.stamp(), "the file is removed", 120)
         self.assertEqual(self.ask(), changed)
 
+    def test_the_current_hour_gets_columns_while_it_grows(self):
+        def reads_columns():
+            self.asked += 1
+            answer = self.query(f"SELECT count(*), sum(n) FROM events WHERE epoch >= {self.first} "
+                                f"AND n > -{self.asked}")
+            self.assertEqual(answer["rows"], [[count, sum(range(count))]])
+            return answer["read"]["value_bytes"] < chunk_bytes / 4
+
+        self.live_at(self.first + HOUR - 600)
+        self.serve(10)
+        count = 0
+        for _ in range(2):
+            self.load(range(count, count + 10_000), seconds=100)
+            count += 10_000
+            chunk_bytes = self.query(f"SELECT max(event) FROM events WHERE epoch >= {self.first} "
+                                     f"AND n > -{count}")["read"]["value_bytes"]
+            self.wait_until(reads_columns, "the new events are in columns", 200)
+
     def test_lost_and_damaged_files_are_made_again(self):
         self.serve(10)
         self.load(range(20_000))
@@ -123,7 +144,7 @@ class ColumnsTest(support.NodeTest):
         self.node = None
         with open(self.path, "r+b") as file:
             file.seek(-1, os.SEEK_END)
-            file.write(b"2")
+            file.write(b"9")
         self.serve(10)
 
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
+#include "query/column_maker.h"
 #include "tests/sim/support/simulated_file_system.h"
 
 namespace carillon {
@@ -29,12 +30,21 @@ class ColumnFilesTest : public ::testing::Test {
   }
 
   // A file of one chunk, with `text` as the bytes of its times.
-  static Status Write(ColumnFiles* files, const HourName& hour, ByteSpan text = "times") {
+  static Status Write(ColumnFiles* files, const HourName& hour, ByteSpan text = "times",
+                      const ColumnFiles::Numbers& replaced = {0}) {
     ASSIGN_OR_RETURN(const auto writer, files->Write(hour));
-    RETURN_IF_ERROR(writer->Append(text));
-    sql::ColumnBlock block{.chunks = {{.key_hash = 1, .value_crc = 2, .events = 3}}};
+    sql::ColumnMaker maker;
+    EXPECT_TRUE(maker.Add({.key = KeyNamed(text.substr(0, 5)), .value_crc = 2}, "{}\n"));
+    Bytes bytes;
+    sql::ColumnBlock block = maker.Finish(0, &bytes);
+    block.size = text.size();
     block.times = {.offset = 0, .size = text.size(), .crc = Crc32c(text)};
-    return writer->Finish({.bucket = hour.bucket, .hour = hour.hour, .blocks = {block}});
+    RETURN_IF_ERROR(writer->Append(text));
+    return writer->Finish({.bucket = hour.bucket, .hour = hour.hour, .blocks = {block}}, replaced);
+  }
+
+  static ChunkKey KeyNamed(std::string_view type) {
+    return {.epoch = Epoch(7 * kHourSeconds), .dc = "1", .cell = "c", .type = std::string(type)};
   }
 
   static std::vector<std::uint64_t> HoursOf(const ColumnFiles& files) {
@@ -45,10 +55,15 @@ class ColumnFilesTest : public ::testing::Test {
 
   // The times of hour 7, or what is wrong.
   static std::string Read(ColumnFiles* files) {
-    const auto file = files->Find(Hour(7));
-    if (file == nullptr) return "none";
-    const auto bytes = file->Read(file->content().blocks[0].times);
-    return bytes.ok() ? *bytes : "damaged";
+    const auto columns = files->Find(Hour(7));
+    return columns == nullptr ? "none" : TimesOf(*columns);
+  }
+  static std::string TimesOf(const HourColumns& columns) {
+    std::string all;
+    for (const OpenColumnFile::Block* block : columns.blocks()) {
+      all += block->file->Read(block->content->times).value_or("damaged");
+    }
+    return all;
   }
 
   // Only what is there can be damaged.
@@ -69,9 +84,26 @@ TEST_F(ColumnFilesTest, AreThereAfterARestart) {
   EXPECT_THAT(HoursOf(files), ElementsAre(7));
   EXPECT_EQ(Read(&files), "times");
   const auto file = files.Find(Hour(7));
-  EXPECT_TRUE(file->Find(1, 2));
-  EXPECT_FALSE(file->Find(1, 3)) << "other bytes under the same key";
-  EXPECT_FALSE(file->Find(2, 2));
+  const std::uint64_t key_hash = Hash64(ToString(KeyNamed("times")));
+  EXPECT_TRUE(file->Find(key_hash, 2));
+  EXPECT_FALSE(file->Find(key_hash, 3)) << "other bytes under the same key";
+  EXPECT_FALSE(file->Find(key_hash + 1, 2));
+  EXPECT_EQ(file->chunks(), DigestOfChunk(key_hash, 2));
+}
+
+TEST_F(ColumnFilesTest, AreSeveralWhileAnHourGrows) {
+  ColumnFiles files = Open();
+  for (const char* text : {"a", "b", "c"}) {
+    ASSERT_TRUE(Write(&files, Hour(7), text, {}).ok());
+    EXPECT_TRUE(Read(&files).ends_with(text));
+  }
+  ASSERT_TRUE(Write(&files, Hour(7), "d", {1, 2}).ok());
+  EXPECT_THAT(disk_.Files(), ElementsAre("/a/columns/my-events-7.1.columns", kPath));
+  ColumnFiles after = Open();
+  EXPECT_EQ(Read(&after), "ad");
+  ASSERT_TRUE(Write(&after, Hour(7), "e", {0, 1}).ok());
+  EXPECT_EQ(Read(&after), "e");
+  EXPECT_THAT(disk_.Files(), ElementsAre(kPath));
 }
 
 TEST_F(ColumnFilesTest, AreGoneOnceTheyAreFoundDamaged) {
@@ -123,7 +155,7 @@ TEST_F(ColumnFilesTest, AreReplacedWhole) {
   EXPECT_EQ(Read(&files), "old");
   ASSERT_TRUE(Write(&files, Hour(7), "new").ok());
   EXPECT_EQ(Read(&files), "new");
-  EXPECT_EQ(*old->Read(old->content().blocks[0].times), "old") << "who had it can go on";
+  EXPECT_EQ(TimesOf(*old), "old") << "who had it can go on";
   EXPECT_THAT(disk_.Files(), ElementsAre(kPath));
 }
 

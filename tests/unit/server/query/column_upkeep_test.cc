@@ -18,7 +18,8 @@ Digest State(std::uint64_t count) {
 
 class ColumnUpkeepTest : public ::testing::Test {
  protected:
-  // What is done next at `now`: "make 7", "remove 7", or "nothing". What is made has `size` bytes.
+  // What is done next at `now`: "make 7" (of an hour that is over), "extend 7", "remove 7", or
+  // "nothing". What is made has `size` bytes.
   std::string Do(std::uint64_t now, std::uint64_t size = 1) {
     const auto step = upkeep_.Next(files_, room_, now);
     if (!step) return "nothing";
@@ -28,19 +29,21 @@ class ColumnUpkeepTest : public ::testing::Test {
       return "remove " + hour;
     }
     files_[step->hour] = size;
-    upkeep_.HandleLooked(step->hour, upkeep_.StateOf(step->hour), Looked::kKept, now);
-    return "make " + hour;
+    upkeep_.HandleLooked(*step, upkeep_.StateOf(step->hour), {.listed_chunks = chunks_}, now);
+    constexpr const char* kGoals[] = {"check ", "extend ", "complete ", "make "};
+    return kGoals[static_cast<std::size_t>(step->goal)] + hour;
   }
 
   ColumnUpkeep upkeep_;
   std::map<HourName, std::uint64_t> files_;
   std::uint64_t room_ = kRoom;
+  std::uint64_t chunks_ = 0;  // of an hour
 };
 
 TEST_F(ColumnUpkeepTest, MakesTheNewestHourFirstOnceItIsOverAndQuiet) {
   upkeep_.HandleHours(
       {{NameOfHour(998), State(1)}, {NameOfHour(999), State(1)}, {NameOfHour(1000), State(1)}},
-      kNow);
+      kNow, /*may_grow=*/false);
   EXPECT_EQ(Do(kNow), "nothing");  // what was just seen may still change
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kQuiet), "make 998");
   EXPECT_EQ(Do(kNow + ColumnUpkeep::kQuiet), "nothing");  // 999 has just ended
@@ -48,21 +51,43 @@ TEST_F(ColumnUpkeepTest, MakesTheNewestHourFirstOnceItIsOverAndQuiet) {
   EXPECT_EQ(Do(kNow + kHourSeconds - 1), "nothing");
 }
 
-TEST_F(ColumnUpkeepTest, LooksAgainAfterARestWhenSomethingCameOrWent) {
+TEST_F(ColumnUpkeepTest, ExtendsAnHourWhileItGrowsAndCompletesItWhenItPausesAndEnds) {
+  upkeep_.HandleHours({{NameOfHour(1000), State(1)}}, kNow);
+  EXPECT_EQ(Do(kNow), "extend 1000");
+  upkeep_.HandleHours({{NameOfHour(1000), State(2)}}, kNow + 3);
+  EXPECT_EQ(Do(kNow + 3), "nothing");
+  EXPECT_EQ(Do(kNow + ColumnUpkeep::kRest), "extend 1000");
+  EXPECT_EQ(Do(kNow + 100), "complete 1000");
+  EXPECT_EQ(Do(kNow + kHourSeconds), "nothing");
+  EXPECT_EQ(Do(kNow + kHourSeconds + ColumnUpkeep::kDelay), "make 1000");
+  EXPECT_EQ(Do(kNow + 10'000), "nothing");
+}
+
+TEST_F(ColumnUpkeepTest, LooksAgainWhenAQueryFindsTheStampOutdated) {
   upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 5");
-  upkeep_.HandleHours({{NameOfHour(5), State(2)}}, kNow + 200);
-  EXPECT_EQ(Do(kNow + 300), "nothing");
+  upkeep_.HandleOutdated(NameOfHour(5));
+  EXPECT_EQ(Do(kNow + 101), "nothing");
   EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kRest), "make 5");
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
 }
 
+TEST_F(ColumnUpkeepTest, LooksAgainAfterARestWhenSomethingCameOrWent) {
+  chunks_ = ColumnUpkeep::kLongRest * ColumnUpkeep::kChunksPerRestSecond;
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
+  EXPECT_EQ(Do(kNow + 100), "make 5");
+  upkeep_.HandleHours({{NameOfHour(5), State(2)}}, kNow + 200);
+  EXPECT_EQ(Do(kNow + 300), "nothing");
+  EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kLongRest), "make 5");
+  EXPECT_EQ(Do(kNow + 10'000), "nothing");
+}
+
 TEST_F(ColumnUpkeepTest, DoesNotWaitForTheEndOfLateEvents) {
-  for (std::uint64_t second = 0; second < ColumnUpkeep::kRest; ++second) {
+  for (std::uint64_t second = 0; second < ColumnUpkeep::kLongRest; ++second) {
     upkeep_.HandleHours({{NameOfHour(5), State(second + 1)}}, kNow + second);
     EXPECT_EQ(Do(kNow + second), "nothing");
   }
-  EXPECT_EQ(Do(kNow + ColumnUpkeep::kRest), "make 5");
+  EXPECT_EQ(Do(kNow + ColumnUpkeep::kLongRest), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, LooksAtOnceWhenChunksWereRemoved) {
@@ -76,7 +101,7 @@ TEST_F(ColumnUpkeepTest, LooksAtOnceWhenChunksWereRemoved) {
   ASSERT_TRUE(step && step->hour == NameOfHour(5));
   // The look finds that the file is to go. It is made anew when nothing is removed any more.
   files_.erase(NameOfHour(5));
-  upkeep_.HandleLooked(NameOfHour(5), State(2), Looked::kKept, kNow + 101);
+  upkeep_.HandleLooked({.hour = NameOfHour(5)}, State(2), {.result = Looked::kRemoved}, kNow + 101);
   upkeep_.HandleHours({{NameOfHour(5), State(3)}, {NameOfHour(6), State(1)}}, kNow + 103);
   upkeep_.HandleRemoval("events");
   EXPECT_EQ(Do(kNow + 103), "nothing");
@@ -102,7 +127,7 @@ TEST_F(ColumnUpkeepTest, MakesALostFileAnewAtOnce) {
 
 TEST_F(ColumnUpkeepTest, MakesNothingOfASmallHourUntilItChanges) {
   upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
-  upkeep_.HandleLooked(NameOfHour(5), State(1), Looked::kNeedsNone, kNow);
+  upkeep_.HandleLooked({.hour = NameOfHour(5)}, State(1), {.result = Looked::kNeedsNone}, kNow);
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
   upkeep_.HandleHours({{NameOfHour(5), State(2)}}, kNow + 10'000);
   EXPECT_EQ(Do(kNow + 10'100), "make 5");
@@ -111,9 +136,9 @@ TEST_F(ColumnUpkeepTest, MakesNothingOfASmallHourUntilItChanges) {
 TEST_F(ColumnUpkeepTest, RestsAfterAFailure) {
   upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   ASSERT_TRUE(upkeep_.Next(files_, room_, kNow + 100));
-  upkeep_.HandleLooked(NameOfHour(5), State(1), Looked::kFailed, kNow + 100);
+  upkeep_.HandleLooked({.hour = NameOfHour(5)}, State(1), {.result = Looked::kFailed}, kNow + 100);
   EXPECT_EQ(Do(kNow + 101), "nothing");
-  EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kRest), "make 5");
+  EXPECT_EQ(Do(kNow + 100 + ColumnUpkeep::kLongRest), "make 5");
 }
 
 TEST_F(ColumnUpkeepTest, RemovesWhatHasExpired) {

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+// What goes into the next column file of an hour. Pure. Design: docs/design/0016-questions.md.
+//
+// A file with too few events for a good block is *small*. Small files keep the newest events out of
+// the slow path, and are rebuilt from their chunks once they fill a block. Other blocks are made
+// once, and are copied into one file when the hour is over.
+namespace carillon {
+
+struct ColumnAmount {
+  std::uint64_t chunks = 0;
+  std::uint64_t events = 0;
+  std::uint64_t bytes = 0;
+};
+
+enum class ColumnGoal : std::uint8_t {
+  kCheck,     // only remove the files that hold removed chunks
+  kExtend,    // add the new chunks of an hour that grows, if there are enough
+  kComplete,  // add all chunks of an hour that has paused, and stamp it
+  kClose,     // the same when the hour is over; its files are also merged
+};
+
+struct ColumnPlan {
+  static constexpr std::uint64_t kSmallEvents = 49'152;
+  static constexpr std::size_t kMaxSmallFiles = 8;
+  // Less is read as events while an hour grows.
+  static constexpr std::uint64_t kLeastNewEvents = 8192;
+  static constexpr std::uint64_t kLeastNewChunks = 512;
+  // Of an hour's chunks: a file takes a block of the disk at least.
+  static constexpr std::uint64_t kLeastBytes = 16 << 10;
+
+  enum class Use : std::uint8_t {
+    kStays,
+    kCopied,   // the new file gets its blocks, and replaces it
+    kRebuilt,  // the new file gets its chunks, and replaces it
+  };
+  std::vector<Use> uses;           // of the hour's files, in their order
+  std::uint64_t block_events = 0;  // of each new block, so that the last one is not short
+};
+
+// `files`: those of the hour; `lacking`: its chunks that are in none. `one_file`: the hour must end
+// up in one file. nullopt: nothing is to be written.
+std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
+                                         const ColumnAmount& lacking, ColumnGoal goal,
+                                         bool one_file);
+
+}  // namespace carillon

@@ -1,0 +1,163 @@
+"""Generated queries have the same answers from events and from column files, on one node and on
+three, beside late events, a deletion, expiry, a ring change, and a node that was killed.
+
+CARILLON_QUESTIONS: how many queries each comparison has."""
+
+import itertools
+import json
+import os
+import re
+import time
+
+import sql_judge_test as judge
+from harness import node, support
+
+HOUR = 3600
+QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "40"))
+WITHOUT_COLUMNS = support.SMALL_SEGMENTS + "columns_percent = 0\n"
+# What the judge's queries lack: fields with many values, and the first rows of an order.
+FORMS = [
+    "SELECT visitor, count(*), max(time) FROM events WHERE {} GROUP BY 1 "
+    "ORDER BY 2 DESC, 1 LIMIT 7",
+    "SELECT count(*), avg(n) FROM (SELECT visitor, count(*) AS n FROM events WHERE {} "
+    "GROUP BY 1) AS s",
+    "SELECT id, note FROM events WHERE {} AND note ILIKE '%RARE%'",
+    "SELECT id, ms FROM events WHERE {} ORDER BY ms DESC NULLS LAST, id LIMIT 10",
+    "SELECT id, event FROM events WHERE {} AND visitor = 'v7' ORDER BY time DESC, id LIMIT 20",
+    "SELECT id FROM events WHERE {} AND subtype = 'b' ORDER BY time DESC, id LIMIT 900",
+    "SELECT id FROM events WHERE {} LIMIT 30",
+    "SELECT subtype, count(*), min(epoch) FROM events WHERE {} GROUP BY 1",
+]
+
+
+class EqualAnswersTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.now = int(time.time())
+        # Two hours that are over, an empty one, and the last minutes.
+        self.first = (self.now - 600) // HOUR * HOUR - 3 * HOUR
+        self.numbers = itertools.count()
+        self.questions = judge.Questions(self.random)
+
+    def make_events(self, count, first, seconds):
+        """Lines with events in at most 250 of these seconds."""
+        moments = [first + self.random.randrange(seconds) for _ in range(250)]
+        lines = []
+        for event in itertools.islice(judge.make_events(self.random), count):
+            number = next(self.numbers)
+            word = "rare" if number % 499 == 0 else "usual"
+            event.update(timestamp=self.random.choice(moments) + self.random.randrange(999) / 1000,
+                         id=f"id-{number}", visitor=f"v{self.random.randrange(900)}",
+                         note=f"a {word} request took {self.random.randrange(10**6)} us")
+            lines.append(json.dumps(event) + "\n")
+        return "".join(lines).encode()
+
+    def load(self, nodes, lines):
+        for one in nodes:
+            self.assert_done(one.cli("load", "-", stdin=lines))
+
+    def ask(self, one, sql):
+        with one.client() as client:
+            answer = client.request("POST", "/v1/query", json.dumps({"sql": sql}))
+        self.assertEqual(answer.status, 200, (sql, answer))
+        self.assertFalse(answer.json()["partial"], sql)
+        return answer.json()
+
+    def unlisted_hours(self, one):
+        plan = self.ask(one, f"EXPLAIN ANALYZE SELECT max(ms) FROM events WHERE epoch >= "
+                             f"{self.first} AND epoch < {self.first + 2 * HOUR}")["rows"]
+        found = re.search(r"(\d+) hours come from column files", str(plan))
+        return int(found[1]) if found else 0
+
+    def await_unlisted(self, one):
+        self.wait_until(lambda: self.unlisted_hours(one) == 2, "the hours need no list", 200)
+
+    def make_range(self):
+        """All the time, or a range that cuts hours and seconds."""
+        if self.random.random() < 0.5:
+            return f"epoch >= {self.first}"
+        first = self.first + self.random.randrange(HOUR * 1000) / 1000
+        limit = first + self.random.randrange(1, 4 * HOUR)
+        return f"time >= to_timestamp({first}) AND time < to_timestamp({limit})"
+
+    def make_queries(self):
+        for form in FORMS:
+            yield form.format(self.make_range())
+        for _ in range(QUESTIONS):
+            yield self.questions.make().replace(judge.MORE, self.make_range() + " AND")
+
+    def assert_equal_answers(self, reference, others):
+        for sql in self.make_queries():
+            wanted = self.ask(reference, sql)
+            order = list if "LIMIT" in sql else lambda rows: sorted(map(json.dumps, rows))
+            for one in others:
+                answer = self.ask(one, sql)
+                self.assertEqual(order(answer["rows"]), order(wanted["rows"]), sql)
+                self.assertEqual(answer["estimated_columns"], wanted["estimated_columns"], sql)
+
+    def start_filled(self, *others):
+        """Returns a node without column files that has the same events as `others`."""
+        reference = self.start(os.path.join(self.root, "events"), WITHOUT_COLUMNS)
+        self.load([reference, *others], self.make_events(2500, self.first, HOUR)
+                  + self.make_events(2500, self.first + HOUR, HOUR)
+                  + self.make_events(2500, self.now - 300, 290))
+        for one in others:
+            self.await_unlisted(one)
+        self.assertEqual(self.unlisted_hours(reference), 0)
+        return reference
+
+    def test_one_node_and_three_with_one_killed(self):
+        alone, ring = self.start(), self.start_ring(3)
+        reference = self.start_filled(alone, ring[0])
+        self.assert_equal_answers(reference, [alone, ring[1]])
+
+        self.load([reference, alone, ring[2]], self.make_events(50, self.first, HOUR))
+        self.assert_equal_answers(reference, [alone, ring[0]])
+        for one in (reference, alone, ring[1]):
+            self.assert_done(one.cli("delete", "--from", self.first + HOUR, "--to",
+                                     self.first + HOUR + 900, "--where", "ms % 2 = 0", "--yes"))
+        self.assert_equal_answers(reference, [alone, ring[2]])
+        if support.LONG:
+            self.await_unlisted(alone)
+            self.await_unlisted(ring[0])
+            self.assert_equal_answers(reference, [alone, ring[0]])
+
+        ring[2].kill()
+        self.assert_equal_answers(reference, ring[:1])
+
+    def test_a_ring_change(self):
+        ring = self.start_ring(1)
+        reference = self.start_filled(ring[0])
+        self.add_member(ring)
+        node.commit_ring(ring)
+        self.assert_equal_answers(reference, ring[1:])
+        if support.LONG:
+            self.await_unlisted(ring[1])
+            self.assert_equal_answers(reference, ring[:1])
+
+    def test_expired_events_leave_an_hour_whose_token_is_unchanged(self):
+        def set_ttl(ttl):
+            self.assert_done(one.cli("bucket", "set", "events", "--ttl", ttl, "--yes"))
+
+        def count():
+            return self.ask(one, f"SELECT count(id) FROM events WHERE epoch >= {self.first}")
+
+        one = self.start()
+        self.load([one], self.make_events(1000, self.first, HOUR))
+        self.load([one], self.make_events(700, self.first + HOUR, HOUR))
+        set_ttl("6h")  # events keep the ttl with which they were written
+        self.load([one], self.make_events(300, self.first + HOUR, HOUR))
+        set_ttl("8d")
+        self.await_unlisted(one)
+        self.assertEqual(count()["rows"], [[2000]])
+        self.stop(one)
+        self.live_at(self.first + 9 * HOUR)
+        one = self.start()
+        self.assertEqual(count()["rows"], [[1700]])
+        self.assertEqual(self.unlisted_hours(one), 1)
+        set_ttl("6h")
+        self.assertEqual(count()["rows"], [[0]])
+
+
+if __name__ == "__main__":
+    support.main()

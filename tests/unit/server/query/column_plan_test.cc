@@ -1,0 +1,59 @@
+#include "server/query/column_plan.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace carillon {
+namespace {
+
+// 100 events a chunk, and 30 bytes an event.
+ColumnAmount AmountOf(std::uint64_t events) {
+  return {.chunks = (events + 99) / 100, .events = events, .bytes = events * 30};
+}
+
+// A letter for each file: it stays, is copied, or is rebuilt.
+std::string UsesOf(const std::vector<std::uint64_t>& files, std::uint64_t lacking, ColumnGoal goal,
+                   bool one_file = false) {
+  std::vector<ColumnAmount> amounts;
+  amounts.reserve(files.size());
+  for (const std::uint64_t events : files) amounts.push_back(AmountOf(events));
+  const auto plan = PlanColumnFile(amounts, AmountOf(lacking), goal, one_file);
+  if (!plan) return "no file";
+  std::string uses;
+  for (const ColumnPlan::Use use : plan->uses) uses += "scr"[static_cast<std::size_t>(use)];
+  return uses;
+}
+
+TEST(ColumnPlanTest, WaitsForEnoughNewEventsWhileAnHourGrows) {
+  EXPECT_EQ(UsesOf({60'000}, 8000, ColumnGoal::kExtend), "no file");
+  EXPECT_EQ(UsesOf({60'000}, 9000, ColumnGoal::kExtend), "s");
+  EXPECT_EQ(UsesOf({60'000}, 1, ColumnGoal::kComplete), "s");
+  EXPECT_EQ(UsesOf({60'000}, 90'000, ColumnGoal::kCheck), "no file");
+  EXPECT_EQ(UsesOf({}, 100, ColumnGoal::kClose), "no file");
+}
+
+TEST(ColumnPlanTest, RebuildsSmallFilesOnceTheyFillABlockOrAreMany) {
+  EXPECT_EQ(UsesOf({60'000, 20'000}, 20'000, ColumnGoal::kExtend), "ss");
+  EXPECT_EQ(UsesOf({60'000, 20'000, 20'000}, 20'000, ColumnGoal::kExtend), "srr");
+  EXPECT_EQ(UsesOf(std::vector<std::uint64_t>(8, 10), 10, ColumnGoal::kComplete), "rrrrrrrr");
+}
+
+TEST(ColumnPlanTest, MergesTheFilesOfAnHourThatIsOver) {
+  EXPECT_EQ(UsesOf({60'000, 60'000, 9000}, 10, ColumnGoal::kClose), "ccr");
+  EXPECT_EQ(UsesOf({60'000, 9000}, 0, ColumnGoal::kClose), "cc");
+}
+
+TEST(ColumnPlanTest, CopiesNoLargeFileForAFewLateEvents) {
+  EXPECT_EQ(UsesOf({1'000'000}, 10, ColumnGoal::kClose), "s");
+  EXPECT_EQ(UsesOf({1'000'000, 0}, 0, ColumnGoal::kClose), "sr") << "a stamp replaces a stamp";
+  EXPECT_EQ(UsesOf({1'000'000}, 10, ColumnGoal::kClose, /*one_file=*/true), "c");
+}
+
+TEST(ColumnPlanTest, MakesBlocksOfEqualSize) {
+  const auto plan = PlanColumnFile({}, AmountOf(70'000), ColumnGoal::kExtend, false);
+  EXPECT_EQ(plan.value_or(ColumnPlan()).block_events, 35'000u);
+}
+
+}  // namespace
+}  // namespace carillon
