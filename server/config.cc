@@ -101,8 +101,7 @@ const Key kKeys[] = {
      "The oldest segments are removed before their ttl while less of a disk is free (percent);\n"
      "# 0: never.",
      Number{&ServerConfig::watermark_free_percent, 0, 90}},
-    {"columns_percent",
-     "How much of the disks the column files may take (percent); 0: none.",
+    {"columns_percent", "How much of the disks the column files may take (percent); 0: none.",
      Number{&ServerConfig::columns_percent, 0, 50}},
     {"index_cache_mib", "Memory for blocks, filters, and indexes of the index (MiB).",
      Number{&ServerConfig::index_cache_mib, 8, 65'536}},
