@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/event_time.h"
 #include "query/compound.h"
 #include "query/event_reader.h"
 #include "query/functions.h"
@@ -29,6 +30,15 @@ std::int64_t CountMembers(const Value& of, Scratch* scratch) {
   std::int64_t count = 0;
   for (Members members(of, scratch); members.Next();) ++count;
   return count;
+}
+
+// Whether `whole` can be searched once for each value in `part` in a few milliseconds.
+bool CanSearch(const Value& whole, const Value& part, Scratch* scratch) {
+  constexpr std::size_t kMaxBytes = 16 << 20;
+  const auto values = static_cast<std::size_t>(std::ranges::count(part.text, ',')) + 1;
+  if (values * whole.text.size() <= kMaxBytes) return true;
+  scratch->Warn("two arrays or objects are too large to be compared, which returns null", 1);
+  return false;
 }
 
 // `index` counts from 0.
@@ -102,7 +112,7 @@ Value Exists(Arguments a, Scratch* scratch) {
 // ?| looks for a string that is there, and ?& for one that is not.
 template <bool kAll>
 Value ExistSome(Arguments a, Scratch* scratch) {
-  if (!IsArray(a[1])) return Value::Null();
+  if (!IsArray(a[1]) || !CanSearch(a[0], a[1], scratch)) return Value::Null();
   return Value::Bool(kAll != AnyMember(a[1], scratch, [&](const Members& wanted) {
                        return !wanted.value().is_null() &&
                               kAll != HasString(a[0], wanted.value().text, scratch);
@@ -136,13 +146,14 @@ template <std::size_t kWhole>
 Value ContainsJson(Arguments a, Scratch* scratch) {
   const Value& whole = a[kWhole];
   const Value& part = a[1 - kWhole];
+  if (!CanSearch(whole, part, scratch)) return Value::Null();
   return Value::Bool(IsArray(whole) && part.kind != Kind::kJson
                          ? HasElement(whole, part, scratch)
                          : ContainsWithin(whole, part, 0, scratch));
 }
 
 Value Overlap(Arguments a, Scratch* scratch) {
-  if (!IsArray(a[0]) || !IsArray(a[1])) return Value::Null();
+  if (!IsArray(a[0]) || !IsArray(a[1]) || !CanSearch(a[0], a[1], scratch)) return Value::Null();
   return Value::Bool(AnyMember(a[1], scratch, [&](const Members& one) {
     return !one.value().is_null() && HasElement(a[0], one.value(), scratch);
   }));
@@ -173,6 +184,20 @@ Value ArrayRemove(Arguments a, Scratch* scratch) {
   std::vector<Value> elements;
   for (Members members(a[0], scratch); members.Next();) {
     if (!AreSame(members.value(), a[1])) elements.push_back(members.value());
+  }
+  return ArrayOf(elements, scratch);
+}
+
+// The elements of a[0] that have one of the Orderings in a[2] with a[1]. A null array has none.
+Value ElementsBeside(Arguments a, Scratch* scratch) {
+  std::vector<Value> elements;
+  for (Members members(a[0], scratch); !a[1].is_null() && members.Next();) {
+    Value value = members.value();
+    if (value.is_null()) continue;
+    const auto time = a[1].kind == Kind::kTime ? TimeOfText(value.text) : std::nullopt;
+    const std::optional<int> order = Compare(time ? Value::Time(*time) : value, a[1]);
+    if (!order) scratch->Warn("a subquery compares values of different types", 1);
+    if (order && (ToInteger(a[2]).value_or(0) & OrderingOf(*order)) != 0) elements.push_back(value);
   }
   return ArrayOf(elements, scratch);
 }
@@ -241,6 +266,7 @@ constexpr Function kCompoundFunctions[] = {
     {"the operator ->", 2, 2, "ja", Kind::kNull, Member, kNone, kMayBeNull},
     {"a subscript", 2, 2, "jn", Kind::kNull, Subscript, kNone, kMayBeNull},
     {"a slice", 3, 3, "jn", Kind::kJson, Slice},
+    {"a range", 3, 3, "a", Kind::kJson, ElementsBeside, kNone, Function::Nulls::kTaken},
     {"a field", 3, 3, "a", Kind::kNull, FieldOfEvent, kNone, kMayBeNull},
     {"a part", 2, 2, "a", Kind::kNull, PartOfRow, kNone, kMayBeNull},
     {"a function over an array", 1, 1, "j", Kind::kJson, Only<IsArray>},

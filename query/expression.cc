@@ -284,9 +284,7 @@ Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scra
     // Values of different types differ.
     if (!order && for_equality && !element.is_null() && !values[0].is_null()) order = 1;
     has_null = has_null || !order;
-    if (!order) continue;
-    const Ordering found = *order < 0 ? kIfLess : *order == 0 ? kIfEqual : kIfGreater;
-    if ((expression.slot & found) != 0) return Value::Bool(true);
+    if (order && (expression.slot & OrderingOf(*order)) != 0) return Value::Bool(true);
   }
   return has_null ? Value::Null() : Value::Bool(false);
 }

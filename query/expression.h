@@ -47,6 +47,9 @@ enum class Op : std::uint8_t {
 
 // Bits for the results of a comparison.
 enum Ordering : std::uint8_t { kIfLess = 1, kIfEqual = 2, kIfGreater = 4 };
+constexpr Ordering OrderingOf(int order) {
+  return order < 0 ? kIfLess : order == 0 ? kIfEqual : kIfGreater;
+}
 
 // PostgreSQL's timestamptz, timestamp, and date. All have values of Kind::kTime; a local time is
 // kept as if it were UTC.

@@ -43,7 +43,8 @@ bool ParseArrayLiteral(std::string_view text, std::vector<Expression>* items) {
   return true;
 }
 
-// The Orderings for which a comparison holds; 0: it is none.
+}  // namespace
+
 std::uint32_t OrderingsOf(std::string_view sign) {
   if (sign == "<>") return kIfLess | kIfGreater;
   if (sign == "=") return kIfEqual;
@@ -51,8 +52,6 @@ std::uint32_t OrderingsOf(std::string_view sign) {
   if (sign == "<=" || sign == ">=") return kIfEqual | OrderingsOf(sign.substr(0, 1));
   return 0;
 }
-
-}  // namespace
 
 StatusOr<Expression> ExpressionReader::MakeArray(std::vector<Expression> elements, int location) {
   Expression array = Expression::Of(Op::kArray, Kind::kNull, std::move(elements));

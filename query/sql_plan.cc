@@ -66,18 +66,6 @@ StatusOr<Relation> SelectReader::Plan(const Node& select) {
     RETURN_IF_ERROR(PlanWindows(std::exchange(input_order, {})));
   }
   if (is_distinct) RETURN_IF_ERROR(PlanDistinct(input_order));
-  const bool reads_row_numbers =
-      std::ranges::any_of(ReadersOfColumns(&query_), [&](Expression* root) {
-        bool reads = false;
-        ForEachSlot(*root, [&](std::uint32_t slot) {
-          reads = reads || query_.columns[slot].number == kRowNumber;
-        });
-        return reads;
-      });
-  if (reads_row_numbers && inputs_[0].relation != nullptr) {
-    RETURN_IF_ERROR(NeedStages(select, "the order of a subquery's rows"));
-    RETURN_IF_ERROR(context_.stages->Run(inputs_[0].relation.get()));
-  }
   return Close(std::move(query_));
 }
 
@@ -285,6 +273,11 @@ StatusOr<Relation> SelectReader::Close(Query query) {
   }
   const JoinInput none;
   const JoinInput& input = inputs_.empty() ? none : inputs_[0];
+  DropUnusedColumns(&query);
+  if (std::ranges::count(query.columns, kRowNumber, &Column::number) > 0) {
+    RETURN_IF_ERROR(NeedStages({}, "the order of a subquery's rows"));
+    RETURN_IF_ERROR(context_.stages->Run(input.relation.get()));
+  }
   if (input.relation != nullptr && input.relation->rows != nullptr) {
     Relation finished{.query = std::make_shared<const Query>(query)};
     const JoinStep all{.rows = input.relation->rows};

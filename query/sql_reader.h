@@ -226,6 +226,8 @@ std::string NameOf(const Node& node);
 
 bool IsAggregate(std::string_view name);
 bool IsWindowFunction(std::string_view name);
+// The Orderings for which a comparison holds; 0: it is none.
+std::uint32_t OrderingsOf(std::string_view sign);
 // Of LIKE and of regular expressions, as the parser spells them: ~~, !~*.
 bool IsPatternSign(std::string_view sign);
 

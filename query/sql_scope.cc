@@ -104,9 +104,9 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
   ASSIGN_OR_RETURN(const bool is_outer, IsOuter(*name));
   if (is_outer) {
     return InvalidArgument(
-        "{} is taken for a column of the outer query, which a subquery can only compare with its "
-        "own values in WHERE (use carillon psql for this); a field of the subquery needs its "
-        "table's name before it",
+        "{0} is a column of the outer query, which a subquery can only compare with its own values "
+        "in WHERE (use carillon psql for this); for a field of the subquery write its table's name "
+        "before {0}",
         text);
   }
   if (const std::optional<std::uint32_t> table = TakeQualifier(name)) return table;

@@ -85,8 +85,12 @@ class SelectReader {
   // Subqueries in expressions (sql_subquery.cc).
   StatusOr<int> SideOf(const Node& node) const;
   Status ReadLinkedWhere(const Node& condition);
+  StatusOr<bool> AddLink(Node left, std::string sign, Node right);
   Status Adapt(const Node& select, Use use);
   Status AdaptLinked(const Node& select, Use use);
+  bool AdaptToRange(std::size_t keys, bool exists);
+  StatusOr<Expression> LookUpRange(Expression values, const SelectReader& inner,
+                                   std::vector<Expression> bounds, int location);
   StatusOr<std::shared_ptr<const LookupTable>> TableOf(const Node& node, const Result& rows,
                                                        std::size_t keys);
   StatusOr<Expression> LookUpLinked(const Node& node, const SelectReader& inner,
@@ -120,6 +124,8 @@ class SelectReader {
   std::optional<Expression> rows_in_list_;      // the column of such a function
   std::vector<Link> links_;                     // equalities first
   std::optional<Expression> value_of_nothing_;  // of a linked aggregate, where no row matches
+  // Of a subquery over a range: its value, where Op::kAggregate has an AggregateKind as its slot.
+  std::optional<Expression> value_of_range_;
 };
 
 }  // namespace carillon::sql

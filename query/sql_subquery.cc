@@ -1,11 +1,14 @@
 // Subqueries in expressions. Each runs once, and becomes a constant or a lookup table.
 //
 // A subquery that compares its own values with those of the outer query's row is *linked*. It is
-// grouped by its side of the equalities, and the outer query looks its own side up.
+// grouped by its side of the equalities, and the outer query looks its own side up. Inequalities
+// bound one of its values: each group then has the array of them, in which the outer row finds its
+// range.
 #include <algorithm>
 #include <numeric>
 
 #include "query/compound.h"
+#include "query/query_edits.h"
 #include "query/sql_select.h"
 
 namespace carillon::sql {
@@ -50,27 +53,38 @@ Status SelectReader::ReadLinkedWhere(const Node& condition) {
     for (const Node& part : condition.List("args")) RETURN_IF_ERROR(ReadLinkedWhere(part));
     return OkStatus();
   }
-  constexpr std::string_view kSigns[] = {"=", "<", "<=", ">", ">="};
-  std::string sign = condition.Text("kind") == "AEXPR_OP" ? NamesOf(condition, "name").back() : "";
-  Node inner = condition.Get("lexpr");
-  Node outer = condition.Get("rexpr");
-  ASSIGN_OR_RETURN(const int left, SideOf(inner));
-  ASSIGN_OR_RETURN(const int right, SideOf(outer));
-  const bool is_link = std::ranges::find(kSigns, sign) != std::end(kSigns) &&
-                       left * right == kInnerSide * kOuterSide;
+  const Node left = condition.Get("lexpr");
+  const Node right = condition.Get("rexpr");
+  bool is_link = false;
+  if (condition.Text("kind") == "AEXPR_OP") {
+    ASSIGN_OR_RETURN(is_link, AddLink(left, NamesOf(condition, "name").back(), right));
+  } else if (condition.Text("kind") == "AEXPR_BETWEEN") {
+    const std::vector<Node> ends = right.List("items");
+    ASSIGN_OR_RETURN(const bool has_first, AddLink(left, ">=", ends.front()));
+    ASSIGN_OR_RETURN(const bool has_last, AddLink(left, "<=", ends.back()));
+    is_link = has_first && has_last;
+  }
   // Other uses of the outer query's columns are refused where they are read.
-  if (!is_link) return ReadCondition(condition, "WHERE", &query_.conditions);
-  if (left == kOuterSide) {
-    std::swap(inner, outer);
+  return is_link ? OkStatus() : ReadCondition(condition, "WHERE", &query_.conditions);
+}
+
+// False: it is no comparison of an inner value with an outer one.
+StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
+  if (OrderingsOf(sign) == 0 || sign == "<>") return false;
+  ASSIGN_OR_RETURN(const int left_side, SideOf(left));
+  ASSIGN_OR_RETURN(const int right_side, SideOf(right));
+  if (left_side * right_side != kInnerSide * kOuterSide) return false;
+  if (left_side == kOuterSide) {
+    std::swap(left, right);
     if (sign != "=") sign[0] = sign[0] == '<' ? '>' : '<';
   }
-  ASSIGN_OR_RETURN(Expression value, reader_.Read(inner));
+  ASSIGN_OR_RETURN(Expression value, reader_.Read(left));
   if (HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
-    return Refuse(inner, "aggregates and window functions are not allowed in WHERE");
+    return Refuse(left, "aggregates and window functions are not allowed in WHERE");
   }
-  links_.insert(sign == "=" ? links_.begin() : links_.end(),
-                {.inner = std::move(value), .sign = sign, .outer = outer});
-  return OkStatus();
+  const auto place = sign == "=" ? links_.begin() : links_.end();
+  links_.insert(place, {.inner = std::move(value), .sign = std::move(sign), .outer = right});
+  return true;
 }
 
 // Lets the nodes leave out rows that the use does not need.
@@ -91,22 +105,69 @@ Status SelectReader::Adapt(const Node& select, Use use) {
   return OkStatus();
 }
 
+// The only output becomes the sorted array of the values that the inequalities bound. False: the
+// subquery asks for more than their number, the least, or the greatest.
+bool SelectReader::AdaptToRange(std::size_t keys, bool exists) {
+  using enum AggregateKind;
+  const Expression& bounded = links_.back().inner;
+  for (const Link& link : std::span(links_).subspan(keys)) {
+    if (link.inner != bounded) return false;
+  }
+  const auto placeholder = [](AggregateKind kind) {
+    Expression aggregate = Expression::Slot(static_cast<std::uint32_t>(kind), Kind::kInteger);
+    aggregate.op = Op::kAggregate;
+    return aggregate;
+  };
+  Expression value = Expression::Of(Op::kLess, Kind::kBool,
+                                    {Expression::Constant(Value::Integer(0)), placeholder(kCount)});
+  if (query_.groups) {
+    value = query_.outputs[0].value;
+    for (const Aggregate& one : query_.aggregates) {
+      const bool is_known = one.kind == kCount || one.kind == kMin || one.kind == kMax;
+      if (!is_known || one.filter || one.argument.value_or(bounded) != bounded) return false;
+    }
+    if (HasOp(value, Op::kSlot)) return false;
+    ReplaceParts(&value, [&](Expression* part) {
+      if (part->op != Op::kAggregate) return false;
+      *part = placeholder(query_.aggregates[part->slot].kind);
+      return true;
+    });
+  } else if (!exists) {
+    if (query_.limit != 1 || query_.order.empty() || query_.order[0].value != bounded ||
+        query_.outputs[0].value != bounded) {
+      return false;
+    }
+    value = placeholder(query_.order[0].descending ? kMax : kMin);
+  }
+  value_of_range_ = std::move(value);
+  query_.groups = true;
+  query_.aggregates = {{.kind = kArray, .argument = PackedRowOf({}, {bounded})}};
+  Expression array = Expression::Slot(0, Kind::kJson);
+  array.op = Op::kAggregate;
+  array.element = bounded.kind;
+  array.time_type = bounded.time_type;
+  query_.outputs = {{.name = {}, .value = std::move(array)}};
+  return true;
+}
+
 // The outputs become the inner sides of the equalities, and then the value.
 Status SelectReader::AdaptLinked(const Node& select, Use use) {
   const auto keys = static_cast<std::size_t>(std::ranges::count(links_, "=", &Link::sign));
   const bool exists = use == Use::kExists;
   const bool has_limit = query_.limit != Query::kNoLimit;
-  const bool is_simple = query_.keys.empty() && query_.having.empty() &&
+  const bool is_simple = query_.keys.empty() && sets_.empty() && query_.having.empty() &&
                          reader_.windows().empty() && distinct_on_.empty() && query_.offset == 0 &&
-                         (!has_limit || query_.limit == 1);
-  if (!is_simple || links_.size() - keys > (exists ? 1U : 0U) || (exists && query_.groups)) {
-    return ReferToPsql(select,
-                       "a subquery that depends on the outer row can have equalities with it, "
-                       "under EXISTS also one inequality, and no GROUP BY, HAVING, or window");
+                         (!has_limit || query_.limit == 1) && !(exists && query_.groups);
+  const bool is_range = links_.size() - keys > (exists ? 1U : 0U);
+  if (!is_simple || (is_range && !AdaptToRange(keys, exists))) {
+    return ReferToPsql(
+        select,
+        "a subquery that depends on the outer row cannot have GROUP BY, HAVING, or a "
+        "window; with inequalities it can only count one value or find its min or max");
   }
-  if (exists) query_.outputs.clear();
+  if (exists && !is_range) query_.outputs.clear();
   if (exists || query_.groups) query_.order.clear();
-  if (query_.groups) {
+  if (query_.groups && !is_range) {
     // Without rows, count is 0 and not null.
     Expression nothing = query_.outputs[0].value;
     RETURN_IF_ERROR(Regroup(&nothing));
@@ -116,7 +177,7 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
       row.push_back(AggregateState().Result(one, &scratch));
     value_of_nothing_ = Expression::ConstantLike(Evaluate(nothing, row, &scratch), nothing);
   }
-  if (keys < links_.size()) {
+  if (keys < links_.size() && !is_range) {
     // Some value is greater than a bound if the greatest is.
     Aggregate& extreme = query_.aggregates.emplace_back();
     extreme.kind = links_.back().sign[0] == '>' ? AggregateKind::kMax : AggregateKind::kMin;
@@ -150,26 +211,54 @@ StatusOr<std::shared_ptr<const LookupTable>> SelectReader::TableOf(const Node& n
   return table;
 }
 
+StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectReader& inner,
+                                               std::vector<Expression> bounds, int location) {
+  const Expression type = Expression::SlotLike(0, values);
+  const std::span<const Link> links = std::span(inner.links_).last(bounds.size());
+  for (std::size_t i = 0; i < bounds.size(); ++i) {
+    const Expression orderings = Expression::Constant(Value::Integer(OrderingsOf(links[i].sign)));
+    ASSIGN_OR_RETURN(values, reader_.Call("a range", {values, bounds[i], orderings}, location));
+  }
+  const auto compute = [&](AggregateKind kind) -> StatusOr<Expression> {
+    RETURN_IF_ERROR(reader_.CountCopy(values));
+    if (kind == AggregateKind::kCount) return reader_.Call("cardinality", {values}, location);
+    const Expression end =
+        Expression::Constant(Value::Integer(kind == AggregateKind::kMin ? 0 : -1));
+    ASSIGN_OR_RETURN(Expression element, reader_.Call("the operator ->", {values, end}, location));
+    return reader_.AsElementOf(type, std::move(element));
+  };
+  Expression value = *inner.value_of_range_;
+  Status status;
+  ReplaceParts(&value, [&](Expression* part) {
+    if (part->op != Op::kAggregate || !status.ok()) return false;
+    StatusOr<Expression> computed = compute(static_cast<AggregateKind>(part->slot));
+    status = computed.status();
+    if (status.ok()) *part = *std::move(computed);
+    return true;
+  });
+  RETURN_IF_ERROR(status);
+  return value;
+}
+
 StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectReader& inner,
                                                 const Relation& relation) {
   std::vector<Expression> keys;
+  std::vector<Expression> bounds;
   for (const Link& link : inner.links_) {
-    ASSIGN_OR_RETURN(keys.emplace_back(), reader_.Read(link.outer));
-  }
-  const std::string& last_sign = inner.links_.back().sign;
-  Expression bound;
-  if (last_sign != "=") {
-    bound = std::move(keys.back());
-    keys.pop_back();
+    ASSIGN_OR_RETURN((link.sign == "=" ? keys : bounds).emplace_back(), reader_.Read(link.outer));
   }
   ASSIGN_OR_RETURN(const auto table, TableOf(node, *relation.rows, keys.size()));
   const bool exists = node.Text("subLinkType") == "EXISTS_SUBLINK";
-  if (exists && last_sign == "=") return HasKeys(table, std::move(keys));
+  if (exists && bounds.empty()) return HasKeys(table, std::move(keys));
   Expression value = LookupOf(table, keys, static_cast<std::uint32_t>(keys.size()),
                               relation.query->outputs.back().value);
+  if (inner.value_of_range_) {
+    return LookUpRange(std::move(value), inner, std::move(bounds), node.location());
+  }
   if (exists) {
-    ASSIGN_OR_RETURN(Expression holds,
-                     reader_.ReadComparison(last_sign, std::move(value), std::move(bound)));
+    ASSIGN_OR_RETURN(
+        Expression holds,
+        reader_.ReadComparison(inner.links_.back().sign, std::move(value), std::move(bounds[0])));
     return Expression::Of(Op::kIsTrue, Kind::kBool, {std::move(holds)});
   }
   if (!inner.value_of_nothing_) {

@@ -28,10 +28,14 @@ class WindowRun {
     RETURN_IF_ERROR(CoverMemory(index_bytes(), &lease_));
     sorted_.resize(rows_.size());
     std::iota(sorted_.begin(), sorted_.end(), 0);
-    std::ranges::stable_sort(sorted_, [this](std::uint32_t a, std::uint32_t b) {
+    Status status;  // after an error all rows tie, which ends the sort soon
+    std::ranges::stable_sort(sorted_, [&](std::uint32_t a, std::uint32_t b) {
+      if (status.ok()) status = CountSteps(1);
+      if (!status.ok()) return false;
       const int order = ComparePartitions(rows_[a], rows_[b]);
       return (order != 0 ? order : CompareOrder(rows_[a], rows_[b])) < 0;
     });
+    RETURN_IF_ERROR(status);
     for (first_ = 0; first_ < sorted_.size(); first_ = limit_) {
       FindPartition();
       RETURN_IF_ERROR(window_.function == Window::Function::kAggregate ? AggregateFrames()

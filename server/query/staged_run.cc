@@ -4,6 +4,7 @@
 
 #include "feed/documents.h"
 #include "query/field_survey.h"
+#include "query/query_edits.h"
 #include "query/source_codec.h"
 #include "query/stages.h"
 #include "server/query/query_run.h"
@@ -46,7 +47,7 @@ class StagedRun {
   // The turn is free meanwhile: the source takes its own.
   StatusOr<sql::Result> Run(std::shared_ptr<const sql::Query> query, bool all) {
     const sql::Query& source = sql::SourceOf(*query);
-    const bool is_of_stream = source.times.first > 0 || request_.all;
+    const bool is_of_stream = source.times.first > 0 || !source.view.empty() || request_.all;
     QueryRequest request = request_;
     request.all = all;
     request.plan = std::move(query);
@@ -86,12 +87,20 @@ class StagedRun {
     }
   }
 
-  // Over all time; stored counts answer `select`.
-  StatusOr<sql::Result> Survey(std::string_view select, const std::string& bucket) {
+  // Over all time; stored counts answer `select`. Of `source` it takes the bucket, and the
+  // conditions that a chunk's key decides.
+  StatusOr<sql::Result> Survey(std::string_view select, const sql::Query& source) {
     ASSIGN_OR_RETURN(const auto parsed,
                      sql::ParseSql(fmt::format("{} FROM any_bucket", select), {}));
     const auto query = std::make_shared<sql::Query>(*parsed);
-    query->bucket = bucket;
+    query->bucket = source.bucket;
+    if (query->columns.empty()) {
+      query->columns = source.columns;
+      query->conditions.assign(
+          source.conditions.end() - static_cast<std::ptrdiff_t>(source.chunk_conditions),
+          source.conditions.end());
+      sql::Finalize(query.get());
+    }
     const QueryProgress before = answer_.progress;
     StatusOr<sql::Result> result = Run(query, true);
     answer_.progress = before;
@@ -103,7 +112,7 @@ class StagedRun {
     // Under EXPLAIN, a bound that comes from a subquery is not known.
     bool all = request_.all || source.explain == sql::Explain::kPlan;
     if (!all && !source.times.has_first()) {
-      ASSIGN_OR_RETURN(const sql::Result count, Survey("SELECT count(*)", source.bucket));
+      ASSIGN_OR_RETURN(const sql::Result count, Survey("SELECT count(*)", source));
       all = count.rows[0][0].integer <= kMaxLookupEvents;
     }
     return Run(query, all);
@@ -112,7 +121,7 @@ class StagedRun {
   std::optional<sql::TypeTable> FindTypes(const std::string& name) {
     if (parts_.node->state()->FindBucket(name) != nullptr) return std::nullopt;
     // After an error the name stays a bucket, whose source is refused.
-    const StatusOr<sql::Result> types = Survey("SELECT DISTINCT type", kDefaultBucket);
+    const StatusOr<sql::Result> types = Survey("SELECT DISTINCT type", {.bucket = kDefaultBucket});
     return types.ok() ? TypeTableOf(name, *types) : std::nullopt;
   }
 

@@ -1,6 +1,7 @@
 // Events of anybody, read by a query: a reader that has learned from other events finds in each
 // what simdjson finds in it, and a partial result of any bytes is refused or taken, nothing else.
-// Input: a byte that chooses, then lines of events, or the bytes of a partial result.
+// So is an encoded source.
+// Input: a byte that chooses, then lines of events, or the bytes of a partial result or a source.
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include "base/check.h"
 #include "query/compute.h"
+#include "query/source_codec.h"
 
 namespace carillon::sql {
 namespace {
@@ -89,6 +91,25 @@ void ReadPartial(std::string_view bytes) {
   if (partial.Merge(bytes).ok()) CHECK(partial.Finish().ok());
 }
 
+void ReadPartialOfLists(std::string_view bytes) {
+  static const auto query = *ParseSql(
+      "SELECT first(page), array_agg(ms), string_agg(page, id), corr(ms, n), sum(DISTINCT ms), "
+      "mode() WITHIN GROUP (ORDER BY ms) FROM events",
+      {});
+  Partial partial(query.get(), {.memory = 16 << 20});
+  if (partial.Merge(bytes).ok()) (void)partial.Finish();  // a list may be too long
+}
+
+void ComputeSource(std::string_view bytes) {
+  const auto query = ReadSharedSource(Bytes("\0\1", 2).append(bytes), {});
+  if (!query.ok()) return;
+  Partial partial(query->get(), {.memory = 16 << 20});
+  Scan scan(query->get(), &partial);
+  const Status status = scan.Add(*ParseChunkKey("1700000000:1:0:web:click:chunk0"),
+                                 R"({"page":"home","ms":7,"tags":["a",{"b":null}]})");
+  if (status.ok()) CHECK(!partial.Encode().empty());
+}
+
 }  // namespace
 }  // namespace carillon::sql
 
@@ -99,6 +120,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] == 'p') {
     ReadPartial(rest);
+  } else if (data[0] == 'l') {
+    ReadPartialOfLists(rest);
+  } else if (data[0] == 's') {
+    ComputeSource(rest);
   } else {
     ReadEvents(rest);
   }

@@ -48,6 +48,10 @@ SELECT c.id, (SELECT count(*) FROM events WHERE RECENT AND customer = c.id), (SE
 SELECT (SELECT plan FROM customers WHERE id = customer), count(*) FROM events WHERE RECENT GROUP BY 1
 SELECT code, (SELECT max(ms) FROM events WHERE RECENT AND status = code) FROM (VALUES (404), (1)) v(code)
 SELECT count(*) FROM events e WHERE RECENT AND ms > (SELECT 2 * avg(ms) FROM events x WHERE RECENT AND x.page = e.page)
+SELECT count(*) FROM events c WHERE RECENT AND subtype = 'cart' AND EXISTS (SELECT 1 FROM events p WHERE RECENT AND subtype = 'purchase' AND p.visitor = c.visitor AND p.time BETWEEN c.time AND c.time + interval '6 hours')
+WITH v AS (SELECT visitor, min(time) t FROM events WHERE RECENT GROUP BY 1) SELECT visitor, (SELECT min(time) FROM events e WHERE RECENT AND e.visitor = v.visitor AND subtype = 'cart' AND time > t), (SELECT time FROM events e WHERE RECENT AND status = 503 AND t >= time ORDER BY time DESC LIMIT 1) FROM v
+SELECT id, (SELECT 1 + count(*) FROM events o WHERE RECENT AND o.host = e.host AND o.price > e.price) FROM events e WHERE RECENT AND status = 404
+SELECT string_agg(page, ','), count(*) OVER () FROM (SELECT page FROM events WHERE RECENT GROUP BY 1 ORDER BY 1 DESC) x
 SELECT ARRAY(SELECT DISTINCT page FROM events WHERE RECENT ORDER BY 1 DESC)
 
 -- Joins
