@@ -1,6 +1,7 @@
 // Aggregates of SQL, also those over a window.
 #include <algorithm>
 
+#include "base/event_time.h"
 #include "query/compound.h"
 #include "query/functions.h"
 #include "query/sql_reader.h"
@@ -165,6 +166,14 @@ StatusOr<Expression> ExpressionReader::MakeOrderedSet(AggregateCall call) {
     }
     all.push_back(key.value);
   }
+  // The sketch takes numbers: an interval goes through it as seconds.
+  const bool is_of_intervals = call.aggregate.kind == AggregateKind::kQuantile && all.size() == 1 &&
+                               all[0].kind == Kind::kInterval;
+  if (is_of_intervals) {
+    query_->corrected = "percentiles of intervals";
+    ASSIGN_OR_RETURN(
+        all[0], Call("extract", {Expression::Constant(Value::Text("epoch")), all[0]}, location));
+  }
   std::vector<Expression> values;
   for (Expression& constant : fractions) {
     RETURN_IF_ERROR(Coerce(&constant, Kind::kDouble));
@@ -183,6 +192,9 @@ StatusOr<Expression> ExpressionReader::MakeOrderedSet(AggregateCall call) {
     call.aggregate.fraction = fraction;
     call.aggregate.argument = all[0];
     ASSIGN_OR_RETURN(values.emplace_back(), Register(call, call.aggregate));
+    if (!is_of_intervals) continue;
+    const Expression second = Expression::Constant(Value::Interval(0, kSecondUs));
+    ASSIGN_OR_RETURN(values.back(), Call("*", {values.back(), second}, location));
   }
   if (is_array) return MakeArray(std::move(values), location);
   return values[0];

@@ -200,10 +200,11 @@ StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expressio
 StatusOr<Expression> ExpressionReader::ReadContainment(std::string_view sign, Expression left,
                                                        Expression right, int location) {
   if (sign.starts_with('?')) {
-    RETURN_IF_ERROR(Coerce(&left, Kind::kJson));
+    if (left.kind == Kind::kText) RETURN_IF_ERROR(Coerce(&left, Kind::kJson));
     if (sign != "?") RETURN_IF_ERROR(CoerceToArray(&right, Kind::kText));
   } else {
     for (const auto& [side, other] : {std::pair(&left, &right), std::pair(&right, &left)}) {
+      if (side->kind != Kind::kText) continue;
       if (other->element || sign == "&&" || !Coerce(side, Kind::kJson).ok()) {
         RETURN_IF_ERROR(CoerceToArray(side, other->element.value_or(Kind::kNull)));
       }

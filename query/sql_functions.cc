@@ -267,6 +267,8 @@ StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string&
   const bool is_json = type == "json" || type == "jsonb";
   if (is_json) {
     RETURN_IF_ERROR(Coerce(&value, Kind::kJson));
+    // A string that came out of JSON is not read as JSON again.
+    if (value.is_constant() && value.kind == Kind::kText) value.kind = Kind::kNull;
     return value;
   }
   if (function.empty()) {

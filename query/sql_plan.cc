@@ -66,6 +66,13 @@ StatusOr<Relation> SelectReader::Plan(const Node& select) {
     RETURN_IF_ERROR(PlanWindows(std::exchange(input_order, {})));
   }
   if (is_distinct) RETURN_IF_ERROR(PlanDistinct(input_order));
+  // LIMIT takes the first rows in the order of a subquery, also if that was pulled up.
+  const bool is_cut = query_.limit != Query::kNoLimit || query_.offset != 0;
+  if (is_cut && !query_.groups && query_.order.empty() && inputs_.size() == 1 &&
+      !inputs_[0].bucket.empty() && !scope_.tables()[0].order.empty()) {
+    RETURN_IF_ERROR(NeedStages(select, "the order of a subquery's rows"));
+    query_.order = scope_.tables()[0].order;
+  }
   return Close(std::move(query_));
 }
 

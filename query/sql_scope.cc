@@ -104,10 +104,10 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
   ASSIGN_OR_RETURN(const bool is_outer, IsOuter(*name));
   if (is_outer) {
     return InvalidArgument(
-        "{0} is a column of the outer query, which a subquery can only compare with its own values "
-        "in WHERE (use carillon psql for this); for a field of the subquery write its table's name "
-        "before {0}",
-        text);
+        "{} is a column of the outer query, which only the WHERE of a subquery in an expression "
+        "can use, in comparisons (use carillon psql for this){}",
+        text,
+        name->parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
   }
   if (const std::optional<std::uint32_t> table = TakeQualifier(name)) return table;
   if (tables_.empty()) return InvalidArgument("FROM is missing: SELECT ... FROM events");

@@ -206,6 +206,11 @@ Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equ
   if (side->kind != Kind::kNull) return Coerce(other, side->kind, side->time_type);
   if (!IsLiteral(*other)) return OkStatus();
   const std::string_view text = other->constant.text;
+  if (other->kind == Kind::kText && text.size() > 1 && text.starts_with('"') &&
+      text.ends_with('"')) {
+    query_->warnings.push_back(fmt::format(
+        "'{0}' is compared with its quotes; for a string of JSON write '{0}'::jsonb", text));
+  }
   const bool is_relative = !for_equality && !NumberOf(text) &&
                            (text.starts_with('-') || text.starts_with("now") ||
                             text.starts_with("today") || text.starts_with("yesterday"));

@@ -52,6 +52,7 @@ SELECT count(*) FROM events c WHERE RECENT AND subtype = 'cart' AND EXISTS (SELE
 WITH v AS (SELECT visitor, min(time) t FROM events WHERE RECENT GROUP BY 1) SELECT visitor, (SELECT min(time) FROM events e WHERE RECENT AND e.visitor = v.visitor AND subtype = 'cart' AND time > t), (SELECT time FROM events e WHERE RECENT AND status = 503 AND t >= time ORDER BY time DESC LIMIT 1) FROM v
 SELECT id, (SELECT 1 + count(*) FROM events o WHERE RECENT AND o.host = e.host AND o.price > e.price) FROM events e WHERE RECENT AND status = 404
 SELECT string_agg(page, ','), count(*) OVER () FROM (SELECT page FROM events WHERE RECENT GROUP BY 1 ORDER BY 1 DESC) x
+SELECT * FROM (SELECT id FROM events WHERE RECENT ORDER BY id) x LIMIT 3
 SELECT ARRAY(SELECT DISTINCT page FROM events WHERE RECENT ORDER BY 1 DESC)
 
 -- Joins
@@ -116,7 +117,7 @@ SELECT a, b, count(*) FROM events, jsonb_array_elements_text(tags) a, jsonb_arra
 SELECT word, count(*) FROM events, unnest(string_to_array(message, ' ')) word WHERE RECENT AND word !~ '\d' GROUP BY 1
 SELECT p, count(id) FROM unnest(ARRAY['home', 'none']) p LEFT JOIN events ON page = p AND RECENT GROUP BY 1
 SELECT tags ? 'sale', tags ?| ARRAY['new', 'gift'], tags ?& '{new,sale}', event ? 'price', count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4
-SELECT tags @> '["sale"]', tags @> '"new"', tags <@ '["sale", "new"]', items @> '[{"sku": "s2"}]', event @> '{"status": 200, "geo": {"country": "de"}}', count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4, 5
+SELECT tags @> '["sale"]', tags @> '"new"' AND tags @> '"sale"'::jsonb, tags <@ '["sale", "new"]', items @> '[{"sku": "s2"}]', event @> '{"status": 200, "geo": {"country": "de"}}', count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4, 5
 SELECT page = ANY ('{home,"help"}'), status <> ALL (ARRAY[200, 404]), ms > ALL ('{10,20}'), message LIKE ANY (ARRAY['%reset%', 'served h%']), page !~ ALL ('{^h,t$}'), status = ANY ('{500,NULL}'::int[]), count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4, 5, 6
 SELECT 'db' = ANY (string_to_array(message, ' ')), 200 < ALL (ARRAY[status, bytes]), tags->>-1, event #>> '{geo,country}', count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4
 SELECT count(*) FROM (SELECT array_agg(DISTINCT subtype) s FROM events WHERE RECENT GROUP BY visitor) x WHERE s @> ARRAY['cart'] AND NOT 'purchase' = ANY (s) AND s && '{view}' AND cardinality(s) > 1
@@ -130,5 +131,6 @@ SELECT visitor, string_agg(page, ' > ' ORDER BY time), string_agg(DISTINCT host,
 SELECT array_agg(page), string_agg(n::text, ',') FROM (SELECT page, count(*) n FROM events WHERE RECENT GROUP BY 1 ORDER BY 2 DESC, 1) x
 SELECT page, mode() WITHIN GROUP (ORDER BY host), percentile_disc(0.95) WITHIN GROUP (ORDER BY ms), percentile_disc(0) WITHIN GROUP (ORDER BY time), percentile_disc(ARRAY[0.5, 1]) WITHIN GROUP (ORDER BY bytes) FROM events WHERE RECENT GROUP BY 1
 SELECT corr(ms, bytes), covar_samp(price, ms), covar_pop(ms, bytes), regr_slope(ms, extract(epoch FROM time)), regr_intercept(bytes, ms), corr(ms, 2) FROM events WHERE RECENT
+SELECT extract(epoch FROM percentile_cont(0.5) WITHIN GROUP (ORDER BY d)) FROM (SELECT max(time) - min(time) d FROM events WHERE RECENT GROUP BY visitor) x
 SELECT count(DISTINCT (host, price)), sum(DISTINCT status), avg(DISTINCT status) FROM events WHERE RECENT
 SELECT array_agg(id), string_agg(id, ','), mode() WITHIN GROUP (ORDER BY id), corr(ms, ms), coalesce(array_agg(id), '{}') FROM events WHERE RECENT AND status = 1
