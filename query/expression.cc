@@ -213,28 +213,36 @@ void CountFailure(const Expression& call, std::span<const Value> values, Warning
                            .operation = name});
 }
 
+Value CallWith(const Expression& call, std::span<const Value> values, Scratch* scratch) {
+  const bool is_in_range = std::ranges::all_of(values, [](const Value& value) {
+    return value.kind != Kind::kTime || IsInCalendar(value.integer);
+  });
+  const std::size_t texts = scratch->size();
+  Value result = is_in_range ? call.function->call(values, scratch) : Value::Null();
+  if (scratch->size() != texts && !scratch->Admit(texts)) {
+    result = Value::Null();
+    return result;
+  }
+  if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
+  if (result.is_null()) CountFailure(call, values, scratch->warnings());
+  return result;
+}
+
 Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   constexpr std::size_t kMaxArguments = 8;
   const Function& function = *expression.function;
-  Value values[kMaxArguments];
+  // The arguments are built in place: to clear and copy them costs more than most functions.
+  alignas(Value) std::byte room[kMaxArguments * sizeof(Value)];
+  auto* const values = reinterpret_cast<Value*>(room);
   const std::size_t count = std::min(expression.arguments.size(), kMaxArguments);
   for (std::size_t i = 0; i < count; ++i) {
-    Value& value = values[i];
-    value = Evaluate(expression.arguments[i], row, scratch);
+    Value& value = *new (values + i) Value(Evaluate(expression.arguments[i], row, scratch));
     if (value.is_null() && function.nulls != Function::Nulls::kTaken) return Value::Null();
     if (value.kind != Kind::kText || (function.Takes(i) != 't' && function.Takes(i) != 'm'))
       continue;
     if (const auto time = TimeOfText(value.text)) value = Value::Time(*time);
   }
-  const bool is_in_range = std::all_of(values, values + count, [](const Value& value) {
-    return value.kind != Kind::kTime || IsInCalendar(value.integer);
-  });
-  const std::size_t texts = scratch->size();
-  Value result = is_in_range ? function.call({values, count}, scratch) : Value::Null();
-  if (scratch->size() != texts && !scratch->Admit(texts)) return Value::Null();
-  if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
-  if (result.is_null()) CountFailure(expression, {values, count}, scratch->warnings());
-  return result;
+  return CallWith(expression, {values, count}, scratch);
 }
 
 using SomeValues = absl::InlinedVector<Value, 8>;

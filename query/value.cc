@@ -153,15 +153,6 @@ std::string WholeText(std::string_view text) {
   return RepairUtf8(text);
 }
 
-Value Value::Double(double number, std::string_view digits) {
-  if (!std::isfinite(number)) return Null();
-  Value value;
-  value.kind = Kind::kDouble;
-  value.number = number == 0 ? 0 : number;  // no minus zero
-  value.text = digits;
-  return value;
-}
-
 std::optional<int> Compare(const Value& a, const Value& b) {
   if (a.is_null() || b.is_null() || Rank(a) != Rank(b)) return std::nullopt;
   return CompareOfOneKind(a, b);
@@ -170,12 +161,6 @@ std::optional<int> Compare(const Value& a, const Value& b) {
 int Order(const Value& a, const Value& b) {
   const int rank = Rank(a) - Rank(b);
   return rank != 0 || a.is_null() ? rank : CompareOfOneKind(a, b);
-}
-
-std::optional<double> ToDouble(const Value& value) {
-  if (value.kind == Kind::kDouble) return value.number;
-  if (value.kind == Kind::kInteger) return static_cast<double>(value.integer);
-  return std::nullopt;
 }
 
 std::optional<std::int64_t> ToInteger(const Value& value) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -44,7 +45,14 @@ struct Value {
     return value;
   }
   // What is no finite number is null.
-  static Value Double(double number, std::string_view digits = {});
+  static Value Double(double number, std::string_view digits = {}) {
+    Value value;
+    if (!std::isfinite(number)) return value;
+    value.kind = Kind::kDouble;
+    value.number = number == 0 ? 0 : number;  // no minus zero
+    value.text = digits;
+    return value;
+  }
   static Value Text(std::string_view text) { return OfText(Kind::kText, text); }
   static Value Json(std::string_view text) { return OfText(Kind::kJson, text); }
 
@@ -121,7 +129,11 @@ std::optional<int> Compare(const Value& a, const Value& b);
 int Order(const Value& a, const Value& b);
 
 // A number as a double; nullopt: it is none.
-std::optional<double> ToDouble(const Value& value);
+inline std::optional<double> ToDouble(const Value& value) {
+  if (value.kind == Kind::kDouble) return value.number;
+  if (value.kind == Kind::kInteger) return static_cast<double>(value.integer);
+  return std::nullopt;
+}
 // An integer, exactly; nullopt: it is none, or has no room.
 std::optional<std::int64_t> ToInteger(const Value& value);
 // What a JSON number says: an integer if it has a whole value that fits, digits if that does not
