@@ -75,6 +75,7 @@ Status AlertSink::MayRead(const std::string& bucket) const {
 
 StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   constexpr Duration kAfterConflict = std::chrono::seconds(1);
+  constexpr Duration kWhileOthersRun = std::chrono::milliseconds(200);
   const Status read = is_current_ ? OkStatus() : ReadState();
   const std::uint64_t now = store_->NowSeconds();
   const std::uint64_t due_at = NextRoundAt(alert_, state_);
@@ -82,12 +83,15 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   if (now < due_at && due_at <= now + 2 * alert_.every_seconds) {
     return UntilSecond(due_at, store_->clock());
   }
+  Lease round(services_.rounds);
+  if (!round.Resize(1).ok()) return kWhileOthersRun;
   const QueryCaller caller{.may_read = [this](const std::string& bucket, const std::string&) {
     return MayRead(bucket);
   }};
   const StatusOr<AlertEvaluation> evaluation =
       was_read_ ? Evaluate(alert_, state_, now, services_.run_query, caller)
                 : Annotate(read, "cannot read the alert's state");
+  round = Lease();
   if (evaluation.status().code() == StatusCode::kCancelled) return evaluation.status();
 
   AlertState next = state_;

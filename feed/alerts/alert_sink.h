@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/budget.h"
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/run_query.h"
 #include "feed/follower.h"
@@ -18,6 +19,8 @@ struct AlertServices {
   std::function<Status(const std::string& owner, const std::string& bucket)> may_read;
   // Posts JSON to the alert's URL. OK: the response was 2xx.
   std::function<Status(const Alert& alert, const std::string& body)> post;
+  // Of the rounds that run at once; the others wait without a thread. Null: no limit.
+  std::shared_ptr<Budget> rounds = {};
 };
 
 // Runs the rounds of one alert on the node that owns it: evaluate, store the state, store the

@@ -108,11 +108,14 @@ bool EndsNewEvents(const AnomalyReport& report, const AnomalyReport::Finding& fi
          });
 }
 
-AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report) {
+AlertEvaluation EvaluationOfAnomalies(const AnomalySource& source, const AnomalyReport& report) {
   AlertEvaluation evaluation;
   for (const AnomalyReport::Finding& finding : report.findings) {
     const LevelChange& change = finding.change;
-    if (!change.is_ongoing || EndsNewEvents(report, finding)) continue;
+    const bool begins_bucket = source.where.empty() && !finding.series &&
+                               change.measure == Measure::kCount &&
+                               change.kind == LevelChange::Kind::kNew;
+    if (!change.is_ongoing || begins_bucket || EndsNewEvents(report, finding)) continue;
     AlertRow row{.labels = {{"measure", std::string(ToString(change.measure))},
                             {"kind", change.rises() ? "up" : "down"}},
                  .values = {{"usual", fmt::format("{:.4g}", change.usual)},
@@ -174,7 +177,7 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   const AnomalyRequest request{
       .source = *alert.anomalies, .from = ScreenStartOf(state, now), .to = now, .step = kStep};
   ASSIGN_OR_RETURN(const AnomalyReport report, FindAnomalies(request, now, run, caller));
-  return EvaluationOfAnomalies(report);
+  return EvaluationOfAnomalies(*alert.anomalies, report);
 }
 
 AlertEvaluation FailedEvaluation(const Status& why) {

@@ -36,6 +36,8 @@ Status ShuttingDown() {
 
 // Its queries end when the node stops.
 AlertServices AlertServicesOf(const FollowerService::Options& options, const CancelFlag& stopping) {
+  // Clients need most of the queries that a node runs at once.
+  constexpr std::size_t kMaxRounds = 8;
   if (!options.run_query) return {};
   const auto run_query = [run = options.run_query, stopping](const std::string& sql,
                                                              const QueryParameters& parameters,
@@ -45,7 +47,9 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
   };
   return {.run_query = run_query,
           .may_read = options.may_read,
-          .post = std::bind_front(PostAlert, options.allowed_hosts)};
+          .post = std::bind_front(PostAlert, options.allowed_hosts),
+          .rounds = std::make_shared<Budget>(Budget::Options{
+              .limit = kMaxRounds, .refusal = ResourceExhausted("too many alerts run")})};
 }
 
 }  // namespace
