@@ -35,7 +35,7 @@ USERS = {
 }
 REFUSAL = re.compile(r"PERMISSION_DENIED|UNAUTHENTICATED|may not do this|unauthorized")
 # Nodes hide buckets and definitions from users who may not see them.
-HIDDEN = re.compile(r"no (bucket|view|group|hook|job|replication or backup) ")
+HIDDEN = re.compile(r"no (bucket|view|group|hook|alert|job|replication or backup) ")
 # They start clusters of their own, and take too long to run here.
 NOT_RUN = {"local", "bench", "bench query", "bench steady", "bench copy"}
 # It has nothing to do in a new cluster, and so makes no call that could be refused.
@@ -100,6 +100,13 @@ def examples():
         ("hook status", "", ""),
         ("hook replay", "alarm --from -1m", ""),
         ("hook remove", "alarm", ""),
+
+        ("alert create", "traffic --anomalies", ""),
+        ("alert create --to", "{hook} paging --anomalies --where false", ""),
+        ("alert list", "", ""),
+        ("alert show", "traffic", "shop"),
+        ("alert test", "traffic", ""),
+        ("alert remove", "traffic", ""),
 
         ("group create", "billing --from -1h", ""),
         ("consume NEW_GROUP", "shipping --for 1", ""),
