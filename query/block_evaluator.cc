@@ -37,6 +37,14 @@ std::uint64_t CountLowNumbers(std::uint64_t least, std::uint64_t greatest, const
   return low;
 }
 
+// How deep AND, OR, and NOT are nested at the top of a condition.
+int DepthOfLogic(const Expression& condition) {
+  if (condition.op != Op::kAnd && condition.op != Op::kOr && condition.op != Op::kNot) return 0;
+  int depth = 0;
+  for (const Expression& one : condition.arguments) depth = std::max(depth, DepthOfLogic(one));
+  return depth + 1;
+}
+
 bool TakeRoom(std::size_t bytes, std::size_t* room) {
   if (bytes > *room) return false;
   *room -= bytes;
@@ -55,7 +63,6 @@ template <typename Visit>
 StatusOr<RowClasses> BlockEvaluator::ForEachClass(const Expression& expression, RowSpan rows,
                                                   const Visit& visit) {
   const BlockColumns::Inputs inputs = columns_->InputsOf(expression);
-  RETURN_IF_ERROR(partial_->Poll());
   RETURN_IF_ERROR(columns_->Load(inputs, rows));
   RowClasses classes = columns_->Classify(inputs, rows);
   for (const std::uint32_t example : classes.examples) {
@@ -73,6 +80,12 @@ Status BlockEvaluator::AddNote(const Expression& expression, std::vector<std::ui
   RETURN_IF_ERROR(columns_->Load(columns_->InputsOf(expression), rows));
   notes_.push_back({.expression = &expression, .rows = std::move(rows)});
   return OkStatus();
+}
+
+std::size_t BlockEvaluator::BytesOfNotes() const {
+  std::size_t rows = 0;
+  for (const Note& note : notes_) rows += note.rows.size();
+  return rows * sizeof(std::uint32_t);
 }
 
 Status BlockEvaluator::ReportWarnings(std::span<const std::uint32_t> except_chunks) {
@@ -94,6 +107,7 @@ StatusOr<std::optional<ValueVector>> BlockEvaluator::Compute(const Expression& e
                                                              RowSpan rows, std::size_t* room) {
   ValueVector result;
   if (rows.empty()) return result;
+  RETURN_IF_ERROR(partial_->Poll());
   if (!TakeRoom(rows.size() * sizeof(std::uint64_t), room)) return std::nullopt;
   if (expression.op == Op::kSlot) {
     ASSIGN_OR_RETURN(const auto column, columns_->NumbersOf(expression.slot));
@@ -148,7 +162,10 @@ StatusOr<std::optional<ValueVector>> BlockEvaluator::ComputePresence(const Expre
 StatusOr<std::vector<std::uint32_t>> BlockEvaluator::Select(const Expression& condition,
                                                             RowSpan rows) {
   const std::uint64_t warned = trial_.values();
-  ASSIGN_OR_RETURN(const Truths truths, Test(condition, rows, Nulls::kMayBeFalse));
+  constexpr int kMaxDepth = 16;  // each level holds vectors of the rows
+  ASSIGN_OR_RETURN(const Truths truths, DepthOfLogic(condition) <= kMaxDepth
+                                            ? Test(condition, rows, Nulls::kMayBeFalse)
+                                            : TestByClasses(condition, rows));
   if (trial_.values() != warned) {
     const auto warns = [&](std::size_t i) { return (truths[i] & kWarns) != 0; };
     RETURN_IF_ERROR(AddNote(condition, RowsAt(rows, PositionsWhere(rows.size(), warns))));
@@ -159,6 +176,7 @@ StatusOr<std::vector<std::uint32_t>> BlockEvaluator::Select(const Expression& co
 StatusOr<BlockEvaluator::Truths> BlockEvaluator::Test(const Expression& condition, RowSpan rows,
                                                       Nulls nulls) {
   if (rows.empty()) return Truths();
+  RETURN_IF_ERROR(partial_->Poll());
   if (condition.op == Op::kNot) {
     ASSIGN_OR_RETURN(Truths truths, Test(condition.arguments[0], rows, Nulls::kExact));
     for (std::uint8_t& truth : truths) truth ^= (truth & kUnknown) == 0 ? kTrue : kFalse;

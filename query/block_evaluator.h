@@ -38,6 +38,7 @@ class BlockEvaluator {
 
   // Grows when a call notes warnings.
   std::size_t notes() const { return notes_.size(); }
+  std::size_t BytesOfNotes() const;
   // Drops the warnings that were noted since notes() was `size`.
   void DropNotes(std::size_t size) { notes_.resize(size); }
   // Counts the noted warnings in the partial result, except those of these chunks, which ascend.

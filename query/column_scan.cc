@@ -66,7 +66,10 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
   RETURN_IF_ERROR(SelectTimes(chunks));
   const auto conditions =
       std::span(query_.conditions).first(query_.conditions.size() - query_.chunk_conditions);
-  for (const Expression& condition : conditions) RETURN_IF_ERROR(Select(condition));
+  for (const Expression& condition : conditions) {
+    RETURN_IF_ERROR(Select(condition));
+    if (evaluator_.BytesOfNotes() > BlockEvaluator::kRoom) return chunks;
+  }
   const bool are_rows_exact =
       std::ranges::all_of(conditions, [&](const Expression& one) { return columns_.Has(one); });
   if (are_rows_exact && !query_.groups && query_.limit != Query::kNoLimit &&
@@ -103,9 +106,9 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::SelectChunks(std::span<const std
     std::ranges::transform(chunks, rows.begin(),
                            [&](std::uint32_t index) { return block_.chunks[index].first_row; });
     ASSIGN_OR_RETURN(const std::vector<std::uint32_t> passed, evaluator_.Select(condition, rows));
+    evaluator_.DropNotes(0);
     chunks = RowsAt(chunks, passed);
   }
-  evaluator_.DropNotes(0);
   return chunks;
 }
 
@@ -181,6 +184,7 @@ Status BlockScan::AddToGroups() {
     ASSIGN_OR_RETURN(const auto batch, ComputeBatch(rest.first(std::min(size, rest.size()))));
     if (batch) {
       RETURN_IF_ERROR(partial_->AddBatch(*batch));
+      RETURN_IF_ERROR(evaluator_.ReportWarnings({}));
       rest = rest.subspan(batch->rows);
       continue;
     }
@@ -196,7 +200,6 @@ Status BlockScan::AddToGroups() {
 
 // nullopt: the rows are too many.
 StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
-  // One row has room for the strings that Scan allows it.
   std::size_t room = BlockEvaluator::kRoom;
   const auto too_many = [&]() -> StatusOr<std::optional<RowBatch>> {
     if (rows.size() > 1) return std::nullopt;

@@ -392,6 +392,17 @@ TEST(ColumnScanTest, CountsWarningsAsEventsDo) {
   }
 }
 
+TEST(ColumnScanTest, AnswersAConditionOfManyLevels) {
+  TestChunk chunk;
+  for (int i = 0; i < 50; ++i) chunk.events += fmt::format("{{\"n\":{}}}\n", i);
+  std::string condition = "n = 0";
+  for (int i = 1; i < 12; ++i) condition = fmt::format("(n = {} OR n < 40 AND {})", i, condition);
+  EXPECT_EQ(
+      AskColumns("SELECT count(*) FROM events WHERE " + condition, {chunk}, MakeColumns({chunk}))
+          .answer,
+      "2:12|\n");
+}
+
 // So many events that the dictionary of `request` has several pages.
 TestChunk LargeChunk(std::string_view key, std::uint64_t seed) {
   Random random(seed);
@@ -486,6 +497,19 @@ TEST(ColumnScanTest, ObeysTheLimits) {
   ASSERT_TRUE(estimate.ok()) << ToString(estimate.status());
   EXPECT_NEAR(estimate->rows[0][0].integer, 20'000, 600);
   EXPECT_EQ(estimate->estimated.size(), 1U);
+}
+
+TEST(ColumnScanTest, LeavesABlockToTheEventsIfItCannotNoteAllWarnings) {
+  const Columns columns = MakeColumns({LargeChunk(kWeb, 1)});
+  std::string sql = "SELECT count(*) FROM events WHERE true";
+  for (int i = 0; i < 500; ++i) sql += fmt::format(" AND page + {} IS NULL", i);
+  const auto query = *ParseSql(sql, {});
+  Partial partial(query.get());
+  ColumnScan scan(query.get(), &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
+    return columns.bytes.substr(part.offset, part.size);
+  });
+  EXPECT_EQ(*scan.Add(columns.file.blocks[0], std::array{0U}), std::vector{0U});
+  EXPECT_EQ(partial.Encode(), Partial(query.get()).Encode());
 }
 
 TEST(ColumnScanTest, LeavesOddChunksToTheEvents) {
