@@ -4,6 +4,8 @@
 #include <numeric>
 #include <utility>
 
+#include "query/compound.h"
+
 namespace carillon::sql {
 namespace {
 
@@ -16,8 +18,7 @@ std::size_t TextBytesOf(std::span<const Value> row) {
 }  // namespace
 
 int CompareBy(const SortKey& key, const Value& a, const Value& b) {
-  if (a.is_null() != b.is_null()) return a.is_null() == key.nulls_first ? -1 : 1;
-  return key.descending ? Order(b, a) : Order(a, b);
+  return CompareBy(SortFlag(key.descending, key.nulls_first), a, b);
 }
 
 bool IsPlaceBefore(std::span<const SortKey> order, const Place& a, const Place& b) {
