@@ -4,7 +4,7 @@ The runners put tests/system on PYTHONPATH. The benchmarks find this package thr
 link tests/bench/harness. The dashboard's tests use it through `python3 -m harness`.
 
 For tests and benchmarks:
-    programs, process, ports, waiting, http_client, node, collector, riak
+    programs, process, ports, waiting, http_client, node, collector, riak, debian_python
 Base classes of tests:
     support (a node), cluster and load (a cluster under load), postgres (`carillon psql`)
 Faults:
