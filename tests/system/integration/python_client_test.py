@@ -1,0 +1,345 @@
+"""The Python client of the checkout, against real nodes."""
+
+import itertools
+import json
+import logging
+import os
+import re
+import subprocess
+import time
+import tomllib
+import unittest
+from datetime import datetime, timedelta, timezone
+
+from harness import debian_python, support  # noqa: F401
+
+import carillon
+import grpc
+import xxhash
+import zstandard
+from carillon import _keys, _messages, _times
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+
+
+def read_text(*path):
+    with open(os.path.join(support.REPOSITORY, *path), encoding="utf-8") as file:
+        return file.read()
+
+
+def whole_protos():
+    """A descriptor pool of the .proto files."""
+    folder = os.path.join(support.REPOSITORY, "proto")
+    names = [f"carillon/v1/{name}" for name in os.listdir(f"{folder}/carillon/v1")]
+    compiled = subprocess.run(["protoc", "--include_imports", "-o", "/dev/stdout", *names],
+                              cwd=folder, check=True, capture_output=True).stdout
+    pool = descriptor_pool.DescriptorPool()
+    for file in descriptor_pb2.FileDescriptorSet.FromString(compiled).file:
+        pool.Add(file)
+    return pool
+
+
+def numbers(events):
+    return sorted(event["n"] for event in events)
+
+
+class WithoutNodesTest(unittest.TestCase):
+    def test_its_messages_are_parts_of_the_protos(self):
+        def form(field):
+            kind = field.TYPE_INT32 if field.type == field.TYPE_ENUM else field.type
+            return (field.number, field.label, kind, field.message_type and field.message_type.name,
+                    field.containing_oneof is not None)
+
+        pool = whole_protos()
+        for name, message in _messages.CLASSES.items():
+            whole = pool.FindMessageTypeByName(f"carillon.v1.{name}")
+            for field in message.DESCRIPTOR.fields:
+                self.assertEqual(form(field), form(whole.fields_by_name[field.name]), name)
+        for method, service in _messages.SERVICE_OF.items():
+            self.assertIn(method, pool.FindServiceByName(f"carillon.v1.{service}").methods_by_name)
+        for enum, name in (("Phase", "PHASE_READ_NEW"), ("Reading", "READING_EVENTS")):
+            values = pool.FindEnumTypeByName(f"carillon.v1.{enum}").values_by_name
+            self.assertEqual(getattr(_messages, name), values[name].number)
+
+    def test_it_has_the_version_of_the_project(self):
+        version = tomllib.loads(read_text("client/python/pyproject.toml"))["project"]["version"]
+        self.assertIn(f"project(carillon VERSION {version} ", read_text("CMakeLists.txt"))
+
+    def test_times(self):
+        noon = datetime(2026, 1, 2, 12, tzinfo=timezone.utc)
+        now = noon.timestamp()
+        for given, offset in (("now", 0), ("-1h30m", -5400), ("now+1.5s", 1.5), (noon, 0), (now, 0),
+                              (timedelta(days=-1), -86400), ("2026-01-02 12:01", 60)):
+            self.assertEqual(_times.seconds_of(given, now), now + offset, given)
+        for given in ("5m", "-5", noon.replace(tzinfo=None), now * 1000, float("nan")):
+            self.assertRaises(ValueError, _times.seconds_of, given, now)
+
+    def test_a_secret_goes_to_another_machine_only_with_tls(self):
+        with self.assertRaisesRegex(ValueError, "needs TLS"):
+            carillon.Client("node.invalid:1", token="t")  # a client connects only at its first call
+
+
+class ClientTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.client = self.enterContext(carillon.Client(self.node.grpc))
+        self.now = int(time.time())
+
+    def write(self, events, **options):
+        with self.client.writer(**options) as writer:
+            for event in events:
+                writer.write(event)
+
+    def delete(self, condition):
+        self.node.output("delete", "--from", "-1d", "--to", "now+1m", "--yes", "--where", condition)
+
+    def assert_fails(self, code, call, *arguments):
+        with self.assertRaises(carillon.Error) as caught:
+            call(*arguments)
+        self.assertEqual(caught.exception.code, code, caught.exception)
+        return caught.exception
+
+    def test_the_test_vectors_of_the_manual_are_those_of_a_node(self):
+        rows = re.findall(r"^\| `(\w+)` \| `(\S+)` \| `(\w{16})` \| (\d+) \| (\d+) \|$",
+                          read_text("docs/using/CLIENTS.md"), re.MULTILINE)
+        self.assertEqual(len(rows), 5)
+        self.node.output("bucket", "create", "shop")
+        self.node.output("bucket", "create", "dictionaries", "--ttl", "forever")
+        for bucket, key, digest, of_64, of_4096 in rows:
+            self.assertEqual(xxhash.xxh3_64_hexdigest(f"{bucket}\0{key}".encode()), digest)
+            self.assertEqual([_keys.partition_of(bucket, key, count) for count in (64, 4096)],
+                             [int(of_64), int(of_4096)])
+            where = self.node.output("ring", "where", key, "--bucket", bucket, "--format", "json")
+            self.assertEqual(json.loads(where)["partition"], int(of_64))
+
+    def test_a_stale_ring_and_a_wrong_commit_have_one_code_and_two_reasons(self):
+        pool = whole_protos()
+        make = message_factory.MessageFactory(pool).GetPrototype(
+            pool.FindMessageTypeByName("carillon.v1.CommitSecondRequest"))
+        chunk = {"key": f"{self.now}:1:c:A::chunk1", "events": 1, "raw_bytes": 1, "value_bytes": 1}
+        right = _keys.partition_of("events", f"{self.now}-1", 64)
+        with grpc.insecure_channel(self.node.grpc, [("grpc.enable_http_proxy", 0)]) as channel:
+            commit = channel.unary_unary("/carillon.v1.EventsService/CommitSecond")
+            for partition, reason in ((right ^ 1, "STALE_RING"), (right, "CHUNK_NOT_STORED")):
+                request = make(bucket="events", epoch=self.now, dc="1", chunks=[chunk],
+                               route={"state_version": 1, "partition": partition})
+                with self.assertRaises(grpc.RpcError) as caught:
+                    commit(request.SerializeToString())
+                self.assertEqual(caught.exception.code(), grpc.StatusCode.FAILED_PRECONDITION)
+                self.assertIn(("carillon-reason", reason), caught.exception.trailing_metadata())
+
+    def test_the_writer_files_events_as_a_node_does(self):
+        def filed(bucket):
+            return {json.loads(line)["n"]: carillon.Key.parse(chunk.key)[:-1]
+                    for chunk in self.client.chunks("-1h", bucket=bucket)
+                    for line in self.client.lines(chunk)}
+
+        past = self.now - 100
+        iso = datetime.fromtimestamp(past, timezone(timedelta(hours=2))).isoformat()
+        times = [("timestamp", value) for value in (
+            past, past + 0.9, past * 1000 + 999, past * 10 ** 9 + 999_999_999, str(past), iso)]
+        times += [("@timestamp", iso), ("time", past)]
+        names = [None, 7, True, "", " a b/c ", "café", "é" * 70, "x" * 70, "x" * 64 + "é"]
+        names += ["".join(self.random.choices("ab-. :é漢😀", k=self.random.randrange(80)))
+                  for _ in range(60)]
+        events = [{"n": n, "type": name, "subtype": names[-n], field: value}
+                  for n, (name, (field, value)) in enumerate(zip(names, itertools.cycle(times)))]
+        self.write(events)
+        with self.node.client() as http:
+            http.request("POST", "/v1/events", json.dumps(events), bucket="rollups")
+        self.assertEqual(len(filed("events")), len(events))
+        self.assertEqual(filed("events"), filed("rollups"))
+        self.assertEqual(numbers(self.client.read(type="café,a b/c")), [4, 5])
+
+    def test_the_writer_refuses_only_the_bad_event_and_cuts_chunks_to_the_limit(self):
+        self.node.output("bucket", "create", "small", "--max-chunk-bytes", "2000")
+        with self.client.writer("small") as writer:
+            for bad in ({"timestamp": "noon"}, {"timestamp": 5}, {"timestamp": self.now + 9999},
+                        {"x": float("nan")}, {"x": object()}, {"type": []},
+                        {"x": self.random.randbytes(3000).hex()}):
+                self.assertRaises((ValueError, TypeError), writer.write, bad)
+            for n in range(300):
+                writer.write({"n": n, "x": self.random.randbytes(40).hex()})
+            writer.flush()
+            self.node.output("bucket", "set", "small", "--max-chunk-bytes", "10")
+            try:
+                writer.write({"n": 300})
+            except ValueError:
+                pass  # the writer has learnt of the limit already
+            else:
+                error = self.assert_fails("INVALID_ARGUMENT", writer.flush)
+                self.assertIn("1 events are lost", error.message)
+        self.assertEqual([event["n"] for event in self.client.read(bucket="small")], [*range(300)])
+        self.assert_fails("NOT_FOUND", self.client.writer, "nope")
+
+    def test_the_writer_commits_and_seals_by_itself_and_outlasts_an_outage(self):
+        def complete_seconds():
+            with self.node.client() as http:
+                return [one for one in http.get("/v1/seconds").json()["seconds"] if one["complete"]]
+
+        impatient = self.enterContext(carillon.Client(self.node.grpc, timeout=1))
+        writer = support.poll(lambda: self.try_writer(impatient))
+        writer.write({"n": 0})
+        self.wait_until(complete_seconds, "a complete second")
+        self.node.kill()
+        writer.write({"n": 1, "pad": "x" * 200})
+        with self.assertRaises(carillon.Error) as caught:
+            writer.flush()
+        self.assertTrue(caught.exception.is_transient)
+        self.assert_fails("RESOURCE_EXHAUSTED", lambda: writer.write({"n": 2}, block=False))
+        self.node = self.start()
+        self.wait_until(lambda: numbers(self.client.read()) == [0, 1], "the buffered event")
+
+    @staticmethod
+    def try_writer(client):
+        try:
+            return client.writer(max_buffered_bytes=200)
+        except carillon.Error:
+            return None
+
+    def test_the_handler_stores_records(self):
+        log = logging.Logger("shop")
+        log.addHandler(handler := carillon.Handler(self.client.writer()))
+        log.warning("order %d", 7, extra={"user": 3, "ratio": float("inf"), "when": timedelta(0)})
+        log.error("failed", exc_info=ZeroDivisionError("by zero"))
+        handler.close()
+        first, second = self.client.read(type="log")
+        del first["timestamp"]
+        self.assertEqual(first, {"type": "log", "level": "warning", "logger": "shop", "user": 3,
+                                 "message": "order 7", "ratio": "inf", "when": "0:00:00"})
+        self.assertEqual(second["exception"], "ZeroDivisionError: by zero")
+
+    def test_reads_decode_dictionaries_and_cross_pages(self):
+        events = [{"timestamp": self.now - 4000 + n // 3, "type": "API", "n": n,
+                   "path": f"/api/orders/{self.random.randrange(50)}", "method": "GET",
+                   "agent": "Mozilla/5.0 (X11; Linux x86_64)"} for n in range(9000)]
+        text = "".join(json.dumps(event) + "\n" for event in events).encode()
+
+        def load_until_a_dictionary_is_used():
+            self.node.output("load", "-", stdin=text)
+            loads.append(1)
+            return any(zstandard.get_frame_parameters(chunk.value).dict_id
+                       for chunk in self.client.chunks("-2h"))
+
+        loads = []
+        self.wait_until(load_until_a_dictionary_is_used, "a chunk with a dictionary")
+        self.assertEqual(numbers(self.client.read("-2h")), numbers(events * len(loads)))
+        one_second = self.client.read(self.now - 4000, self.now - 3999)
+        self.assertEqual(numbers(one_second), sorted([0, 1, 2] * len(loads)))
+
+    def test_a_read_that_meets_a_deletion_gives_each_remaining_event_once(self):
+        self.write({"n": n, "timestamp": self.now - 1000 + n // 2} for n in range(1200))
+        events = self.client.read("-1h")
+        first = next(events)
+        self.delete("n = 1101 OR n >= 1198")  # these chunks are listed, but not requested yet
+        self.assertEqual([event["n"] for event in (first, *events)],
+                         [n for n in range(1198) if n != 1101])
+
+    def test_an_unreadable_chunk_is_an_error_or_a_warning(self):
+        self.write([{"n": 0}])
+        key = f"{self.now}:1:c:ODD::chunk1"
+        with self.node.client() as http:
+            http.put_chunk(key, b"no zstd")
+            http.commit(self.now, {key: b"no zstd"})
+        self.assertIn(key, self.assert_fails("DATA_LOSS", list, self.client.read()).message)
+        with self.assertWarnsRegex(carillon.ResultWarning, key):
+            self.assertEqual(numbers(self.client.read(partial=True)), [0])
+
+    def test_follow_gives_each_added_event_once(self):
+        def add(n, age):
+            self.write({"n": each, "timestamp": self.now - age} for each in (n, -n))
+
+        def expect(n):
+            self.assertEqual([next(events)["n"], next(events)["n"]], [n, -n])
+
+        add(1, 7200)
+        add(2, 5)
+        events = self.client.follow("-1m")
+        expect(2)
+        add(3, 7200)  # late, into a second whose other events were not asked for
+        expect(3)
+        self.delete("n < 0")
+        add(4, 0)
+        expect(4)
+        self.node.kill()
+        self.node = self.start()
+        add(5, 5)
+        with self.assertWarnsRegex(carillon.ResultWarning, "gap"):
+            expect(5)
+        add(6, 0)
+        expect(6)
+
+    def test_queries_give_typed_rows_and_data_frames(self):
+        self.write({"n": n, "timestamp": self.now, "tags": [n], "s": "é", "ok": True, "mixed": "x"}
+                   for n in range(3))
+        moment = datetime.fromtimestamp(self.now, timezone.utc)
+        result = self.client.query(
+            "SELECT n, time, tags, s, ok, n * 0.5 AS half, missing FROM events "
+            "WHERE time >= $1 AND n < $2 AND s = $3 ORDER BY n", moment, 2, "é")
+        self.assertEqual(list(result), [(n, moment, [n], "é", True, n / 2, None) for n in (0, 1)])
+        self.assertEqual(result.dataframe()["half"].sum(), 0.5)
+        empty = self.client.query("SELECT n FROM events WHERE n > 9", all_time=True)
+        self.assertEqual((empty.columns, empty.rows), (["n"], []))
+        with self.assertWarnsRegex(carillon.ResultWarning, "mixed"):
+            self.client.query("SELECT sum(mixed) FROM events WHERE time > '-1h'")
+        self.assert_fails("INVALID_ARGUMENT", self.client.query, "SELEC")
+
+    def test_consumers_share_a_group_and_repeat_only_what_was_not_finished(self):
+        self.write({"n": n, "type": "AB"[n % 2], "timestamp": self.now - 600 + 60 * n}
+                   for n in range(8))
+        with self.client.consumer("g", type="A", start="-1h") as consumer:
+            unfinished = next(iter(consumer))
+        self.delete("n = 4")
+        seen, ids = [], []
+        with self.client.consumer("g") as consumer:
+            while len(seen) < 3:
+                batch = self.wait_until(consumer.take, "a batch")
+                events = list(batch)
+                if consumer.finish(batch):
+                    seen += events
+                    ids.append(batch.id)
+            self.write([{"n": 8, "type": "A", "timestamp": self.now - 600}])
+            self.assertEqual(next(numbers(one) for one in consumer if list(one)), [8])
+        self.assertEqual(numbers(seen), [0, 2, 6])
+        self.assertIn(unfinished.id, ids)
+        self.assert_fails("FAILED_PRECONDITION", lambda: self.client.consumer("g", type="B"))
+
+
+class LoginTest(support.NodeTest):
+    def test_tls_with_a_certificate_a_token_a_token_file_and_a_password(self):
+        certs = os.path.join(self.root, "certs")
+        for words in (["init"], ["node", "node1", "--host", "127.0.0.1"]):
+            self.assert_done(support.run_cli("certs", *words, "--dir", certs))
+        node = self.start(arguments=["--certs", f"{certs}/node1"])
+        admin = {"CARILLON_CERTS": f"{certs}/user-admin"}
+        node.output("user", "create", "admin", stdin=b"long enough\n", environment=admin)
+        tokens = {}
+        for right in ("read", "write"):
+            node.output("user", "create", right, "--no-password", f"--{right}", "events",
+                        environment=admin)
+            tokens[right] = node.output("user", "token", right, environment=admin).decode()
+        os.mkdir(authority := os.path.join(self.root, "authority"))
+        os.link(f"{certs}/ca.crt", f"{authority}/ca.crt")
+
+        with carillon.Client(node.grpc, certs=authority, token=tokens["write"]) as client:
+            client.writer().write({"n": 0})
+        with carillon.Client(node.grpc, certs=admin["CARILLON_CERTS"]) as client:
+            self.assertEqual(numbers(client.read()), [0])
+        token_file = os.path.join(self.root, "token")
+        with carillon.Client(node.grpc, certs=authority, token_file=token_file) as client:
+            def read_with(token):
+                with open(token_file, "w", encoding="utf-8") as file:
+                    file.write(token)
+                return numbers(client.read())
+
+            self.assertEqual(read_with(tokens["read"]), [0])
+            self.assertRaisesRegex(carillon.Error, "PERMISSION_DENIED", read_with, tokens["write"])
+            self.assertRaisesRegex(carillon.Error, "UNAUTHENTICATED", read_with, "")
+            self.assertEqual(read_with(tokens["read"]), [0])
+        with carillon.Client(node.grpc, certs=authority, user="admin",
+                             password="long enough") as client:
+            self.assertEqual(numbers(client.read()), [0])
+
+
+if __name__ == "__main__":
+    support.main()
