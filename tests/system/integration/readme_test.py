@@ -196,6 +196,13 @@ exec setpriv --pdeathsig KILL {program} "$@"
         (program,) = blocks(SENDING, "go")
         self.assert_orders_arrive(self.build_go(program))
 
+    def test_example_of_sending_posts_a_batch_once(self):
+        (commands,) = blocks(SENDING, "sh", "Idempotency-Key")
+        self.start_as_in_the_tutorial("carillond")
+        for _ in range(2):
+            self.assertEqual(self.type(commands), blocks(SENDING, "")[1].splitlines())
+        self.assertEqual(len(self.type("carillon read")), 2)
+
     def test_example_of_sending_commits_a_chunk(self):
         (commands,) = blocks(SENDING, "sh", "/v1/chunks/")
         self.start_as_in_the_tutorial("carillond")
