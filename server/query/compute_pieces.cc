@@ -54,13 +54,14 @@ std::vector<ComputePiece> CutChunks(const std::vector<ChunkInfo>& chunks,
     if (i == 0 || chunks[i - 1].key.epoch.value() / kHourSeconds != hour) columns = find(hour);
     const std::uint64_t key_hash = Hash64(ToString(chunks[i].key));
     const auto place = columns ? columns->Find(key_hash, chunks[i].value_crc) : std::nullopt;
-    ComputePiece& piece = named[place ? Name(hour * kHourSeconds, place->block + 1)
+    const HourColumns::Place at = place.value_or(HourColumns::Place());
+    ComputePiece& piece = named[place ? Name(hour * kHourSeconds, at.block + 1)
                                       : Name(StartOfPiece(epoch, times, now_us), 0)];
     if (place && piece.block == nullptr) {
       piece.columns = columns;
-      piece.block = columns->blocks()[place->block];
+      piece.block = columns->blocks()[at.block];
     }
-    if (place) piece.in_block.push_back(place->chunk);
+    if (place) piece.in_block.push_back(at.chunk);
     piece.places.push_back(i);
     piece.chunks.Add(DigestOfChunk(key_hash, chunks[i].value_crc));
     piece.is_whole = piece.is_whole && LiesWithin(EpochsFrom(epoch, epoch + 1), times);
