@@ -45,15 +45,22 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
     if (parsed.ok()) return VisitItems(document.root(), document.root().raw().data(), line, visit);
     if (BeginsArrayOfObjects(body)) return parsed;
   }
+  const std::size_t first_line = line;
   bool may_span_lines = true;  // tried once, so that the cost stays linear
   for (; !body.empty(); line += SkipJsonSpace(&body)) {
     const std::string_view text = body.substr(0, body.find('\n'));
     const Status parsed = document.ParseSequence(text);
     if (parsed.ok()) {
       RETURN_IF_ERROR(VisitItems(document.root(), nullptr, line, visit));
-    } else if (std::exchange(may_span_lines, false) && document.ParseSequence(body).ok()) {
-      return VisitItems(document.root(), nullptr, line, visit);
     } else {
+      if (std::exchange(may_span_lines, false)) {
+        const Status rest = document.ParseSequence(body);
+        if (rest.ok()) return VisitItems(document.root(), nullptr, line, visit);
+        // The lines of an indented object are no events, even if one is an object by itself.
+        if (line == first_line && text.find_last_not_of(kJsonSpace) == 0 && text[0] == '{') {
+          return rest;
+        }
+      }
       RETURN_IF_ERROR(visit(line, parsed));
     }
     body.remove_prefix(text.size());

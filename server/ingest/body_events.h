@@ -17,8 +17,8 @@ using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonVa
 // which may span lines. Unless the rest of the body is valid JSON, a line that is no JSON by itself
 // is visited as an error, and costs no other line.
 //
-// INVALID_ARGUMENT: the body is a malformed array. OUT_OF_RANGE: an array has more than
-// kMaxDocumentNodes. Other errors: of `visit`.
+// INVALID_ARGUMENT: the body is an array or indented, and malformed. OUT_OF_RANGE: such a body has
+// more than kMaxDocumentNodes. Other errors: of `visit`.
 // Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
 Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
 

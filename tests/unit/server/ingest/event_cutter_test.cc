@@ -90,8 +90,9 @@ TEST(EventCutterTest, NamesTheLineOfAnElementOfAnArray) {
   EXPECT_THAT(IndexesAndLines(*cut), ElementsAre(testing::Pair(1, 5), testing::Pair(3, 7)));
 }
 
-TEST(EventCutterTest, RefusesAnEmptyBodyAndAllOfAMalformedArray) {
-  for (const std::string_view body : {"", " \n", "[\n{\"a\":1},\n{\"a\":NaN},\n{\"a\":3}\n]"}) {
+TEST(EventCutterTest, RefusesAnEmptyBodyAndAllOfAMalformedArrayOrIndentedObject) {
+  for (const std::string_view body : {"", " \n", "[\n{\"a\":1},\n{\"a\":NaN},\n{\"a\":3}\n]",
+                                      "{\n\"items\": [\n{\"a\":1}\n],\n}"}) {
     EXPECT_EQ(CutOf(body).status().code(), StatusCode::kInvalidArgument) << body;
   }
 }
