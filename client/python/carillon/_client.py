@@ -78,7 +78,7 @@ class Client:
 
         `type` and `subtype` may list several names, separated by commas. With `partial`, events
         that cannot be read cause a ResultWarning instead of an Error."""
-        return self._reader(bucket, partial).events(self.chunks(
+        return Reader(self._cluster, self._decoder, bucket, partial=partial).events(self.chunks(
             start, end, bucket=bucket, type=type, subtype=subtype, dc=dc, cell=cell,
             partial=partial))
 
@@ -88,7 +88,7 @@ class Client:
         """As `read`, but gives the compressed chunks, for `lines`."""
         now = time.time()
         limit = int(now) + 1 if end is None else math.ceil(seconds_of(end, now))
-        reader = self._reader(bucket, partial)
+        reader = Reader(self._cluster, self._decoder, bucket, partial=partial)
         first = int(seconds_of(start, now))
         pages = reader.pages(first, limit, _filter_of(type, subtype, dc, cell))
         return reader.chunks(one for page in pages for second in page.seconds
@@ -103,10 +103,10 @@ class Client:
                cell: str | None = None) -> Iterator[Event]:
         """The events from `start` on, and then each new event of any age, once and without end.
 
-        It waits while the cluster is down. A ResultWarning says that late events may be missing."""
-        reader = self._reader(bucket)
-        return reader.events(_tail.follow(reader, int(seconds_of(start, time.time())),
-                                          _filter_of(type, subtype, dc, cell)))
+        It waits while the cluster is down. A ResultWarning says that events may be missing."""
+        reader = Reader(self._cluster, self._decoder, bucket, skips_damage=True)
+        return _tail.follow(reader, int(seconds_of(start, time.time())),
+                            _filter_of(type, subtype, dc, cell))
 
     def query(self, sql: str, *parameters: _query.Parameter, all_time: bool = False,
               partial: bool = False, timeout: float | None = None) -> _query.Result:
@@ -121,9 +121,6 @@ class Client:
         """Joins a consumer group. A new group reads `bucket` ("events") from `start` (now) on."""
         since = None if start is None else int(seconds_of(start, time.time()))
         bucket = open_group(self._cluster, group, bucket, names_of(type), since)
-        consumer = Consumer(self._reader(bucket), group)
+        consumer = Consumer(Reader(self._cluster, self._decoder, bucket, skips_damage=True), group)
         self._parts.add(consumer)
         return consumer
-
-    def _reader(self, bucket: str, partial: bool = False) -> Reader:
-        return Reader(self._cluster, self._decoder, bucket, partial)

@@ -18,6 +18,7 @@ T = TypeVar("T")
 
 _ATTEMPT_SECONDS = 8.0  # of one call to one node; then another node is asked
 _AVOID_SECONDS = 5.0  # a node that has failed is asked last for so long
+_AVOID_SILENT_SECONDS = 60.0  # one that has not answered, as each attempt at it costs so much
 _MAX_PARALLEL_CALLS = 32
 
 
@@ -65,14 +66,14 @@ class Cluster:
     def _refresh(self) -> None:
         self._is_stale = False  # other threads go on with the old ring meanwhile
         try:
-            state = self.call("GetClusterState")
-        except Error:
+            state = self._retry(self._attempt("GetClusterState", {}), ())
+        except BaseException:
             self._is_stale = True
             raise
-        self._state, self._replicas = state, {}
         if self._ring_aware:
             self._members = [member.address for member in state.members
                              if member.address and self.login.may_call(member.address)]
+        self._state, self._replicas = state, {}
 
     def bucket(self, name: str) -> Message:
         """The properties of a bucket."""
@@ -98,15 +99,20 @@ class Cluster:
         return table[partition_of(bucket, key, len(table))]
 
     def choose(self, preferred: Sequence[str] = ()) -> str:
-        """The first node that has not failed lately, or else the one that failed longest ago."""
+        """The first node that has not failed lately, or else the one that is due first."""
         now = time.monotonic()
         if preferred and self._avoided_until.get(preferred[0], 0) < now:
             return preferred[0]
         return min([*preferred, *self._endpoints, *self._members],
                    key=lambda address: max(now, self._avoided_until.get(address, 0)))
 
-    def avoid(self, address: str) -> None:
-        self._avoided_until[address] = time.monotonic() + _AVOID_SECONDS
+    def avoid(self, address: str, is_silent: bool) -> None:
+        seconds = _AVOID_SILENT_SECONDS if is_silent else _AVOID_SECONDS
+        self._avoided_until[address] = time.monotonic() + seconds
+
+    def _note_failure(self, address: str, error: Error) -> None:
+        if error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
+            self.avoid(address, is_silent=error.code == "DEADLINE_EXCEEDED")
 
     def _note_version(self, response: Message) -> None:
         if self._state is not None and getattr(response, "state_version", 0) > self._state.version:
@@ -129,6 +135,11 @@ class Cluster:
 
     def retry(self, attempt: Callable[[str], T], preferred: Sequence[str] = ()) -> T:
         """Calls `attempt` with a node's address until it succeeds or `timeout` has passed."""
+        if self._is_stale:
+            self._refresh()  # so that other nodes are known when this one fails
+        return self._retry(attempt, preferred)
+
+    def _retry(self, attempt: Callable[[str], T], preferred: Sequence[str]) -> T:
         deadline = time.monotonic() + self.timeout
         backoff = 0.01
         while True:
@@ -138,22 +149,20 @@ class Cluster:
             except grpc.RpcError as failure:
                 error = _error_of(failure)
             pause = error.retry_after or random.uniform(backoff / 2, backoff)
+            self._note_failure(address, error)
             if not error.is_transient or time.monotonic() + pause > deadline:
                 raise Error(error.code, f"{address}: {error.message}", error.reason)
-            if error.code != "RESOURCE_EXHAUSTED":
-                self.avoid(address)
             time.sleep(pause)
             backoff = min(2 * backoff, 1.0)
 
+    def _attempt(self, name: str, fields: dict[str, object]) -> Callable[[str], Message]:
+        request = CLASSES[name + "Request"](**fields)
+        timeout = min(_ATTEMPT_SECONDS, self.timeout)
+        return lambda address: self.method(address, name)(request, timeout, self.login.metadata())
+
     def call(self, name: str, preferred: Sequence[str] = (), /, **fields: object) -> Message:
         """A call with one response, which must be safe to repeat."""
-        request = CLASSES[name + "Request"](**fields)
-
-        def attempt(address: str) -> Message:
-            timeout = min(_ATTEMPT_SECONDS, self.timeout)
-            return self.method(address, name)(request, timeout, self.login.metadata())
-
-        response = self.retry(attempt, preferred)
+        response = self.retry(self._attempt(name, fields), preferred)
         self._note_version(response)
         return response
 
@@ -163,14 +172,17 @@ class Cluster:
         if not threading.main_thread().is_alive():
             return succeeded  # futures need a thread, and Python starts none while it exits
         for first in range(0, len(calls), _MAX_PARALLEL_CALLS):
-            futures = [
-                self.method(self.choose(preferred), name).future(
-                    CLASSES[name + "Request"](**fields), _ATTEMPT_SECONDS, self.login.metadata())
-                for preferred, fields in calls[first:first + _MAX_PARALLEL_CALLS]]
-            for index, future in enumerate(futures, first):
+            futures = []
+            for preferred, fields in calls[first:first + _MAX_PARALLEL_CALLS]:
+                address = self.choose(preferred)
+                futures.append((address, self.method(address, name).future(
+                    CLASSES[name + "Request"](**fields), _ATTEMPT_SECONDS, self.login.metadata())))
+            for index, (address, future) in enumerate(futures, first):
                 if future.code() == grpc.StatusCode.OK:
                     self._note_version(future.result())
                     succeeded[index] = True
+                else:
+                    self._note_failure(address, _error_of(future))
             if not all(succeeded[first:first + _MAX_PARALLEL_CALLS]):
                 break
         return succeeded

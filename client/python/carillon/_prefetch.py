@@ -83,8 +83,8 @@ class Prefetch:
                     for one, its_address in zip(batch, addresses) if its_address == address]))
             except NoFrames:
                 pass
-            except OSError:
-                self._give_up(address)
+            except OSError as error:
+                self._give_up(address, error)
         for one, address in zip(batch, addresses):
             link = self._links.get(address)
             self._asked.append((one, address, link, next(numbers[address]) if link else 0))
@@ -94,12 +94,12 @@ class Prefetch:
         try:
             if link and link is self._links.get(address) and (body := link.reply(number)):
                 return one, one.value_in(CLASSES["GetChunksResponse"].FromString(body))
-        except (OSError, DecodeError):
-            self._give_up(address)
+        except (OSError, DecodeError) as error:
+            self._give_up(address, error)
         return one, None
 
-    def _give_up(self, address: str) -> None:
+    def _give_up(self, address: str, error: Exception) -> None:
         if link := self._links.pop(address, None):
             link.close()
         self._cluster.links.close(address)
-        self._cluster.avoid(address)
+        self._cluster.avoid(address, is_silent=isinstance(error, TimeoutError))

@@ -57,13 +57,18 @@ class Decoder:
 
 
 class Reader:
-    """Reads one bucket. With `partial`, what cannot be read is a ResultWarning, not an Error."""
+    """Reads one bucket.
 
-    def __init__(self, cluster: Cluster, decoder: Decoder, bucket: str, partial: bool) -> None:
+    With `partial`, whatever cannot be read is a ResultWarning instead of an Error. With
+    `skips_damage`, only a chunk that no later attempt could read is."""
+
+    def __init__(self, cluster: Cluster, decoder: Decoder, bucket: str, *, partial: bool = False,
+                 skips_damage: bool = False) -> None:
         self.cluster = cluster
         self.bucket = bucket
         self._decoder = decoder
         self._partial = partial
+        self._skips_damage = skips_damage
 
     def pages(self, first: int, limit: int, key_filter: dict[str, Any]) -> Iterator[Message]:
         """The manifests of the seconds in [first, limit)."""
@@ -106,7 +111,9 @@ class Reader:
                     self._skip(Error("DATA_LOSS", f"a line of {chunk.key} is no JSON object"))
 
     def _skip(self, error: Error) -> None:
-        if not self._partial or error.code in ("UNAUTHENTICATED", "PERMISSION_DENIED"):
+        is_damage = error.code in ("DATA_LOSS", "NOT_FOUND")  # the second, of a dictionary
+        if not (self._partial and error.is_transient
+                or is_damage and (self._partial or self._skips_damage)):
             raise error
         warnings.warn(f"events are missing: {error}", ResultWarning)
 
@@ -128,6 +135,6 @@ class Reader:
         page = next(self.pages(key.epoch, key.epoch + 1, {"dc": key.dc}))
         listed = [one for second in page.seconds for one in wanted_of(second.chunks)]
         if any(one.key == str(key) for one in listed):
-            raise Error("DATA_LOSS", f"chunk {key} is listed, but no replica has it")
+            raise Error("UNAVAILABLE", f"chunk {key} is listed, but was not found")
         return [chunk for one in listed if is_remainder_of(Key.parse(one.key), key)
                 for chunk in self._get_one(one)]

@@ -12,7 +12,7 @@ from ._errors import Error, ResultWarning
 from ._keys import Key, is_remainder_of
 from ._messages import Message
 from ._prefetch import Wanted, wanted_of
-from ._reader import END_OF_TIME, Chunk, Reader
+from ._reader import END_OF_TIME, Event, Reader
 
 _POLL_SECONDS = 0.25
 _WINDOW_SECONDS = 600
@@ -87,8 +87,8 @@ class Tail:
             _remember(self._older, self._window.pop(epoch))
 
 
-def follow(reader: Reader, first: int, key_filter: dict[str, Any]) -> Iterator[Chunk]:
-    """Yields the chunks from the second `first` on, and then each chunk that a writer adds."""
+def follow(reader: Reader, first: int, key_filter: dict[str, Any]) -> Iterator[Event]:
+    """Yields the events from the second `first` on, and then each event that a writer adds."""
     tail = Tail(first, time.time())
     cursor = ""
     polled_at = 0
@@ -112,8 +112,9 @@ def follow(reader: Reader, first: int, key_filter: dict[str, Any]) -> Iterator[C
                 page = next(reader.pages(*ranges[0], key_filter))
                 new = [one for second in page.seconds for one in tail.new_chunks(second)]
                 for chunk in reader.chunks(new):
+                    events = list(reader.events([chunk]))
                     tail.mark_delivered(chunk.key)
-                    yield chunk
+                    yield from events
                 ranges[:1] = [(page.next_from, ranges[0][1])] if page.next_from else []
                 tail.shrink_window(min([polled_at - _WINDOW_SECONDS, *(one[0] for one in ranges)]))
         except Error as error:

@@ -13,6 +13,7 @@ from ._keys import name_of
 from ._outbox import Outbox, compress
 from ._times import seconds_of_field
 
+_SEAL_DELAY_SECONDS = 2  # an event may reach `write` a moment after the end of its second
 _RETRY_SECONDS = 0.5
 _MAX_FUTURE_SECONDS = 300  # the nodes' default
 _MAX_EVENT_BYTES = 8 << 20
@@ -64,7 +65,7 @@ class Writer:
         self._seals = seals
         self._max_buffered_bytes = max_buffered_bytes
         self._outbox = Outbox(cluster, bucket, dc, cell)
-        self._sealed = int(time.time()) - 1
+        self._sealed = int(time.time()) - _SEAL_DELAY_SECONDS
         if seals:  # from now on, seconds wait for this writer
             self._outbox.seal(self._sealed)
         self._changed = threading.Condition()  # guards what follows
@@ -174,7 +175,7 @@ class Writer:
                     _RETRY_SECONDS if self._failure else pause)
                 if self._is_stopping:
                     break
-                finished = int(time.time()) - 1
+                finished = int(time.time()) - _SEAL_DELAY_SECONDS
                 taken, count = self._groups, self._written
                 self._groups, self._piece_bytes = {}, {}
             self._send(taken, count, finished)

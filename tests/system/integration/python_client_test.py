@@ -17,7 +17,7 @@ import carillon
 import grpc
 import xxhash
 import zstandard
-from carillon import _keys, _messages, _times
+from carillon import _keys, _messages, _prefetch, _times
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 
@@ -244,6 +244,9 @@ class ClientTest(support.NodeTest):
         self.assertIn(key, self.assert_fails("DATA_LOSS", list, self.client.read()).message)
         with self.assertWarnsRegex(carillon.ResultWarning, key):
             self.assertEqual(numbers(self.client.read(partial=True)), [0])
+        self.write([{"n": 1, "timestamp": self.now + 60}])
+        with self.assertWarnsRegex(carillon.ResultWarning, key):
+            self.assertEqual(numbers(itertools.islice(self.client.follow("-5m"), 2)), [0, 1])
 
     def test_follow_gives_each_added_event_once(self):
         def add(n, age):
@@ -333,6 +336,10 @@ class LoginTest(support.NodeTest):
                 return numbers(client.read())
 
             self.assertEqual(read_with(tokens["read"]), [0])
+            (chunk,) = client.chunks()  # frames deliver it, without the fallback to gRPC
+            by_frames = _prefetch.Prefetch(client._cluster, "events")
+            ((_, value),) = by_frames.values([_prefetch.Wanted(chunk.key)])
+            self.assertEqual(value, chunk.value)
             self.assertRaisesRegex(carillon.Error, "PERMISSION_DENIED", read_with, tokens["write"])
             self.assertRaisesRegex(carillon.Error, "UNAUTHENTICATED", read_with, "")
             self.assertEqual(read_with(tokens["read"]), [0])
