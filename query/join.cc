@@ -170,7 +170,10 @@ class JoinRun {
     if (table == levels_.size()) {
       ++place_.line;
       for (const std::uint32_t slot : random_) row_[slot] = RandomOf(place_);
-      return count == 1 ? out_->Add(row_, place_) : out_->AddMany(row_, count);
+      if (count == 1) return out_->Add(row_, place_);
+      // Most aggregates add a value `count` times.
+      if (count >= kPairsPerPoll && limits_.poll) RETURN_IF_ERROR(limits_.poll());
+      return out_->AddMany(row_, count);
     }
     const Level& level = levels_[table];
     ASSIGN_OR_RETURN(const bool has_match,

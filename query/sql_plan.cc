@@ -280,6 +280,7 @@ StatusOr<Relation> SelectReader::Close(Query query) {
   }
   const JoinInput none;
   const JoinInput& input = inputs_.empty() ? none : inputs_[0];
+  query.conditions.insert(query.conditions.begin(), input.filters.begin(), input.filters.end());
   DropUnusedColumns(&query);
   if (std::ranges::count(query.columns, kRowNumber, &Column::number) > 0) {
     RETURN_IF_ERROR(NeedStages({}, "the order of a subquery's rows"));
@@ -295,7 +296,6 @@ StatusOr<Relation> SelectReader::Close(Query query) {
   if (input.relation != nullptr) query.inner = NarrowedInner(query, input.relation->query);
   query.bucket = input.bucket;
   query.times = input.times;
-  query.conditions.insert(query.conditions.begin(), input.filters.begin(), input.filters.end());
   Finalize(&query);
   return Relation{.query = std::make_shared<const Query>(std::move(query)), .depth = depth_ + 1};
 }

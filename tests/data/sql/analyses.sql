@@ -53,6 +53,7 @@ WITH v AS (SELECT visitor, min(time) t FROM events WHERE RECENT GROUP BY 1) SELE
 SELECT id, (SELECT 1 + count(*) FROM events o WHERE RECENT AND o.host = e.host AND o.price > e.price) FROM events e WHERE RECENT AND status = 404
 SELECT string_agg(page, ','), count(*) OVER () FROM (SELECT page FROM events WHERE RECENT GROUP BY 1 ORDER BY 1 DESC) x
 SELECT * FROM (SELECT id FROM events WHERE RECENT ORDER BY id) x LIMIT 3
+SELECT max(ms) FROM (SELECT id, ms, host FROM events WHERE RECENT AND page = 'home' AND subtype = 'cart') x WHERE host > 'web-2'
 SELECT ARRAY(SELECT DISTINCT page FROM events WHERE RECENT ORDER BY 1 DESC)
 
 -- Joins
