@@ -79,9 +79,6 @@ class Scenarios(backups.BackupTest):
         self.assertIn("no events to restore", self.run_on(new, destination, "restore"))
         self.run_on(new, destination, "restore", "--with", "groups")
         self.assertIn(b"billing", new.output("group", "list", environment=ann))
-        self.assertIn("brings 6 events older than the ttl",
-                      self.run_on(new, destination, "restore", "--bucket", "shop", "--into", "old",
-                                  "--ttl", "forever"))
 
         config = self.write("edge.toml", f'token_file = "{self.write("token", token)}"\n')
         edge = collector.Collector(os.path.join(self.root, "spool"), new.grpc, "--config", config)
@@ -193,6 +190,16 @@ class DirectoryTest(Scenarios):
         self.back_up(node, destination)
         self.assertIn(key, self.run_on(other, destination, "restore", code=3))
         self.assert_events(other, [*lines, '{"b":2}'])
+
+    def test_events_that_expired_before_a_pass_saw_their_deletion_come_with_a_warning(self):
+        (node,), destination = self.start_ring(1, support.SMALL_SEGMENTS), self.directory_destination()
+        self.load(node, visits(past_hour(6), 6))
+        self.back_up(node, destination)
+        self.delete(node, "--from", past_hour(6), "--to", past_hour(5), "--where", "n = 1")
+        node.output("bucket", "set", "events", "--ttl", "2h")
+        self.back_up(node, destination)
+        self.assertIn("brings 24 events older than the ttl", self.run_on(
+            node, destination, "restore", "--bucket", "events", "--into", "old", "--ttl", "30d"))
 
     def test_a_longer_chain_of_remainders_in_the_backup_undoes_no_deletion_of_the_target(self):
         node, destination = self.start(), self.directory_destination()
