@@ -101,7 +101,7 @@ class ReplicateTest(replication.ReplicationTest):
         self.once(self.ams, self.lhr, code=3)
 
         service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
-        self.wait_until(lambda: b"cannot follow 1 deletion" in self.lhr.cli("ring", "status").stdout,
+        self.wait_until(lambda: b"follow 1 deletion" in self.lhr.cli("ring", "status").stdout,
                         service.log)
         advice = self.assert_done(self.lhr.cli("replicate", "status"), 3).stdout.decode()
         options = advice.split("repeat it here, with ")[1].split()

@@ -192,7 +192,8 @@ class DirectoryTest(Scenarios):
         self.assert_events(other, [*lines, '{"b":2}'])
 
     def test_events_that_expired_before_a_pass_saw_their_deletion_come_with_a_warning(self):
-        (node,), destination = self.start_ring(1, support.SMALL_SEGMENTS), self.directory_destination()
+        (node,) = self.start_ring(1, support.SMALL_SEGMENTS)
+        destination = self.directory_destination()
         self.load(node, visits(past_hour(6), 6))
         self.back_up(node, destination)
         self.delete(node, "--from", past_hour(6), "--to", past_hour(5), "--where", "n = 1")
