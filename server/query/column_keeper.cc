@@ -104,7 +104,7 @@ bool ColumnKeeper::KeepNext() {
   const Digest state = upkeep_.StateOf(step->hour);
   const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(step->hour, step->goal, state);
   if (!looked.ok() && !stopping_) {
-    files_->Remove(step->hour);  // they may have what was removed
+    if (step->may_have_removed) files_->Remove(step->hour);
     if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {
       LogInfo("columns of {}, hour {}: {}; queries read the events instead", step->hour.bucket,
               step->hour.hour, Message(looked.status()));

@@ -75,7 +75,8 @@ std::optional<ColumnUpkeep::Step> ColumnUpkeep::Next(const std::map<HourName, st
   for (const auto& [hour, known] : hours_) {
     if (hour.hour < first_ || (newest && hour.hour <= newest->hour.hour)) continue;
     const std::optional<ColumnGoal> goal = GoalOf(hour, known, files.contains(hour), now);
-    if (goal) newest = Step{.hour = hour, .removes = false, .goal = *goal};
+    if (!goal) continue;
+    newest = Step{.hour = hour, .goal = *goal, .may_have_removed = known.may_have_removed};
   }
   return newest;
 }

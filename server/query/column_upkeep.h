@@ -26,6 +26,7 @@ class ColumnUpkeep {
     HourName hour;
     bool removes = false;  // the files; else the hour is to be looked at
     ColumnGoal goal = ColumnGoal::kClose;
+    bool may_have_removed = false;  // its files may hold chunks that were removed
   };
 
   // In seconds.
