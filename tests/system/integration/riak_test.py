@@ -141,7 +141,7 @@ class ClientsTest(RiakTest):
 
     def test_the_requests_of_the_java_and_perl_clients(self):
         """Java reads the properties and gets each key before it puts it. Perl sends JSON."""
-        with self.refused("12345.*expired|ttl"):
+        with self.refused("epoch 12345 is .* old"):
             self.client.put("data", chunk(12345), numbered(0))
         self.node.output("bucket", "set", "events", "--ttl", "forever")
         self.client.call(riak.SET_CLIENT_ID, {1: b"1234"})
