@@ -4,13 +4,11 @@
 #include <optional>
 #include <utility>
 
-#include <simdjson.h>
-
 #include "base/base64.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/ingest/json_document.h"
 #include "base/json_writer.h"
 #include "query/json_scanner.h"
-#include "tools/carillon/input/long_numbers.h"
 #include "tools/carillon/riak/sereal.h"
 
 namespace carillon::riak {
@@ -18,39 +16,25 @@ namespace {
 
 constexpr std::string_view kWhiteSpace = " \t\r\n";
 constexpr std::string_view kWrapperStart = R"({"riak_content_type":)";
-// A thread keeps the parser's memory for values of up to this size.
-constexpr std::size_t kMaxKeptParserBytes = std::size_t{1} << 20;
 
 std::string_view Trimmed(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
   return text.substr(0, text.find_last_not_of(kWhiteSpace) + 1);
 }
 
-Status CheckJson(std::string_view text) {
-  thread_local simdjson::dom::parser kept;
-  simdjson::dom::parser passing;
-  simdjson::dom::parser& parser = text.size() <= kMaxKeptParserBytes ? kept : passing;
-  simdjson::error_code error = parser.parse(text.data(), text.size()).error();
-  if (std::string blanked; error == simdjson::NUMBER_ERROR && BlankLongNumbers(text, &blanked)) {
-    error = parser.parse(blanked.data(), blanked.size()).error();
-  }
-  if (error == simdjson::SUCCESS) return OkStatus();
-  return InvalidArgument("it is not valid JSON: {}", simdjson::error_message(error));
-}
-
-// Requires: `json` is valid, and has no white space.
 StatusOr<Events> SplitArray(std::string_view json) {
-  sql::JsonScanner scanner(json, json.size());
-  if (!scanner.Take('[')) return InvalidArgument("it is not a list");
+  thread_local JsonDocument document;
+  RETURN_IF_ERROR(document.Parse(json));
+  if (!document.root().IsArray()) return InvalidArgument("it is not a list");
   Events events;
   events.lines.reserve(json.size());
-  for (; !scanner.Take(']'); ++events.count) {
-    scanner.Take(',');
-    const char* const begin = scanner.at();
-    if (scanner.Peek() != '{' || !scanner.Skip()) {
-      return InvalidArgument("element {} of the list is not an object", events.count + 1);
+  for (const JsonValue item : document.root().items()) {
+    ++events.count;
+    if (!item.IsObject()) {
+      return InvalidArgument("element {} of the list is not an object", events.count);
     }
-    events.lines.append(begin, scanner.at()).push_back('\n');
+    item.AppendLine(&events.lines);
+    events.lines += '\n';
   }
   return events;
 }
@@ -88,15 +72,7 @@ std::optional<Bytes> SerealInJsonString(std::string_view json) {
 // The error says why the value has no events of its own.
 StatusOr<Events> OwnEvents(ByteSpan value, bool reads_sereal) {
   const std::string_view text = Trimmed(value);
-  if (text.starts_with('[')) {
-    RETURN_IF_ERROR(CheckJson(text));
-    std::string minified(text.size() + simdjson::SIMDJSON_PADDING, '\0');
-    std::size_t size = 0;
-    if (simdjson::minify(text.data(), text.size(), minified.data(), size) != simdjson::SUCCESS) {
-      return InvalidArgument("it is not valid JSON");
-    }
-    return SplitArray({minified.data(), size});
-  }
+  if (text.starts_with('[')) return SplitArray(text);
   const std::optional<Bytes> quoted = SerealInJsonString(text);
   if (!quoted && !LooksLikeSereal(value)) {
     return InvalidArgument("it is neither a JSON array nor Sereal");
