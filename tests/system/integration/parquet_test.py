@@ -181,7 +181,7 @@ class ParquetTest(support.NodeTest):
             "time": "timestamp[us, tz=UTC]", "n": "int64", "ms": "double", "ok": "bool",
             "id": "string", "at": "string", "n_2": "int64"})
         self.assertEqual([row[1:6] for row in file["rows"]],
-                         [[1, 2.0, True, "7", '{"x":1}'], [-2 ** 63, 2.5, None, "é", None]])
+                         [[1, 2.0, True, "7", '{"x": 1}'], [-2 ** 63, 2.5, None, "é", None]])
         self.assertIn("id has values of several types", said)
         self.assertEqual(peers.ask_duckdb(f"SELECT sum(ms) FROM '{path}'"), "4.5\n")
         self.assertEqual(ask("SELECT n FROM events WHERE n = 5")[0]["rows"], [])

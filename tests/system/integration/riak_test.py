@@ -137,7 +137,10 @@ class ClientsTest(RiakTest):
         for name in CLIENTS:
             self.assertEqual(npm_calls(name, self.gateway, ["get", "data", key]), [stored])
         _, client = self.start_gateway("--sereal")
-        self.assertEqual(perl_values([client.get("data", key)]), [stored])
+        (decoded,), = perl_values([client.get("data", key)])
+        # Perl prints only 15 digits of a number.
+        self.assertAlmostEqual(decoded.pop("_received"), stored[0].pop("_received"), places=3)
+        self.assertEqual([decoded], stored)
 
     def test_the_requests_of_the_java_and_perl_clients(self):
         """Java reads the properties and gets each key before it puts it. Perl sends JSON."""
@@ -469,7 +472,7 @@ class RulesTest(RiakTest):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.process.pid, signal.SIGKILL)
         for shown in re.findall(r"(?s)```\n\n```\n(.*?)```", page):
-            self.assertIn(shown, shell.log())
+            self.assertIn(shown, shell.log().replace("\r", ""))
         self.assertEqual(self.sql("count(*), sum(ms)"), [6, 42 + 26])
 
 

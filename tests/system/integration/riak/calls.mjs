@@ -22,9 +22,8 @@ async function basho() {
       return bucket === "data" ? found.values[0].value : found.values[0].value.toString();
     },
     delete: (bucket, key) => call("deleteValue", { bucket, key }).then(() => null),
-    buckets: async () => (await call("listBuckets", { stream: false, allowListing: true })).buckets,
-    keys: async (bucket) =>
-      (await call("listKeys", { bucket, stream: false, allowListing: true })).keys,
+    buckets: async () => (await call("listBuckets", { stream: false })).buckets,
+    keys: async (bucket) => (await call("listKeys", { bucket, stream: false })).keys,
     n_val: async (bucket) => (await call("fetchBucketProps", { bucket })).nVal,
     replicas: async (bucket, key) =>
       (await call("fetchPreflist", { bucket, key })).preflist.map((replica) => replica.node),
@@ -46,7 +45,7 @@ async function noRiak() {
     delete: (bucket, key) => client.del({ bucket, key }).then(() => null),
     buckets: () => client.listBuckets(),
     keys: (bucket) => client.listKeys({ bucket }),
-    n_val: async (bucket) => (await client.getBucket({ bucket })).n_val,
+    n_val: async (bucket) => (await client.getBucket({ bucket })).props.n_val,
   };
 }
 
