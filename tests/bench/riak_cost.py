@@ -3,7 +3,7 @@
 
     tests/bench/riak_cost.py [--megabytes 300]     needs the targets carillond and carillon
 
-Four connections put values of 500 KB into three nodes, a list after every 20, and get them again.
+Four connections put values of 540 KB into three nodes, a list after every 20, and get them again.
 """
 
 import argparse
