@@ -18,12 +18,14 @@ constexpr std::uint64_t kLongestUsual = 1800;
 constexpr std::uint64_t kNoiseBlock = 60;
 
 // Evidence, in units of the noise.
-constexpr double kEvidenceOfChange = 14;
+constexpr double kEvidenceOfChange = 13;
+constexpr double kEvidenceWithoutPeak = 7;
 constexpr double kEvidenceOfCandidate = 1.5;
 constexpr double kEvidenceOfEnd = 5;
 
 // Ratios of levels.
 constexpr double kSoughtRatio = 1.8;  // the search finds what is beyond about 1.35
+constexpr double kWanderRatio = 1.15;
 constexpr double kSimilarRatio = 1.3;
 constexpr double kSilentRatio = 0.05;
 constexpr double kRatioToEarlierDays = 2;
@@ -91,11 +93,15 @@ class ChangeSearch {
     return rises ? plain_.Ratio(a, b) : plain_.Ratio(b, a);
   }
 
+  LevelSignal::Contrast SoughtContrast(bool rises) const {
+    return shaped_.ContrastOf(shaped_.Scaled(usual_, rises ? kSoughtRatio : 1 / kSoughtRatio),
+                              usual_);
+  }
+
   // Page's cumulative sum: each stretch in which the evidence for another level builds up is a
   // candidate, up to the peak of that evidence.
   void Scan(bool rises) {
-    const LevelSignal::Contrast contrast =
-        shaped_.ContrastOf(shaped_.Scaled(usual_, rises ? kSoughtRatio : 1 / kSoughtRatio), usual_);
+    const LevelSignal::Contrast contrast = SoughtContrast(rises);
     StepRange best{.first = all_.first, .limit = all_.first};
     double sum = 0;
     double peak = 0;
@@ -169,8 +175,10 @@ class ChangeSearch {
     if (steps.size() < Shortest()) return std::nullopt;
     const LevelSample before = SumOf(shaped_, steps);
     const LevelSample during = shaped_.Sum(range);
-    const double score = shaped_.Difference(before, during) / *noise_;
-    if (score < kEvidenceOfChange || !IsLarge(rises, during, before, LeastRatioOf(measure_))) {
+    const double score = EvidenceBeyondWander(rises, during, before);
+    if (score < kEvidenceOfChange || !IsLarge(rises, during, before, LeastRatioOf(measure_)) ||
+        (range.size() > 1 &&
+         EvidenceBeyondWander(rises, WithoutPeak(rises, range), before) < kEvidenceWithoutPeak)) {
       return std::nullopt;
     }
     // A slow drift is no change of level, and neither is what only differs from earlier days.
@@ -188,6 +196,28 @@ class ChangeSearch {
     change.is_ongoing = !is_over;
     change.score = score;
     return change;
+  }
+
+  // Real levels wander for minutes, which the noise between neighbours does not show.
+  double EvidenceBeyondWander(bool rises, const LevelSample& during, LevelSample usual) const {
+    usual.sum =
+        shaped_.Scaled(usual.level(), rises ? kWanderRatio : 1 / kWanderRatio) * usual.weight;
+    return Excess(rises, during, usual) > 1 ? shaped_.Difference(usual, during) / *noise_ : 0;
+  }
+
+  // Without the step that differs most, so that a spike and its neighbours are no change.
+  LevelSample WithoutPeak(bool rises, StepRange range) const {
+    const LevelSignal::Contrast contrast = SoughtContrast(rises);
+    const auto evidence = [&](std::size_t at) {
+      return contrast.Of(shaped_.Sum({.first = at, .limit = at + 1}));
+    };
+    std::size_t peak = range.first;
+    for (std::size_t at = range.first; at < range.limit; ++at) {
+      if (evidence(at) > evidence(peak)) peak = at;
+    }
+    LevelSample rest = shaped_.Sum({.first = range.first, .limit = peak});
+    rest.Add(shaped_.Sum({.first = peak + 1, .limit = range.limit}));
+    return rest;
   }
 
   bool IsLarge(bool rises, const LevelSample& now, const LevelSample& usual, double ratio) const {

@@ -163,19 +163,30 @@ std::vector<std::string> NamesByEvents(const std::vector<DayTallies>& days) {
   return names;
 }
 
+// A named series is judged from the first of all events on: before them, its silence means nothing.
 SeriesVerdict JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindow& window,
                          const std::optional<std::string>& name) {
-  const std::vector<StepTally> silence(days.front().all.size());
+  const std::span all = std::span(days.front().all).first((window.to - window.first) / window.step);
+  const auto begun = std::ranges::find_if(all, [](const StepTally& one) { return one.events > 0; });
+  const auto skipped =
+      static_cast<std::size_t>(name && begun != all.end() ? begun - all.begin() : 0);
+  const std::vector<StepTally> silence(all.size());
   const auto steps_of = [&](const DayTallies& day) {
     const auto found = name ? day.by_name.find(*name) : day.by_name.end();
     const auto& steps = !name ? day.all : found == day.by_name.end() ? silence : found->second;
-    return std::span(steps).first((window.to - window.first) / window.step);
+    return std::span(steps).subspan(skipped, all.size() - skipped);
   };
+  const std::size_t first = (window.from - window.first) / window.step;
   SeriesHistory history{.step_seconds = window.step,
                         .steps = steps_of(days.front()),
-                        .first = (window.from - window.first) / window.step};
+                        .first = first - std::min(first, skipped)};
   for (std::size_t i = 1; i < days.size(); ++i) history.earlier_days.push_back(steps_of(days[i]));
-  return JudgeSeries(history);
+  SeriesVerdict verdict = JudgeSeries(history);
+  for (LevelChange& change : verdict.changes) {
+    change.first += skipped;
+    change.limit += skipped;
+  }
+  return verdict;
 }
 
 // When all events begin or end, that is not repeated for each series.
@@ -206,11 +217,13 @@ void JudgeAll(const std::vector<DayTallies>& days, AnomalyReport* report) {
       report->findings.push_back({.series = series.name, .change = change});
     }
   }
-  // The beginning of all events has the highest score, but is the least news.
+  // The beginning of all events has the highest score, but is the least news. A series that
+  // explains a change of all events comes before that change.
   const auto rank = [](const AnomalyReport::Finding& one) {
     const bool is_beginning = !one.series && one.change.measure == Measure::kCount &&
                               one.change.kind == LevelChange::Kind::kNew;
-    return std::tuple(one.change.is_ongoing, !is_beginning, one.change.score);
+    return std::tuple(one.change.is_ongoing, !is_beginning,
+                      one.change.score * (one.series ? 2 : 1));
   };
   std::ranges::stable_sort(report->findings, std::greater(), rank);
 }

@@ -108,14 +108,35 @@ bool EndsNewEvents(const AnomalyReport& report, const AnomalyReport::Finding& fi
          });
 }
 
-AlertEvaluation EvaluationOfAnomalies(const AnomalySource& source, const AnomalyReport& report) {
+// The first events of a bucket are no anomaly, and neither are those that a filter selects of them.
+Status ExcuseBeginning(const std::string& bucket, const RunQuery& run, const QueryCaller& caller,
+                       AnomalyReport* report) {
+  constexpr std::uint64_t kMargin = 120;  // not all types begin in the same second
+  for (auto finding = report->findings.begin(); finding != report->findings.end(); ++finding) {
+    const auto& [series, change] = *finding;
+    if (series || change.measure != Measure::kCount || change.kind != LevelChange::Kind::kNew ||
+        change.began_earlier)
+      continue;
+    const std::uint64_t start = report->SecondOf(change.first);
+    ASSIGN_OR_RETURN(
+        const QueryRows before,
+        run(fmt::format(
+                "SELECT count(*) FROM \"{}\" WHERE epoch >= {} AND epoch < {} HAVING count(*) > 0",
+                bucket, report->window.first, start - std::min(start, kMargin)),
+            {}, caller));
+    if (before.result.rows.empty()) {
+      report->findings.erase(finding);
+      break;
+    }
+  }
+  return OkStatus();
+}
+
+AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report) {
   AlertEvaluation evaluation;
   for (const AnomalyReport::Finding& finding : report.findings) {
     const LevelChange& change = finding.change;
-    const bool begins_bucket = source.where.empty() && !finding.series &&
-                               change.measure == Measure::kCount &&
-                               change.kind == LevelChange::Kind::kNew;
-    if (!change.is_ongoing || begins_bucket || EndsNewEvents(report, finding)) continue;
+    if (!change.is_ongoing || EndsNewEvents(report, finding)) continue;
     AlertRow row{.labels = {{"measure", std::string(ToString(change.measure))},
                             {"kind", change.rises() ? "up" : "down"}},
                  .values = {{"usual", fmt::format("{:.4g}", change.usual)},
@@ -176,8 +197,9 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   }
   const AnomalyRequest request{
       .source = *alert.anomalies, .from = ScreenStartOf(state, now), .to = now, .step = kStep};
-  ASSIGN_OR_RETURN(const AnomalyReport report, FindAnomalies(request, now, run, caller));
-  return EvaluationOfAnomalies(*alert.anomalies, report);
+  ASSIGN_OR_RETURN(AnomalyReport report, FindAnomalies(request, now, run, caller));
+  RETURN_IF_ERROR(ExcuseBeginning(alert.anomalies->bucket, run, caller, &report));
+  return EvaluationOfAnomalies(report);
 }
 
 AlertEvaluation FailedEvaluation(const Status& why) {

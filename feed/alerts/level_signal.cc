@@ -31,7 +31,9 @@ LevelSample SampleOfStep(Measure measure, const StepTally& step, double shape) {
 
 LevelSignal::LevelSignal(Measure measure, std::span<const StepTally> steps,
                          std::span<const double> shape)
-    : is_logarithmic_(measure == Measure::kDuration), before_(steps.size() + 1) {
+    : is_count_(measure == Measure::kCount),
+      is_logarithmic_(measure == Measure::kDuration),
+      before_(steps.size() + 1) {
   for (std::size_t i = 0; i < steps.size(); ++i) {
     before_[i + 1] = before_[i];
     before_[i + 1].Add(SampleOfStep(measure, steps[i], shape.empty() ? 1 : shape[i]));
@@ -119,13 +121,26 @@ std::optional<double> LevelSignal::Noise(StepRange range, std::size_t block) con
   const double most = kOutlier * std::max(least, MedianOf(&squares) / kMedianOfChiSquare);
   double sum = 0;
   for (const double square : squares) sum += std::min(square, most);
-  return std::max(least, sum / static_cast<double>(squares.size()));
+  return std::max(
+      {least, sum / static_cast<double>(squares.size()), is_count_ ? NoiseOfBursts(range) : 0});
+}
+
+// Steps without events on both sides are left out. A single rare event then counts 0.7.
+double LevelSignal::NoiseOfBursts(StepRange range) const {
+  constexpr std::size_t kLeastPairs = 6;
+  std::vector<double> differences;
+  for (std::size_t at = range.first; at + 1 < range.limit; ++at) {
+    const LevelSample one = Sum({.first = at, .limit = at + 1});
+    const LevelSample next = Sum({.first = at + 1, .limit = at + 2});
+    if (one.sum + next.sum > 0) differences.push_back(Difference(one, next));
+  }
+  return differences.size() < kLeastPairs ? 0 : MedianOf(&differences);
 }
 
 std::vector<double> DailyShape(const SeriesHistory& history) {
   // Each count is the mean of about so many events, and of at least so many seconds on each side.
   constexpr double kEvents = 400;
-  constexpr std::uint64_t kLeastRadiusSeconds = 300;
+  constexpr std::uint64_t kLeastRadiusSeconds = 600;
   const std::size_t size = history.steps.size();
   std::vector<std::vector<double>> days;
   for (const std::span<const StepTally> steps : history.earlier_days) {

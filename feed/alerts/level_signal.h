@@ -64,6 +64,10 @@ class LevelSignal {
   std::optional<double> Noise(StepRange range, std::size_t block) const;
 
  private:
+  // The noise of counts that come in bursts, which whole blocks can hide.
+  double NoiseOfBursts(StepRange range) const;
+
+  bool is_count_;
   bool is_logarithmic_;
   std::vector<LevelSample> before_;  // the sum of all steps before each
 };

@@ -117,6 +117,17 @@ TEST_P(AnomaliesTest, NeitherASpikeNorADriftNorRegularBurstsAreChanges) {
   EXPECT_THAT(Judge().changes, IsEmpty());
 }
 
+TEST_P(AnomaliesTest, ABurstEachMinuteIsUsualUntilItStops) {
+  for (int minute = 0; minute < 75; ++minute) {
+    for (const double rate : {0, 0, 0, 10}) steps_.push_back(random_.Step(rate));
+    if (minute >= 5) {
+      EXPECT_THAT(Judge(5).changes, IsEmpty()) << minute;
+    }
+  }
+  Add(30, 0);
+  ExpectOngoing(Measure::kCount, Kind::kSilent, 75, 1, /*screen_minutes=*/40);
+}
+
 TEST_P(AnomaliesTest, WhatHappensEachDayIsUsual) {
   for (int day = 0; day < 4; ++day) {
     if (day > 0) EndDay();
