@@ -1,0 +1,244 @@
+"""Alerts, anomalies, and saved items in real nodes, with Debian's Alertmanager and webhooks."""
+
+import http.client
+import http.server
+import json
+import os
+import subprocess
+import threading
+import time
+import unittest
+
+from harness import backups, support
+
+# Its templates are found relative to this directory (tests/system/install_peers).
+ALERTMANAGER = os.path.join(support.REPOSITORY, "build", "alertmanager")
+FAILING = ("SELECT http.route AS \"http.route\", sum(n) AS n FROM events WHERE time > '-1h' "
+           "GROUP BY 1 HAVING sum(n) > 0")
+
+
+class Webhook:
+    """Keeps the JSON that it gets. With `location` it responds with a redirect."""
+
+    def __init__(self, location=None):
+        bodies = self.bodies = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):  # noqa: N802 (named by http.server)
+                bodies.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+                self.send_response(307 if location else 200)
+                if location:
+                    self.send_header("Location", location)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+            def log_message(self, *_):
+                pass
+
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server.server_port}/in"
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def stop(self):
+        self.server.shutdown()
+        self.server.server_close()
+
+
+def ask(node, method, path, body=None):
+    with node.client() as client:
+        return client.request(method, path, body=None if body is None else json.dumps(body))
+
+
+def load(node, events, **options):
+    lines = "".join(json.dumps({"timestamp": time.time() - 10, "type": "WEB", **event}) + "\n"
+                    for event in events)
+    node.output("load", "--dictionaries", "off", "-", stdin=lines.encode(), **options)
+
+
+def status_of(node, name, **options):
+    return json.loads(node.output("alert", "show", name, "--format", "json", **options))["status"]
+
+
+def rises(status):
+    """Of an alert on anomalies. On a slow machine the end of the test's events is a fall."""
+    labels = [one["labels"] for one in status["instances"]]
+    return [(one.get("series"), one["measure"]) for one in labels if one["kind"] == "up"]
+
+
+class AlertTest(backups.BackupTest):
+    def webhook(self, **options):
+        webhook = Webhook(**options)
+        self.addCleanup(webhook.stop)
+        return webhook
+
+    def http(self, node, status, method, path, body=None):
+        answer = ask(node, method, path, body)
+        self.assertEqual(answer.status, status, (method, path, answer))
+        return answer.json()
+
+    def start_alertmanager(self, url):
+        config = os.path.join(self.root, "alertmanager.yml")
+        with open(config, "w", encoding="utf-8") as file:
+            json.dump({"route": {"receiver": "test", "group_by": ["..."], "group_wait": "0s",
+                                 "group_interval": "1s"},
+                       "receivers": [{"name": "test", "webhook_configs": [{"url": url}]}]}, file)
+        address = support.free_address()
+        self.spawn(os.path.join(ALERTMANAGER, "usr/bin/prometheus-alertmanager"),
+                   f"--config.file={config}", f"--storage.path={self.root}/alertmanager",
+                   f"--web.listen-address={address}", "--cluster.listen-address=",
+                   cwd=ALERTMANAGER, stderr=subprocess.DEVNULL)
+        return address
+
+    @unittest.skipUnless(os.path.isdir(ALERTMANAGER), "no Alertmanager: tests/system/install_peers")
+    def test_reaches_alertmanager_survives_its_node_fires_once_and_ends(self):
+        pager = self.webhook()
+        address = self.start_alertmanager(pager.url)
+        nodes = self.start_ring(3)
+
+        def pages():
+            return [(one["status"], one["labels"]["http_route"]) for body in pager.bodies
+                    for one in body["alerts"] if one["labels"]["alertname"] == "errors"]
+
+        def active():
+            with support.HttpClient(http.client.HTTPConnection(address)) as client:
+                return client.get("/api/v2/alerts", filter="alertname=errors").json()
+
+        def owners():
+            firing = b'carillon_alerts_firing{name="errors"} 1'
+            return [node for node in nodes if firing in ask(node, "GET", "/metrics").body]
+
+        nodes[0].output("alert", "create", "errors", FAILING, "--every", "2s", "--for", "2s",
+                        "--to", f"http://{address}/api/v2/alerts")
+        load(nodes[0], [{"http": {"route": "/pay"}, "n": 1}])
+        self.wait_until(pages, "Alertmanager pages")
+        owner = self.wait_until(owners, "a node runs the alert")[0]
+        owner.kill()
+        nodes.remove(owner)
+        self.wait_until(owners, "another node runs the alert")
+        [before] = active()
+        self.wait_until(lambda: active()[0]["endsAt"] > before["endsAt"], "it renews the alert")
+        self.assertEqual(before["annotations"], {"n": "1"})
+
+        load(nodes[0], [{"http": {"route": "/pay"}, "n": -1}])
+        self.wait_until(lambda: len(pages()) > 1, "the alert ends")
+        self.assertEqual(pages(), [("firing", "/pay"), ("resolved", "/pay")])
+        history = nodes[0].output("sql", "--as", "csv", "SELECT state FROM alert_history "
+                                  "WHERE time > '-1h' AND labels.http_route = '/pay' ORDER BY time")
+        self.assertEqual(history.split(), [b"state", b"pending", b"firing", b"resolved"])
+
+    def test_other_hosts_must_be_allowed_and_redirects_are_not_followed(self):
+        target = self.webhook()
+        mover = self.webhook(location=target.url)
+        # The same listener, under a spelling that the node does not take for its own machine.
+        remote = mover.url.replace("127.0.0.1", "0x7f.0.0.1")
+        alert = {"sql": "SELECT 1 AS up", "every_seconds": 2, "url": remote}
+        hook = {"bucket": "events", "since": "-1m", "url": remote}
+
+        def troubles():
+            hooks = self.http(node, 200, "GET", "/v1/hooks?status=1")["hooks"]
+            return status_of(node, "beat")["delivery_trouble"], hooks[0]["status"]["trouble"]
+
+        node = self.start(config=support.SMALL_SEGMENTS + 'allowed_hosts = ["0x7f.0.0.1"]\n')
+        load(node, [{"n": 1}])
+        self.http(node, 201, "PUT", "/v1/alerts/beat", alert)
+        self.http(node, 201, "PUT", "/v1/hooks/all", hook)
+        self.wait_until(lambda: all("HTTP 307" in one for one in troubles()), "both are redirected")
+        self.assertEqual(target.bodies, [])
+
+        self.stop(node)
+        node = self.start()
+        load(node, [{"n": 2}])
+        for path, body in (("alerts", alert), ("hooks", hook)):
+            refusal = self.http(node, 400, "PUT", f"/v1/{path}/other", body)
+            self.assertIn("allowed_hosts", refusal["detail"])
+        self.wait_until(lambda: all("allowed_hosts" in one for one in troubles()), "both stop")
+        self.wait_until(lambda: b"alert beat" in node.cli("ring", "status").stdout, "it is listed")
+
+    def test_an_alert_fails_aloud_when_its_owner_loses_the_right(self):
+        node, chat = self.start(), self.webhook()
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("correct horse\n")
+        ann, bob, eve = (
+            {"environment": {"CARILLON_USER": name, "CARILLON_PASSWORD_FILE": password}}
+            for name in ("ann", "bob", "eve"))
+        load(node, [{"http": {"route": "<b>\x1b"}, "n": 1}])
+        node.output("user", "create", "ann", "--password-file", password)
+        for user in (["bob", "--admin", "*"], ["eve", "--read", "rollups"]):
+            node.output("user", "create", *user, "--password-file", password, **ann)
+
+        def changes():
+            return [(one["state"], *one["labels"].values())
+                    for body in chat.bodies for one in body["changes"]]
+
+        node.output("alert", "create", "errors", FAILING, "--every", 2, "--to", chat.url, **bob)
+        self.wait_until(changes, "the webhook is called")
+        self.assertIn(b"route=<b>\\x1b", node.output("alert", "show", "errors", **ann))
+        self.assertIn(b"no alerts", node.output("alert", "list", **eve))
+        self.assertIn(b"PERMISSION_DENIED", node.cli("alert", "test", "x", FAILING, **eve).stderr)
+        node.output("user", "remove", "bob", **ann)
+        self.wait_until(lambda: len(changes()) > 1, "the failure is sent")
+        self.assertEqual(changes(),
+                         [("firing", "<b>\x1b"), ("firing", "errors", "CarillonAlertFailing")])
+        self.assertIn("'bob' was removed", status_of(node, "errors", **ann)["trouble"])
+
+    def test_the_route_and_an_alert_find_the_failing_country(self):
+        node, now = self.start(), int(time.time())
+        load(node, [{"timestamp": now - ago, "country": country, "visitor": self.random.random(),
+                     "ms": self.random.lognormvariate(4, 0.3),
+                     "status": 503 if country == "BR" and ago < 600 and ago % 4 == 0 else 200}
+                    for ago in range(1800, -58, -2) for country in ("BR", "DE")])
+        screen = {"bucket": "events", "from": now - 900, "to": now, "step": 10, "by": "country"}
+        report = self.http(node, 200, "POST", "/v1/anomalies", screen)
+        first = report["changes"][0]
+        self.assertEqual((first["series"], first["measure"], first["end"]), ("BR", "errors", None))
+        self.assertAlmostEqual(first["start"], now - 600, delta=20)
+        self.assertAlmostEqual(first["level"], 0.5, delta=0.05)
+        self.assertEqual([one["judged"] for one in report["series"]],
+                         [["count", "errors", "duration"]] * 3)
+        self.assertEqual(report["warnings"], [])
+
+        narrow = {**screen, "where": "country = $1", "parameters": ["DE"], "duration": "none"}
+        report = self.http(node, 200, "POST", "/v1/anomalies", narrow)
+        self.assertNotIn("errors", [one["measure"] for one in report["changes"]])
+        self.assertEqual(report["series"][0]["not_judged"],
+                         [{"measure": "duration", "reason": "no event has a duration"}])
+        many = {**narrow, "by": "visitor", "where": "$1 = 'DE'"}
+        report = self.http(node, 200, "POST", "/v1/anomalies", many)
+        self.assertEqual((len(report["series"]), report["series_left_out"]), (101, 900))
+        for bad in ({"step": 0}, {"to": 0}, {"by": "a, b"}, {"where": "("}, {"bucket": 'a"b'}):
+            self.http(node, 400, "POST", "/v1/anomalies", {**screen, **bad})
+
+        node.output("alert", "create", "countries", "--anomalies", "--by", "country")
+        self.wait_until(lambda: status_of(node, "countries")["instances"], "the alert fires")
+        self.assertCountEqual(rises(status_of(node, "countries")),
+                              [("BR", "errors"), (None, "errors")])
+        # That all events are new in a young bucket is no alert, but a new error is one.
+        for where, wanted in (("country = 'DE'", []), ("status = 503", [(None, "count")])):
+            body = {"anomalies": {"bucket": "events", "where": where}}
+            tested = self.http(node, 200, "POST", "/v1/alerts/new/test", body)
+            self.assertEqual(rises(tested), wanted)
+
+    def test_a_restore_brings_saved_items_and_alerts_only_on_request(self):
+        node, new, destination = self.start(), self.start_other("new"), self.directory_destination()
+        board = {"kind": "board", "title": "Shop", "buckets": ["events"], "content": '{"a": 1}'}
+        first = self.http(node, 200, "PUT", "/v1/saved/shop", board)
+        board["version"] = first["version"]
+        saved = self.http(node, 200, "PUT", "/v1/saved/shop", {**board, "title": "Orders"})
+        self.http(node, 409, "PUT", "/v1/saved/shop", board)
+        self.http(node, 409, "DELETE", f"/v1/saved/shop?version={first['version']}")
+        self.http(node, 400, "PUT", "/v1/alerts/bad", {"sql": "SELECT count(*) FROM events"})
+        self.http(node, 201, "PUT", "/v1/alerts/beat", {"sql": "SELECT 1 AS up"})
+        tested = self.http(node, 200, "POST", "/v1/alerts/beat/test", {})
+        self.assertEqual([one["values"] for one in tested["instances"]], [{"up": "1"}])
+
+        self.back_up(node, destination)
+        self.run_on(new, destination, "restore")
+        self.assertEqual(self.http(new, 200, "GET", "/v1/saved"), {"saved": [saved]})
+        self.assertEqual(self.http(new, 200, "GET", "/v1/alerts"), {"alerts": []})
+        self.run_on(new, destination, "restore", "--with", "alerts")
+        self.wait_until(lambda: status_of(new, "beat")["state"] == "firing", "the alert runs")
+
+
+if __name__ == "__main__":
+    support.main()
