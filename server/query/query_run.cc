@@ -146,7 +146,15 @@ Status QueryRun::ReadAll() {
 Status QueryRun::ReadNewest(const EpochRange& all) {
   EpochRange left = all;
   RETURN_IF_ERROR(ReadWindows(&left, kChunksBeforeHours));
-  return left.first < left.limit && !HasEnough() ? ReadHours(left) : OkStatus();
+  if (left.first >= left.limit || HasEnough()) return OkStatus();
+  // An hour that is read in part must be listed to its start. For an hour that is over, and so has
+  // a stamp as a rule, it costs less to begin again.
+  const std::uint64_t now = WallSeconds(time_.wall);
+  if (left.limit.value() > now / kHourSeconds * kHourSeconds) return ReadHours(left);
+  partial_ = std::make_unique<sql::Partial>(source_, parts_.limits);
+  answer_.progress = {};
+  undecodable_ = 0;
+  return ReadHours(all);
 }
 
 // Windows grow over time with few chunks. One that turns out to have many is halved, until its last
@@ -248,9 +256,16 @@ Status QueryRun::ReadHours(const EpochRange& range) {
 Status QueryRun::ReadBatch(const EpochRange& range, std::span<const AskedHour> hours,
                            const ChunkOwners::Shares& members) {
   const std::optional<BucketProperties> bucket = parts_.store->FindBucket(source_->bucket);
+  const EpochRange wanted = sql::SecondsOf(source_->times);
   std::vector<AskedHour> asked;
   for (const AskedHour& hour : hours) {
     if (!bucket || IsClosed(*bucket)) break;
+    // A member computes all that the query wants of an hour, so none of it may lie outside `range`.
+    const EpochRange seconds = EpochsOfHour(hour.hour);
+    if (std::max(seconds.first, wanted.first) < range.first ||
+        std::min(seconds.limit, wanted.limit) > range.limit) {
+      continue;
+    }
     // A list hides what is older than the ttl, also if it was written with a longer one.
     const std::uint64_t expires_at = hour.hour * kHourSeconds + bucket->ttl_seconds;
     if (bucket->ttl_seconds == 0 || OutlastsQuery(expires_at, WallSeconds(time_.wall))) {

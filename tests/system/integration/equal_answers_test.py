@@ -13,7 +13,7 @@ import sql_judge_test as judge
 from harness import node, support
 
 HOUR = 3600
-QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "40"))
+QUESTIONS = int(os.environ.get("CARILLON_QUESTIONS", "25"))
 WITHOUT_COLUMNS = support.SMALL_SEGMENTS + "columns_percent = 0\n"
 # What the judge's queries lack: fields with many values, and the first rows of an order.
 FORMS = [
@@ -25,8 +25,9 @@ FORMS = [
     "SELECT id, ms FROM events WHERE {} ORDER BY ms DESC NULLS LAST, id LIMIT 10",
     "SELECT id, event FROM events WHERE {} AND visitor = 'v7' ORDER BY time DESC, id LIMIT 20",
     "SELECT id FROM events WHERE {} AND subtype = 'b' ORDER BY time DESC, id LIMIT 900",
-    "SELECT id FROM events WHERE {} LIMIT 30",
+    "SELECT epoch FROM events WHERE {} LIMIT 30",
     "SELECT subtype, count(*), min(epoch) FROM events WHERE {} GROUP BY 1",
+    "SELECT date_trunc('minute', time), count(*) FROM events WHERE {} GROUP BY 1",
 ]
 
 
@@ -72,19 +73,20 @@ class EqualAnswersTest(support.NodeTest):
     def await_unlisted(self, one):
         self.wait_until(lambda: self.unlisted_hours(one) == 2, "the hours need no list", 200)
 
-    def make_range(self):
-        """All the time, or a range that cuts hours and seconds."""
-        if self.random.random() < 0.5:
-            return f"epoch >= {self.first}"
+    def make_ranges(self):
+        """All the time, the hours that are over, and a range that cuts hours and seconds."""
         first = self.first + self.random.randrange(HOUR * 1000) / 1000
-        limit = first + self.random.randrange(1, 4 * HOUR)
-        return f"time >= to_timestamp({first}) AND time < to_timestamp({limit})"
+        limit = first + self.random.randrange(1, 2 * HOUR)
+        return [f"epoch >= {self.first}",
+                f"epoch >= {self.first} AND epoch < {self.first + 2 * HOUR}",
+                f"time >= to_timestamp({first}) AND time < to_timestamp({limit})"]
 
     def make_queries(self):
-        for form in FORMS:
-            yield form.format(self.make_range())
+        for form, times in itertools.product(FORMS, self.make_ranges()):
+            yield form.format(times)
         for _ in range(QUESTIONS):
-            yield self.questions.make().replace(judge.MORE, self.make_range() + " AND")
+            times = self.random.choice(self.make_ranges())
+            yield self.questions.make().replace(judge.MORE, times + " AND")
 
     def assert_equal_answers(self, reference, others):
         for sql in self.make_queries():
