@@ -25,6 +25,8 @@ HUNGRY_QUERIES = (
     f"SELECT max(s) FROM (SELECT n || {PAD} AS s FROM events GROUP BY n) a",
     "SELECT " + ", ".join(f"median(n + {i})" for i in range(50)) + " FROM events GROUP BY n",
     "SELECT " + ", ".join(f"n + {i}" for i in range(300)) + " FROM events",
+    f"SELECT array_agg(n || {PAD}) FROM events",
+    f"SELECT max(s) OVER (ORDER BY n) FROM events, (VALUES ({PAD})) v(s)",
 )
 # Takes many minutes and little memory.
 ENDLESS_QUERY = f"SELECT max(length(replace(n || {PAD}, 'x', lpad('', 1000, 'y')))) FROM events"

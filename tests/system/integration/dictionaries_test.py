@@ -89,6 +89,10 @@ class DictionariesTest(support.NodeTest):
             partial = client.request("POST", "/v1/query", json.dumps({**question, "partial": True}))
             self.assertEqual(partial.status, 200, partial)
             self.assertEqual((partial.json()["rows"], partial.json()["partial"]), ([[1]], True))
+            both = f"SELECT ({question['sql']}), (SELECT 1 FROM whole WHERE epoch > 0 LIMIT 1)"
+            staged = client.request("POST", "/v1/query",
+                                    json.dumps({"sql": both, "partial": True})).json()
+            self.assertEqual((staged["rows"], staged["partial"]), ([[1, 1]], True))
 
 
 class RemovalTest(support.NodeTest):

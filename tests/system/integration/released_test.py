@@ -140,6 +140,7 @@ class UnfinishedUpgradeTest(ReleaseTest):
     def test_what_needs_removals_is_refused_until_the_upgrade_is_finished(self):
         node = self.start(self.unpack("node"))
         for command in (["group", "create", "all"], ["consume", "all", "--for", "1"],
+                        ["sql", "SELECT 1 UNION SELECT 2"],
                         ["export", os.path.join(self.root, "files"), "--from", "0", "--to", "-2h"]):
             refused = node.cli(*HISTORY, *command)
             self.assertEqual(refused.returncode, 1, command)

@@ -12,6 +12,7 @@ from harness import peers, support
 QUERIES = os.path.join(support.REPOSITORY, "tests/data/sql/analyses.sql")
 RECENT = "time > now() - interval '9 days'"
 EVENTS = 900
+A_TIME = re.compile(r"^(\d{4}-\d\d-\d\d)(?:T00:00:00|(T[\d:.]+?))?(?:Z|\+00:00)?$")
 COLUMNS = {"subtype": "text", "id": "text", "visitor": "text", "customer": "int", "page": "text",
            "host": "text", "status": "int", "ms": "float8", "bytes": "int", "price": "float8",
            "message": "text", "tags": "jsonb", "items": "jsonb"}
@@ -79,7 +80,7 @@ def comparable(value):
     if isinstance(value, list):
         return [comparable(one) for one in value]
     if isinstance(value, str):
-        return re.sub(r"^(\d{4}-\d\d-\d\d)(?:T00:00:00|(T[\d:.]+?))?(?:Z|\+00:00)?$", r"\1\2", value)
+        return A_TIME.sub(r"\1\2", value)
     return value
 
 
@@ -107,9 +108,10 @@ def first_difference(sql, ours, theirs):
     return next((f"{a} instead of {b}" for a, b in zip(ours, theirs) if not same(a, b)), None)
 
 
-def ask(node, sql, **options):
+def ask(node, sql, token=None):
     with node.client() as client:
-        return client.request("POST", "/v1/query", json.dumps({"sql": sql, **options}))
+        return client.request("POST", "/v1/query", json.dumps({"sql": sql}),
+                              headers={"Authorization": f"Bearer {token}"} if token else {})
 
 
 class ShopTest(support.NodeTest):
@@ -121,8 +123,8 @@ class ShopTest(support.NodeTest):
                                   "-1m", "-", stdin=as_lines(CUSTOMERS)))
         return events
 
-    def rows(self, node, sql, **options):
-        answer = ask(node, sql, **options)
+    def rows(self, node, sql, token=None):
+        answer = ask(node, sql, token)
         self.assertEqual(answer.status, 200, (sql, answer))
         self.assertEqual(answer.json()["warnings"], [], sql)
         return answer.json()["rows"]
@@ -144,6 +146,85 @@ class JudgedTest(ShopTest):
                     if day == time.time() // 86400:
                         break
                 self.assertIsNone(first_difference(sql, ours, theirs))
+
+
+class SourcesTest(ShopTest):
+    def test_each_source_needs_its_right(self):
+        node = self.start()
+        self.load(node)
+        node.output("view", "create", "hours",
+                    "SELECT date_trunc('hour', time) AS t, count(*) AS n FROM events GROUP BY t")
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("correct horse\n")
+        node.output("user", "create", "ann", "--password-file", password)
+        ann = {"CARILLON_USER": "ann", "CARILLON_PASSWORD_FILE": password}
+
+        def token_for(name, bucket):
+            node.output("user", "create", name, "--no-password", "--read", bucket, environment=ann)
+            return node.output("user", "token", name, environment=ann).decode().strip()
+
+        events, hours = token_for("eve", "events"), token_for("hal", "hours")
+        self.assertEqual(
+            self.rows(node, f"SELECT sum(count(*)) OVER () FROM web WHERE {RECENT}", events),
+            [[EVENTS]])
+        self.assertEqual(self.rows(node, "SELECT (SELECT sum(n) FROM hours)", hours), [[EVENTS]])
+        for token, sql in (
+                (events, f"SELECT 1 FROM events e JOIN customers c ON c.id = e.customer "
+                         f"WHERE {RECENT}"),
+                (events, f"SELECT plan FROM events, customers WHERE {RECENT}"),
+                (events, f"SELECT (SELECT count(*) FROM customers) FROM events WHERE {RECENT}"),
+                (events, f"SELECT id FROM events WHERE {RECENT} UNION SELECT name FROM customers"),
+                (events, "EXPLAIN WITH c AS (SELECT id FROM customers) SELECT 1 UNION TABLE c"),
+                (hours, f"SELECT n FROM hours UNION SELECT 1 FROM events WHERE {RECENT}"),
+                (hours, f"SELECT n FROM hours UNION SELECT 1 FROM web WHERE {RECENT}")):
+            self.assertEqual(ask(node, sql, token).status, 403, sql)
+
+    def test_views_warnings_and_plans_of_sources(self):
+        node = self.start()
+        self.load(node)
+        node.output("view", "create", "pages", "SELECT date_trunc('hour', time) AS t, page, "
+                                               "count(*) AS n FROM events GROUP BY t, page")
+        pages = f"SELECT page, count(*) AS n FROM events WHERE {RECENT} GROUP BY page"
+        self.assertEqual(self.rows(node, f"SELECT page, sum(v.n) = min(e.n) FROM pages v JOIN "
+                                         f"({pages}) e USING (page) GROUP BY 1 ORDER BY 1"),
+                         [[page, True] for page in ("help", "home", "product", "search")])
+        self.assertEqual(self.rows(node, "SELECT now() = (SELECT now())"), [[True]])
+
+        answer = ask(node, f"SELECT 1 UNION ALL SELECT sum(page) FROM events WHERE {RECENT}").json()
+        self.assertRegex(answer["warnings"][0], rf"^page is a string.*\({EVENTS} values\)$")
+
+        for explain in ("EXPLAIN", "EXPLAIN ANALYZE"):
+            plan = [row[0] for row in self.rows(
+                node, f"{explain} {pages} UNION SELECT name, 1 FROM customers")]
+            self.assertEqual([line.split()[1] for line in plan if line.startswith("  bucket")],
+                             ["events", "customers"])
+
+        missing = ask(node, "SELECT 1 UNION SELECT 2 FROM nothing")
+        self.assertEqual(missing.status, 404, missing)
+
+    def test_views_and_deletions_refuse_what_they_cannot_do(self):
+        node = self.start()
+        self.load(node)
+        by_hour = "SELECT date_trunc('hour', time) AS t, {} FROM events GROUP BY t"
+        for command, why in (
+                (("view", "create", "v", by_hour.format("rank() OVER ()")), b"in a view"),
+                (("view", "create", "v", by_hour.format("array_agg(id)")), b"cannot store"),
+                (("delete", "--from", "-9d", "--to", "now", "--yes", "--where",
+                  "customer IN (SELECT id FROM customers)"), b"in a view or a filter")):
+            refused = node.cli(*command)
+            self.assertNotEqual(refused.returncode, 0, command)
+            self.assertIn(why, refused.stderr)
+        self.assertEqual(self.rows(node, f"SELECT count(*) FROM events WHERE {RECENT}"), [[EVENTS]])
+
+    def test_only_a_small_bucket_needs_no_time_range(self):
+        node = self.start()
+        lines = b'{"type":"A"}\n' * 100_000 + b'{"type":"B"}'
+        node.output("load", "--time", "-1m", "-", stdin=lines)
+        self.assertEqual(self.rows(node, "SELECT (SELECT count(*) FROM a)"), [[100_000]])
+        refused = ask(node, "SELECT (SELECT count(*) FROM events)")
+        self.assertEqual(refused.status, 400, refused)
+        self.assertIn("no lower time bound", refused.json()["detail"])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,184 @@
+#include "query/stages.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "query/compute.h"
+#include "query/source_codec.h"
+#include "tests/unit/query/answer.h"
+
+namespace carillon::sql {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+const std::vector<TestChunk> kShopAndCustomers = {
+    {.events = R"({"who":1,"ms":10,"tags":["a","b"],"name":"x"})"
+               "\n"
+               R"({"who":1,"ms":20,"tags":["a","b"]})"
+               "\n"
+               R"({"who":2,"ms":30})",
+     .bucket = "events"},
+    {.events = R"({"id":1,"plan":"pro","name":"ann"})"
+               "\n"
+               R"({"id":2,"plan":"free","name":"bob"})",
+     .bucket = "customers"}};
+
+// Reads kShopAndCustomers, and notes what each source has sent to the last stage.
+struct StagedShop {
+  StatusOr<Result> Answer(std::string_view sql, const Limits& limits = {}) {
+    const auto read = [this](const std::shared_ptr<const Query>& query) -> StatusOr<Result> {
+      const Query& source = SourceOf(*query);
+      Partial partial(&source);
+      for (const TestChunk& chunk : kShopAndCustomers) {
+        if (chunk.bucket != source.bucket) continue;
+        RETURN_IF_ERROR(Scan(&source, &partial).Add(*ParseChunkKey(chunk.key), chunk.events));
+      }
+      ASSIGN_OR_RETURN(Result result, Finish(*query, partial));
+      sent.push_back(fmt::format("{} {}", source.bucket, result.rows.size()));
+      last = query;
+      return result;
+    };
+    return AnswerInStages(sql, {}, {.read = read}, limits);
+  }
+
+  std::vector<std::string> sent;  // the bucket and its rows
+  std::shared_ptr<const Query> last;
+};
+
+std::vector<std::string> RowsSentFor(std::string_view sql) {
+  StagedShop shop;
+  EXPECT_EQ(shop.Answer(sql).status(), OkStatus()) << sql;
+  return shop.sent;
+}
+
+TEST(StagesTest, TheNodesComputeAJoinWithUniqueKeys) {
+  EXPECT_THAT(RowsSentFor("SELECT sum(e.ms) FROM events e JOIN customers c ON c.id = e.who "
+                          "WHERE c.plan = 'pro'"),
+              ElementsAre("customers 1", "events 1"));
+}
+
+TEST(StagesTest, TheNodesCountEqualRowsForOtherJoins) {
+  EXPECT_THAT(
+      RowsSentFor("SELECT t, count(*) FROM events, unnest(tags) t WHERE who = 1 GROUP BY t"),
+      ElementsAre("events 1"));
+}
+
+TEST(StagesTest, ReadsOnceWhatIsUsedTwice) {
+  EXPECT_THAT(RowsSentFor("WITH w AS (SELECT who, count(*) n FROM events GROUP BY 1) "
+                          "SELECT * FROM w a JOIN w b ON a.n < b.n"),
+              ElementsAre("events 2"));
+  EXPECT_THAT(RowsSentFor("SELECT who, ms, count(*) FROM events GROUP BY CUBE (who, ms)"),
+              ElementsAre("events 3"));
+}
+
+TEST(StagesTest, ASeriesBoundsTheTimeOfItsEvents) {
+  StagedShop shop;
+  ASSERT_EQ(
+      shop.Answer("SELECT count(ms) FROM generate_series(to_timestamp(60), to_timestamp(120), "
+                  "'1 min') t LEFT JOIN events ON date_trunc('minute', time) = t")
+          .status(),
+      OkStatus());
+  EXPECT_EQ(shop.last->times.first, 60'000'000);
+  EXPECT_EQ(shop.last->times.limit, 180'000'000);
+}
+
+TEST(StagesTest, TheNewestEventsDecideWhoseAFieldIs) {
+  const auto answer = [](std::string_view column) {
+    return Answer(
+        fmt::format("SELECT {} FROM events JOIN customers ON id = who ORDER BY ms", column),
+        kShopAndCustomers);
+  };
+  EXPECT_EQ(answer("plan"), "pro\npro\nfree");
+  EXPECT_THAT(answer("name"), HasSubstr("name may be in several tables"));
+  EXPECT_THAT(answer("nothing"), HasSubstr("nothing may be in several tables"));
+  EXPECT_EQ(answer("customers.name"), "ann\nann\nbob");
+}
+
+constexpr std::string_view kLongStages[] = {
+    "SELECT count(*) FROM generate_series(1, 900) a, generate_series(1, 900) b",
+    "SELECT sum(a) OVER (ORDER BY a ROWS 800 PRECEDING) FROM generate_series(1, 900) a",
+    "SELECT a FROM generate_series(1, 900) a, generate_series(1, 90) b UNION SELECT 1",
+};
+
+TEST(StagesTest, EndsAtEveryPollThatFails) {
+  for (const std::string_view sql : kLongStages) {
+    for (const int last : {1, 50}) {
+      int polls = 0;
+      const Limits limits{.poll = [&] { return ++polls < last ? OkStatus() : Cancelled("stop"); }};
+      EXPECT_EQ(StagedShop().Answer(sql, limits).status(), Cancelled("stop")) << sql;
+    }
+  }
+}
+
+TEST(StagesTest, ChargesItsBudgetAndGivesAllBack) {
+  const auto budget = std::make_shared<Budget>(
+      Budget::Options{.limit = 1 << 20, .refusal = InvalidArgument("more than 1 MiB")});
+  for (const char* sql : {"SELECT * FROM generate_series(1, 100000)",
+                          "SELECT a FROM generate_series(1, 300) a, generate_series(1, 300) b",
+                          "SELECT string_agg('some text', '') OVER (ORDER BY a) "
+                          "FROM generate_series(1, 900) a"}) {
+    EXPECT_THAT(ToString(StagedShop().Answer(sql, {.budget = budget}).status()),
+                AllOf(HasSubstr("1 MiB"), HasSubstr("carillon psql")))
+        << sql;
+    EXPECT_EQ(budget->used(), 0) << sql;
+  }
+}
+
+TEST(StagesTest, RefusesWhatExceedsItsLimits) {
+  const auto repeated = [](std::string first, std::string_view more, int times) {
+    for (int i = 0; i < times; ++i) first += fmt::format(fmt::runtime(more), i, i + 1);
+    return first;
+  };
+  const std::pair<std::string, std::string_view> cases[] = {
+      {repeated("SELECT 1", " UNION SELECT ms FROM events", 101), "more than 100 times"},
+      {repeated("SELECT 1 FROM events", ", events e{}", 16), "more than 16 tables"},
+      {"SELECT 1 FROM events GROUP BY CUBE (a, b, c, d, e, f, g)", "more than 64 grouping sets"},
+      {repeated("WITH w0 AS (SELECT 1)", ", w{1} AS (TABLE w{0})", 99) + " TABLE w99",
+       "too deeply"},
+      {"SELECT 1 IN (SELECT lpad(n::text, 10000) FROM generate_series(1, 600) n)", "5 MiB"}};
+  for (const auto& [sql, why] : cases) {
+    EXPECT_THAT(Answer(sql, kShopAndCustomers), AllOf(HasSubstr(why), HasSubstr("carillon psql")));
+  }
+}
+
+TEST(StagesTest, AnEstimateStaysMarked) {
+  const auto warnings = [](std::string_view select) {
+    return AnswerWithWarnings(
+        fmt::format("WITH m AS (SELECT median(n) AS m FROM generate_series(1, 2000) n) {}", select),
+        {});
+  };
+  EXPECT_THAT(warnings("SELECT sum(m) OVER () AS s FROM m"), HasSubstr("column s is an estimate"));
+  EXPECT_THAT(warnings("TABLE m UNION SELECT 1"), HasSubstr("column m is an estimate"));
+  EXPECT_THAT(warnings("SELECT m FROM m, (VALUES (1)) v"), HasSubstr("column m is an estimate"));
+  EXPECT_THAT(warnings("SELECT (TABLE m)"), HasSubstr("depends on an estimate"));
+}
+
+TEST(SourceCodecTest, ADamagedSourceIsRefusedOrComputed) {
+  StagedShop shop;
+  ASSERT_EQ(shop.Answer("SELECT c.plan, array_agg(e.ms), max(e.ms * 2.0) FROM events e "
+                        "JOIN customers c ON c.id = e.who WHERE 'a' = ANY (e.tags) AND "
+                        "e.name LIKE 'x%' AND e.ms IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10) GROUP BY 1")
+                .status(),
+            OkStatus());
+  const Bytes whole = *EncodeSource(*shop.last);
+  EXPECT_EQ(*EncodeSource(**ReadSharedSource(whole, {})), whole);
+  for (std::size_t at = 2; at < whole.size(); ++at) {
+    EXPECT_FALSE(ReadSharedSource(whole.substr(0, at), {}).ok()) << at;
+    for (const int bits : {1, 2, 16, 128}) {
+      Bytes damaged = whole;
+      damaged[at] = static_cast<char>(damaged[at] ^ bits);
+      const auto query = ReadSharedSource(damaged, {});
+      if (!query.ok()) continue;
+      Partial partial(query->get());
+      const TestChunk& chunk = kShopAndCustomers[0];
+      EXPECT_EQ(Scan(query->get(), &partial).Add(*ParseChunkKey(chunk.key), chunk.events),
+                OkStatus());
+    }
+  }
+}
+
+}  // namespace
+}  // namespace carillon::sql
