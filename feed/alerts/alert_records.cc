@@ -34,9 +34,9 @@ StatusOr<std::optional<AlertRecord>> ReadAlertRecord(BucketStore* store, const A
   if (versions.empty()) return Unavailable("the state of alert {} is being replaced", alert.name);
   const StatusOr<StoredDocument> stored = ReadDocument(store, kAlertStateBucket, versions[*second]);
   if (stored.status().code() != StatusCode::kDataLoss) RETURN_IF_ERROR(stored.status());
-  return std::optional(AlertRecord{
-      .second = *second,
-      .state = DecodeAlertState(stored.ok() ? stored->lines : "").value_or(AlertState())});
+  const std::string line = stored.ok() ? stored->lines.substr(0, stored->lines.find('\n')) : "";
+  return std::optional(
+      AlertRecord{.second = *second, .state = DecodeAlertState(line).value_or(AlertState())});
 }
 
 }  // namespace carillon

@@ -115,8 +115,10 @@ bool AlertSink::StoreState(const AlertState& state) {
   const std::uint64_t now = store_->NowSeconds();
   // Two nodes that both begin an alert most likely choose the same key.
   if (next_second_ < OldestAlertRecord(now)) next_second_ = now - now % 60;
-  const Status stored =
-      records_.Store(AlertRecordKey(alert_, next_second_), EncodeAlertState(state), {}).status();
+  // A key takes equal bytes twice, and two nodes may well come to the same state.
+  const std::string lines =
+      fmt::format("{}{{\"writer\":\"{:x}\"}}\n", EncodeAlertState(state), services_.writer);
+  const Status stored = records_.Store(AlertRecordKey(alert_, next_second_), lines, {}).status();
   if (stored.code() == StatusCode::kAborted) {
     is_current_ = false;
     if (++conflicts_ <= kMaxConflicts) return false;

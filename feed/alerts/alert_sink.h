@@ -21,6 +21,7 @@ struct AlertServices {
   std::function<Status(const Alert& alert, const std::string& body)> post;
   // Of the rounds that run at once; the others wait without a thread. Null: no limit.
   std::shared_ptr<Budget> rounds = {};
+  std::uint64_t writer = 0;  // random for each process
 };
 
 // Runs the rounds of one alert on the node that owns it: evaluate, store the state, store the

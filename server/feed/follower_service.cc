@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/random.h"
 #include "server/query/query_run.h"
 
 namespace carillon {
@@ -49,7 +50,8 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
           .may_read = options.may_read,
           .post = std::bind_front(PostAlert, options.allowed_hosts),
           .rounds = std::make_shared<Budget>(Budget::Options{
-              .limit = kMaxRounds, .refusal = ResourceExhausted("too many alerts run")})};
+              .limit = kMaxRounds, .refusal = ResourceExhausted("too many alerts run")}),
+          .writer = RandomSeed()};
 }
 
 }  // namespace

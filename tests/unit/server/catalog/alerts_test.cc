@@ -88,7 +88,8 @@ class CatalogAlertsTest : public testing::Test {
         &host_, DecodeAlert(all.by_name.at("a").line).value(),
         AlertServices{.run_query = run_,
                       .may_read = may_read,
-                      .post = std::bind_front(&CatalogAlertsTest::Receive, this)});
+                      .post = std::bind_front(&CatalogAlertsTest::Receive, this),
+                      .writer = ++processes_});
   }
   Status Receive(const Alert& /*alert*/, const std::string& body) {
     RETURN_IF_ERROR(post_failure_);
@@ -123,6 +124,7 @@ class CatalogAlertsTest : public testing::Test {
   MemoryHost host_;
   const RunQuery run_ = std::bind_front(&CatalogAlertsTest::Query, this);
   std::set<std::string> rows_;
+  std::uint64_t processes_ = 0;
   Status query_failure_;
   Status post_failure_;
   std::vector<std::string> received_;
