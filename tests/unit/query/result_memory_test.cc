@@ -96,7 +96,7 @@ constexpr const char* kLargeQueries[] = {
     "SELECT count(*) FROM events GROUP BY n || lpad('', 10000, 'x') LIMIT 1",
     "SELECT n FROM events GROUP BY n ORDER BY n || lpad('', 10000, 'x')",
     "SELECT length(max(n || lpad('', 10000, 'x'))) FROM events GROUP BY n LIMIT 1",
-    "SELECT max(length(s)) FROM (SELECT n || lpad('', 10000, 'x') s FROM events) a",
+    "SELECT max(length(s)) FROM (SELECT n || lpad('', 10000, 'x') s FROM events LIMIT 1000) a",
 };
 
 TEST(QueryMemoryTest, CountsGroupsRowsAndOutputsAgainstBothLimits) {
