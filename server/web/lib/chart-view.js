@@ -118,7 +118,9 @@ function laneOf({ name, counts }, { from, step, rows }, verdict) {
   return {
     name: name === '' && rows.length === 1 ? 'all events' : shownName(name),
     counts,
-    usual: verdict?.series.find(({ series }) => series === name)?.usual_rate,
+    usual: changes.some(({ measure, kind }) => measure === 'count' && kind === 'new')
+      ? 0
+      : verdict?.series.find(({ series }) => series === name)?.usual_rate,
     marked: changes.map(({ start, end }) => ({
       first: (start - from) / step,
       limit: ((end ?? Infinity) - from) / step,

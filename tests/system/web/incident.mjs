@@ -1,5 +1,5 @@
-// A shop with a bad release: most checkouts of one country fail, and are logged. The same second always gives the
-// same events.
+// A shop with a bad release: most checkouts of one country fail, and are logged. The events depend only on the time
+// since the release, so that every run judges the same traffic.
 
 import { randomOf } from './shop.mjs';
 
@@ -7,9 +7,10 @@ const countries = ['BR', 'BR', 'DE', 'DE', 'IN', 'US', 'US', 'US'];
 const routes = ['/', '/search', '/cart', '/checkout', '/checkout'];
 const message = 'TaxServiceError: no rate for region BR-SP\n    at rateOf (tax.js:88)';
 
-/** @param {number} second @param {boolean} released */
-export function incidentOf(second, released) {
-  const random = randomOf(second);
+/** @param {number} second @param {number} release its second */
+export function incidentOf(second, release) {
+  const released = second >= release;
+  const random = randomOf(second - release);
   const one = (list) => list[Math.floor(random() * list.length)];
   return Array.from({ length: one([4, 5, 6, 7, 8]) }, (_, at) => {
     const [country, route] = [one(countries), one(routes)];

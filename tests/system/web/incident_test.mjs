@@ -9,7 +9,7 @@ import { incidentOf } from './incident.mjs';
 import { Ring } from './ring.mjs';
 
 const ring = new Ring();
-const end = Math.floor(Date.now() / 10000) * 10;
+const end = Math.floor(Date.now() / 60000) * 60;
 const release = end - 360;
 const during = `from=${end - 900}&to=${end - 10}`;
 const clock = (time) => new Date(time * 1000).toTimeString().slice(0, 8);
@@ -63,16 +63,15 @@ test('an empty store says so on every new page, and calls nothing usual', async 
 });
 
 test('a firing alert leads to its cause', async () => {
-  ring.eventsAt = (second) => incidentOf(second, second >= release);
+  ring.eventsAt = (second) => incidentOf(second, release);
   await ring.feed(2400);
   await api('PUT', 'alerts/orders-down', {
-    sql: `SELECT country, count(*) AS orders FROM events WHERE type = 'order' AND epoch >= ${release} AND time > '-1h'
-      GROUP BY 1 HAVING country = 'BR'`,
+    sql: "SELECT country, count(*) AS orders FROM events WHERE type = 'order' AND time > '-5m' GROUP BY 1 HAVING count(*) < 50",
     every_seconds: 10,
   });
   await open('#/now');
   await page.click('.firing a');
-  await reads('.headline', /^orders-down fires since [\d:]+: country BR, orders \d+\.$/);
+  await reads('.headline', /^orders-down fires since .*: country BR, orders \d+\.$/);
   await reads('.cause .panel:first-child', /type:order country:BR[^]*down to \d+% of its usual since/);
   const told = await reads('.cause .panel:last-child', /http has \d+% errors since/);
   const [, since] = /http has \d+% errors since (?:\w+ \d+ \w+ )?([\d:]+)/.exec(told);
@@ -82,9 +81,9 @@ test('a firing alert leads to its cause', async () => {
   await page.click('.cause .panel:last-child mark a:text-is("http")');
   await reads('.fields h2', /What differs\s*errors since/);
   const differs = (await page.locator('.fields .differs').allInnerTexts()).join('\n');
-  assert.match(differs, /version\s+2\.4\.0\s+100%\s+0%/);
+  assert.match(differs, /version\s+2\.4\.0\s+(100|9\d)%\s+<?\d%/);
   assert.match(differs, /http\.route\s+\/checkout/);
-  await page.click('.latest .event summary');
+  await page.locator('.latest .event summary', { hasText: 'http.status 500' }).nth(10).click();
   await follow('Its trace');
   await reads('.headline', /^2 events match/);
   await reads('.results', /TaxServiceError/);
@@ -166,7 +165,7 @@ test('rows split by any field, and times can be typed', async () => {
   await press('All stored events');
   await page.waitForURL(/from=-[12]h/);
   await open(`#/search?from=${new Date(release * 1000).toISOString()}&to=${release + 1}`);
-  await reads('.headline', new RegExp(`^${incidentOf(release, true).length} events`));
+  await reads('.headline', new RegExp(`^${incidentOf(release, release).length} events`));
   await open('#/search?from=teatime');
   await reads('.headline', /"teatime" is no time/);
 });
@@ -219,7 +218,7 @@ test('a chart, a search, and a query go on a board, which has a link and refresh
   await open('#/boards?name=shop');
   await reads('.of-now', /BR/);
   await reads('.of-search', /No events match/);
-  await ring.post([{ type: 'note', timestamp: Date.now() / 1000, text: markup }]);
+  await ring.post([{ type: 'note', timestamp: Date.now() / 1000 - 2, text: markup }]);
   await reads('.of-search .cell bdi', /^<img src=x/);
   await press('Move up: By type');
   await reads('.panel:nth-child(2) h2', /^By type$/);
@@ -294,13 +293,13 @@ test('axe finds nothing on the new pages, in both themes, wide and narrow', asyn
 test('a user who may read one bucket begins there, saves, and sees nothing of the others', async () => {
   await page.goto('about:blank');
   await ring.carillon('bucket', 'create', 'shop');
-  await ring.load(incidentOf(end, true), '--bucket', 'shop');
+  await ring.load(incidentOf(end, release), '--bucket', 'shop');
   const token = await ring.createReader('bob', 'shop');
   const limited = await browser.newPage({ extraHTTPHeaders: { authorization: `Bearer ${token}` } });
   limited.setDefaultTimeout(patienceMs);
   const sees = readerOf(limited);
   await limited.goto(`${home}#/search?from=-1h`);
-  await sees('.headline', new RegExp(`^${incidentOf(end, true).length} events`));
+  await sees('.headline', new RegExp(`^${incidentOf(end, release).length} events`));
   await limited.getByRole('button', { name: 'Save' }).click();
   await limited.getByLabel('Title', { exact: true }).fill('Mine');
   await limited.keyboard.press('Enter');

@@ -18,7 +18,7 @@ const history = 900;
 const ring = new Ring();
 /** When the bank began to decline cards. */
 const trouble = Math.floor(Date.now() / 10000) * 10 - 120;
-ring.declining = (second) => second >= trouble;
+ring.trouble = trouble;
 
 let browser;
 let page;
@@ -352,4 +352,22 @@ test('when the node dies, its page leads to the others', async () => {
   await page.click('.pages a:has-text("Ring")');
   await page.click('.elsewhere a');
   await reads('.headline', /node1 is (suspect|degraded|dead)/);
+});
+
+test('with a dead node, pages say what they lack, and call none of it usual', async () => {
+  const alive = `http://${ring.nodes[0].http}/`;
+  // Only the dead node can tell what its part of this bucket holds.
+  await ring.carillon('bucket', 'create', 'single', '--n-val', '1');
+  await open('#/now?bucket=single', alive);
+  assert.doesNotMatch(await reads('.headline', /cannot (be )?read/), /as usual/);
+  await open('#/search?bucket=single', alive);
+  await reads('.results', /Some events cannot be read now/);
+
+  await open('#/search?q=type:login', alive);
+  await reads('.headline', /^[\d,]+ events match\.$/);
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.keyboard.press('Enter');
+  await reads('#saved tbody', /^type:login\s+search/);
+  await open('#/alerts', alive);
+  await reads('.headline', /There are no alerts/);
 });

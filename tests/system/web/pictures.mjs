@@ -7,8 +7,7 @@ import { Ring } from './ring.mjs';
 
 const folder = process.argv[2];
 const ring = new Ring();
-const trouble = Math.floor(Date.now() / 10000) * 10 - 200;
-ring.declining = (second) => second >= trouble;
+ring.trouble = Math.floor(Date.now() / 10000) * 10 - 200;
 const browser = await launch();
 try {
   await ring.start(1);

@@ -18,10 +18,10 @@ export class Ring {
   #closed;
   #answers;
   #cli;
-  /** Does the bank decline cards in this second? @type {(second: number) => boolean} */
-  declining = () => false;
+  /** When the bank begins to decline cards; 0: never. */
+  trouble = 0;
   /** What `feed` sends. */
-  eventsAt = (second) => eventsOf(second, this.declining(second));
+  eventsAt = (second) => eventsOf(second, this.trouble);
   #login = {};
   feeding = new AbortController();
 

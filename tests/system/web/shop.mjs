@@ -17,13 +17,18 @@ const routes = ['/v1/cart', '/v1/stock', '/v1/price', '/v1/user'];
 const browsers = ['Firefox', 'Chrome', 'Chrome', 'Safari', 'Edge'];
 const countries = ['BE', 'BE', 'NL', 'DE', 'FR', 'GB', 'PL'];
 
-/** The events of a second. `declining`: the bank declines cards. @param {number} second @param {boolean} declining */
-export function eventsOf(second, declining) {
-  const random = randomOf(second);
+/**
+ * The events of a second. They depend only on the time since `trouble`, so that every run judges the same traffic.
+ * @param {number} second @param {number} trouble when the bank begins to decline cards; 0: never
+ */
+export function eventsOf(second, trouble) {
+  const time = second - trouble;
+  const declining = trouble > 0 && time >= 0;
+  const random = randomOf(time);
   const one = (list) => list[Math.floor(random() * list.length)];
   const many = (mean) =>
     Math.max(0, Math.round(mean + (random() + random() + random() - 1.5) * Math.sqrt(mean)));
-  const wave = 1 + 0.25 * Math.sin(second / 190) + 0.12 * Math.sin(second / 47);
+  const wave = 1 + 0.25 * Math.sin(time / 190) + 0.12 * Math.sin(time / 47);
   const ms = (mean) => Math.round(mean * (0.4 + random() + random() ** 8 * 9) * 10) / 10;
   const events = [];
   const add = (type, subtype, rest) =>
@@ -64,8 +69,9 @@ export function eventsOf(second, declining) {
       user: 'u' + Math.floor(random() * 900),
       country: one(countries),
     });
-  if (second % 60 < 4)
-    for (let i = 0; i < 9 - 2 * (second % 60); ++i)
+  const inMinute = ((time % 60) + 60) % 60;
+  if (inMinute < 4)
+    for (let i = 0; i < 9 - 2 * inMinute; ++i)
       add('mail', 'sent', { template: one(['receipt', 'welcome', 'reminder']), ms: ms(210) });
   return events;
 }

@@ -17,7 +17,7 @@ import { count, digits } from '../../../server/web/lib/numbers.js';
 import { among, name, question, sql } from '../../../server/web/lib/sql.js';
 import { panelsOf } from '../../../server/web/lib/saved.js';
 import { timeOf } from '../../../server/web/lib/time-text.js';
-import { dayStart, full, now, precise, setUtc, zoneName } from '../../../server/web/lib/time.js';
+import { dayStart, full, now, precise, setClock, setUtc, zoneName } from '../../../server/web/lib/time.js';
 import { rangeOf } from '../../../server/web/lib/view.js';
 
 test('values are parameters, and names are quoted', () => {
@@ -316,6 +316,14 @@ test('rows by time are lines, and other rows are not', () => {
     ],
   });
   assert.equal(seriesOf(answer([0, 10, 10, 20].map((second) => [at(second), 'a', 1]))), null);
+});
+
+test('an answer that took long does not move the clock', () => {
+  const date = (seconds) => new Date(Date.now() + seconds * 1000).toUTCString();
+  assert.equal(setClock(date(-60), Date.now() - 61000), false);
+  assert.equal(setClock(date(600), Date.now()), true);
+  assert.equal(setClock(date(0), Date.now()), true);
+  assert.equal(setClock(null, Date.now()), false);
 });
 
 test('numbers and times are written for people', () => {
