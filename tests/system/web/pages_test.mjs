@@ -298,7 +298,7 @@ test('the ring page names who is hurt, what is at risk, what moves, and when it 
   await reads('.more', /warning node3 is dead: start it.*Next: systemctl start carillond/);
   await open('#/now');
   await page.waitForSelector('.pages .trouble');
-  await reads('.headline', /events a second/);
+  await reads('.headline', /events a second\. checkout is .* since [^.]*\.$/);
 });
 
 test('an admin starts a new node by the command of the page, and replaces the dead one', async () => {
@@ -364,7 +364,7 @@ test('with a dead node, pages say what they lack, and call none of it usual', as
   await reads('.results', /Some events cannot be read now/);
 
   await open('#/search?q=type:login', alive);
-  await reads('.headline', /^[\d,]+ events match\.$/);
+  await reads('.headline', /^[\d,]+ events match/);
   await page.getByRole('button', { name: 'Save' }).click();
   await page.keyboard.press('Enter');
   await reads('#saved tbody', /^type:login\s+search/);

@@ -108,6 +108,15 @@ test('a change is told in words, of the row that has it', () => {
   ]);
 });
 
+test('the changes of one row keep their order', () => {
+  const changes = [
+    ['a', 'duration'],
+    ['b', 'errors'],
+    ['a', 'count'],
+  ].map((what) => change(...what, 'up', 1, 9));
+  assert.deepEqual(newsOf({ changes, series: [] }), [changes[2], changes[0], changes[1]]);
+});
+
 test('only what was judged is called usual', () => {
   const said = (series, more) => calm({ series, series_left_out: 0, partial: false, ...more });
   const all = judged(null, 'count', 'errors');
