@@ -113,8 +113,9 @@ function shownOf(rows, news) {
 
 /** @param {import('./chart.js').Row} row @param {Chart} chart @param {Verdict | null} verdict */
 function laneOf({ name, counts }, { from, step, rows }, verdict) {
-  const changes =
-    verdict?.changes.filter(({ series }) => series === name || (series === null && rows.length === 1)) ?? [];
+  const changes = newsOf(verdict).filter(
+    ({ series }) => series === name || (series === null && rows.length === 1),
+  );
   return {
     name: name === '' && rows.length === 1 ? 'all events' : shownName(name),
     counts,

@@ -106,11 +106,18 @@ function alertView(main, headline, params, name) {
   let ends = [];
   /** @type {string | null} */
   let chartsFor = null;
+  /** @type {{name: string, bucket: string}[] | null} */
+  let views = null;
   const close = () => ends.forEach((end) => end());
 
   /** @param {AbortSignal} signal */
   async function read(signal) {
     const alert = await call(`${alertPath(name)}?status=1`, { signal });
+    // A view has no events: the charts show those of its bucket.
+    views ??= (await call('v1/views', { signal }).catch(() => ({ views: [] }))).views;
+    alert.buckets = alert.buckets.map(
+      (/** @type {string} */ one) => views?.find((view) => view.name === one)?.bucket ?? one,
+    );
     const active = activeOf(alert);
     const chosen = active.find((one) => keyOf(one) === params.get('labels')) ?? active[0];
     patch(headline, stateSentence(alert, chosen));
@@ -118,9 +125,7 @@ function alertView(main, headline, params, name) {
       top,
       h('p', {}, alert.summary),
       h('p', { class: 'wrong' }, troubleOf(alert)),
-      (alert.status?.warnings ?? []).map((/** @type {string} */ one) =>
-        h('p', { class: 'remark' }, `Warning: ${one}`),
-      ),
+
       lookLink(alert.link),
     );
     // When the alert ends, its charts stay.
@@ -164,7 +169,7 @@ function lookLink(link) {
 function causePanels(alert, instance) {
   const { bucket, filter, segment } = leadOf(alert, instance?.labels ?? {});
   const age = instance ? now() - (changeOf(instance)?.start ?? instance.active_at) : 0;
-  const [from] = spans.find(([, seconds]) => seconds > 2 * age + 300) ?? spans[spans.length - 1];
+  const [from] = spans.find(([, seconds]) => seconds > 1.5 * age + 120) ?? spans[spans.length - 1];
   const panel = (/** @type {string} */ text, /** @type {string} */ q) =>
     chartPanel(text, new URLSearchParams({ ...(bucket === 'events' ? {} : { bucket }), from, q }));
   const own = filter === segment ? [] : [panel(`Events with ${filter}`, filter)];
@@ -218,6 +223,9 @@ function definitionOf(alert) {
       {},
       `It is checked every ${lasting(alert.every_seconds)}, fires ${alert.for_seconds ? `after ${lasting(alert.for_seconds)}` : 'at once'}, `,
       alert.url ? `and is sent to ${alert.url}.` : 'and is sent nowhere.',
+    ),
+    (alert.status?.warnings ?? []).map((/** @type {string} */ one) =>
+      h('p', { class: 'remark' }, `Warning: ${one}`),
     ),
     h(
       'p',

@@ -117,6 +117,20 @@ test('the changes of one row keep their order', () => {
   assert.deepEqual(newsOf({ changes, series: [] }), [changes[2], changes[0], changes[1]]);
 });
 
+test('that all events began is told only if nothing else goes on', () => {
+  const [began, fell] = [change(null, 'count', 'new', 0, 9), change(null, 'count', 'down', 9, 1)];
+  assert.deepEqual(
+    [[began], [began, fell]].map((changes) => newsOf({ changes, series: [] })),
+    [[began], [fell]],
+  );
+});
+
+test('a change of the only row, which has no name, is told of all events', () => {
+  const changes = ['', null].map((name) => change(name, 'errors', 'up', 0.01, 0.2));
+  for (const some of [changes, changes.slice(0, 1)])
+    assert.deepEqual(newsOf({ changes: some, series: [judged(null), judged('')] }), [changes[1]]);
+});
+
 test('only what was judged is called usual', () => {
   const said = (series, more) => calm({ series, series_left_out: 0, partial: false, ...more });
   const all = judged(null, 'count', 'errors');
