@@ -15,7 +15,7 @@ namespace carillon::sql {
 // Beyond that the largest columns are replaced by their filters, and then the largest filters are
 // dropped.
 //
-// Memory: the different values of a block, and 4 bytes for each field and row.
+// Memory: the different values of a block, and 8 bytes for each value that is not null.
 class ColumnMaker {
  public:
   // A block ends with the chunk that makes it so large.

@@ -230,31 +230,36 @@ bool FieldColumn::Add(std::size_t row, const Word& word) {
   if (!word.is_string && !ValueOfWord(word)) return word.bytes == "null";
   added_keys_ += word.bytes;
   added_keys_ += word.is_string ? '\1' : '\0';
-  added_.push_back({.row = static_cast<std::uint32_t>(row),
-                    .size = static_cast<std::uint32_t>(word.bytes.size() + 1)});
+  added_sizes_.push_back(word.bytes.size() + 1);
+  rows_.push_back(static_cast<std::uint32_t>(row));
   return true;
 }
 
 void FieldColumn::CutTo(std::size_t rows) {
-  for (; !added_.empty() && added_.back().row >= rows; added_.pop_back()) {
-    added_keys_.erase(added_keys_.size() - added_.back().size);
+  for (; !added_sizes_.empty() && rows_.back() >= rows; rows_.pop_back()) {
+    added_keys_.erase(added_keys_.size() - added_sizes_.back());
+    added_sizes_.pop_back();
   }
 }
 
 void FieldColumn::Flush() {
-  if (added_.empty()) return;
-  std::vector<std::string_view> keys(added_.size());
+  if (added_sizes_.empty()) return;
+  std::vector<std::string_view> keys(added_sizes_.size());
   const char* key = added_keys_.data();
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    keys[i] = {key, added_[i].size};
-    key += added_[i].size;
+    keys[i] = {key, added_sizes_[i]};
+    key += added_sizes_[i];
   }
-  std::vector<std::uint32_t> numbers(keys.size());
-  keys_.AddAll(keys, numbers.data());
-  codes_.resize(added_.back().row + 1);
-  for (std::size_t i = 0; i < keys.size(); ++i) codes_[added_[i].row] = numbers[i] + 1;
-  added_.clear();
+  numbers_.resize(rows_.size());
+  keys_.AddAll(keys, &numbers_[rows_.size() - keys.size()]);
+  added_sizes_.clear();
   added_keys_.clear();
+}
+
+std::vector<std::uint32_t> FieldColumn::Codes(std::size_t rows) const {
+  std::vector<std::uint32_t> codes(rows);
+  for (std::size_t i = 0; i < numbers_.size(); ++i) codes[rows_[i]] = numbers_[i] + 1;
+  return codes;
 }
 
 std::vector<Word> FieldColumn::Words() const {
@@ -268,11 +273,9 @@ std::vector<Word> FieldColumn::Words() const {
 
 EncodedColumn FieldColumn::Encode(std::size_t rows) const {
   const std::vector<Word> words = Words();
-  std::vector<std::uint32_t> codes = codes_;
-  codes.resize(rows);
+  const std::vector<std::uint32_t> codes = Codes(rows);
   constexpr std::size_t kFewWords = 64;
-  const auto present = rows - static_cast<std::size_t>(std::ranges::count(codes, 0U));
-  if (words.size() > std::max(kFewWords, present / kRowsPerFrequentWord)) {
+  if (words.size() > std::max(kFewWords, rows_.size() / kRowsPerFrequentWord)) {
     Scaling scaling;
     if (const auto of_words = NumbersOfWords(words, &scaling)) {
       std::vector<std::uint64_t> numbers(rows);
@@ -290,12 +293,13 @@ EncodedColumn FieldColumn::EncodeFilters(std::size_t rows) const {
   ColumnWriter writer;
   PutFixed(writer.head(), static_cast<std::uint8_t>(kRunBits));
   const std::vector<Word> all = Words();
+  const std::vector<std::uint32_t> codes = Codes(rows);
   std::vector<std::size_t> listed_until(all.size());  // the end of the last run with the word
   for (std::size_t first = 0; first < rows; first += kRunRows) {
     const std::size_t limit = first + kRunRows;
     std::vector<Word> words;
-    for (std::size_t row = first; row < std::min(limit, codes_.size()); ++row) {
-      const std::uint32_t code = codes_[row];
+    for (std::size_t row = first; row < std::min(limit, rows); ++row) {
+      const std::uint32_t code = codes[row];
       if (code == 0 || std::exchange(listed_until[code - 1], limit) == limit) continue;
       words.push_back(all[code - 1]);
     }

@@ -40,16 +40,16 @@ class FieldColumn {
   EncodedColumn EncodeFilters(std::size_t rows) const;
 
  private:
-  struct Added {
-    std::uint32_t row = 0;
-    std::uint32_t size = 0;  // of its key
-  };
   std::vector<Word> Words() const;
+  // 0 is null, n is key n - 1.
+  std::vector<std::uint32_t> Codes(std::size_t rows) const;
 
   // The key of a word is its bytes, and then a byte that is 1 for a string.
   KeyTable keys_;
-  std::vector<std::uint32_t> codes_;  // 0 is null, n is key n - 1
-  std::vector<Added> added_;
+  std::vector<std::uint32_t> rows_;     // that are not null: most fields of wide events are rare
+  std::vector<std::uint32_t> numbers_;  // of the keys of the rows that are flushed
+  // The keys of the other rows.
+  std::vector<std::size_t> added_sizes_;
   Bytes added_keys_;
 };
 
