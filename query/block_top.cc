@@ -1,7 +1,10 @@
 #include "query/block_top.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
+
+#include "query/compound.h"
 
 namespace carillon::sql {
 namespace {
@@ -28,13 +31,18 @@ std::vector<std::uint32_t> FirstPositions(std::size_t count, std::uint64_t wante
   return heap;
 }
 
-// Keeps the first `wanted` rows by one key of numbers, and all rows that are equal to the last.
-void KeepFirstNumbers(const SortKey& key, std::span<const std::uint64_t> numbers,
-                      std::uint64_t wanted, std::vector<std::uint32_t>* rows) {
+// Maps the numbers of a column to ranks, of which the least sorts first.
+auto RankOfNumbers(const SortKey& key) {
   // Both steps wrap around: null, which is 0, stays first or becomes last.
   const std::uint64_t sign = key.descending ? ~std::uint64_t{0} : 1;
   const std::uint64_t shift = key.nulls_first ? 0 : 1;
-  const auto rank = [&](std::uint32_t row) { return numbers[row] * sign - shift; };
+  return [sign, shift](std::uint64_t number) { return number * sign - shift; };
+}
+
+// Keeps the first `wanted` rows by one key of numbers, and all rows that are equal to the last.
+void KeepFirstNumbers(const SortKey& key, std::span<const std::uint64_t> numbers,
+                      std::uint64_t wanted, std::vector<std::uint32_t>* rows) {
+  const auto rank = [&, of = RankOfNumbers(key)](std::uint32_t row) { return of(numbers[row]); };
   const auto is_before = [&](std::uint32_t a, std::uint32_t b) {
     return rank((*rows)[a]) < rank((*rows)[b]);
   };
@@ -85,6 +93,40 @@ Status KeepFirstRows(const Query& query, const Partial& partial, BlockColumns* c
   });
   std::ranges::sort(first);
   *rows = RowsAt(*rows, first);
+  return OkStatus();
+}
+
+Status KeepFirstOfClasses(const Expression& packed, const RowClasses& classes, RowSpan rows,
+                          BlockColumns* columns,
+                          std::optional<std::vector<std::uint32_t>>* passed) {
+  const std::vector<Expression>& parts = packed.arguments;
+  const auto is_plain = [](const Expression& one) {
+    return one.op == Op::kSlot || one.is_constant();
+  };
+  if (packed.op != Op::kRow || parts.size() < 2 || parts[0].constant.text.empty() ||
+      parts[1].op != Op::kSlot || !std::ranges::all_of(parts, is_plain)) {
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const auto column, columns->NumbersOf(parts[1].slot));
+  if (!column) return OkStatus();
+  ASSIGN_OR_RETURN(const auto numbers, columns->LoadNumbers(parts[1].slot));
+  const char flag = parts[0].constant.text[0];
+  const auto rank =
+      RankOfNumbers({.value = {},
+                     .descending = CompareBy(flag, Value::Integer(1), Value::Integer(0)) < 0,
+                     .nulls_first = CompareBy(flag, Value::Null(), Value::Integer(0)) < 0});
+  if (!*passed) {
+    passed->emplace(rows.size());
+    std::iota((*passed)->begin(), (*passed)->end(), 0);
+  }
+  std::vector<std::uint64_t> bests(classes.examples.size(), UINT64_MAX);
+  for (const std::uint32_t position : **passed) {
+    std::uint64_t& best = bests[classes.of_rows[position]];
+    best = std::min(best, rank(numbers[rows[position]]));
+  }
+  std::erase_if(**passed, [&](std::uint32_t position) {
+    return rank(numbers[rows[position]]) != bests[classes.of_rows[position]];
+  });
   return OkStatus();
 }
 

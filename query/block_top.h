@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "query/block_columns.h"
@@ -16,5 +17,11 @@ namespace carillon::sql {
 // the conditions. Errors: those of `evaluator`.
 Status KeepFirstRows(const Query& query, const Partial& partial, BlockColumns* columns,
                      BlockEvaluator* evaluator, std::vector<std::uint32_t>* rows);
+
+// For AggregateKind::kFirst with the argument `packed`: narrows `*passed`, as of RowBatch::Input,
+// to the positions in `rows` that can be the first of their class. It does so if the first sort key
+// is a column of numbers or times, and no part of the row can raise a warning.
+Status KeepFirstOfClasses(const Expression& packed, const RowClasses& classes, RowSpan rows,
+                          BlockColumns* columns, std::optional<std::vector<std::uint32_t>>* passed);
 
 }  // namespace carillon::sql

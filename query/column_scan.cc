@@ -29,6 +29,18 @@ std::vector<const Expression*> ExpressionsBehindWhere(const Query& query) {
   return all;
 }
 
+RowClasses ClassesOfKeys(std::span<const ValueVector> keys, std::size_t rows) {
+  RowClassifier classifier(rows);
+  for (const ValueVector& key : keys) {
+    if (key.scale) {
+      classifier.SplitByNumbers([&](std::size_t i) { return key.numbers[i]; });
+    } else {
+      classifier.Split(key.values.size(), [&](std::size_t i) { return key.codes[i]; });
+    }
+  }
+  return classifier.Finish();
+}
+
 // The scan of one block.
 class BlockScan {
  public:
@@ -185,7 +197,7 @@ Status BlockScan::AddToGroups() {
     if (batch) {
       RETURN_IF_ERROR(partial_->AddBatch(*batch));
       RETURN_IF_ERROR(evaluator_.ReportWarnings({}));
-      rest = rest.subspan(batch->rows);
+      rest = rest.subspan(batch->classes.of_rows.size());
       continue;
     }
     evaluator_.DropNotes(notes);
@@ -206,20 +218,25 @@ StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
     return InvalidArgument("functions build strings of more than {} MiB for one row",
                            BlockEvaluator::kRoom >> 20);
   };
-  RowBatch batch = {.rows = rows.size(), .keys = {}, .aggregates = {}};
+  RowBatch batch;
   for (const Expression& key : query_.keys) {
     ASSIGN_OR_RETURN(std::optional<ValueVector> values, evaluator_.Compute(key, rows, &room));
     if (!values) return too_many();
     batch.keys.push_back(*std::move(values));
   }
+  batch.classes = ClassesOfKeys(batch.keys, rows.size());
   for (const Aggregate& aggregate : query_.aggregates) {
     auto& [passed, argument] = batch.aggregates.emplace_back();
     if (aggregate.filter) {
       ASSIGN_OR_RETURN(passed, evaluator_.Select(*aggregate.filter, rows));
-      const std::size_t bytes = passed->capacity() * sizeof(std::uint32_t);
-      if (bytes > room) return too_many();
-      room -= bytes;
     }
+    if (aggregate.kind == AggregateKind::kFirst) {
+      RETURN_IF_ERROR(
+          KeepFirstOfClasses(*aggregate.argument, batch.classes, rows, &columns_, &passed));
+    }
+    const std::size_t bytes = passed ? passed->capacity() * sizeof(std::uint32_t) : 0;
+    if (bytes > room) return too_many();
+    room -= bytes;
     if (!aggregate.argument) continue;
     const std::vector<std::uint32_t> some =
         passed ? RowsAt(rows, *passed) : std::vector<std::uint32_t>();

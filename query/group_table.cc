@@ -3,25 +3,11 @@
 #include <array>
 #include <utility>
 
-#include "query/row_classes.h"
-
 namespace carillon::sql {
 namespace {
 
 // Bounds the bytes of the keys that are added between two checkpoints.
 constexpr std::size_t kKeyBytesAtOnce = 64 << 10;
-
-RowClasses ClassesOfKeys(const RowBatch& batch) {
-  RowClassifier classifier(batch.rows);
-  for (const ValueVector& key : batch.keys) {
-    if (key.scale) {
-      classifier.SplitByNumbers([&](std::size_t i) { return key.numbers[i]; });
-    } else {
-      classifier.Split(key.values.size(), [&](std::size_t i) { return key.codes[i]; });
-    }
-  }
-  return classifier.Finish();
-}
 
 }  // namespace
 
@@ -78,7 +64,7 @@ StatusOr<std::vector<std::uint32_t>> GroupTable::GroupsOf(std::span<const ValueV
 }
 
 Status GroupTable::Add(const RowBatch& batch, const Skip& skip, const Checkpoint& checkpoint) {
-  const RowClasses classes = ClassesOfKeys(batch);
+  const RowClasses& classes = batch.classes;
   ASSIGN_OR_RETURN(const std::vector<std::uint32_t> groups,
                    GroupsOf(batch.keys, classes.examples, checkpoint));
   std::vector<std::uint32_t> of_passed;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "query/column_values.h"
+#include "query/row_classes.h"
 #include "query/value.h"
 
 // The values of expressions in many rows at once. Plain data.
@@ -52,11 +53,11 @@ struct ValueVector {
 // Rows that meet the conditions of a query that groups.
 struct RowBatch {
   struct Input {
-    std::optional<std::vector<std::uint32_t>> passed;  // the rows that pass FILTER; none: all
+    std::optional<std::vector<std::uint32_t>> passed;  // the rows to add; none: all
     std::optional<ValueVector> argument;               // in these rows; none: count(*)
   };
-  std::size_t rows = 0;
   std::vector<ValueVector> keys;
+  RowClasses classes;  // the rows of a class have equal keys
   std::vector<Input> aggregates;
 };
 

@@ -272,6 +272,9 @@ std::string SomeAggregate(Random* random) {
                                         "count(nullif({}, 7))",
                                         "array_agg({} ORDER BY n)",
                                         "corr({}, n)",
+                                        "first({}, time)",
+                                        "last({}, size)",
+                                        "last(id ORDER BY {} DESC NULLS LAST)",
                                         "mode() WITHIN GROUP (ORDER BY {})",
                                         "sum(DISTINCT {})"};
   const std::string_view form = OneOf(kForms, random);
