@@ -494,7 +494,7 @@ class RingTest(RiakTest):
 
         before = between_nodes()
         self.assertEqual([client.get("data", key) for key in keys], values)
-        self.assertLess(between_nodes() - before, len(values[0]))
+        self.assertLess(between_nodes() - before, sum(map(len, values)) / 4)  # and not 2/3
         replicas = npm_calls(CLIENTS[0], gateway, *(["replicas", "data", key] for key in keys[:3]))
         for key, names in zip(keys, replicas):
             where = self.node.output("--bucket", "single", "ring", "where", key, "--format", "json")

@@ -18,11 +18,18 @@ namespace carillon::riak {
 namespace {
 
 constexpr Duration kWrappedWarningInterval = std::chrono::minutes(10);
+// A node that hangs delays each get of a missing key. After one such get, lists decide for a while.
+constexpr Duration kFirstGetTimeout = std::chrono::seconds(2);
+constexpr Duration kPauseAfterSlowGet = std::chrono::seconds(30);
 // A list that is older than this, and of a complete second, comes from a backfill.
 constexpr std::uint64_t kLiveSeconds = 120;
 
 bool SaysNoSuchChunk(const Status& status) {
   return status.code() == StatusCode::kNotFound && !Message(status).starts_with("no bucket");
+}
+
+bool IsUndecided(const Status& status) {
+  return IsRetryable(status) || status.code() == StatusCode::kDeadlineExceeded;
 }
 
 ChunkInfo InfoOfChunk(const ChunkKey& key, ByteSpan value, ByteSpan lines) {
@@ -51,6 +58,7 @@ std::optional<Seal> SealOfList(const std::string& bucket, const ChunkKey& second
 StatusOr<std::unique_ptr<Gateway>> Gateway::Open(Options options) {
   ClientOptions once = options.client;
   once.retry.max_attempts = 1;
+  once.timeout = once.attempt_timeout = std::min(once.timeout, kFirstGetTimeout);
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.client));
   ASSIGN_OR_RETURN(auto single_attempts, Client::Connect(std::move(once)));
   ASSIGN_OR_RETURN(auto admin, AdminCalls::Open(options.client, /*any_member=*/true));
@@ -170,11 +178,25 @@ StatusOr<std::uint32_t> Gateway::ReplicaCount() {
   return found->properties.n_val;
 }
 
+StatusOr<Bytes> Gateway::GetOnce(const ChunkKey& key) {
+  const Instant began = SystemClock().Now();
+  if (const std::lock_guard lock(mutex_); began < lists_decide_until_) {
+    return Unavailable("a node hangs");
+  }
+  StatusOr<Bytes> value = single_attempts_->GetChunk(options_.bucket, key);
+  const Instant now = SystemClock().Now();
+  if (IsUndecided(value.status()) && now - began >= kFirstGetTimeout) {
+    const std::lock_guard lock(mutex_);
+    lists_decide_until_ = now + kPauseAfterSlowGet;
+  }
+  return value;
+}
+
 // While a node is down, no get can prove that a chunk does not exist, and Riak's Java client gets
 // each key before it puts it. A list needs only a quorum, so it decides in that case.
 StatusOr<std::optional<Bytes>> Gateway::FindValue(const ChunkKey& key) {
-  StatusOr<Bytes> value = single_attempts_->GetChunk(options_.bucket, key);
-  if (IsRetryable(value.status()) || value.status().code() == StatusCode::kDeadlineExceeded) {
+  StatusOr<Bytes> value = GetOnce(key);
+  if (IsUndecided(value.status())) {
     ASSIGN_OR_RETURN(const SecondsPage page, List(key, /*allow_partial=*/false));
     const bool is_listed = std::ranges::any_of(page.seconds, [&key](const Second& second) {
       return std::ranges::find(second.chunks, key, &ChunkInfo::key) != second.chunks.end();

@@ -55,6 +55,7 @@ class Gateway {
   StatusOr<Response> Preflist(const Request& request);
   StatusOr<std::uint32_t> ReplicaCount();
 
+  StatusOr<Bytes> GetOnce(const ChunkKey& key);
   StatusOr<std::optional<Bytes>> FindValue(const ChunkKey& key);
   Status PutData(const Request& request);
   Status DeleteData(const ChunkKey& key);
@@ -79,6 +80,7 @@ class Gateway {
   RecentPuts recent_;
   std::uint64_t wrapped_ = 0;
   Instant next_warning_{};
+  Instant lists_decide_until_{};
 };
 
 }  // namespace carillon::riak
