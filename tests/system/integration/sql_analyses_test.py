@@ -1,5 +1,7 @@
 """Joins, window functions, subqueries, and arrays on three nodes. PostgreSQL judges the queries of
-tests/data/sql/analyses.sql over the same rows."""
+tests/data/sql/analyses.sql over the same rows, and generated joins.
+
+CARILLON_QUESTIONS: how many are generated."""
 
 import json
 import os
@@ -11,6 +13,7 @@ from harness import peers, support
 
 QUERIES = os.path.join(support.REPOSITORY, "tests/data/sql/analyses.sql")
 RECENT = "time > now() - interval '9 days'"
+GENERATED = int(os.environ.get("CARILLON_QUESTIONS", "400" if support.LONG else "40"))
 EVENTS = 900
 A_TIME = re.compile(r"^(\d{4}-\d\d-\d\d)(?:T00:00:00|(T[\d:.]+?))?(?:Z|\+00:00)?$")
 COLUMNS = {"subtype": "text", "id": "text", "visitor": "text", "customer": "int", "page": "text",
@@ -67,6 +70,41 @@ def read_queries():
     with open(QUERIES, encoding="utf-8") as file:
         return [line.strip().replace("RECENT", RECENT) for line in file
                 if line.strip() and not line.startswith("--")]
+
+
+def make_join(chance):
+    """Two to four tables of every kind, each with a key k and a value v that may be null."""
+    pick = chance.choice
+    tables = [
+        f"(SELECT customer AS k, price AS v FROM events WHERE {RECENT} AND status = 404)",
+        f"(SELECT customer AS k, coalesce(price, 1) AS v FROM events WHERE {RECENT} AND ms > 80)",
+        f"(SELECT customer AS k, max(price) AS v FROM events WHERE {RECENT} GROUP BY 1)",
+        "(SELECT id AS k, length(plan) AS v FROM customers)",
+        "(SELECT * FROM (VALUES (7, 3), (7, NULL), (NULL, 4), (30, 30), (99, 1)) v(k, v))",
+        "(SELECT n AS k, n % 5 AS v FROM generate_series(20, 50, 3) n)",
+        "(SELECT 7 AS k, 3 AS v)", "(SELECT 7 AS k, 3 AS v WHERE false)"]
+    names = "abcd"[:pick([2, 2, 3, 3, 4])]
+
+    def condition(among):
+        x, y = pick(among), pick(among)
+        return pick([f"{x}.v > 3", f"{x}.v IS NULL", f"{x}.k IS NOT NULL", f"{x}.k < 25",
+                     f"coalesce({x}.v, 0) < 4", f"{x}.v <= {y}.k", f"({x}.k > 20 OR {y}.v = 3)",
+                     f"{x}.k = {y}.k", "true"])
+
+    source = f"{pick(tables)} a"
+    for at, name in enumerate(names[1:], 1):
+        other = pick(names[:at])
+        on = [pick([f"{name}.k = {other}.k"] * 3 + [f"{other}.k + 1 = coalesce({name}.k, 8)"]),
+              *(condition(names[:at + 1]) for _ in range(pick([0, 0, 1, 2])))]
+        kind = pick(["", "", "LEFT", "LEFT", "RIGHT", "FULL"])
+        source += f" {kind} JOIN {pick(tables)} {name} ON {' AND '.join(on)}"
+    source += " WHERE " + " AND ".join(condition(names) for _ in range(pick([1, 1, 2])))
+    x, y = pick(names), pick(names)
+    return pick([
+        f"SELECT {x}.k, coalesce({y}.v, -1), {y}.k IS NULL FROM {source}",
+        f"SELECT count(*), sum({x}.v), count(DISTINCT {y}.k) FROM {source}",
+        f"SELECT {x}.k % 3, count(*), avg({y}.v + {x}.k) FROM {source} GROUP BY ROLLUP (1)",
+        f"SELECT DISTINCT {x}.v, count(*) OVER (ORDER BY {y}.k) FROM {source}"])
 
 
 def judged_rows(judge, sql):
@@ -138,6 +176,7 @@ class JudgedTest(ShopTest):
         fill_judge(judge, self.load(nodes[0]))
         queries = read_queries()
         self.assertGreater(len(queries), 100)
+        queries += [make_join(self.random) for _ in range(GENERATED)]
         for number, sql in enumerate(queries):
             with self.subTest(sql):
                 while True:  # some queries use the date
