@@ -18,6 +18,8 @@ constexpr std::size_t kMaxMinuteBlocks = 240;                       // of a buck
 constexpr std::size_t kBytesOfEntry = 200;
 // Tokens also show what the feed does not: data that was lost, or removed for space.
 constexpr Duration kTokensLast = std::chrono::seconds(60);
+// For Tokens. CountKeeper renews them sooner, also on an idle node.
+constexpr Duration kKeptTokensLast = std::chrono::minutes(6);
 constexpr Duration kRemakeAfter = std::chrono::minutes(10);
 
 EpochRange CommonSeconds(const EpochRange& a, const EpochRange& b) {
@@ -111,11 +113,13 @@ void CountIndex::HandleNews(const Feed::News& news) {
     }
     if (has_gap) {
       bucket.compared_at.reset();
+      bucket.with_tokens = {};
       bucket.minutes.clear();
       for (auto& [first, hour] : bucket.hours) hour.is_compared = false;
     }
     bucket.occupied.Add(changed);
     for (const EpochRange& range : changed.ranges()) {
+      bucket.with_tokens.Erase(WholeHoursOf(range));
       const EpochRange minutes = WholeBlocksOf(range, kStepOfMinutes);
       bucket.minutes.erase(bucket.minutes.lower_bound(minutes.first.value()),
                            bucket.minutes.lower_bound(minutes.limit.value()));
@@ -166,6 +170,8 @@ bool CountIndex::CompareTokens(const Call& call) {
   Bucket& bucket = buckets_[call.bucket];
   bucket.compared_at = began;
   bucket.ttl = call.ttl;
+  KeepTokens(WholeHoursOf(kEveryEpoch), hours->tokens, *watch, &bucket);
+  bucket.tokens_until = began + kKeptTokensLast;
   bucket.occupied = watch->changed;
   for (const auto& [hour, token] : hours->tokens) bucket.occupied.Add(EpochsOfHour(hour));
   for (auto hour = bucket.hours.begin(); hour != bucket.hours.end();) {
@@ -185,6 +191,55 @@ bool CountIndex::CompareTokens(const Call& call) {
   });
   if (bytes_ < kMaxBytes / 2) first_kept_ = 0;
   return true;
+}
+
+// `watch` began before the tokens were read.
+void CountIndex::KeepTokens(const EpochRange& hours, const HourTokens& tokens, const Watch& watch,
+                            Bucket* bucket) {
+  if (watch.has_gap) return;
+  bucket->tokens.erase(bucket->tokens.lower_bound(hours.first.value() / kHourSeconds),
+                       bucket->tokens.lower_bound(hours.limit.value() / kHourSeconds));
+  bucket->tokens.insert(tokens.begin(), tokens.end());
+  bucket->with_tokens.Add(hours);
+  for (const EpochRange& one : watch.changed.ranges()) bucket->with_tokens.Erase(WholeHoursOf(one));
+}
+
+// A digest costs a step for each write to it that the index has not flushed, so reading all tokens
+// for each query could cost more than the query. The feed's own tokens never expire, and one that a
+// repair has outdated would never match a column file again.
+std::optional<HourTokens> CountIndex::Tokens(const std::string& bucket, const EpochRange& range) {
+  constexpr std::size_t kMaxRequests = 8;
+  if (!store_->IsUpgraded() || !feed_->Poll().ok() || !feed_->SeesAll(bucket)) return std::nullopt;
+  const std::shared_ptr<Watch> watch = StartWatch(bucket);
+  const EpochRange hours = WholeHoursOf(range);
+  HourTokens tokens;
+  EpochSet unknown;
+  unknown.Add(hours);
+  {
+    const std::lock_guard lock(mutex_);
+    Bucket& known = buckets_[bucket];
+    if (const Instant now = store_->clock().Now(); known.tokens_until <= now) {
+      known.with_tokens = {};
+      known.tokens_until = now + kKeptTokensLast;
+    }
+    for (const EpochRange& one : RangesWithin(known.with_tokens, hours)) {
+      tokens.insert(known.tokens.lower_bound(one.first.value() / kHourSeconds),
+                    known.tokens.lower_bound(one.limit.value() / kHourSeconds));
+      unknown.Erase(one);
+    }
+  }
+  std::vector<EpochRange> requests = unknown.ranges();
+  if (requests.size() > kMaxRequests) {
+    requests = {{.first = requests.front().first, .limit = requests.back().limit}};
+  }
+  for (const EpochRange& one : requests) {
+    const StatusOr<HoursAnswer> read = ListTokens(store_, bucket, one);
+    if (!read.ok() || read->partial) return std::nullopt;
+    for (const auto& [hour, token] : read->tokens) tokens[hour] = token;
+    const std::lock_guard lock(mutex_);
+    KeepTokens(one, read->tokens, *watch, &buckets_[bucket]);
+  }
+  return tokens;
 }
 
 CountIndex::Entries::iterator CountIndex::EraseHour(Bucket* bucket, Entries::iterator hour) {
@@ -423,6 +478,8 @@ void CountIndex::Forget(const std::string& bucket) {
   Bucket& known = buckets_[bucket];
   while (!known.hours.empty()) EraseHour(&known, known.hours.begin());
   known.minutes.clear();
+  known.tokens.clear();
+  known.with_tokens = {};
   known.compared_at.reset();
 }
 

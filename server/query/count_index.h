@@ -50,6 +50,11 @@ class CountIndex {
   StatusOr<EpochSet> Read(const std::string& bucket, const EpochRange& range, BlockReader* reader,
                           const Check& check);
 
+  // The tokens of the hours that `range` overlaps. They have every acknowledged commit, and may be
+  // some minutes behind other changes, such as repairs. nullopt: the cluster has no tokens, or too
+  // few nodes respond. Cost: a Poll, and the digests of the hours that have changed.
+  std::optional<HourTokens> Tokens(const std::string& bucket, const EpochRange& range);
+
   // Makes the newest blocks that a bucket lacks, of one day at most. False: it has made none.
   bool MakeSome(const std::string& bucket, const Check& check);
 
@@ -77,6 +82,9 @@ class CountIndex {
     EpochSet occupied;  // all seconds that may have chunks
     std::optional<Instant> compared_at;
     std::uint64_t ttl = 0;  // at that time: the tokens end there
+    HourTokens tokens;      // only those of `with_tokens` count
+    EpochSet with_tokens;   // whole hours that no commit has changed since their tokens were read
+    Instant tokens_until;
     std::set<std::uint64_t> changed_days;
     std::list<std::weak_ptr<Watch>> watches;
   };
@@ -86,6 +94,8 @@ class CountIndex {
   std::shared_ptr<Watch> StartWatch(const std::string& bucket);
   std::optional<Call> Begin(const std::string& bucket, Duration max_age, const Check& check);
   bool CompareTokens(const Call& call);
+  static void KeepTokens(const EpochRange& hours, const HourTokens& tokens, const Watch& watch,
+                         Bucket* bucket);
   Entries Find(const Call& call, std::uint64_t step, const EpochRange& range);
   Status ReadLevel(const Call& call, std::uint64_t step, const EpochSet& wanted,
                    BlockReader* reader, EpochSet* left);

@@ -207,15 +207,15 @@ StatusOr<std::optional<std::vector<AskedHour>>> QueryRun::ListHours(const EpochR
   // Any first rows will do, and a list finds them sooner.
   const bool stops_early =
       !source_->groups && source_->order.empty() && source_->limit != sql::Query::kNoLimit;
-  if (stops_early || source_->explain == sql::Explain::kPlan || !parts_.store->IsUpgraded() ||
+  if (stops_early || source_->explain == sql::Explain::kPlan ||
       range.limit.value() - range.first.value() < kLeastSecondsOfHours) {
     return std::nullopt;
   }
   if (!answer_.complete_to) RETURN_IF_ERROR(ReadWatermark(range));
-  const StatusOr<HoursAnswer> tokens = ListTokens(parts_.store, source_->bucket, range);
-  if (!tokens.ok() || tokens->partial) return std::nullopt;  // the list reports why
+  const std::optional<HourTokens> tokens = parts_.counts->Tokens(source_->bucket, range);
+  if (!tokens) return std::nullopt;  // the list reports why
   std::vector<AskedHour> hours;
-  for (const auto& [hour, token] : tokens->tokens) hours.push_back({.hour = hour, .token = token});
+  for (const auto& [hour, token] : *tokens) hours.push_back({.hour = hour, .token = token});
   return hours;
 }
 
