@@ -212,10 +212,20 @@ class ChunkComputer::Job {
 
   Status AddColumns(const ComputePiece& piece, Computed* into) {
     const OpenColumnFile& file = *piece.block->file;
-    sql::ColumnScan columns(&source_, into->partial.get(), [&](const sql::FilePart& part) {
+    // An estimate of what the scan holds: vectors of the rows, and the parts, decompressed.
+    constexpr std::size_t kBytesOfCell = 8;
+    constexpr std::size_t kExpansion = 6;
+    std::size_t memory =
+        piece.block->content->events() * kBytesOfCell * (source_.columns.size() + 1);
+    Lease lease(limits_.budget);
+    RETURN_IF_ERROR(lease.Cover(memory));
+    const auto read = [&](const sql::FilePart& part) -> StatusOr<Bytes> {
       into->counts.bytes += part.size;
+      memory += part.size * kExpansion;
+      RETURN_IF_ERROR(lease.Cover(memory));
       return file.Read(part);
-    });
+    };
+    sql::ColumnScan columns(&source_, into->partial.get(), read);
     std::vector<std::uint32_t> asked = piece.in_block;
     if (asked.empty()) {
       asked.resize(piece.block->content->chunks.size());
