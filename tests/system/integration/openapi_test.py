@@ -70,7 +70,15 @@ class OpenApiTest(support.NodeTest):
         self.done("query", {"sql": "SELECT count(*) FROM events WHERE time > '-1h'"})
         self.done("putBucket", {"ttl": "1d"})
         self.done("createGroup", {"bucket": "events", "since": "-1m"})
-        self.done("createView", {"sql": "SELECT count(*) FROM events"}, part="v")
+        view = "SELECT date_trunc('hour', time) AS t, count(*) FROM events GROUP BY t"
+        self.done("createView", {"sql": view}, part="v")
+        self.done("createAlert", {"anomalies": {"bucket": "events"}})
+        self.done("testAlert", {"sql": "SELECT type, count(*) FROM events WHERE time > '-1h' "
+                                       "GROUP BY 1"})
+        self.done("findAnomalies", {"bucket": "events", "from": now // 60 * 60 - 600,
+                                    "to": now // 60 * 60, "step": 60})
+        self.done("saveItem", {"kind": "query", "title": "t", "buckets": ["events"],
+                               "content": "{}"})
         self.done("createHook", {"bucket": "x", "url": f"http://{support.free_address()}/"})
         job = self.done("startDeletion", {"from": "-2h", "to": "-1h"}, part="events").json()["job"]
         take = {"member": "m", "max_batches": 1, "wait_ms": 500}
@@ -79,6 +87,7 @@ class OpenApiTest(support.NodeTest):
         self.done("getView", part="v", status=1)
         self.done("getGroup", status=1)
         self.done("getHook", status=1)
+        self.done("getAlert", status=1)
         self.done("listSeconds", chunks=1)
         for name, (method, path, _) in OPERATIONS.items():
             if method == "GET" and "{" not in path:

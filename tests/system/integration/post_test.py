@@ -105,7 +105,7 @@ class PostTest(support.NodeTest):
 
     def test_a_quota_delays_a_request_or_refuses_all_of_it(self):
         node = self.start()
-        node.output("bucket", "set", "events", "--quota-bytes-per-second", "2000")
+        node.output("bucket", "set", "events", "--quota", "2000")
 
         def noise(count):
             return ndjson({"n": n, "type": n, "x": self.random.randbytes(900).hex()}
@@ -114,7 +114,7 @@ class PostTest(support.NodeTest):
         self.assert_refused(post(node, noise(30)), 413, "quota")
         self.assertEqual(post(node, noise(4)).status, 200)
         self.assertEqual(numbers(node), [0, 1, 2, 3])
-        node.output("bucket", "create", "slow", "--quota-bytes-per-second", "1")
+        node.output("bucket", "create", "slow", "--quota", "1")
         answers = []
         self.wait_until(lambda: answers.append(post(node, noise(1), bucket="slow"))
                         or answers[-1].status != 200, "a refusal")
