@@ -5,6 +5,7 @@
 
 #include <simdjson.h>
 
+#include "base/check.h"
 #include "base/ingest/json_scanner.h"
 #include "base/ingest/json_text.h"
 
@@ -147,15 +148,11 @@ void JsonValue::AppendLine(std::string* out) const {
     out->append(text);
     return;
   }
-  // It is valid: only strings need a look.
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (!in_string && (c == ' ' || c == '\n' || c == '\r' || c == '\t')) continue;
-    out->push_back(c);
-    if (c == '"') in_string = !in_string;
-    if (in_string && c == '\\') out->push_back(text[++i]);
-  }
+  const std::size_t begin = out->size();
+  std::size_t size = 0;
+  out->resize(begin + text.size() + simdjson::SIMDJSON_PADDING);
+  CHECK(simdjson::minify(text.data(), text.size(), &(*out)[begin], size) == simdjson::SUCCESS);
+  out->resize(begin + size);
 }
 
 bool JsonValue::HasAny(std::span<const std::string_view> names) const {

@@ -47,12 +47,13 @@ JsonScanner::JsonScanner(JsonDocument* document)
   if (text_.starts_with("\xef\xbb\xbf")) at_ = 3;
 }
 
-Status JsonScanner::Wrong(std::string_view what) const {
+[[gnu::cold, gnu::noinline]] Status JsonScanner::Wrong(std::string_view what) const {
   if (at_ >= text_.size()) return InvalidArgument("JSON ends too early, at byte {}", text_.size());
   return InvalidArgument("JSON: {} at byte {}", what, at_);
 }
 
-void JsonScanner::SkipSpace() {
+inline void JsonScanner::SkipSpace() {
+  if (at_ < text_.size() && text_[at_] > ' ') return;
   const std::size_t from = at_;
   while (at_ < text_.size() &&
          (text_[at_] == ' ' || text_[at_] == '\n' || text_[at_] == '\r' || text_[at_] == '\t')) {
@@ -87,8 +88,8 @@ Status JsonScanner::ScanSequence() {
   return OkStatus();
 }
 
-// One value and all inside it.
-Status JsonScanner::Scan() {
+// One value and all inside it. Its steps are declared inline, or -fPIC would keep each a call.
+[[gnu::flatten]] Status JsonScanner::Scan() {
   while (want_ != Want::kNothing) {
     if (at_ >= text_.size()) return Wrong("");
     const char c = text_[at_];
@@ -121,7 +122,7 @@ Status JsonScanner::Scan() {
   return OkStatus();
 }
 
-Status JsonScanner::TakeValue(char c) {
+inline Status JsonScanner::TakeValue(char c) {
   switch (c) {
     case '{':
       return Open(JsonType::kObject);
@@ -140,7 +141,7 @@ Status JsonScanner::TakeValue(char c) {
   }
 }
 
-Status JsonScanner::TakeName(char c) {
+inline Status JsonScanner::TakeName(char c) {
   if (c != '"') return Wrong("want the name of a member");
   RETURN_IF_ERROR(TakeString(true));
   SkipSpace();
@@ -150,7 +151,7 @@ Status JsonScanner::TakeName(char c) {
   return OkStatus();
 }
 
-Status JsonScanner::TakeString(bool is_name) {
+inline Status JsonScanner::TakeString(bool is_name) {
   const std::size_t begin = at_++;
   std::uint8_t flags = 0;
   while (true) {
@@ -195,12 +196,12 @@ Status JsonScanner::TakeEscape(std::uint8_t* flags) {
   return OkStatus();
 }
 
-std::size_t JsonScanner::DigitsFrom(std::size_t at) const {
+inline std::size_t JsonScanner::DigitsFrom(std::size_t at) const {
   while (at < text_.size() && IsDigit(text_[at])) ++at;
   return at;
 }
 
-Status JsonScanner::TakeNumber() {
+inline Status JsonScanner::TakeNumber() {
   const std::size_t begin = at_;
   std::size_t at = at_ + (text_[at_] == '-' ? 1 : 0);
   const auto digit_at = [this](std::size_t i) { return i < text_.size() && IsDigit(text_[i]); };
@@ -235,7 +236,7 @@ Status JsonScanner::TakeWord(std::string_view word, JsonType type) {
   return OkStatus();
 }
 
-Status JsonScanner::Open(JsonType type) {
+inline Status JsonScanner::Open(JsonType type) {
   if (depth_ == kMaxDocumentDepth) {
     return InvalidArgument("JSON is nested deeper than {} levels at byte {}", kMaxDocumentDepth,
                            at_);
@@ -250,7 +251,7 @@ Status JsonScanner::Open(JsonType type) {
   return OkStatus();
 }
 
-Status JsonScanner::Close(char c) {
+inline Status JsonScanner::Close(char c) {
   JsonDocument::Node& node = nodes_[open_];
   if (c != (node.type == JsonType::kObject ? '}' : ']')) return Wrong("want ',' or the end");
   ++at_;
@@ -263,20 +264,21 @@ Status JsonScanner::Close(char c) {
   return OkStatus();
 }
 
-Status JsonScanner::Push(JsonType type, std::size_t begin, std::uint8_t flags) {
+inline Status JsonScanner::Push(JsonType type, std::size_t begin, std::uint8_t flags) {
   if (nodes_.size() == kMaxDocumentNodes) {
     return OutOfRange("JSON has more than {} values and names", kMaxDocumentNodes);
   }
-  nodes_.push_back({.begin = static_cast<std::uint32_t>(begin),
-                    .end = static_cast<std::uint32_t>(at_),
-                    .next = static_cast<std::uint32_t>(nodes_.size() + 1),
-                    .type = type,
-                    .flags = flags});
+  JsonDocument::Node& node = nodes_.emplace_back();  // in place: a copy would wait for its stores
+  node.begin = static_cast<std::uint32_t>(begin);
+  node.end = static_cast<std::uint32_t>(at_);
+  node.next = static_cast<std::uint32_t>(nodes_.size());
+  node.type = type;
+  node.flags = flags;
   return OkStatus();
 }
 
 // Tells the open container what is inside it.
-void JsonScanner::Within(const JsonDocument::Node& child) {
+inline void JsonScanner::Within(const JsonDocument::Node& child) {
   if (open_ == kNoParent) return;
   JsonDocument::Node& parent = nodes_[open_];
   parent.flags |= child.flags & JsonDocument::kSpaced;
@@ -287,7 +289,7 @@ void JsonScanner::Within(const JsonDocument::Node& child) {
   }
 }
 
-void JsonScanner::ValueDone() {
+inline void JsonScanner::ValueDone() {
   want_ = depth_ == 0 ? Want::kNothing : Want::kCommaOrEnd;
 }
 

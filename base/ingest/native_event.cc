@@ -23,44 +23,58 @@ std::optional<std::int64_t> TimeOfEvent(JsonValue time) {
 
 }  // namespace
 
-StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event) {
+NativeFields NativeFieldsOf(JsonValue event) {
+  NativeFields fields;
+  std::string unescaped;
+  for (const JsonMember member : event.members()) {
+    // Most names can be told from these by their first character.
+    const char first = member.name.raw()[1];
+    if (first != 't' && first != 's' && first != '@' && first != '\\') continue;
+    const std::string_view name = member.name.Text(&unescaped);
+    if (name == "timestamp") fields.timestamp = member.value;
+    if (name == "@timestamp") fields.at_timestamp = member.value;
+    if (name == "time") fields.time = member.value;
+    if (name == "type") fields.type = member.value;
+    if (name == "subtype") fields.subtype = member.value;
+  }
+  return fields;
+}
+
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event,
+                                                       const NativeFields& fields) {
   if (!event.IsObject()) return InvalidArgument("no JSON object");
   if (event.height() > kMaxEventDepth) {
     return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
   }
-  const JsonValue timestamp = event["timestamp"];
-  std::optional<std::int64_t> time_us = TimeOfEvent(timestamp);
-  if (timestamp.exists() && !time_us.has_value()) {
+  std::optional<std::int64_t> time_us = TimeOfEvent(fields.timestamp);
+  if (fields.timestamp.exists() && !time_us.has_value()) {
     return InvalidArgument(
         "timestamp is neither a number since 1970 nor RFC 3339 (2015-04-07T13:57:23Z)");
   }
   // Other programs use these names. A value that is no time means something else there.
-  for (const std::string_view name : {"@timestamp", "time"}) {
-    if (!time_us.has_value()) time_us = TimeOfEvent(event[name]);
-  }
-  for (const std::string_view name : {"type", "subtype"}) {
-    const JsonType type = event[name].type();
-    if (type == JsonType::kObject || type == JsonType::kArray) {
-      return InvalidArgument("{} is no text", name);
-    }
+  if (!time_us.has_value()) time_us = TimeOfEvent(fields.at_timestamp);
+  if (!time_us.has_value()) time_us = TimeOfEvent(fields.time);
+  if (fields.type.IsObject() || fields.type.IsArray()) return InvalidArgument("type is no text");
+  if (fields.subtype.IsObject() || fields.subtype.IsArray()) {
+    return InvalidArgument("subtype is no text");
   }
   return time_us;
 }
 
-void AppendOpenEvent(std::string_view line, JsonValue event, const EventFiling& filing,
+void AppendOpenEvent(std::string_view line, const NativeFields& fields, const EventFiling& filing,
                      std::string* out) {
   line.remove_suffix(line.size() - line.rfind('}'));
   out->append(line);
-  if (!event["timestamp"].exists()) {
+  if (!fields.timestamp.exists()) {
     if (line.find_last_not_of(" \t") != line.find('{')) out->push_back(',');
     out->append(R"("timestamp":)");
     AppendEventSeconds(filing.time_us, out);
   }
-  if (!event["type"].exists()) {
+  if (!fields.type.exists()) {
     out->append(R"(,"type":)");
     AppendJsonString(TextOfName(filing.type), out);
   }
-  if (!filing.subtype.empty() && !event["subtype"].exists()) {
+  if (!filing.subtype.empty() && !fields.subtype.exists()) {
     out->append(R"(,"subtype":)");
     AppendJsonString(TextOfName(filing.subtype), out);
   }

@@ -15,10 +15,21 @@ namespace carillon {
 
 inline constexpr std::size_t kMaxEventDepth = 64;
 
+// The members by which an event is filed. Those that it lacks do not exist.
+struct NativeFields {
+  JsonValue timestamp;
+  JsonValue at_timestamp;  // "@timestamp"
+  JsonValue time;
+  JsonValue type;
+  JsonValue subtype;
+};
+// Cost: one pass over the members.
+NativeFields NativeFieldsOf(JsonValue event);
+
 // Checks an event, and returns its own time in microseconds since 1970; nullopt: it has none.
 // INVALID_ARGUMENT: it is no object or nested too deeply, `timestamp` is no time, or `type` or
 // `subtype` is an object or an array.
-StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event);
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event, const NativeFields& fields);
 
 // What an event is filed under. The names are those of a chunk key.
 struct EventFiling {
@@ -27,10 +38,10 @@ struct EventFiling {
   std::string_view subtype;
 };
 
-// Appends `line`, which is `event` in one line, without its closing brace. Then appends those of
+// Appends `line`, which is an event in one line, without its closing brace. Then appends those of
 // `timestamp`, `type`, and a non-empty `subtype` that the event lacks. The caller may add members,
 // each after a comma, and closes the object.
-void AppendOpenEvent(std::string_view line, JsonValue event, const EventFiling& filing,
+void AppendOpenEvent(std::string_view line, const NativeFields& fields, const EventFiling& filing,
                      std::string* out);
 
 // Appends a time as seconds, with a fraction if it has one. A time before 1970 becomes 0.

@@ -169,7 +169,7 @@ class Native final : public Dialect {
 
 Status ReadNativeEvent(JsonValue event, std::string* id_text, std::string* line,
                        EventFields* fields) {
-  ASSIGN_OR_RETURN(fields->time_us, CheckNativeEvent(event));
+  ASSIGN_OR_RETURN(fields->time_us, CheckNativeEvent(event, NativeFieldsOf(event)));
   const JsonValue id = event["id"];
   if (id.IsString() || id.type() == JsonType::kNumber) fields->id = id.Text(id_text);
   if (fields->id.size() > kMaxNativeIdBytes) {

@@ -80,7 +80,7 @@ std::string_view EventShaper::UserAgentOf(const Tenant& tenant, const RequestOri
 // The event without its closing brace, what it lacks, what the collector knows, and the brace.
 void EventShaper::AppendJson(const Tenant& tenant, const RequestOrigin& origin,
                              std::int64_t time_us) {
-  AppendOpenEvent(event_.json, root_,
+  AppendOpenEvent(event_.json, NativeFieldsOf(root_),
                   {.time_us = time_us, .type = event_.type, .subtype = event_.subtype}, &text_);
   const auto name = [this](std::string_view field) {
     text_ += ",\"";

@@ -80,14 +80,15 @@ class EventCutter {
 
   // Sets `key_` and `line_`.
   Status Shape(JsonValue event) {
-    ASSIGN_OR_RETURN(const std::optional<std::int64_t> own_time, CheckNativeEvent(event));
+    const NativeFields fields = NativeFieldsOf(event);
+    ASSIGN_OR_RETURN(const std::optional<std::int64_t> own_time, CheckNativeEvent(event, fields));
     const std::int64_t time_us =
         own_time.value_or(static_cast<std::int64_t>(rules_->terms.arrival_ms) * 1000);
     ASSIGN_OR_RETURN(key_.epoch, SecondOf(time_us));
-    SetName(event["type"], rules_->target.type, &key_.type);
-    SetName(event["subtype"], rules_->target.subtype, &key_.subtype);
+    SetName(fields.type, rules_->target.type, &key_.type);
+    SetName(fields.subtype, rules_->target.subtype, &key_.subtype);
     line_.clear();
-    AppendOpenEvent(event.Line(&scratch_), event,
+    AppendOpenEvent(event.Line(&scratch_), fields,
                     {.time_us = time_us, .type = key_.type, .subtype = key_.subtype}, &line_);
     line_.push_back('}');
     RETURN_IF_ERROR(CheckEvent(line_, rules_->terms.max_chunk_bytes));
@@ -99,7 +100,8 @@ class EventCutter {
   Status File() {
     constexpr std::size_t kGroupBytes = 512;  // its keys, and its entry in the map
     constexpr std::size_t kLeaseStep = 64 << 10;
-    Group& group = groups_.try_emplace(key_).first->second;
+    if (last_ == nullptr || last_->first != key_) last_ = &*groups_.try_emplace(key_).first;
+    Group& group = last_->second;
     if (group.events == 0) held_bytes_ += kGroupBytes;
     if (group.events > 0 &&
         group.lines.size() + line_.size() > MaxLinesBytes(rules_->terms.max_chunk_bytes)) {
@@ -139,6 +141,7 @@ class EventCutter {
   std::string line_;
   std::string scratch_;
   std::map<ChunkKey, Group> groups_;
+  std::pair<const ChunkKey, Group>* last_ = nullptr;  // the group of the last event
   CutBody cut_;
 };
 

@@ -3,7 +3,8 @@
 
     tests/bench/post_cost.py [--runs 5] [--events 300000]
 
-Both store the same events of 270 bytes on one node. Each request has an Idempotency-Key.
+Both store the same events of 270 bytes on one node. Each request has an Idempotency-Key. The
+node builds no column files, whose cost would fall to whichever way is measured at the time.
 """
 
 import argparse
@@ -43,7 +44,8 @@ def main():
     parser.add_argument("--events", type=int, default=300_000)
     options = parser.parse_args()
     aims.EVENTS = options.events
-    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder, Node(f"{folder}/data") as node:
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder, \
+            Node(f"{folder}/data", "columns_percent = 0\n") as node:
         path = f"{folder}/events.ndjson"
         aims.write_events(path)
         with open(path, "rb") as file:

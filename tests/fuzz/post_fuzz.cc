@@ -26,8 +26,10 @@ void Try(std::string_view body) {
     CHECK(lines.ok() && lines->size() == chunk.info.raw_bytes);
     const std::size_t count = ForEachEvent(*lines, [](std::string_view line) {
       JsonDocument document;
-      CHECK(document.Parse(line).ok() && CheckNativeEvent(document.root()).ok());
-      CHECK(document.root()["timestamp"].exists() && document.root()["type"].exists());
+      CHECK(document.Parse(line).ok());
+      const JsonValue event = document.root();
+      CHECK(CheckNativeEvent(event, NativeFieldsOf(event)).ok());
+      CHECK(event["timestamp"].exists() && event["type"].exists());
       return true;
     });
     CHECK(count == chunk.info.events);

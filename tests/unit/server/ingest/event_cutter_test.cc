@@ -58,6 +58,11 @@ TEST(EventCutterTest, FilesEventsByTheirFieldsAndAddsTheMissingOnes) {
   EXPECT_EQ(cut->chunks[0].info.events, 2U);
 }
 
+TEST(EventCutterTest, TakesTheLastOfAFieldHoweverItsNameIsEscaped) {
+  const auto cut = CutOf(R"({"":1,"type":"A","\u0074ype":"B","sub\u0074ype":"c"})");
+  EXPECT_THAT(ToString(cut->chunks.at(0).info.key), HasSubstr(":B:c:"));
+}
+
 TEST(EventCutterTest, ReadsEveryLayoutOfTheSameEventsAlike) {
   const auto expected = Contents(*CutOf("{\"a\":1}\n{\"b\":[2]}\n"));
   for (const std::string_view body :
