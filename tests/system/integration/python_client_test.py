@@ -1,5 +1,6 @@
 """The Python client of the checkout, against real nodes."""
 
+import contextlib
 import itertools
 import json
 import logging
@@ -177,8 +178,12 @@ class ClientTest(support.NodeTest):
             with self.node.client() as http:
                 return [one for one in http.get("/v1/seconds").json()["seconds"] if one["complete"]]
 
+        def unless_failed(call):
+            with contextlib.suppress(carillon.Error):
+                return call()
+
         impatient = self.enterContext(carillon.Client(self.node.grpc, timeout=1))
-        writer = support.poll(lambda: self.try_writer(impatient))
+        writer = support.poll(lambda: unless_failed(lambda: impatient.writer(max_buffered_bytes=99)))
         writer.write({"n": 0})
         self.wait_until(complete_seconds, "a complete second")
         self.node.kill()
@@ -188,14 +193,8 @@ class ClientTest(support.NodeTest):
         self.assertTrue(caught.exception.is_transient)
         self.assert_fails("RESOURCE_EXHAUSTED", lambda: writer.write({"n": 2}, block=False))
         self.node = self.start()
-        self.wait_until(lambda: numbers(self.client.read()) == [0, 1], "the buffered event")
-
-    @staticmethod
-    def try_writer(client):
-        try:
-            return client.writer(max_buffered_bytes=200)
-        except carillon.Error:
-            return None
+        self.wait_until(lambda: unless_failed(lambda: writer.flush() is None), "a flush")
+        self.assertEqual(numbers(self.client.read()), [0, 1])
 
     def test_the_handler_stores_records(self):
         log = logging.Logger("shop")
