@@ -23,8 +23,9 @@ bool BeginsArrayOfObjects(std::string_view text) {
   return text.starts_with('{');
 }
 
-// `from`: a place on `line` in the document's text, which is not behind the first item.
-Status VisitItems(JsonValue list, const char* from, std::size_t line, const BodyVisitor& visit) {
+// The first item begins on `line`, unless `list` is an array whose bracket does.
+Status VisitItems(JsonValue list, bool has_bracket, std::size_t line, const BodyVisitor& visit) {
+  const char* from = has_bracket ? list.raw().data() : nullptr;
   for (const JsonValue item : list.items()) {
     const char* const begin = item.raw().data();
     if (from != nullptr) line += static_cast<std::size_t>(std::count(from, begin, '\n'));
@@ -42,7 +43,7 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
   JsonDocument document;
   if (body.starts_with('[')) {
     const Status parsed = document.Parse(body);
-    if (parsed.ok()) return VisitItems(document.root(), document.root().raw().data(), line, visit);
+    if (parsed.ok()) return VisitItems(document.root(), /*has_bracket=*/true, line, visit);
     if (BeginsArrayOfObjects(body)) return parsed;
   }
   const std::size_t first_line = line;
@@ -51,11 +52,11 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
     const std::string_view text = body.substr(0, body.find('\n'));
     const Status parsed = document.ParseSequence(text);
     if (parsed.ok()) {
-      RETURN_IF_ERROR(VisitItems(document.root(), nullptr, line, visit));
+      RETURN_IF_ERROR(VisitItems(document.root(), /*has_bracket=*/false, line, visit));
     } else {
       if (std::exchange(may_span_lines, false)) {
         const Status rest = document.ParseSequence(body);
-        if (rest.ok()) return VisitItems(document.root(), nullptr, line, visit);
+        if (rest.ok()) return VisitItems(document.root(), /*has_bracket=*/false, line, visit);
         // The lines of an indented object are no events, even if one is an object by itself.
         if (line == first_line && text.find_last_not_of(kJsonSpace) == 0 && text[0] == '{') {
           return rest;

@@ -183,7 +183,8 @@ class ClientTest(support.NodeTest):
                 return call()
 
         impatient = self.enterContext(carillon.Client(self.node.grpc, timeout=1))
-        writer = support.poll(lambda: unless_failed(lambda: impatient.writer(max_buffered_bytes=99)))
+        writer = support.poll(
+            lambda: unless_failed(lambda: impatient.writer(max_buffered_bytes=200)))
         writer.write({"n": 0})
         self.wait_until(complete_seconds, "a complete second")
         self.node.kill()
