@@ -56,7 +56,14 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Posted'}}}
         '400':
           description: The request is malformed, or every event was rejected.
-          content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+          content:
+            application/problem+json:
+              schema:
+                allOf: [{$ref: '#/components/schemas/Problem'}]
+                properties:
+                  accepted: {type: integer}
+                  rejected: {type: integer}
+                  errors: {$ref: '#/components/schemas/Posted/properties/errors'}
         '422':
           description: The Idempotency-Key was used for another request.
           content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}

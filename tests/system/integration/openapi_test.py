@@ -67,6 +67,7 @@ class OpenApiTest(support.NodeTest):
     def test_responses_have_the_described_form(self):
         now = int(time.time())
         self.done("postEvents", {"type": "WEB", "timestamp": now - 20})
+        self.assertEqual(self.call("postEvents", b"oops").json()["errors"][0]["line"], 1)
         self.done("query", {"sql": "SELECT count(*) FROM events WHERE time > '-1h'"})
         self.done("putBucket", {"ttl": "1d"})
         self.done("createGroup", {"bucket": "events", "since": "-1m"})
