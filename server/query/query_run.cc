@@ -463,6 +463,8 @@ Status QueryRun::ComputeNewest(Chunks chunks) {
        some < std::min(chunks.size(), kFirstChunks) && events <= source_->wanted_rows();) {
     events += chunks[chunks.size() - ++some].events;
   }
+  // So many were not enough, and each round decodes the columns of its blocks anew.
+  some = std::max<std::size_t>(some, answer_.progress.read.chunks * 4);
   for (; !chunks.empty() && !HasEnough(); some *= 8) {
     const std::size_t first = chunks.size() - std::min(some, chunks.size());
     RETURN_IF_ERROR(Compute(TakeFrom(chunks[first].key.epoch.value(), &chunks)));
