@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "query/compute.h"
 #include "query/fingerprint.h"
 #include "query/sql.h"
 
