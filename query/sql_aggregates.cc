@@ -162,7 +162,9 @@ StatusOr<Expression> ExpressionReader::MakeOrderedSet(AggregateCall call) {
   }
   for (const SortKey& key : call.order) {
     if (key.descending) {
-      return Refuse(location, "ORDER BY ... DESC is not supported here: use 1 - fraction");
+      return call.aggregate.kind == AggregateKind::kQuantile
+                 ? Refuse(location, "ORDER BY ... DESC is not supported here: use 1 - fraction")
+                 : ReferToPsql(location, "ORDER BY ... DESC is not supported here");
     }
     all.push_back(key.value);
   }

@@ -354,6 +354,12 @@ Status SelectReader::ReadFunctionTable(const Node& item) {
       !ReturnsRows(name)) {
     return ReferToPsql(item, "this function is not supported in FROM");
   }
+  ASSIGN_OR_RETURN(const int sides, SideOf(call));
+  if ((sides & kOuterSide) != 0) {
+    return ReferToPsql(call, fmt::format("a subquery cannot step through a value of the outer row: "
+                                         "test it with @> or ?, or put {} into the outer FROM",
+                                         name));
+  }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));
   if (name == "generate_series" && std::ranges::all_of(arguments, &Expression::is_constant)) {
     StatusOr<Result> series = SeriesOf(arguments[0].constant, arguments[1].constant,

@@ -39,6 +39,8 @@ class SelectReader {
 
  private:
   using GroupingSets = std::vector<std::vector<std::uint32_t>>;  // numbers of keys
+  static constexpr int kInnerSide = 1;                           // bits of SideOf
+  static constexpr int kOuterSide = 2;
   // A condition in a subquery: `inner sign outer`.
   struct Link {
     Expression inner;

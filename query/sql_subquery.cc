@@ -14,9 +14,6 @@
 namespace carillon::sql {
 namespace {
 
-constexpr int kInnerSide = 1;
-constexpr int kOuterSide = 2;
-
 Expression BoolConstant(bool value) {
   return Expression::Constant(Value::Bool(value));
 }
@@ -70,13 +67,13 @@ Status SelectReader::ReadLinkedWhere(const Node& condition) {
 
 // False: it is no comparison of an inner value with an outer one.
 StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
-  if (OrderingsOf(sign) == 0 || sign == "<>") return false;
+  if (OrderingsOf(sign) == 0) return false;
   ASSIGN_OR_RETURN(const int left_side, SideOf(left));
   ASSIGN_OR_RETURN(const int right_side, SideOf(right));
   if (left_side * right_side != kInnerSide * kOuterSide) return false;
   if (left_side == kOuterSide) {
     std::swap(left, right);
-    if (sign != "=") sign[0] = sign[0] == '<' ? '>' : '<';
+    if (sign != "=" && sign != "<>") sign[0] = sign[0] == '<' ? '>' : '<';
   }
   ASSIGN_OR_RETURN(Expression value, reader_.Read(left));
   if (HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
@@ -158,7 +155,7 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
   const bool is_simple = query_.keys.empty() && sets_.empty() && query_.having.empty() &&
                          reader_.windows().empty() && distinct_on_.empty() && query_.offset == 0 &&
                          (!has_limit || query_.limit == 1) && !(exists && query_.groups);
-  const bool is_range = links_.size() - keys > (exists ? 1U : 0U);
+  const bool is_range = links_.size() - keys > (exists ? 1U : 0U) || links_.back().sign == "<>";
   if (!is_simple || (is_range && !AdaptToRange(keys, exists))) {
     return ReferToPsql(
         select,

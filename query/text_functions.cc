@@ -343,6 +343,21 @@ Value ListLength(Arguments a, Scratch* /*scratch*/) {
   return Value::Integer(count);
 }
 
+// The pattern of `LIKE a[0] ESCAPE a[1]`, with a backslash as its escape.
+Value LikeEscape(Arguments a, Scratch* scratch) {
+  if (!AreTexts(a) || CountOf(a[1].text) > 1) return Value::Null();
+  const std::string_view escape = a[1].text;
+  std::string* pattern = scratch->New();
+  for (std::string_view rest = a[0].text; !rest.empty(); rest.remove_prefix(1)) {
+    const bool is_escaped = !escape.empty() && rest.starts_with(escape);
+    if (is_escaped) rest.remove_prefix(escape.size());
+    if (rest.empty()) return Value::Null();
+    if (is_escaped || rest[0] == '\\') pattern->push_back('\\');
+    pattern->push_back(rest[0]);
+  }
+  return Value::Text(*pattern);
+}
+
 // An IP address with the length of its prefix: 10.2.4.0/22.
 struct IpNetwork {
   std::array<unsigned char, 16> bytes = {};
@@ -407,6 +422,7 @@ constexpr Function kTextFunctions[] = {
     {"regexp_match", 2, 3, "s", Kind::kJson, MatchGroups, 0, Function::Nulls::kReturned},
     {"<< of networks", 2, 2, "s", Kind::kBool, InNetwork<false>},
     {"<<= of networks", 2, 2, "s", Kind::kBool, InNetwork<true>},
+    {"like_escape", 2, 2, "s", Kind::kText, LikeEscape},
     {"lpad", 2, 3, "sns", Kind::kText, Pad<true>, 0},
     {"rpad", 2, 3, "sns", Kind::kText, Pad<false>, 0},
     {"jsonb_array_length", 1, 1, "j", Kind::kInteger, ListLength},

@@ -54,6 +54,7 @@ SELECT id, (SELECT 1 + count(*) FROM events o WHERE RECENT AND o.host = e.host A
 SELECT string_agg(page, ','), count(*) OVER () FROM (SELECT page FROM events WHERE RECENT GROUP BY 1 ORDER BY 1 DESC) x
 SELECT * FROM (SELECT id FROM events WHERE RECENT ORDER BY id) x LIMIT 3
 SELECT max(ms) FROM (SELECT id, ms, host FROM events WHERE RECENT AND page = 'home' AND subtype = 'cart') x WHERE host > 'web-2'
+SELECT count(*), sum((SELECT count(*) FROM events o WHERE RECENT AND o.visitor = e.visitor AND e.page <> o.page)) FROM events e WHERE RECENT AND EXISTS (SELECT FROM events o WHERE RECENT AND status = 503 AND o.visitor = e.visitor AND o.id <> e.id)
 SELECT ARRAY(SELECT DISTINCT page FROM events WHERE RECENT ORDER BY 1 DESC)
 
 -- Joins
@@ -123,6 +124,7 @@ SELECT page = ANY ('{home,"help"}'), status <> ALL (ARRAY[200, 404]), ms > ALL (
 SELECT 'db' = ANY (string_to_array(message, ' ')), 200 < ALL (ARRAY[status, bytes]), tags->>-1, event #>> '{geo,country}', count(*) FROM events WHERE RECENT GROUP BY 1, 2, 3, 4
 SELECT count(*) FROM (SELECT array_agg(DISTINCT subtype) s FROM events WHERE RECENT GROUP BY visitor) x WHERE s @> ARRAY['cart'] AND NOT 'purchase' = ANY (s) AND s && '{view}' AND cardinality(s) > 1
 SELECT (ARRAY[1, 2, 3])[2], (ARRAY[1, 2, 3])[0], (ARRAY['a', 'b', 'c'])[2:], array_length('{}'::int[], 1), array_position(ARRAY['a', 'b'], 'b'), array_to_string(array_remove(ARRAY[1, NULL, 2, 3], 2), '+'), 1 = ANY ('{}'), ARRAY[1, 2] = '{1,2}'
+SELECT 'a_b' LIKE '%a!_b' ESCAPE '!', 'axb' LIKE 'a!_b' ESCAPE '!', 'a\!' ILIKE 'A\!!' ESCAPE '!', 'a\b' LIKE 'a\_' ESCAPE '', '%' LIKE 'ä%' ESCAPE 'ä'
 SELECT (regexp_match(message, '(\w+) after (\d+)'))[1], count(*) FROM events WHERE RECENT GROUP BY 1
 SELECT substring(message FROM '10\.[0-9.]+')::inet << '10.2.4.0/22', '::1/128'::inet >>= '::1', count(*) FROM events WHERE RECENT GROUP BY 1
 
