@@ -29,11 +29,7 @@ std::vector<bool> SlotsReadBy(const Query& query, const std::vector<bool>& wante
 
 std::uint64_t PrefixOfKey(std::string_view key) {
   std::uint64_t prefix = 0;
-  if (key.size() >= sizeof prefix) {
-    prefix = LoadFixed<std::uint64_t>(key.data());
-  } else {
-    std::ranges::copy(key, reinterpret_cast<char*>(&prefix));
-  }
+  key.copy(reinterpret_cast<char*>(&prefix), sizeof prefix);
   return __builtin_bswap64(prefix);
 }
 

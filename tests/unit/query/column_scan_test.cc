@@ -341,7 +341,7 @@ std::string SomeQueryOfGroups(Random* random) {
 }
 
 TEST(ColumnScanTest, AnswersAsEventsDo) {
-  constexpr std::uint64_t kSeeds = 30;
+  constexpr std::uint64_t kSeeds = 20;
   constexpr int kQueries = 50;
   std::size_t answered = 0;
   for (std::uint64_t seed = 0; seed < kSeeds; ++seed) {

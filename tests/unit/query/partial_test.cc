@@ -172,10 +172,11 @@ TEST(PartialTest, TakesOverTheLargerOfTwoParts) {
 }
 
 TEST(PartialTest, ReadsInnerGroupsDirectlyAsItReadsTheirRows) {
+  constexpr const char* kWithWarning =
+      "SELECT c, count(*), max(k), sum(q) FROM (SELECT n % 90 k, count(*) c, 7 / (n % 90) q "
+      "FROM events GROUP BY n % 90 HAVING min(n) <> 5) s WHERE k <> 9 GROUP BY c";
   for (const char* sql :
-       {"SELECT c, count(*), max(k), sum(q) FROM (SELECT n % 90 k, count(*) c, 7 / (n % 90) q "
-        "FROM events GROUP BY n % 90 HAVING min(n) <> 5) s WHERE k <> 9 GROUP BY c",
-        "SELECT max(m) AS m FROM (SELECT median(n) m FROM events) s",
+       {kWithWarning, "SELECT max(m) AS m FROM (SELECT median(n) m FROM events) s",
         "SELECT count(*), max(c) FROM (SELECT count(*) c FROM events WHERE n < 0) s",
         "SELECT k FROM (SELECT n % 300 k FROM events GROUP BY 1) s WHERE k > 9 LIMIT 99",
         "SELECT sum(n) FROM (SELECT n FROM events GROUP BY n ORDER BY n DESC LIMIT 3) s"}) {
