@@ -146,6 +146,14 @@ class TallyReader {
   std::optional<std::uint64_t> complete_to_;
 };
 
+// A position in the SQL of TallyReader means nothing to the user.
+Status WithoutPosition(const Status& status) {
+  const std::string_view message = Message(status);
+  const std::size_t position = message.find(", at character ");
+  if (position == std::string_view::npos) return status;
+  return InvalidArgument("in where, by, errors, or duration: {}", message.substr(0, position));
+}
+
 // Of all days, so that a series that has been silent for the whole window is among them.
 std::vector<std::string> NamesByEvents(const std::vector<DayTallies>& days) {
   std::map<std::string, double> events;
@@ -272,11 +280,14 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
 
   TallyReader reader(request, run, caller, &report);
   std::vector<DayTallies> days(1);
-  ASSIGN_OR_RETURN(days.front(), reader.Read(0));
+  StatusOr<DayTallies> today = reader.Read(0);
+  if (!today.ok()) return WithoutPosition(today.status());
+  days.front() = *std::move(today);
   for (const std::uint64_t shift : report.window.shifts) {
     StatusOr<DayTallies> day = reader.Read(shift);
     if (day.status().code() == StatusCode::kCancelled) return day.status();
     if (!day.ok()) {
+      report.is_partial = true;
       report.warnings.push_back(
           fmt::format("an earlier day is left out: {}", Message(day.status())));
     } else if (day->events > 0) {

@@ -56,7 +56,7 @@ struct AnomalyReport {
   std::uint64_t SecondOf(std::size_t step) const { return window.first + step * window.step; }
 };
 
-// Errors: those of WindowOf and `run`. An earlier day that cannot be read is a warning.
+// Errors: those of WindowOf and `run`. If an earlier day cannot be read, the report is partial.
 // Cost: four queries over the window, and two more if the source has very many series.
 StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64_t now,
                                       const RunQuery& run, const QueryCaller& caller);

@@ -207,7 +207,8 @@ class AlertTest(backups.BackupTest):
         report = self.http(node, 200, "POST", "/v1/anomalies", many)
         self.assertEqual((len(report["series"]), report["series_left_out"]), (101, 900))
         for bad in ({"step": 0}, {"to": 0}, {"by": "a, b"}, {"where": "("}, {"bucket": 'a"b'}):
-            self.http(node, 400, "POST", "/v1/anomalies", {**screen, **bad})
+            refusal = self.http(node, 400, "POST", "/v1/anomalies", {**screen, **bad})
+            self.assertNotIn("at character", refusal["detail"])
 
         node.output("alert", "create", "countries", "--anomalies", "--by", "country")
         self.wait_until(lambda: status_of(node, "countries")["instances"], "the alert fires")

@@ -1,5 +1,7 @@
 #include <map>
 #include <memory>
+#include <ranges>
+#include <utility>
 
 #include <fmt/ranges.h>
 
@@ -128,7 +130,10 @@ Outcome RunAlertShow(Session* session, const std::string& name) {
   const v1::AlertStatus& status = alert.status();
   std::string text;
   const auto line = [&](std::string_view title, const std::string& value) {
-    if (!value.empty()) text += fmt::format("{:<11}{}\n", title, EscapeControls(value));
+    for (const auto part : std::views::split(value, '\n')) {
+      text += fmt::format("{:<11}{}\n", std::exchange(title, ""),
+                          EscapeControls({part.begin(), part.end()}));
+    }
   };
   line("alert", alert.name());
   line("summary", alert.summary());
