@@ -29,7 +29,11 @@ class TrafficRandom {
   double Poisson(double mean) {
     if (mean > 50) return std::max(0.0, std::round(mean + std::sqrt(mean) * Normal()));
     int count = 0;
-    for (double left = mean + std::log(Uniform()); left > 0; left += std::log(Uniform())) ++count;
+    double left = mean + std::log(Uniform());
+    while (left > 0) {
+      ++count;
+      left += std::log(Uniform());
+    }
     return count;
   }
   // One step of 15 s.
