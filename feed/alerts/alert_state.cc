@@ -83,7 +83,9 @@ void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_
     if (row != rows.end()) {
       instance.row = std::move(*row);
       rows.erase(row);
-      const bool is_due = instance.is_failure() || now - instance.active_at >= alert.for_seconds;
+      // The failure of a node can disturb queries for some seconds.
+      const std::uint64_t wait = instance.is_failure() ? kRetrySeconds : alert.for_seconds;
+      const bool is_due = now - instance.active_at >= wait;
       if (is_pending && is_due) EnterPhase(alert, AlertPhase::kFiring, now, &instance, state);
     }
     instances.push_back(std::move(instance));

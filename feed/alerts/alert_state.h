@@ -74,7 +74,7 @@ struct AlertState {
 };
 
 // Applies a round. An evaluation with trouble ends no instance, since a row may only be missing.
-// If the trouble lasts for a second round, the alert's own failure fires.
+// If the trouble lasts for 30 s, the alert's own failure fires.
 void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
              AlertState* state);
 

@@ -177,10 +177,15 @@ class AlertTest(backups.BackupTest):
         self.assertIn(b"no alerts", node.output("alert", "list", **eve))
         self.assertIn(b"PERMISSION_DENIED", node.cli("alert", "test", "x", FAILING, **eve).stderr)
         node.output("user", "remove", "bob", **ann)
-        self.wait_until(lambda: len(changes()) > 1, "the failure is sent")
-        self.assertEqual(changes(),
-                         [("firing", "<b>\x1b"), ("firing", "errors", "CarillonAlertFailing")])
-        self.assertIn("'bob' was removed", status_of(node, "errors", **ann)["trouble"])
+        self.wait_until(lambda: "'bob' was removed" in status_of(node, "errors", **ann)["trouble"],
+                        "the alert fails")
+        kept, failure = status_of(node, "errors", **ann)["instances"]
+        self.assertEqual((kept["state"], failure["labels"]["alertname"]),
+                         ("firing", "CarillonAlertFailing"))
+        self.assertEqual(changes()[0], ("firing", "<b>\x1b"))
+        if support.LONG:
+            self.wait_until(lambda: len(changes()) > 1, "the failure is sent", seconds=120)
+            self.assertEqual(changes()[1:], [("firing", "errors", "CarillonAlertFailing")])
 
     def test_the_route_and_an_alert_find_the_failing_country(self):
         node, now = self.start(), int(time.time())

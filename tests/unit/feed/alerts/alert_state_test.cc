@@ -52,6 +52,14 @@ TEST_F(AlertStateTest, TroubleEndsNothingAndFiresWhenItLasts) {
   EXPECT_THAT(Round("y"), ElementsAre("x resolved", "y firing", "failure resolved"));
 }
 
+TEST_F(AlertStateTest, ShortTroubleNotifiesNobodyHoweverManyRoundsItHas) {
+  alert_.every_seconds = 2;
+  for (int round = 0; round < 15; ++round)
+    Advance(alert_, {.trouble = "partial"}, now_ += 2, &state_);
+  Advance(alert_, {}, now_ += 2, &state_);
+  EXPECT_FALSE(NotificationOf(alert_, state_));
+}
+
 TEST_F(AlertStateTest, TimeWithoutRoundsDoesNotCountAsLasting) {
   Round("x");
   now_ += 3600;
