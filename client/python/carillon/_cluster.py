@@ -1,5 +1,6 @@
 """Calls to the nodes: which node to ask, and when to try again."""
 
+import contextlib
 import random
 import threading
 import time
@@ -152,8 +153,17 @@ class Cluster:
             self._note_failure(address, error)
             if not error.is_transient or time.monotonic() + pause > deadline:
                 raise Error(error.code, f"{address}: {error.message}", error.reason)
-            time.sleep(pause)
+            resume_at = time.monotonic() + pause
+            if "failed to connect" in error.message:
+                self._connect(address, pause)
+            time.sleep(max(0.0, resume_at - time.monotonic()))
             backoff = min(2 * backoff, 1.0)
+
+    def _connect(self, address: str, seconds: float) -> None:
+        """grpc advances a new connection only while a call waits, or else every few seconds."""
+        with contextlib.suppress(grpc.RpcError):
+            self.method(address, "GetClusterState")(CLASSES["GetClusterStateRequest"](), seconds,
+                                                    self.login.metadata(), wait_for_ready=True)
 
     def _attempt(self, name: str, fields: dict[str, object]) -> Callable[[str], Message]:
         request = CLASSES[name + "Request"](**fields)
