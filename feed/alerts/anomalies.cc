@@ -348,15 +348,16 @@ void JudgeCounts(const SeriesHistory& history, std::size_t begin, SeriesVerdict*
   if (obstacle.empty()) changes = search.Run();
   const bool rises_again = std::ranges::any_of(
       changes, [](const LevelChange& one) { return one.is_ongoing && one.rises(); });
+  const auto is_new = [](const LevelChange& one) { return one.kind == LevelChange::Kind::kNew; };
   if (begin > 0 && !rises_again) {
     ChangeSearch whole(history, Measure::kCount, shape, 0);
-    const auto is_new = [](const LevelChange& one) { return one.kind == LevelChange::Kind::kNew; };
     if (whole.Obstacle().empty()) {
       std::ranges::copy_if(whole.Run(), std::back_inserter(changes), is_new);
     }
   }
   if (obstacle.empty() && TotalOf(history.steps).events < kLeastEvents) obstacle = kTooFewEvents;
   if (obstacle.empty()) verdict->usual_rate = search.usual();
+  if (std::ranges::any_of(changes, is_new)) verdict->usual_rate = 0;
   if (changes.empty()) verdict->not_judged[static_cast<std::size_t>(Measure::kCount)] = obstacle;
 }
 

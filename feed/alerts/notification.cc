@@ -1,6 +1,7 @@
 #include "feed/alerts/notification.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/hash.h"
 #include "query/value.h"
@@ -77,9 +78,35 @@ std::string QuotedForChat(std::string_view text) {
   return quoted + "`";
 }
 
+// Of a row of an alert on anomalies.
+std::string AnomalySentenceOf(const AlertRow& row) {
+  const auto member = [](const AlertLabels& members, const char* name) {
+    const auto found = members.find(name);
+    return found == members.end() ? std::string() : found->second;
+  };
+  const auto number = [&](const char* name) {
+    const std::string text = member(row.values, name);
+    double value = 0;
+    std::from_chars(text.data(), text.data() + text.size(), value);
+    return value;
+  };
+  const std::string series = member(row.labels, "series");
+  const std::string measure = member(row.labels, "measure");
+  const double level = number("level");
+  const double usual = number("usual");
+  const std::string levels =
+      measure == "errors" ? fmt::format("{:.3g}% errors, usually {:.3g}%", 100 * level, 100 * usual)
+      : measure == "count" ? fmt::format("{} events a second, usually {}", level, usual)
+                           : fmt::format("a duration of {}, usually {}", level, usual);
+  return fmt::format("{}: {}, since {}", series.empty() ? "all events" : QuotedForChat(series),
+                     levels, Rfc3339(static_cast<std::uint64_t>(number("start"))));
+}
+
 std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
   std::string line = fmt::format("{} {}", alert.name, ToString(changed.phase));
   if (!alert.summary.empty() && !changed.is_failure()) line += ": " + alert.summary;
+  if (alert.anomalies && !changed.is_failure())
+    return line + " (" + AnomalySentenceOf(changed.row) + ")";
   for (const AlertLabels* const members : {&changed.row.labels, &changed.row.values}) {
     for (const auto& [name, value] : *members) {
       line += " " + QuotedForChat(fmt::format("{}={}", name, value));

@@ -100,6 +100,16 @@ TEST_F(AlertStateTest, TextOfEventsStaysTextInAChat) {
               HasSubstr(R"("text":"a firing `k='&lt;!channel&gt; \"&amp;`")"));
 }
 
+TEST_F(AlertStateTest, AChatGetsAnAnomalyInWords) {
+  alert_.for_seconds = 0;
+  alert_.anomalies = AnomalySource{.bucket = "shop"};
+  const AlertRow row{.labels = {{"series", "BR"}, {"measure", "errors"}, {"kind", "up"}},
+                     .values = {{"level", "0.17"}, {"usual", "0.003"}, {"start", "1800000000"}}};
+  Advance(alert_, {.rows = {row}}, now_, &state_);
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
+              HasSubstr("a firing (`BR`: 17% errors, usually 0.3%, since 2027-01-15T08:00:00Z)"));
+}
+
 TEST(AlertEvaluationTest, StringsAreLabelsWithNamesThatAlertmanagerTakes) {
   using sql::Value;
   const std::string text = std::string(199, 'x') + "\xc3\xa9";

@@ -58,6 +58,8 @@ TEST_P(AnomaliesTest, EventsThatWereAbsentAreNew) {
   Add(65, 0);
   Add(10, 0.5, 0);
   ExpectOngoing(Measure::kCount, Kind::kNew, 65, 0.5);
+  EXPECT_EQ(Judge().usual_rate, 0);
+  ExpectOngoing(Measure::kCount, Kind::kNew, 65, 0.5, /*screen_minutes=*/75);
 }
 
 TEST_P(AnomaliesTest, AYoungSeriesIsComparedWithItsBeginning) {
