@@ -87,6 +87,12 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnG
     stamp = ColumnStamp{.stored = stored, .listed = listed};
   }
   RETURN_IF_ERROR(List(owners, &survey));
+  if (stamp && stamp->listed) {
+    // Otherwise two members could have the same token for lists before and after a commit.
+    const StatusOr<HoursAnswer> after = ListTokens(buckets_, hour.bucket, EpochsOfHour(hour.hour));
+    const HourTokens unchanged = {{hour.hour, stamp->listed->token}};
+    if (!after.ok() || after->partial || after->tokens != unchanged) stamp->listed.reset();
+  }
   if (const ColumnFiles::Numbers outdated = survey.Outdated(); !outdated.empty()) {
     files_->Remove(hour, outdated);
     return ColumnUpkeep::Look{.result = Looked::kRemoved, .listed_chunks = survey.listed};

@@ -276,7 +276,6 @@ Status QueryRun::ReadBatch(const EpochRange& range, std::span<const AskedHour> h
   EpochSet to_list;
   to_list.Add(range);
   for (const auto& [hour, done] : unlisted_) {
-    if (done.size() < members.size()) continue;
     to_list.Erase(EpochsOfHour(hour));
     ++explanation_.unlisted;
   }
@@ -484,12 +483,7 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
     ++explanation_.seconds;
     listed_.Add(second);
     explanation_.chunks += second.chunks.size();
-    const auto done = unlisted_.find(second.epoch.value() / kHourSeconds);
     for (const ChunkInfo& chunk : second.chunks) {
-      if (done != unlisted_.end() &&
-          done->second.contains(places_->Of(source_->bucket, chunk.key))) {
-        continue;
-      }
       answer_.progress.listed_events += chunk.events;
       if (!sql::MayCount(*source_, chunk.key)) {
         ++explanation_.passed_over;

@@ -1,6 +1,7 @@
 // The part of QueryRun that has members compute their shares, and computes what none of them could.
 #include <algorithm>
 #include <future>
+#include <tuple>
 
 #include "base/chunk/chunk_codec.h"
 #include "net/frames/call.h"
@@ -157,15 +158,30 @@ Status QueryRun::Compute(Chunks chunks) {
   return RunShares(shares, std::move(left));
 }
 
-// Fills unlisted_. A member that fails has computed no hour.
+// Fills unlisted_ with the hours that all members have computed. The others are left out whole: a
+// later list could show a deletion that has moved events from one member's share to another's.
 Status QueryRun::ComputeHours(const std::vector<AskedHour>& hours,
                               const ChunkOwners::Shares& members) {
-  Shares shares;
-  for (const auto& [member, partitions] : members) {
-    shares[member] = std::make_shared<Share>(
-        Share{.member = member, .chunks = {}, .hours = hours, .partitions = partitions});
+  const auto before = std::tuple(answer_.progress, explanation_, undecodable_);
+  for (std::vector<AskedHour> asked = hours; !asked.empty();) {
+    Shares shares;
+    for (const auto& [member, partitions] : members) {
+      shares[member] = std::make_shared<Share>(
+          Share{.member = member, .chunks = {}, .hours = asked, .partitions = partitions});
+    }
+    auto others = std::exchange(partial_, std::make_unique<sql::Partial>(source_, parts_.limits));
+    const Status status = RunShares(shares, {});
+    const std::unique_ptr<sql::Partial> computed = std::exchange(partial_, std::move(others));
+    RETURN_IF_ERROR(status);
+    const auto is_mixed = [&](const auto& hour) { return hour.second.size() < members.size(); };
+    if (std::erase_if(unlisted_, is_mixed) == 0) {
+      return unlisted_.empty() ? OkStatus() : partial_->Merge(std::move(*computed));
+    }
+    std::erase_if(asked, [&](const AskedHour& hour) { return !unlisted_.contains(hour.hour); });
+    unlisted_.clear();
+    std::tie(answer_.progress, explanation_, undecodable_) = before;
   }
-  return RunShares(shares, {});
+  return OkStatus();
 }
 
 // `left`: for this thread.

@@ -3,6 +3,7 @@ three, beside late events, a deletion, expiry, a ring change, and a node that wa
 
 CARILLON_QUESTIONS: how many queries each comparison has."""
 
+import concurrent.futures
 import itertools
 import json
 import os
@@ -126,6 +127,34 @@ class EqualAnswersTest(support.NodeTest):
 
         ring[2].kill()
         self.assert_equal_answers(reference, ring[:1])
+
+    def test_events_that_no_deletion_selects_are_counted_once_while_deletions_run(self):
+        ring = self.start_ring(3)
+        hours = range(self.first - 2 * HOUR, self.first + 2 * HOUR, HOUR)
+        self.load(ring[:1], "".join(
+            json.dumps({"timestamp": hour + n % 40, "type": "WEB", "g": n // 40 % 50,
+                        "s": os.urandom(32).hex()})
+            + "\n" for hour in hours for n in range(4000)).encode())
+        self.await_unlisted(ring[0])
+        sql = f"SELECT count(*) FILTER (WHERE g >= 25) FROM events WHERE epoch >= {hours[0]}"
+
+        def ask_meanwhile(one):
+            counts = set()
+            while not deleting.done():
+                with one.client() as client:
+                    answer = client.request("POST", "/v1/query", json.dumps({"sql": sql}))
+                if answer.status == 200 and not answer.json()["partial"]:
+                    counts.add(answer.json()["rows"][0][0])
+            return counts
+
+        with concurrent.futures.ThreadPoolExecutor(7) as pool:
+            deleting = pool.submit(lambda: [
+                self.assert_done(ring[0].cli("delete", "--from", hours[0], "--to", hours.stop,
+                                             "--where", f"g = {g}", "--yes"))
+                for g in range(24 if support.LONG else 4)])
+            self.assertLessEqual(set().union(*pool.map(ask_meanwhile, ring * 2)), {8000})
+            deleting.result()
+        self.assertEqual(self.ask(ring[1], sql)["rows"], [[8000]])
 
     def test_a_ring_change(self):
         ring = self.start_ring(1)
