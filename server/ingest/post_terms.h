@@ -7,7 +7,7 @@
 #include "base/claim.h"
 
 // What makes a repeated POST /v1/events yield the same chunks on any node
-// (docs/design/0025-posted-events.md). Pure. Threads: any.
+// (docs/design/0026-posted-events.md). Pure. Threads: any.
 namespace carillon {
 
 // For so long a cluster remembers an Idempotency-Key. It is the ttl of kIdempotencyBucket.
