@@ -136,6 +136,26 @@ bool ContainsWithin(const Value& whole, const Value& part, int depth, Scratch* s
   });
 }
 
+bool HaveSameContents(const Value& a, const Value& b, int depth) {
+  constexpr int kMaxDepth = 64;  // below it the text decides
+  if (a.kind != Kind::kJson || b.kind != Kind::kJson || depth == kMaxDepth) return AreSame(a, b);
+  Scratch texts;
+  if (IsArray(a) != IsArray(b) || CountMembers(a, &texts) != CountMembers(b, &texts)) return false;
+  Members beside(a, &texts);
+  return !AnyMember(b, &texts, [&](const Members& wanted) {
+    const auto is_same = [&](const Members& one) {
+      return one.key() == wanted.key() && HaveSameContents(one.value(), wanted.value(), depth + 1);
+    };
+    Scratch keys;
+    return IsArray(a) ? !beside.Next() || !is_same(beside) : !AnyMember(a, &keys, is_same);
+  });
+}
+
+Value SameContents(Arguments a, Scratch* scratch) {
+  return CanSearch(a[0], a[1], scratch) ? Value::Bool(HaveSameContents(a[0], a[1], 0))
+                                        : Value::Null();
+}
+
 bool HasElement(const Value& array, const Value& value, Scratch* scratch) {
   Scratch texts(scratch->warnings());
   return AnyMember(array, &texts, [&](const Members& one) { return AreSame(one.value(), value); });
@@ -276,6 +296,7 @@ constexpr Function kCompoundFunctions[] = {
     {"?", 2, 2, "as", Kind::kBool, Exists},
     {"?|", 2, 2, "aj", Kind::kBool, ExistSome<false>},
     {"?&", 2, 2, "aj", Kind::kBool, ExistSome<true>},
+    {"= of JSON", 2, 2, "a", Kind::kBool, SameContents},
     {"@>", 2, 2, "a", Kind::kBool, ContainsJson<0>},
     {"<@", 2, 2, "a", Kind::kBool, ContainsJson<1>},
     {"&&", 2, 2, "j", Kind::kBool, Overlap},

@@ -278,6 +278,7 @@ StatusOr<Expression> ExpressionReader::MakeAggregate(AggregateCall call) {
     return Refuse(location, fmt::format("{} requires one argument", call.name));
   }
   if (!all.empty()) aggregate.argument = std::move(all[0]);
+  if (aggregate.argument && call.node.Flag("agg_distinct")) WarnOfDivision(*aggregate.argument);
   if (kind == kMin || kind == kMax) WarnOfArrayOrder(*aggregate.argument);
   return Register(call, aggregate);
 }

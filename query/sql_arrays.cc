@@ -196,6 +196,24 @@ StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expressio
   return Call("jsonb_as_text", {std::move(value)}, location);
 }
 
+// An array or object of an event equals a constant whatever its spaces and the order of its keys.
+StatusOr<Expression> ExpressionReader::OrSameContents(Expression equality) {
+  const std::size_t at = equality.arguments[0].is_constant() ? 1 : 0;
+  const Expression& value = equality.arguments[at];
+  const std::string_view text = equality.arguments[1 - at].constant.text;
+  const bool may_be_json =
+      value.kind == Kind::kNull || (value.kind == Kind::kJson && !value.element);
+  if (!may_be_json || IsEvent(value) || (!text.starts_with('{') && !text.starts_with('['))) {
+    return equality;
+  }
+  Expression json = equality.arguments[1 - at];
+  if (!Coerce(&json, Kind::kJson).ok()) return equality;
+  query_->corrected = "comparisons of arrays and objects";
+  RETURN_IF_ERROR(CountCopy(value));
+  ASSIGN_OR_RETURN(Expression same, Call("= of JSON", {value, std::move(json)}, value.location));
+  return Expression::Of(Op::kOr, Kind::kBool, {std::move(equality), std::move(same)});
+}
+
 // A string is an array beside an array of SQL, or if it is no JSON.
 StatusOr<Expression> ExpressionReader::ReadContainment(std::string_view sign, Expression left,
                                                        Expression right, int location) {

@@ -225,7 +225,8 @@ StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Exp
   const bool for_equality = sign == "=" || sign == "<>" || sign == "!=";
   RETURN_IF_ERROR(Align(&left, &right, for_equality));
   RETURN_IF_ERROR(Align(&right, &left, for_equality));
-  if (for_equality && DividesField(left)) WarnOfDivision(left);
+  if (DividesField(left)) WarnOfDivision(left);
+  if (DividesField(right)) WarnOfDivision(right);
   if (!for_equality) WarnOfArrayOrder(left);
   const bool is_swapped = sign.starts_with('>');
   if (is_swapped) std::swap(left, right);
@@ -236,6 +237,9 @@ StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Exp
     Expression ignored;
     for (std::string& text : Try(comparison, &ignored).Texts())
       query_->warnings.push_back(std::move(text));
+  }
+  if (for_equality) {
+    ASSIGN_OR_RETURN(comparison, OrSameContents(std::move(comparison)));
   }
   if (sign != "<>" && sign != "!=") return comparison;
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(comparison)});

@@ -266,6 +266,9 @@ StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string&
   const std::string_view function = CastOf(type);
   const bool is_json = type == "json" || type == "jsonb";
   if (is_json) {
+    if (value.constant.text == "null") {
+      query_->warnings.emplace_back("'null'::jsonb is SQL's null here, which equals nothing");
+    }
     RETURN_IF_ERROR(Coerce(&value, Kind::kJson));
     // A string that came out of JSON is not read as JSON again.
     if (value.is_constant() && value.kind == Kind::kText) value.kind = Kind::kNull;

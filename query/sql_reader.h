@@ -172,6 +172,7 @@ class ExpressionReader {
   StatusOr<Expression> MakeArray(std::vector<Expression> elements, int location);
   // INVALID_ARGUMENT unless HasKnownElements.
   StatusOr<std::vector<Expression>> ElementsOf(const Expression& array);
+  StatusOr<Expression> OrSameContents(Expression equality);
   StatusOr<Expression> ReadSubscript(const Node& node);
   StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);
   StatusOr<Expression> ReadPath(std::string_view sign, Expression value, const Expression& path,

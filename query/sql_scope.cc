@@ -104,8 +104,8 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
   ASSIGN_OR_RETURN(const bool is_outer, IsOuter(*name));
   if (is_outer) {
     return InvalidArgument(
-        "{} is a column of the outer query, which only the WHERE of a subquery in an expression "
-        "can use, in comparisons (use carillon psql for this){}",
+        "{} is a column of the outer query, which only EXISTS and a subquery for one value can "
+        "use, by comparing it with a value of their own (use carillon psql for this){}",
         text,
         name->parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
   }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "query/field_survey.h"
 #include "query/query_edits.h"
 
 namespace carillon::sql {
@@ -22,6 +23,14 @@ std::vector<std::vector<std::uint32_t>> ProductOf(
     }
   }
   return product;
+}
+
+bool ReadsColumnNamed(const Expression& expression, const std::string& name) {
+  if (expression.op == Op::kSlot) {
+    return expression.text != nullptr && *expression.text == NameInSql(name);
+  }
+  return std::ranges::any_of(expression.arguments,
+                             [&](const Expression& one) { return ReadsColumnNamed(one, name); });
 }
 
 }  // namespace
@@ -170,6 +179,11 @@ StatusOr<Expression> SelectReader::ReadOutputOr(const Node& node, bool only_give
 
 StatusOr<std::uint32_t> SelectReader::ReadKey(const Node& node, bool may_repeat) {
   ASSIGN_OR_RETURN(Expression key, ReadOutputOr(node, true));
+  // In `coalesce(page, 'all') AS page ... ROLLUP (page)` the alias cannot be meant.
+  if (!may_repeat && node.type == "ColumnRef" && key.op != Op::kSlot &&
+      ReadsColumnNamed(key, NameOf(node))) {
+    ASSIGN_OR_RETURN(key, reader_.Read(node));
+  }
   if (HasOp(key, Op::kAggregate) || HasOp(key, Op::kWindow)) {
     return reader_.Refuse(node.location(), HasOp(key, Op::kWindow)
                                                ? "window functions are not allowed in GROUP BY"
@@ -234,8 +248,12 @@ Status SelectReader::ReadOrder(const Node& select) {
 Status SelectReader::ReadDistinct(const Node& select) {
   for (const Node& key : select.List("distinctClause")) {
     is_distinct_ = key.type.empty();
-    if (is_distinct_) break;
+    if (is_distinct_) {
+      for (const Output& output : query_.outputs) reader_.WarnOfDivision(output.value);
+      break;
+    }
     ASSIGN_OR_RETURN(distinct_on_.emplace_back(), ReadOutputOr(key, false));
+    reader_.WarnOfDivision(distinct_on_.back());
   }
   return OkStatus();
 }

@@ -283,6 +283,7 @@ StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation&
   if (keys.size() > 1 && (is_negated || reader_.is_negated())) {
     return ReferToPsql(node, "NOT IN with several columns is not supported: write NOT EXISTS");
   }
+  for (const Expression& key : keys) reader_.WarnOfDivision(key);
   if (rows.rows.empty()) return BoolConstant(is_negated);
   ASSIGN_OR_RETURN(const auto table, TableOf(node, rows, keys.size()));
   const Expression null = Expression::Constant(Value::Null());

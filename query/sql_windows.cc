@@ -129,6 +129,7 @@ StatusOr<Expression> ExpressionReader::AddWindow(const Node& call, Window window
                                    named_windows_.size(), &window);
   in_window_ = false;
   RETURN_IF_ERROR(status);
+  for (const Expression& key : window.partition) WarnOfDivision(key);
   value.op = Op::kWindow;
   value.slot = static_cast<std::uint32_t>(std::ranges::find(windows_, window) - windows_.begin());
   if (value.slot == windows_.size()) windows_.push_back(std::move(window));

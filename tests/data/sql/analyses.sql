@@ -104,6 +104,7 @@ VALUES (1, 'a'), (2.5, NULL), (-3, 'c') ORDER BY 1
 SELECT page, status, count(*), sum(price), min(time) FROM events WHERE RECENT GROUP BY ROLLUP (1, 2) ORDER BY 1, 2
 SELECT page, geo_country, grouping(page, geo_country), avg(ms), count(DISTINCT visitor) FROM events WHERE RECENT GROUP BY CUBE (page, geo_country) HAVING count(*) > 20
 SELECT coalesce(page, 'all'), host, status, count(*) FILTER (WHERE ms > 9), rank() OVER (ORDER BY count(*)) FROM events WHERE RECENT GROUP BY host, GROUPING SETS ((page, status), page, ())
+SELECT coalesce(subtype, 'all') AS subtype, CASE WHEN grouping(page) = 1 THEN 'all' ELSE page END AS page, length(host) AS size, count(*) FROM events WHERE RECENT GROUP BY ROLLUP (subtype, page, size)
 SELECT page, count(*), sum(ms) FROM events WHERE RECENT AND status = 1 GROUP BY ROLLUP (page)
 SELECT plan, count(*), avg(ms) FROM events e JOIN customers c ON c.id = e.customer WHERE RECENT GROUP BY ROLLUP (plan)
 
@@ -125,6 +126,7 @@ SELECT 'db' = ANY (string_to_array(message, ' ')), 200 < ALL (ARRAY[status, byte
 SELECT count(*) FROM (SELECT array_agg(DISTINCT subtype) s FROM events WHERE RECENT GROUP BY visitor) x WHERE s @> ARRAY['cart'] AND NOT 'purchase' = ANY (s) AND s && '{view}' AND cardinality(s) > 1
 SELECT (ARRAY[1, 2, 3])[2], (ARRAY[1, 2, 3])[0], (ARRAY['a', 'b', 'c'])[2:], array_length('{}'::int[], 1), array_position(ARRAY['a', 'b'], 'b'), array_to_string(array_remove(ARRAY[1, NULL, 2, 3], 2), '+'), 1 = ANY ('{}'), ARRAY[1, 2] = '{1,2}'
 SELECT 'a_b' LIKE '%a!_b' ESCAPE '!', 'axb' LIKE 'a!_b' ESCAPE '!', 'a\!' ILIKE 'A\!!' ESCAPE '!', 'a\b' LIKE 'a\_' ESCAPE '', '%' LIKE 'ä%' ESCAPE 'ä'
+SELECT tags = '["sale"  ,"new"]', items <> '[{"n":1,"sku":"s2"}]'::jsonb, count(*) FROM events WHERE RECENT GROUP BY 1, 2
 SELECT (regexp_match(message, '(\w+) after (\d+)'))[1], count(*) FROM events WHERE RECENT GROUP BY 1
 SELECT substring(message FROM '10\.[0-9.]+')::inet << '10.2.4.0/22', '::1/128'::inet >>= '::1', count(*) FROM events WHERE RECENT GROUP BY 1
 
