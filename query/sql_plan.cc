@@ -106,8 +106,8 @@ Status SelectReader::Regroup(Expression* expression) {
   }
   if (expression->op == Op::kSlot) {
     return reader_.Refuse(expression->location,
-                          "a column must appear in GROUP BY or in an aggregate (HAVING cannot "
-                          "use an alias: repeat its expression)");
+                          "a column must appear in GROUP BY or in an aggregate (HAVING and OVER "
+                          "cannot use an alias: repeat its expression)");
   }
   for (Expression& argument : expression->arguments) RETURN_IF_ERROR(Regroup(&argument));
   return OkStatus();
