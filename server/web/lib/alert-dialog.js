@@ -1,7 +1,8 @@
 // Makes an alert of what a page shows.
 
-import { countAlert, queryAlert } from './alert-sql.js';
+import { alertLink, countAlert, hasParameter, queryAlert, rememberedHours } from './alert-sql.js';
 import { alertPath, instanceText } from './alerts.js';
+import { parametersOf } from './answer-view.js';
 import { messageOf, post, send } from './api.js';
 import { splitOf } from './chart-view.js';
 import { judgedEvents } from './chart.js';
@@ -11,23 +12,22 @@ import { whereOf } from './filter-sql.js';
 import { of } from './numbers.js';
 import { nameOf } from './saved.js';
 import { isTime } from './series.js';
-import { address, bucketOf, view } from './view.js';
-
-/** The node takes no longer link. */
-const maxLinkBytes = 4096;
+import { address, bucketOf, rangeOf, view } from './view.js';
 
 /**
  * @typedef {object} Offer what can be watched
  * @property {string} name @property {string} link the page to come back to
  * @property {[value: string, text: string][]} conditions a value is "unusual", "any", or < or > and a column
  * @property {(column: string, limit: import('./alert-sql.js').Limit) => string} sqlOf
+ * @property {(limit: import('./alert-sql.js').Limit) => string} meaningOf what the threshold is compared with
  * @property {object} [anomalies]
  */
 
-/** @param {'chart' | 'search'} kind @param {URLSearchParams} params @returns {Offer} */
-function offerOfEvents(kind, params) {
+/** @param {URLSearchParams} params @param {number} rows of the page's chart @returns {Offer} */
+function offerOfEvents(params, rows) {
   const [bucket, filter] = [bucketOf(params), params.get('q') ?? ''];
-  const by = kind === 'chart' ? splitOf(params) : '';
+  // The only row would fire beside all events, which are the same.
+  const by = rows > 1 ? splitOf(params) : (params.get('by') ?? '');
   return {
     name: nameOf(filter, bucket),
     link: address('now', null, { bucket: params.get('bucket'), q: filter, by }),
@@ -37,6 +37,7 @@ function offerOfEvents(kind, params) {
       ['<', 'there are fewer events than'],
     ],
     sqlOf: (_, limit) => countAlert({ bucket, filter, by }, limit),
+    meaningOf: ({ minutes }) => `Events in the last ${of(minutes, 'minute')}, not events a second.`,
     anomalies: judgedEvents({ bucket, where: whereOf(filter), by }),
   };
 }
@@ -59,6 +60,18 @@ function offerOfQuery(params, answer) {
     link: address('query', null, { sql }),
     conditions: [...limits, ['any', 'the query returns a row']],
     sqlOf: (column, limit) => queryAlert({ sql, labels, column }, limit),
+    meaningOf: ({ above, minutes }) => {
+      const time = of(minutes, 'minute');
+      const span = hasParameter(sql, '$3')
+        ? `The value for the last whole step of ${time}. The chart has steps of ${parametersOf(rangeOf(params))[2]}, so its sums and counts can differ.`
+        : hasParameter(sql, '$1')
+          ? `The value for the last ${time}, not for the time range of the page.`
+          : '';
+      const missing = labels.length
+        ? `A row of the last ${rememberedHours} hours that is missing`
+        : 'An empty result';
+      return above ? span : `${span} ${missing} counts as 0.`;
+    },
   };
 }
 
@@ -79,12 +92,15 @@ function openAlertDialog(offer) {
     ['600', 'after 10 minutes'],
   ]);
   const url = textInput('', { type: 'url', placeholder: 'http://alertmanager:9093/api/v2/alerts' });
+  const meaning = h('span', {});
   const rows = [
-    labelled('Threshold', threshold),
+    labelled('Threshold', threshold, meaning),
     labelled('Within', minutes),
     labelled('Query', query, 'Each row is one alert.'),
   ];
   const tried = h('p', { role: 'status' });
+
+  const lacksThreshold = () => threshold.required && threshold.value === '';
 
   function update() {
     const { value } = condition;
@@ -95,16 +111,18 @@ function openAlertDialog(offer) {
       threshold: Number(threshold.value),
       minutes: Number(minutes.value),
     };
-    query.value = offer.sqlOf(threshold.required ? value.slice(1) : '', limit);
+    query.value = lacksThreshold() ? '' : offer.sqlOf(threshold.required ? value.slice(1) : '', limit);
+    patch(meaning, offer.meaningOf(limit));
     patch(tried);
   }
   const definition = () => ({
     ...(condition.value === 'unusual' ? { anomalies: offer.anomalies } : { sql: query.value }),
     for_seconds: Number(lasts.value),
     url: url.value.trim(),
-    link: offer.link.length <= maxLinkBytes ? offer.link : '',
+    link: alertLink(location.origin + location.pathname, name.value.trim(), offer.link),
   });
   async function test() {
+    if (lacksThreshold()) return patch(tried, h('span', { class: 'wrong' }, 'Enter a threshold first.'));
     patch(tried, 'Reading…');
     try {
       const { instances, trouble, warnings } = await post(
@@ -146,9 +164,9 @@ function openAlertDialog(offer) {
   );
 }
 
-/** @param {'chart' | 'search'} kind */
-export const alertButton = (kind) =>
-  h('button', { onclick: () => openAlertDialog(offerOfEvents(kind, view().params)) }, 'Alert');
+/** @param {() => number} [rows] how many the page's chart has */
+export const alertButton = (rows = () => 0) =>
+  h('button', { onclick: () => openAlertDialog(offerOfEvents(view().params, rows())) }, 'Alert');
 
 /** @param {() => Promise<import('./api.js').Answer | null>} answer of the query as it is typed; null: it failed */
 export const queryAlertButton = (answer) =>

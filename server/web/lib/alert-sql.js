@@ -1,14 +1,18 @@
 // From a chart to the query of an alert, and from a firing alert back to its events. Pure.
 
 import { writtenWhere } from './filter-sql.js';
-import { allOf, canHave, errorOf, having, literal } from './filter.js';
+import { allOf, canHave, errorOf, having, literal, parse } from './filter.js';
 import { name, text, written, writtenName } from './sql.js';
-import { viewOf } from './view.js';
+import { address, viewOf } from './view.js';
 
 /** @typedef {{above: boolean, threshold: number, minutes: number}} Limit */
 
 /** The window of an alert ends this long ago: newer seconds may still grow. */
 const lagSeconds = 10;
+/** A row that a query has returned within these hours counts as 0 while it is missing. */
+export const rememberedHours = 6;
+/** The node takes no longer link. */
+const maxLinkBytes = 4096;
 const stringsAndComments = /'(?:[^']|'')*'|"(?:[^"]|"")*"|--[^\n]*|\/\*.*?\*\//.source;
 const quotedName = (/** @type {string} */ one) => written(name(one));
 
@@ -24,25 +28,51 @@ export function countAlert({ bucket, filter, by }, { above, threshold, minutes }
   return `SELECT ${label}count(*) AS events\nFROM ${writtenName(bucket)} WHERE ${where}\n${groups}HAVING count(*) ${above ? '>' : '<'} ${threshold}`;
 }
 
+/** Whether a query has a parameter, such as "$3". @param {string} sql @param {string} parameter */
+export const hasParameter = (sql, parameter) =>
+  [...sql.matchAll(new RegExp(`${stringsAndComments}|\\$\\d+`, 'gs'))].some(([found]) => found === parameter);
+
 /**
- * A query of the page over its last whole step. With a column, it fires for the rows that pass the limit.
+ * A query of the page over its last whole step. With a column, it fires for the rows that pass the limit. A group
+ * without events has no row, so for a lower limit the rows that are missing count as 0.
  * @param {{sql: string, labels: string[], column: string}} query `labels`: the columns that name a row
  * @param {Limit} limit
  */
 export function queryAlert({ sql, labels, column }, { above, threshold, minutes }) {
   const step = `interval '${minutes} min'`;
-  const isBinned = new RegExp(`${stringsAndComments}|(\\$3)\\b`, 'gs');
   const recent = `now() - interval '${lagSeconds} s'`;
-  const end = [...sql.matchAll(isBinned)].some(([, found]) => found)
-    ? `date_bin(${step}, ${recent})`
-    : `(${recent})`;
-  const values = /** @type {Record<string, string>} */ ({ $1: `(${end} - ${step})`, $2: end, $3: step });
-  const inner = sql
-    .replace(new RegExp(`${stringsAndComments}|\\$\\d+`, 'gs'), (found) => values[found] ?? found)
-    .replace(/[;\s]+$/, '');
-  if (!column) return inner;
-  const outputs = [...labels, column].map(quotedName).join(', ');
-  return `SELECT ${outputs} FROM (\n${inner}\n) AS chart WHERE ${quotedName(column)} ${above ? '>' : '<'} ${threshold}`;
+  const end = hasParameter(sql, '$3') ? `date_bin(${step}, ${recent})` : `(${recent})`;
+  const over = (/** @type {string} */ span) => {
+    const values = /** @type {Record<string, string>} */ ({ $1: `(${end} - ${span})`, $2: end, $3: span });
+    return sql
+      .replace(new RegExp(`${stringsAndComments}|\\$\\d+`, 'gs'), (found) => values[found] ?? found)
+      .replace(/[;\s]+$/, '');
+  };
+  if (!column) return over(step);
+  const [names, value] = [labels.map(quotedName), quotedName(column)];
+  const select = (/** @type {string} */ last) => `SELECT ${[...names, last].join(', ')} FROM`;
+  const rows = `${select(value)} (\n${over(step)}\n) AS chart`;
+  if (above) return `${rows} WHERE ${value} > ${threshold}`;
+  const least = `coalesce(min(${value}), 0)`;
+  const earlier = `\nUNION ALL ${select('NULL')} (\n${over(`interval '${rememberedHours} h'`)}\n) AS earlier`;
+  const groups = names.length ? `GROUP BY ${names.join(', ')} ` : '';
+  return `${select(`${least} AS ${value}`)} (${rows}${groups && earlier}) AS known\n${groups}HAVING ${least} < ${threshold}`;
+}
+
+/**
+ * The link of a new alert: the whole address of its page, which also keeps the chart that it is made from.
+ * @param {string} home the dashboard's URL @param {string} name @param {string} chart an address
+ */
+export function alertLink(home, name, chart) {
+  const link = home + address('alerts', null, { name, chart });
+  return link.length <= maxLinkBytes ? link : home + address('alerts', null, { name });
+}
+
+/** The address of the chart that an alert's link names, or ''. @param {string} link */
+export function chartOfLink(link) {
+  const { page, params } = viewOf(link.replace(/^[^#]*/, ''));
+  const chart = page === 'alerts' ? (params.get('chart') ?? '') : link;
+  return chart.startsWith('#/') ? chart : '';
 }
 
 const plainField = /[a-z_][\w.]*|"[^"]+"/.source;
@@ -98,13 +128,15 @@ function fieldOfLabel(sql, label) {
 
 /**
  * Where to look for the cause of an alert. `filter` is near the alert's own events: it has only the conditions that a
- * filter can express. `segment` has only the labels, to find what else happens to the same country or host.
+ * filter can express. `segment` has only the labels, or without any the filter's fixed values, to find what else
+ * happens to the same country or host.
  * @param {any} alert @param {Record<string, string>} labels of one instance
  * @returns {{bucket: string, filter: string, segment: string}}
  */
 export function leadOf(alert, labels) {
-  const { page, params } = viewOf(alert.link.startsWith('#/') ? alert.link : '');
-  const isChart = alert.link.startsWith('#/') && page !== 'query' && !errorOf(params.get('q') ?? '');
+  const chart = chartOfLink(alert.link);
+  const { page, params } = viewOf(chart);
+  const isChart = chart !== '' && page !== 'query' && !errorOf(params.get('q') ?? '');
   const by = (isChart && params.get('by')) || '';
   /** @type {[string, string | undefined][]} */
   const pairs = alert.anomalies
@@ -124,12 +156,19 @@ export function leadOf(alert, labels) {
     );
   const condition = alert.anomalies ? alert.anomalies.where : conditionIn(alert.sql);
   const own = isChart ? allOf(params.get('q') ?? '') : filterOfCondition(condition ?? '');
+  const fixed = parse(own).flatMap((part) =>
+    part.kind === 'match' && part.field && part.patterns.length === 1 && part.patterns[0].kind === 'exact'
+      ? [/** @type {[string, string]} */ ([part.field, part.patterns[0].text])]
+      : [],
+  );
+  const segmentOf = (/** @type {typeof known} */ some) =>
+    narrowed(
+      '',
+      some.filter(([field]) => field !== 'type' && field !== 'subtype'),
+    );
   return {
     bucket: alert.anomalies?.bucket ?? alert.buckets[0] ?? 'events',
     filter: narrowed(own, known),
-    segment: narrowed(
-      '',
-      known.filter(([field]) => field !== 'type' && field !== 'subtype'),
-    ),
+    segment: segmentOf(known) || segmentOf(fixed),
   };
 }

@@ -1,8 +1,10 @@
 // Rows of counts over a time range, and what the node finds unusual in them. The page itself detects nothing.
 
-import { every, messageOf, post } from './api.js';
+import { ask, every, messageOf, post } from './api.js';
 import { countsOf, rowName } from './counts.js';
-import { join, written } from './sql.js';
+import { whereOf } from './filter-sql.js';
+import { withoutLateRows } from './news.js';
+import { among, join, sql, written } from './sql.js';
 import { stepFor } from './time.js';
 
 /** @typedef {{name: string, counts: number[], sum: number}} Row events in each step */
@@ -62,6 +64,21 @@ export function counterOf(source) {
 }
 
 /**
+ * Of the fields that the node takes as a duration, only `duration` does not name milliseconds.
+ * @param {Source} source @param {import('./view.js').Range} range @param {AbortSignal} signal
+ */
+async function durationUnitOf({ bucket, where }, { from, to }, signal) {
+  const events = {
+    bucket,
+    from: Math.floor(from),
+    to: Math.ceil(to),
+    where: [...where, ...whereOf('duration:*')],
+  };
+  const { rows, partial } = await ask(sql`SELECT epoch ${among(events)} LIMIT 1`, signal);
+  return rows.length || partial ? '' : 'ms';
+}
+
+/**
  * Counts and judges until it is ended. `draw` gets null for the verdict until the first one comes.
  * @param {Source & {range: () => import('./view.js').Range, seconds: number}} of `seconds`: between two counts
  * @param {(chart: Chart, verdict: Verdict | null, signal: AbortSignal) => Promise<void> | void} draw
@@ -75,6 +92,8 @@ export function watchChart({ range, seconds, ...source }, draw, failed) {
   /** @type {Verdict | null} */
   let verdict = null;
   let judgeAt = 0;
+  /** @type {string | undefined} */
+  let unit;
   /** Counts that failed are not drawn again as if they were fresh. */
   let counting = true;
 
@@ -82,7 +101,7 @@ export function watchChart({ range, seconds, ...source }, draw, failed) {
     seconds,
     async (signal) => {
       if (!chart?.final) chart = await count(range(), signal);
-      await draw(chart, verdict, signal);
+      await draw(chart, withoutLateRows(verdict, chart), signal);
     },
     (error) => {
       counting = !error;
@@ -95,17 +114,21 @@ export function watchChart({ range, seconds, ...source }, draw, failed) {
       if (Date.now() < judgeAt) return;
       const [began, isLast] = [Date.now(), chart?.final];
       try {
-        verdict = await post(
+        /** @type {Verdict} */
+        const next = await post(
           'v1/anomalies',
           { ...judgedEvents(source), ...stepsOf(range(), source) },
           signal,
         );
+        for (const change of next.changes.filter(({ measure }) => measure === 'duration'))
+          change.unit = unit ??= await durationUnitOf(source, range(), signal).catch(() => undefined);
+        verdict = next;
       } catch (error) {
         verdict = { trouble: messageOf(error), changes: [], series: [], partial: false, series_left_out: 0 };
       }
       const isFinal = isLast && !verdict?.trouble && !verdict?.partial;
       judgeAt = isFinal ? Infinity : Date.now() + Math.max(leastPauseMs, pauseFactor * (Date.now() - began));
-      if (chart && counting && !signal.aborted) await draw(chart, verdict, signal);
+      if (chart && counting && !signal.aborted) await draw(chart, withoutLateRows(verdict, chart), signal);
     },
     (error) => error && failed(error),
   );

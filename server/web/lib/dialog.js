@@ -3,7 +3,7 @@
 import { messageOf } from './api.js';
 import { h, patch } from './dom.js';
 
-/** @param {string} label @param {HTMLElement} control @param {string} [help] */
+/** @param {string} label @param {HTMLElement} control @param {string | HTMLElement} [help] */
 export const labelled = (label, control, help) =>
   h('label', {}, h('span', {}, label), control, help ? h('small', {}, help) : null);
 

@@ -4,7 +4,7 @@
 import { ask } from './api.js';
 import { nearestField } from './completion.js';
 import { conditionOf, whereOf } from './filter-sql.js';
-import { errorOf, inQuotes, parse, termsOf } from './filter.js';
+import { errorOf, inQuotes, literal, parse, termsOf } from './filter.js';
 import { errorsFilter } from './news.js';
 import { among, join, sql } from './sql.js';
 
@@ -22,6 +22,11 @@ export function readingsOf(filter, term, fields) {
   // The sign != would be lost.
   if (term.kind === 'match' && !typed.slice(term.field.length).trimStart().startsWith('!')) {
     const [{ kind, text }, ...more] = term.patterns;
+    if (term.field && kind === 'exact' && more.length === 0) {
+      const [upper, lower] = [text.toUpperCase(), text.toLowerCase()];
+      for (const cased of new Set([upper, lower, upper.slice(0, 1) + lower.slice(1)]))
+        if (cased !== text) readings.push(`${term.field}:${literal(cased)}`);
+    }
     if (term.field && kind !== 'regex' && !/\s/.test(text) && more.length === 0)
       readings.push(
         `${term.field}:${text}*`,

@@ -1,6 +1,6 @@
 // Which alerts fire, and for one of them the way to its cause: its events, and what else changed at that time.
 
-import { leadOf } from '../lib/alert-sql.js';
+import { chartOfLink, leadOf } from '../lib/alert-sql.js';
 import {
   activeOf,
   alertAddress,
@@ -161,7 +161,9 @@ function stateSentence(alert, instance) {
 
 /** Whoever creates an alert chooses its link. @param {string} link */
 function lookLink(link) {
-  if (link.startsWith('#/')) return h('a', { href: link }, 'Open the page of this alert');
+  const chart = chartOfLink(link);
+  if (chart) return h('a', { href: chart }, 'Open the chart it was made from');
+  if (link.startsWith('#/')) return h('a', { href: link }, link);
   return /^https?:\/\//.test(link) ? h('a', { href: link, rel: 'noreferrer' }, link) : null;
 }
 

@@ -62,7 +62,7 @@ export function open(main, params) {
     ),
     range.live ? h('button', { onclick: refresh }, 'Refresh') : '',
     saveButton('search'),
-    alertButton('search'),
+    alertButton(),
   );
   main.replaceChildren(headline, bar.element, warnings, around ? '' : lanes.element, results.element);
 

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { queryAlert } from '../../../server/web/lib/alert-sql.js';
 import { launch, patienceMs, readerOf, violationsOf } from './browser.mjs';
 import { incidentOf } from './incident.mjs';
 import { Ring } from './ring.mjs';
@@ -127,6 +128,9 @@ test('the filter completes, shows its SQL, and says what is wrong or matches not
   await page.click('.meaning summary');
   await reads('.meaning code', /= 'BR' AND .* ILIKE 'TaxServiceError%'/);
 
+  await open(`#/search?${during}&q=country:de`);
+  await reads('.notes', /country:DE matches/);
+
   await open('#/now?q=(a');
   await reads('.headline', /The filter is not understood/);
   // Only the node knows that it lacks this escape.
@@ -157,6 +161,10 @@ test('rows split by any field, and times can be typed', async () => {
   await page.getByLabel('Rows by').fill('country');
   await page.keyboard.press('Enter');
   await reads('.headline', /BR is down to \d+% of its usual since/);
+  await reads('#say', /BR is down/);
+  await page.click('.pages a:text-is("Search")');
+  await reads('.headline', /events match/);
+  assert.equal(await page.locator('#say').textContent(), '');
 
   await page.click('.range .other');
   await page.getByLabel('From').fill('teatime');
@@ -240,14 +248,43 @@ test('a chart and a query become alerts', async () => {
   await open('#/query');
   await press('Alert');
   await page.getByLabel('Name').fill('busy');
+  await reads('dialog', /last whole step of 5 minutes\. The chart has steps of \d+ s/);
+  await press('Test');
+  await reads('dialog [role=status]', /Enter a threshold/);
   await page.getByLabel('Threshold').fill('1');
   await press('Test');
   await reads('dialog [role=status]', /It would fire now: .*type http, events \d+/);
   await press('Create');
   await reads('.headline', /^busy fires since/);
+  assert.ok((await api('GET', 'alerts/busy')).link.startsWith(`${home}#/alerts?name=busy&`));
   await press('Remove');
   await page.locator('dialog .main').click();
   await reads('#alerts tbody', /^(?![^]*busy)[^]*type-order/);
+
+  await open('#/now?q=type:order+country:DE');
+  await reads('.rows', /all events/);
+  await press('Alert');
+  assert.doesNotMatch(await reads('dialog', /is unusual/), /subtype/);
+});
+
+test('a lower limit fires for a row that has no events any more', async () => {
+  await ring.carillon('bucket', 'create', 'sales');
+  const sale = { type: 'sale', timestamp: end - 1800, shop: 'a', amount: 9 };
+  await ring.load([sale], '--bucket', 'sales');
+  const firing = async (labels, threshold) => {
+    const keys = ['date_bin($3, time)', ...labels].join(', ');
+    const chart = `SELECT ${keys}, sum(amount) AS revenue FROM sales WHERE time >= $1 AND time < $2 GROUP BY ${keys} ORDER BY 1`;
+    const sql = queryAlert(
+      { sql: chart, labels, column: 'revenue' },
+      { above: false, threshold, minutes: 5 },
+    );
+    const { instances, trouble } = await api('POST', 'alerts/few/test', { sql });
+    assert.equal(trouble, '');
+    return instances.map((one) => [one.labels, Number(one.values.revenue)]);
+  };
+  assert.deepEqual(await firing(['shop'], 5), [[{ shop: 'a' }, 0]]);
+  assert.deepEqual(await firing([], 5), [[{}, 0]]);
+  assert.deepEqual(await firing(['shop'], 0), []);
 });
 
 test('Data lists groups, exports, hooks, and alerts with their lag', async () => {

@@ -3,13 +3,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { countAlert, filterOfCondition, leadOf, queryAlert } from '../../../server/web/lib/alert-sql.js';
+import {
+  alertLink,
+  chartOfLink,
+  countAlert,
+  filterOfCondition,
+  leadOf,
+  queryAlert,
+} from '../../../server/web/lib/alert-sql.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
-import { calm, newsOf, told } from '../../../server/web/lib/news.js';
+import { amountOf, calm, newsOf, recentRate, told, withoutLateRows } from '../../../server/web/lib/news.js';
 import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
 import { contrasted, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
@@ -89,7 +96,11 @@ test('a change is told in words, of the row that has it', () => {
   assert.equal(words('api', 'errors', 'up', 0.003, 0.17), 'api has 17% errors since 00:00, usually 0.30%.');
   assert.equal(
     words('api', 'duration', 'up', 40, 164),
-    'api is 4.1 times slower since 00:00: 164, usually 40.',
+    'api is 4.1 times slower since 00:00 (duration 164, usually 40).',
+  );
+  assert.match(
+    told({ ...change('api', 'duration', 'up', 40, 164), unit: 'ms' }, 1)[1],
+    /\(164 ms, usually 40 ms\)/,
   );
 
   const series = [judged(null), judged('a'), judged('b')];
@@ -139,6 +150,44 @@ test('only what was judged is called usual', () => {
   assert.deepEqual(said([judged(null)]), ['', 'Not judged: too few.']);
   assert.equal(said([all], { partial: true })[0], '');
   assert.deepEqual(said([], { trouble: 'Too many queries.' }), ['', 'Not judged: Too many queries.']);
+});
+
+test('the only row has the rate of the sentence', () => {
+  const counts = [9, 9, 3, 3, 0, 1];
+  const chart = { rows: [{ counts }], whole: 5, step: 20, live: true };
+  assert.deepEqual([recentRate(counts, chart), amountOf(chart)], [0.1, '0.10 events a second.']);
+});
+
+test('a row that begins long after the others has no usual rate', () => {
+  const rows = Object.entries({ a: [0, 30, 30, 30], late: [0, 0, 0, 30], rare: [0, 0, 0, 1] });
+  const chart = { from: 0, step: 60, rows: rows.map(([name, counts]) => ({ name, counts })) };
+  const series = rows.map(([name, counts]) => ({ ...judged(name, 'count'), usual_rate: counts[3] / 60 }));
+  const left = (...changes) => withoutLateRows({ series, changes }, chart).series;
+  assert.deepEqual(
+    left().map((one) => [one.usual_rate, one.judged.length]),
+    [
+      [0.5, 1],
+      [null, 0],
+      [1 / 60, 1],
+    ],
+  );
+  assert.deepEqual(left(change('late', 'count', 'silent', 0.5, 0)), series);
+});
+
+test('the link of an alert is the whole address of its page, and keeps its chart', () => {
+  const chart = '#/now?q=type:order+country:DE&bucket=shop';
+  const link = alertLink('https://example.com/c/', 'few', chart);
+  assert.ok(link.startsWith('https://example.com/c/#/alerts?name=few&'), link);
+  assert.deepEqual(
+    [link, chart, 'https://example.com/#/now', '#/alerts?chart=javascript:1'].map(chartOfLink),
+    [chart, chart, '', ''],
+  );
+  assert.equal(alertLink('http://a/', 'few', `#/${'x'.repeat(5000)}`), 'http://a/#/alerts?name=few');
+  assert.deepEqual(leadOf({ anomalies: { bucket: 'shop' }, link }, {}), {
+    bucket: 'shop',
+    filter: 'type:order country:DE',
+    segment: 'country:DE',
+  });
 });
 
 test('a chart becomes the query of an alert', () => {
