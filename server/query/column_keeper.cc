@@ -1,6 +1,7 @@
 #include "server/query/column_keeper.h"
 
 #include <sys/resource.h>
+#include <time.h>
 
 #include <utility>
 
@@ -15,7 +16,15 @@ namespace {
 constexpr int kColumnNice = 19;
 constexpr auto kLookEvery = std::chrono::seconds(3);
 constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothing is written to
-constexpr int kRestsPerLook = 100;  // what a look at all hours takes is so small a part of the time
+constexpr int kRestsPerLook = 50;  // what a look at all hours takes is so small a part of the time
+
+// On a busy machine this thread waits much longer than it works.
+Duration CpuTimeOfThread() {
+  timespec used{};
+  (void)::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);  // this clock always exists
+  return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
+                                              std::chrono::nanoseconds(used.tv_nsec));
+}
 
 }  // namespace
 
@@ -53,9 +62,11 @@ void ColumnKeeper::ReadHours() {
   const StoreStats stats = store_->stats();  // before the hours are read
   const bool is_due = stats.appended_bytes != written_ || began - looked_at_ > kExpiryEvery;
   if (knows_hours_ && (!is_due || began < rests_until_)) return;
+  const Duration used_before = CpuTimeOfThread();
   const StatusOr<ColumnUpkeep::Hours> hours = ListHours();
+  const Duration used = CpuTimeOfThread() - used_before;
   looked_at_ = parts_.clock->Now();
-  rests_until_ = looked_at_ + std::max<Duration>(kLookEvery, (looked_at_ - began) * kRestsPerLook);
+  rests_until_ = looked_at_ + std::max<Duration>(kLookEvery, used * kRestsPerLook);
   if (!hours.ok()) return;  // the disk fails
   written_ = stats.appended_bytes;
   upkeep_.HandleHours(*hours, Now(), parts_.store->IsUpgraded());

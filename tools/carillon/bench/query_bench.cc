@@ -113,8 +113,23 @@ class QueryBench {
     return OkStatus();
   }
 
-  // Until the nodes have been all but idle for longer than they wait between two looks at an hour.
+  // Idle nodes may only be resting. Hours that are too small for column files are always listed.
   Status AwaitColumns(QueryTarget* target) {
+    constexpr int kMaxWaits = 4;
+    constexpr BenchQuery kPlan = {"plan", "EXPLAIN ANALYZE SELECT max(@status) $FROM AND dc = ''"};
+    for (int waits = 0; waits < kMaxWaits; ++waits) {
+      RETURN_IF_ERROR(AwaitCalm(target));
+      if (is_arriving_) break;
+      ASSIGN_OR_RETURN(const TextRows plan,
+                       carillon().Ask(SqlOf(kPlan, Dialect::kCarillon, *target, 0)));
+      const auto lists_nothing = [](const auto& row) { return row[0].starts_with("0 seconds "); };
+      if (std::ranges::any_of(plan, lists_nothing)) break;
+    }
+    return OkStatus();
+  }
+
+  // Until the nodes have been all but idle for longer than they wait between two looks at an hour.
+  Status AwaitCalm(QueryTarget* target) {
     constexpr int kCalmSeconds = 20;
     constexpr double kCalmCpuSeconds = 0.5;  // of each node in that time
     const double most = kCalmCpuSeconds * static_cast<double>(options_.nodes);
