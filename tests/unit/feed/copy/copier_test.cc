@@ -128,8 +128,8 @@ class ChainOfSide {
   unsigned Events() const {
     unsigned events = 0;
     for (const auto& [key, value] : side_->Visible()) {
-      for (const char c : DecodeChunkValue(value).value())
-        events |= c == '\n' ? 0 : 1U << (c - 'a');
+      const Bytes lines = DecodeChunkValue(value).value();
+      for (const char c : lines) events |= c == '\n' ? 0 : 1U << (c - 'a');
     }
     return events;
   }
