@@ -139,6 +139,9 @@ void FileTailer::Look(bool siblings) {
   if (siblings) {
     for (SeenFile& one : ScanSiblings(files_, &packed_)) seen.push_back(std::move(one));
   }
+  if (std::ranges::any_of(seen, [](const SeenFile& one) { return !one.head.empty(); })) {
+    NoticeTruncations();
+  }
   std::vector<OpenTailFile> opens;
   files_.Look(Now(), seen, Contents(), &opens);
   for (const OpenTailFile& open : opens) {
@@ -153,6 +156,23 @@ void FileTailer::Look(bool siblings) {
   packed_.Clear();
   TellNotes();
   counts_.files = open_.size();
+}
+
+// A new file may be the copy of what an open file has held only since it was last read.
+void FileTailer::NoticeTruncations() {
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> replaced;
+  for (const auto& [number, open] : open_) {
+    const auto size = open.file.Look();
+    if (!size.ok() || *size == open.read_at) continue;
+    const Status read = open.file.Read(files_.ReadFrom(number), kTailHeadBytes, &block_);
+    const auto size_now = open.file.Look();
+    if (!read.ok() || !size_now.ok()) continue;  // the next round reports it
+    std::uint64_t instead = 0;
+    if (!files_.Check(number, block_, size_now->bytes, Now(), &instead)) {
+      replaced.emplace_back(number, instead);
+    }
+  }
+  for (const auto& [number, instead] : replaced) Replace(number, instead);
 }
 
 void FileTailer::TellNotes() {

@@ -102,6 +102,7 @@ class FileTailer {
   void Look(bool siblings);
   TailContents Contents();
   StatusOr<OpenFile> OpenSeen(const std::string& path, const FileIdentity& identity);
+  void NoticeTruncations();
   void TellNotes();
   bool Save();
   bool Round();

@@ -107,6 +107,12 @@ std::optional<std::string_view> TailFiles::Check(std::uint64_t number, std::stri
   const std::size_t before = BytesBefore(file.offset);
   const bool goes_on = size >= file.offset && bytes.size() >= before &&
                        Crc32c(bytes.substr(0, before)) == file.before;
+  if (file.offset == 0) {  // it may have been truncated since it was compared
+    watches_.at(number).head = bytes.substr(0, kTailHeadBytes);
+    for (auto& [identity, held] : held_) {
+      if (held.leader == number && !BeginAlike(bytes, held.seen.head)) held.inside = false;
+    }
+  }
   if (goes_on) return bytes.substr(before);
   *instead = Replace(number, now);
   return std::nullopt;

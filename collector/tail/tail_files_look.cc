@@ -193,7 +193,8 @@ bool TailFiles::IsCopy(Instant now, const SeenFile& seen, const TailContents& co
     // When it was truncated, what was known of its copy before stands.
     if (compared.result == Comparison::Result::kUnknown) return true;
     held.leader = number;
-    held.equal = compared.equal;
+    // The truncation of a file of which nothing is read goes unnoticed.
+    held.equal = known.offset == 0 ? 0 : compared.equal;
     held.inside = compared.result == Comparison::Result::kInside;
     const bool finished = compared.equal == compared.size ||
                           (now - held.grown >= kRestAfter && seen.size >= kLeastCopyBytes);
