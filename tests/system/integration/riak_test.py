@@ -233,6 +233,10 @@ class RulesTest(RiakTest):
         with self.refused("lists 2 keys; delete those"):
             self.client.delete("metadata", second)
         self.client.delete("data", key)
+        with self.node.client() as http:
+            page = http.get("/v1/seconds", chunks=1, to=self.now + 1, **{"from": self.now}).json()
+        # The key under which a concurrent `delete --where` would store the rest is removed too.
+        self.assertEqual(len(page["seconds"][0]["removed"]), 2)
         self.assertIsNone(self.client.get("data", key))
         with self.refused("was deleted"):
             self.client.put("data", key, numbered(1))

@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "client/admin_calls.h"
 #include "client/conversion.h"
+#include "client/rewrite_store.h"
 #include "ring/hash_ring.h"
 #include "ring/preference_list.h"
 
@@ -245,8 +246,13 @@ Status Gateway::PutData(const Request& request) {
 Status Gateway::DeleteData(const ChunkKey& key) {
   ASSIGN_OR_RETURN(const std::optional<Bytes> value, FindValue(key));
   if (!value) return OkStatus();
-  return client_->CommitSecond(
-      {.bucket = options_.bucket, .epoch = key.epoch, .dc = key.dc, .chunks = {RemovalLine(key)}});
+  ClientRewriteStore store(client_.get(), options_.bucket);
+  ASSIGN_OR_RETURN(const SecondsPage page, List(key, /*allow_partial=*/false));
+  const Second second{.epoch = key.epoch,
+                      .dc = key.dc,
+                      .chunks = {{.key = key}},
+                      .revision = page.seconds.empty() ? 0 : page.seconds.front().revision};
+  return RemoveWholeChunks(&store, {&second, 1}).status();
 }
 
 StatusOr<SecondsPage> Gateway::List(const ChunkKey& second, bool allow_partial) {
