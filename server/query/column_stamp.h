@@ -21,7 +21,7 @@ struct AskedHour {
 struct ColumnStamp {
   // The files hold exactly the chunks that a list of the hour gave this node to compute.
   struct Listed {
-    Hash128Value token;            // of the hour, read before the list
+    Hash128Value token;            // of the hour, both before and after the list
     std::uint64_t share = 0;       // the node's partitions, as of ChunkOwners::Shares
     std::uint64_t expires_at = 0;  // of the chunk that expires first; 0: none does
     Digest chunks;                 // the sum of their DigestOfChunk

@@ -88,6 +88,7 @@ class QueryRun {
   bool newest_first_ = false;           // the first rows are wanted, the newest first
   std::unique_ptr<ChunkOwners> places_;
   // Of the batch at hand, by hour: the members that have computed their share without a list.
+  // After ComputeHours, it has only the hours that all members have computed.
   std::map<std::uint64_t, std::set<std::size_t>> unlisted_;
   ChunkOpener opener_;
   QueryAnswer answer_;
