@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "query/byte_vector.h"
+#include "base/byte_vector.h"
 
 namespace carillon::sql {
 

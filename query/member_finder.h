@@ -6,7 +6,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "query/byte_vector.h"
+#include "base/byte_vector.h"
 
 // Finds the members of a JSON object, 64 bytes at a time, without parsing their values. Pure.
 namespace carillon::sql {

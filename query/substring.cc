@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "query/byte_vector.h"
+#include "base/byte_vector.h"
 #include "query/event_reader.h"
 
 namespace carillon::sql {

@@ -4,9 +4,9 @@
 #include <array>
 #include <cstring>
 
+#include "base/byte_vector.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "query/byte_vector.h"
 #include "query/packed_numbers.h"
 
 namespace carillon::sql {

@@ -1,10 +1,10 @@
-#include "query/byte_vector.h"
+#include "base/byte_vector.h"
 
 #include <string>
 
 #include <gtest/gtest.h>
 
-namespace carillon::sql {
+namespace carillon {
 namespace {
 
 TEST(ByteVectorTest, BothWaysFindEveryPatternOfMatches) {
@@ -20,4 +20,4 @@ TEST(ByteVectorTest, BothWaysFindEveryPatternOfMatches) {
 }
 
 }  // namespace
-}  // namespace carillon::sql
+}  // namespace carillon

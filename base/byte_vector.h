@@ -9,7 +9,7 @@
 #endif
 
 // 16 bytes that are compared at once. The compiler turns `==`, `|`, and `&` into SSE2 or NEON.
-namespace carillon::sql {
+namespace carillon {
 
 using ByteVector = signed char __attribute__((vector_size(16)));
 
@@ -40,4 +40,4 @@ inline unsigned MatchBits(ByteVector matches) {
 #endif
 }
 
-}  // namespace carillon::sql
+}  // namespace carillon
