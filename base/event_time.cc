@@ -1,5 +1,6 @@
 #include "base/event_time.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <chrono>
@@ -124,7 +125,8 @@ std::int64_t YearOf(std::int64_t time_us) {
 
 std::optional<std::int64_t> TimeOfNumber(std::string_view digits, TimeUnit unit) {
   const int places = PlacesOf(unit);
-  if (digits.find_first_of("eE") != std::string_view::npos) return TimeOfDouble(digits, places);
+  const auto is_exponent = [](char c) { return c == 'e' || c == 'E'; };
+  if (std::ranges::any_of(digits, is_exponent)) return TimeOfDouble(digits, places);
   const bool negative = digits.starts_with('-');
   if (negative) digits.remove_prefix(1);
   const std::size_t point = std::min(digits.find('.'), digits.size());

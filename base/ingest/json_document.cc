@@ -53,12 +53,12 @@ Status JsonDocument::Begin(std::string_view text) {
 
 Status JsonDocument::Parse(std::string_view text) {
   RETURN_IF_ERROR(Begin(text));
-  return End(JsonScanner(this).ScanOne());
+  return End(JsonScanner::ScanOne(this));
 }
 
 Status JsonDocument::ParseSequence(std::string_view text) {
   RETURN_IF_ERROR(Begin(text));
-  return End(JsonScanner(this).ScanSequence());
+  return End(JsonScanner::ScanSequence(this));
 }
 
 Status JsonDocument::End(const Status& scanned) {

@@ -5,131 +5,124 @@
 #include <cstring>
 
 #include "base/ascii.h"
+#include "base/byte_vector.h"
 #include "base/ingest/json_text.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kOnes = 0x0101010101010101;
-constexpr std::uint64_t kHighs = 0x8080808080808080;
-
-// A high bit for the first byte of `word` that ends a run of plain characters: '"', '\\', or a
-// control character. Bits above the first may be wrong ("Bit Twiddling Hacks", zero in a word).
-std::uint64_t FirstSpecial(std::uint64_t word) {
-  const std::uint64_t quote = word ^ (kOnes * '"');
-  const std::uint64_t slash = word ^ (kOnes * '\\');
-  return (((quote - kOnes) & ~quote) | ((slash - kOnes) & ~slash) |
-          ((word - kOnes * 0x20) & ~word)) &
-         kHighs;
-}
-
+// It ends a run of plain characters.
 bool IsSpecial(char c) {
   return c == '"' || c == '\\' || static_cast<unsigned char>(c) < 0x20;
 }
 
 // The place of the first special character at or behind `at`; text.size(): none.
 std::size_t SkipPlain(std::string_view text, std::size_t at) {
-  while (at + sizeof(std::uint64_t) <= text.size()) {
-    std::uint64_t word;
-    std::memcpy(&word, text.data() + at, sizeof word);
-    const std::uint64_t special = FirstSpecial(word);
-    if (special != 0) return at + static_cast<std::size_t>(std::countr_zero(special)) / 8;
-    at += sizeof word;
+  for (; at + sizeof(ByteVector) <= text.size(); at += sizeof(ByteVector)) {
+    const ByteVector bytes = LoadBytes(text.data() + at);
+    const unsigned special = MatchBits((bytes == '"') | (bytes == '\\') | ((bytes & ~0x1f) == 0));
+    if (special != 0) return at + static_cast<std::size_t>(std::countr_zero(special));
   }
   while (at < text.size() && !IsSpecial(text[at])) ++at;
   return at;
 }
 
+[[gnu::cold, gnu::noinline]] Status WrongAt(std::size_t at, std::size_t size,
+                                            std::string_view what) {
+  if (at >= size) return InvalidArgument("JSON ends too early, at byte {}", size);
+  return InvalidArgument("JSON: {} at byte {}", what, at);
+}
+
+[[gnu::cold, gnu::noinline]] Status TooDeepAt(std::size_t at) {
+  return InvalidArgument("JSON is nested deeper than {} levels at byte {}", kMaxDocumentDepth, at);
+}
+
+[[gnu::cold, gnu::noinline]] Status TooManyNodes() {
+  return OutOfRange("JSON has more than {} values and names", kMaxDocumentNodes);
+}
+
 }  // namespace
 
-JsonScanner::JsonScanner(JsonDocument* document)
+// The two entries flatten all steps, and no call gets the scanner's address, so that it stays in
+// registers. The steps are declared inline, or -fPIC would keep each a call.
+inline JsonScanner::JsonScanner(JsonDocument* document)
     : text_(document->text_), nodes_(document->nodes_), halves_(document->halves_) {
   if (text_.starts_with("\xef\xbb\xbf")) at_ = 3;
 }
 
-[[gnu::cold, gnu::noinline]] Status JsonScanner::Wrong(std::string_view what) const {
-  if (at_ >= text_.size()) return InvalidArgument("JSON ends too early, at byte {}", text_.size());
-  return InvalidArgument("JSON: {} at byte {}", what, at_);
+inline Status JsonScanner::Wrong(std::string_view what) const {
+  return WrongAt(at_, text_.size(), what);
+}
+
+// At the end of the text it is a character that no rule takes.
+inline char JsonScanner::Peek() const {
+  return at_ < text_.size() ? text_[at_] : '\0';
 }
 
 inline void JsonScanner::SkipSpace() {
-  if (at_ < text_.size() && text_[at_] > ' ') return;
-  const std::size_t from = at_;
-  while (at_ < text_.size() &&
-         (text_[at_] == ' ' || text_[at_] == '\n' || text_[at_] == '\r' || text_[at_] == '\t')) {
-    ++at_;
-  }
-  if (at_ != from && open_ != kNoParent) nodes_[open_].flags |= JsonDocument::kSpaced;
+  const auto is_space = [](char c) {
+    return c == ' ' || (c < ' ' && (c == '\n' || c == '\r' || c == '\t'));
+  };
+  if (!is_space(Peek())) return;
+  for (++at_; is_space(Peek());) ++at_;
+  if (open_ != kNoParent) nodes_[open_].flags |= JsonDocument::kSpaced;
 }
 
-Status JsonScanner::ScanOne() {
-  want_ = Want::kValue;
-  SkipSpace();
-  RETURN_IF_ERROR(Scan());
-  SkipSpace();
-  if (at_ != text_.size()) return Wrong("something behind the value");
+[[gnu::flatten]] Status JsonScanner::ScanOne(JsonDocument* document) {
+  JsonScanner scanner(document);
+  scanner.SkipSpace();
+  RETURN_IF_ERROR(scanner.Scan());
+  scanner.SkipSpace();
+  if (scanner.at_ != scanner.text_.size()) return scanner.Wrong("something behind the value");
   return OkStatus();
 }
 
 // The sequence is an array without brackets: the root is opened and closed by hand.
-Status JsonScanner::ScanSequence() {
-  RETURN_IF_ERROR(Push(JsonType::kArray, 0, 0));
-  for (SkipSpace(); at_ < text_.size(); SkipSpace()) {
-    const std::size_t child = nodes_.size();
-    open_ = kNoParent;
-    want_ = Want::kValue;
-    RETURN_IF_ERROR(Scan());
-    open_ = 0;
-    Within(nodes_[child]);
-    open_ = kNoParent;
+[[gnu::flatten]] Status JsonScanner::ScanSequence(JsonDocument* document) {
+  JsonScanner scanner(document);
+  std::vector<JsonDocument::Node>& nodes = scanner.nodes_;
+  RETURN_IF_ERROR(scanner.Push(JsonType::kArray, 0, 0));
+  for (scanner.SkipSpace(); scanner.at_ < scanner.text_.size(); scanner.SkipSpace()) {
+    const std::size_t child = nodes.size();
+    RETURN_IF_ERROR(scanner.Scan());
+    scanner.open_ = 0;
+    scanner.Within(nodes[child]);
+    scanner.open_ = kNoParent;
   }
-  nodes_[0].end = static_cast<std::uint32_t>(text_.size());
-  nodes_[0].next = static_cast<std::uint32_t>(nodes_.size());
+  nodes[0].end = static_cast<std::uint32_t>(scanner.text_.size());
+  nodes[0].next = static_cast<std::uint32_t>(nodes.size());
   return OkStatus();
 }
 
-// One value and all inside it. Its steps are declared inline, or -fPIC would keep each a call.
-[[gnu::flatten]] Status JsonScanner::Scan() {
-  while (want_ != Want::kNothing) {
-    if (at_ >= text_.size()) return Wrong("");
-    const char c = text_[at_];
-    switch (want_) {
-      case Want::kValue:
-        RETURN_IF_ERROR(TakeValue(c));
-        break;
-      case Want::kValueOrEnd:
-        RETURN_IF_ERROR(c == ']' ? Close(c) : TakeValue(c));
-        break;
-      case Want::kName:
-        RETURN_IF_ERROR(TakeName(c));
-        break;
-      case Want::kNameOrEnd:
-        RETURN_IF_ERROR(c == '}' ? Close(c) : TakeName(c));
-        break;
-      case Want::kCommaOrEnd:
-        if (c == ',') {
-          ++at_;
-          want_ = nodes_[open_].type == JsonType::kObject ? Want::kName : Want::kValue;
-        } else {
-          RETURN_IF_ERROR(Close(c));
-        }
-        break;
-      case Want::kNothing:
-        break;
+// One value and all inside it. A round takes a scalar or an opening bracket, and then what stands
+// before the next value.
+inline Status JsonScanner::Scan() {
+  while (true) {
+    const char first = Peek();
+    RETURN_IF_ERROR(TakeValue());
+    if (depth_ == 0) return OkStatus();
+    SkipSpace();
+    const bool is_entered = (first == '{' && Peek() != '}') || (first == '[' && Peek() != ']');
+    if (!is_entered) {
+      for (; Peek() != ','; SkipSpace()) {
+        RETURN_IF_ERROR(Close());
+        if (depth_ == 0) return OkStatus();
+      }
+      ++at_;
+      SkipSpace();
     }
-    if (want_ != Want::kNothing) SkipSpace();
+    if (nodes_[open_].type == JsonType::kObject) RETURN_IF_ERROR(TakeName());
   }
-  return OkStatus();
 }
 
-inline Status JsonScanner::TakeValue(char c) {
-  switch (c) {
+inline Status JsonScanner::TakeValue() {
+  switch (Peek()) {
     case '{':
       return Open(JsonType::kObject);
     case '[':
       return Open(JsonType::kArray);
     case '"':
-      return TakeString(false);
+      return TakeString();
     case 't':
       return TakeWord("true", JsonType::kBool);
     case 'f':
@@ -141,17 +134,17 @@ inline Status JsonScanner::TakeValue(char c) {
   }
 }
 
-inline Status JsonScanner::TakeName(char c) {
-  if (c != '"') return Wrong("want the name of a member");
-  RETURN_IF_ERROR(TakeString(true));
+inline Status JsonScanner::TakeName() {
+  if (Peek() != '"') return Wrong("want the name of a member");
+  RETURN_IF_ERROR(TakeString());
   SkipSpace();
-  if (at_ >= text_.size() || text_[at_] != ':') return Wrong("want a colon");
+  if (Peek() != ':') return Wrong("want a colon");
   ++at_;
-  want_ = Want::kValue;
+  SkipSpace();
   return OkStatus();
 }
 
-inline Status JsonScanner::TakeString(bool is_name) {
+inline Status JsonScanner::TakeString() {
   const std::size_t begin = at_++;
   std::uint8_t flags = 0;
   while (true) {
@@ -162,19 +155,14 @@ inline Status JsonScanner::TakeString(bool is_name) {
     RETURN_IF_ERROR(TakeEscape(&flags));
   }
   ++at_;
-  RETURN_IF_ERROR(Push(JsonType::kString, begin, flags));
-  if (!is_name) {
-    Within(nodes_.back());
-    ValueDone();
-  }
-  return OkStatus();
+  return Push(JsonType::kString, begin, flags);
 }
 
-std::uint32_t JsonScanner::HexAt(std::size_t at) const {
+inline std::uint32_t JsonScanner::HexAt(std::size_t at) const {
   return at + 4 <= text_.size() ? HexOf(text_.substr(at, 4)) : kNoHex;
 }
 
-Status JsonScanner::TakeEscape(std::uint8_t* flags) {
+inline Status JsonScanner::TakeEscape(std::uint8_t* flags) {
   *flags |= JsonDocument::kEscaped;
   const char c = at_ + 1 < text_.size() ? text_[at_ + 1] : '\0';
   if (c != 'u') {
@@ -203,7 +191,7 @@ inline std::size_t JsonScanner::DigitsFrom(std::size_t at) const {
 
 inline Status JsonScanner::TakeNumber() {
   const std::size_t begin = at_;
-  std::size_t at = at_ + (text_[at_] == '-' ? 1 : 0);
+  std::size_t at = at_ + (Peek() == '-' ? 1 : 0);
   const auto digit_at = [this](std::size_t i) { return i < text_.size() && IsDigit(text_[i]); };
   if (!digit_at(at)) return Wrong("want a value");
   const std::size_t whole = at;
@@ -221,53 +209,41 @@ inline Status JsonScanner::TakeNumber() {
     at = DigitsFrom(at);
   }
   at_ = at;
-  RETURN_IF_ERROR(Push(JsonType::kNumber, begin, 0));
-  Within(nodes_.back());
-  ValueDone();
-  return OkStatus();
+  return Push(JsonType::kNumber, begin, 0);
 }
 
-Status JsonScanner::TakeWord(std::string_view word, JsonType type) {
+inline Status JsonScanner::TakeWord(std::string_view word, JsonType type) {
   if (text_.substr(at_, word.size()) != word) return Wrong("want a value");
   const std::size_t begin = at_;
   at_ += word.size();
-  RETURN_IF_ERROR(Push(type, begin, 0));
-  ValueDone();
-  return OkStatus();
+  return Push(type, begin, 0);
 }
 
 inline Status JsonScanner::Open(JsonType type) {
-  if (depth_ == kMaxDocumentDepth) {
-    return InvalidArgument("JSON is nested deeper than {} levels at byte {}", kMaxDocumentDepth,
-                           at_);
-  }
+  if (depth_ == kMaxDocumentDepth) return TooDeepAt(at_);
   const std::size_t begin = at_++;
   RETURN_IF_ERROR(Push(type, begin, 0));
   nodes_.back().next = open_;
   nodes_.back().height = 1;
   open_ = static_cast<std::uint32_t>(nodes_.size() - 1);
   ++depth_;
-  want_ = type == JsonType::kObject ? Want::kNameOrEnd : Want::kValueOrEnd;
   return OkStatus();
 }
 
-inline Status JsonScanner::Close(char c) {
+inline Status JsonScanner::Close() {
   JsonDocument::Node& node = nodes_[open_];
-  if (c != (node.type == JsonType::kObject ? '}' : ']')) return Wrong("want ',' or the end");
+  if (Peek() != (node.type == JsonType::kObject ? '}' : ']')) return Wrong("want ',' or the end");
   ++at_;
   node.end = static_cast<std::uint32_t>(at_);
   open_ = node.next;
   node.next = static_cast<std::uint32_t>(nodes_.size());
   --depth_;
   Within(node);
-  ValueDone();
   return OkStatus();
 }
 
 inline Status JsonScanner::Push(JsonType type, std::size_t begin, std::uint8_t flags) {
-  if (nodes_.size() == kMaxDocumentNodes) {
-    return OutOfRange("JSON has more than {} values and names", kMaxDocumentNodes);
-  }
+  if (nodes_.size() == kMaxDocumentNodes) return TooManyNodes();
   JsonDocument::Node& node = nodes_.emplace_back();  // in place: a copy would wait for its stores
   node.begin = static_cast<std::uint32_t>(begin);
   node.end = static_cast<std::uint32_t>(at_);
@@ -287,10 +263,6 @@ inline void JsonScanner::Within(const JsonDocument::Node& child) {
     parent.height =
         std::max<std::uint16_t>(parent.height, static_cast<std::uint16_t>(child.height + 1));
   }
-}
-
-inline void JsonScanner::ValueDone() {
-  want_ = depth_ == 0 ? Want::kNothing : Want::kCommaOrEnd;
 }
 
 }  // namespace carillon

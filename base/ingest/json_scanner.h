@@ -12,27 +12,25 @@ namespace carillon {
 // Grammar: RFC 8259, strictly; a byte order mark before it is passed over.
 class JsonScanner {
  public:
-  explicit JsonScanner(JsonDocument* document);
-
-  Status ScanOne();
-  Status ScanSequence();
+  static Status ScanOne(JsonDocument* document);
+  static Status ScanSequence(JsonDocument* document);
 
  private:
-  enum class Want : std::uint8_t { kValue, kValueOrEnd, kNameOrEnd, kName, kCommaOrEnd, kNothing };
+  explicit JsonScanner(JsonDocument* document);
 
   Status Scan();
-  Status TakeValue(char c);
-  Status TakeName(char c);
-  Status TakeString(bool is_name);
+  Status TakeValue();
+  Status TakeName();
+  Status TakeString();
   Status TakeEscape(std::uint8_t* flags);
   Status TakeNumber();
   Status TakeWord(std::string_view word, JsonType type);
   Status Open(JsonType type);
-  Status Close(char c);
+  Status Close();
   Status Push(JsonType type, std::size_t begin, std::uint8_t flags);
   void Within(const JsonDocument::Node& child);
   void SkipSpace();
-  void ValueDone();
+  char Peek() const;
   std::size_t DigitsFrom(std::size_t at) const;
   std::uint32_t HexAt(std::size_t at) const;
   Status Wrong(std::string_view what) const;
@@ -44,7 +42,6 @@ class JsonScanner {
   std::size_t at_ = 0;
   std::uint32_t open_ = kNoParent;  // the innermost open container; its `next` holds its parent
   std::size_t depth_ = 0;
-  Want want_ = Want::kValue;
 };
 
 }  // namespace carillon
