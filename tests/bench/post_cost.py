@@ -50,6 +50,8 @@ def main():
         aims.write_events(path)
         with open(path, "rb") as file:
             lines = file.readlines()
+        with gzip.open(f"{path}.gz", "wb", 1) as file:
+            file.write(b"".join(lines))
 
         def posts(count, encoding="identity"):
             bodies = [b"".join(lines[at:at + count]) for at in range(0, len(lines), count)]
@@ -59,6 +61,8 @@ def main():
 
         ways = {"carillon load and the node": lambda bucket: cost_of_load(node, bucket, path),
                 "requests of 10,000 events": posts(10_000),
+                "carillon load and the node, gzip":
+                    lambda bucket: cost_of_load(node, bucket, f"{path}.gz"),
                 "requests of 10,000 events, gzip": posts(10_000, "gzip"),
                 "requests of 1,000 events": posts(1000), "requests of 100 events": posts(100)}
         costs = {name: [] for name in ways}
@@ -69,6 +73,12 @@ def main():
                 costs[name].append(way(bucket))
     for name, seconds in costs.items():
         print(f"{name}: {statistics.median(seconds) * 1e6 / options.events:.2f} CPU µs per event")
+    for packing in ("", ", gzip"):
+        pairs = zip(costs[f"requests of 10,000 events{packing}"],
+                    costs[f"carillon load and the node{packing}"])
+        ratios = [post / load for post, load in pairs]
+        print(f"against load{packing}: {statistics.median(ratios):.2f}, "
+              f"{min(ratios):.2f} to {max(ratios):.2f}")
 
 
 if __name__ == "__main__":
