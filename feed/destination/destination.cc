@@ -40,18 +40,38 @@ Status SyncFolder(const std::string& path) {
   return result == 0 ? OkStatus() : ErrnoStatus("cannot sync", path);
 }
 
+bool WriteWhole(int file, ByteSpan bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file, bytes.data(), bytes.size());
+    if (written < 0 && errno != EINTR) return false;
+    if (written > 0) bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return true;
+}
+
+// The disk takes one piece while the next is copied. A file of many pieces leaves the page cache
+// as it is written: nobody reads it soon, and it would push out the chunks of a node.
+bool WriteInPieces(int file, ByteSpan bytes) {
+  constexpr std::size_t kPiece = std::size_t{2} << 20;
+  constexpr std::size_t kUnderWay = 8 * kPiece;
+  for (std::size_t at = 0; at < bytes.size(); at += kPiece) {
+    if (!WriteWhole(file, bytes.substr(at, kPiece))) return false;
+    // Both calls are advice. They do not wait, so they leave any error to the fsync.
+    (void)::sync_file_range(file, static_cast<off_t>(at), kPiece, SYNC_FILE_RANGE_WRITE);
+    if (at > kUnderWay) {
+      (void)::posix_fadvise(file, 0, static_cast<off_t>(at - kUnderWay), POSIX_FADV_DONTNEED);
+    }
+  }
+  if (::fsync(file) != 0) return false;
+  if (bytes.size() > kUnderWay) (void)::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+  return true;
+}
+
 Status WriteAndSync(const std::string& path, ByteSpan bytes) {
   constexpr mode_t kMode = 0644;
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kMode);
   if (file < 0) return ErrnoStatus("cannot create", path);
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(file, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) break;
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  const bool is_kept = bytes.empty() && ::fsync(file) == 0;
-  const Status status = is_kept ? OkStatus() : ErrnoStatus("cannot write", path);
+  const Status status = WriteInPieces(file, bytes) ? OkStatus() : ErrnoStatus("cannot write", path);
   ::close(file);
   return status;
 }
