@@ -8,12 +8,13 @@
 #include <memory>
 
 #include "base/checksum.h"
-#include "base/random.h"
 #include "client/rewrite_store.h"
 #include "feed/backup/bucket_restore.h"
 #include "feed/copy/copier.h"
+#include "tools/carillon/bench/benches.h"
 #include "tools/carillon/bench/local_cluster.h"
 #include "tools/carillon/bench/measurement.h"
+#include "tools/carillon/bench/memory_touch.h"
 #include "tools/carillon/bench/socket_bytes.h"
 #include "tools/carillon/bench/steady_bench.h"
 #include "tools/carillon/cluster_side.h"
@@ -62,9 +63,7 @@ struct BenchBackup {
 // Stores the first `chunks` chunks of a SteadySecond in each of `epochs`, all with one value.
 Status FillSeconds(ClusterSide* side, const std::vector<Epoch>& epochs, std::size_t chunks,
                    std::size_t chunk_bytes) {
-  Random random(1);
-  Bytes bytes(chunk_bytes, '\0');
-  for (char& byte : bytes) byte = static_cast<char>(random.Next());
+  Bytes bytes = RandomBytes(chunk_bytes, 1);
   const ChunkInfo like{.events = 1,
                        .raw_bytes = bytes.size(),
                        .value_bytes = static_cast<std::uint32_t>(bytes.size()),
@@ -100,6 +99,7 @@ class CopyBench {
     RETURN_IF_ERROR(target_.CreateBucket(kCopyBenchBucket));
     ClusterSide from(source_.client.get(), nullptr, kCopyBenchBucket);
     ClusterSide to(target_.client.get(), nullptr, kCopyBenchBucket);
+    RETURN_IF_ERROR(MeasureDisk());
     RETURN_IF_ERROR(Measure("write", [&] {
       return FillSeconds(&from, epochs_, kSteadyChunksPerSecond, options_.chunk_bytes);
     }));
@@ -136,7 +136,28 @@ class CopyBench {
                  .link_bytes = SocketBytesWith(address) - link_bytes};
   }
 
+  Status PrepareMachine() const {
+    if (options_.drop_caches) RETURN_IF_ERROR(DropPageCache());
+    if (options_.touch_gb == 0) return OkStatus();
+    return TouchMemory(options_.touch_gb * 1'000'000'000).status();
+  }
+
+  // With as many values under way as a copier has.
+  Status MeasureDisk() {
+    RETURN_IF_ERROR(PrepareMachine());
+    const BenchOptions plain{.directory = options_.directory,
+                             .seconds = std::min(static_cast<double>(value_bytes_) / 1e9, 3.0)};
+    const std::size_t values = std::clamp<std::size_t>(
+        ClusterSide::kMaxBytesUnderWay / options_.chunk_bytes, 1, ClusterSide::kMaxPutsUnderWay);
+    ASSIGN_OR_RETURN(const Measurement file, MeasurePlainFile(plain, options_.chunk_bytes, values));
+    result_.moves.push_back({.name = "plain file",
+                             .mb_per_second = file.mb_per_second(),
+                             .cpu_seconds_per_gb = file.cpu_seconds_per_gb()});
+    return OkStatus();
+  }
+
   Status Measure(const std::string& name, const std::function<Status()>& move) {
+    RETURN_IF_ERROR(PrepareMachine());
     // Each move is a process of its own in use, so it does not count what the others have left.
     ::malloc_trim(0);
     std::ofstream("/proc/self/clear_refs") << "5";  // resets the peak; see proc(5)

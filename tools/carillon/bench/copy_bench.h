@@ -14,6 +14,9 @@ struct CopyBenchOptions {
   std::uint64_t chunk_bytes = 100'000;
   std::uint64_t hours = 192;  // of the larger idle pass; the smaller one has a tenth
   std::string directory = "/var/tmp";
+  // Before each move; see memory_touch.h.
+  bool drop_caches = false;
+  std::uint64_t touch_gb = 0;
 };
 
 // One way of moving all values.
@@ -36,7 +39,7 @@ struct CopyBenchIdlePass {
 };
 
 struct CopyBenchResult {
-  std::vector<CopyBenchMove> moves;
+  std::vector<CopyBenchMove> moves;  // the first is a bare program that writes and syncs a file
   std::vector<CopyBenchIdlePass> idle_passes;
 };
 

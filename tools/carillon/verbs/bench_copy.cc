@@ -16,8 +16,8 @@ const VerbText kBenchCopyText = {
     .examples =
         "  carillon bench copy --bytes 2GB\n\n"
         "Starts two clusters of one node on loopback. The disk needs room for five times --bytes.\n"
-        "The link is the TCP payload to and from the source. The second table shows a pass that\n"
-        "has nothing to copy.",
+        "The plain file shows how fast a bare program writes and syncs there. The link is the TCP\n"
+        "payload to and from the source. The second table shows a pass that has nothing to copy.",
 };
 
 Status CheckCopyBenchOptions(const CopyBenchOptions& options) {
@@ -85,6 +85,10 @@ void AddBenchCopy(Command* bench, Session* session) {
   verb.Size("--bytes", &options->bytes, "bytes of all values");
   verb.Size("--size", &options->chunk_bytes, "bytes of one value");
   verb.Value("--hours", &options->hours, "stored hours of the larger idle pass");
+  verb.Flag("--drop-caches", &options->drop_caches,
+            "empty the page cache of the machine before each move: as root");
+  verb.Value("--touch-memory", &options->touch_gb,
+             "GB to write to before each move: where a host hands out memory late");
   verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {
     if (const Status valid = CheckCopyBenchOptions(*options); !valid.ok()) return UsageError(valid);
