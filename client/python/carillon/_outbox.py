@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 import zstandard
-from crc32c import crc32c  # type: ignore[import]
 
+from ._checksum import crc_of_value
 from ._cluster import Cluster
 from ._errors import Error
 from ._keys import Key
@@ -62,7 +62,7 @@ class Outbox:
                 self.add(epoch, type_, subtype, half, max_bytes)
             return
         key = Key(epoch, self._dc, self._cell, type_, subtype, next(self._numbers))
-        self._chunks.append(_Pending(key, value, crc32c(value), len(lines), len(text)))
+        self._chunks.append(_Pending(key, value, crc_of_value(value), len(lines), len(text)))
 
     def send(self) -> None:
         """Puts and commits all chunks. After an Error, call it again."""

@@ -15,10 +15,11 @@ from datetime import datetime, timedelta, timezone
 from harness import debian_python, support  # noqa: F401
 
 import carillon
+import crc32c
 import grpc
 import xxhash
 import zstandard
-from carillon import _keys, _messages, _prefetch, _times
+from carillon import _checksum, _keys, _messages, _prefetch, _times
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 
@@ -64,6 +65,12 @@ class WithoutNodesTest(unittest.TestCase):
     def test_it_has_the_version_of_the_project(self):
         version = tomllib.loads(read_text("client/python/pyproject.toml"))["project"]["version"]
         self.assertIn(f"project(carillon VERSION {version} ", read_text("CMakeLists.txt"))
+
+    def test_the_fast_checksum_is_the_portable_one(self):
+        self.assertEqual(_checksum.crc_of_value(b"123456789"), 0xE3069283)
+        for size in (0, 1, 7, 8, 300, 100_001):
+            value = bytes(n * n % 251 for n in range(size))
+            self.assertEqual(_checksum.crc_of_value(value), crc32c.crc32c(value))
 
     def test_times(self):
         noon = datetime(2026, 1, 2, 12, tzinfo=timezone.utc)
