@@ -32,11 +32,22 @@ _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=
                            default=_json_of).encode
 
 
+def _utf8(text: str) -> bytes:
+    """A lone surrogate becomes U+FFFD, as it does in a node."""
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace").encode()
+
+
 def _name_in(event: Mapping[str, object], field: str) -> str:
     value = event.get(field)
     if not isinstance(value, str | int | float | None):
         raise ValueError(f"{field} is no string: {value!r}")
-    return "" if value is None else name_of(value if isinstance(value, str) else _encode(value))
+    if value is None:
+        return ""
+    text = value if isinstance(value, str) else _encode(value)
+    return name_of(text if text.isascii() else _utf8(text).decode())
 
 
 def _time_in(event: Mapping[str, object]) -> float | None:
@@ -104,7 +115,7 @@ class Writer:
         stored = dict(event)
         stored.setdefault("timestamp", seconds)
         stored.setdefault("type", "event")
-        line = _encode(stored).encode(errors="replace") + b"\n"
+        line = _utf8(_encode(stored)) + b"\n"
         limit = self._properties.max_chunk_bytes
         if len(line) > _MAX_EVENT_BYTES or (len(line) > limit // 2 and len(compress(line)) > limit):
             raise ValueError(f"an event of {len(line)} bytes does not fit into a chunk")

@@ -148,6 +148,7 @@ class ClientTest(support.NodeTest):
             past, past + 0.9, past * 1000 + 999, past * 10 ** 9 + 999_999_999, str(past), iso)]
         times += [("@timestamp", iso), ("time", past)]
         names = [None, 7, True, "", " a b/c ", "café", "é" * 70, "x" * 70, "x" * 64 + "é"]
+        names += ["a\udc80", "\ud83d\ude00", "\ud83db"]
         names += ["".join(self.random.choices("ab-. :é漢😀", k=self.random.randrange(80)))
                   for _ in range(60)]
         events = [{"n": n, "type": name, "subtype": names[-n], field: value}
@@ -158,6 +159,7 @@ class ClientTest(support.NodeTest):
         self.assertEqual(len(filed("events")), len(events))
         self.assertEqual(filed("events"), filed("rollups"))
         self.assertEqual(numbers(self.client.read(type="café,a b/c")), [4, 5])
+        self.assertEqual([event["type"] for event in self.client.read(type="a\ufffd")], ["a\ufffd"])
 
     def test_the_writer_refuses_only_the_bad_event_and_cuts_chunks_to_the_limit(self):
         self.node.output("bucket", "create", "small", "--max-chunk-bytes", "2000")
