@@ -70,7 +70,9 @@ class RequestReader::Parser final : public http::basic_parser<true> {
     if (length.find_first_not_of("0123456789") != std::string_view::npos) {
       return Refuse(400, "Content-Length is not a number", &error);  // Beast takes "2, 2"
     }
-    if (encodings > 1 || (encodings == 1 && !chunked())) {
+    // Beast also takes "gzip, chunked", and leaves the body compressed.
+    const bool is_chunked = boost::beast::iequals(request_->Header("Transfer-Encoding"), "chunked");
+    if (encodings > 1 || (encodings == 1 && !(chunked() && is_chunked))) {
       return Refuse(501, "only the chunked transfer encoding is supported", &error);
     }
     const std::size_t hosts = request_->Count("Host");

@@ -37,6 +37,7 @@ TEST_F(EdgeLimitsTest, RefusesWhatIsMeantToBeUnderstoodTwoWays) {
   EXPECT_EQ(StatusOf(start + "Content-Length: 2, 2\r\n\r\n{}"), 400);
   EXPECT_EQ(StatusOf(start + "Content-Length: -2\r\n\r\n{}"), 400);
   EXPECT_EQ(StatusOf(start + "Transfer-Encoding: gzip\r\n\r\n{}"), 501);
+  EXPECT_EQ(StatusOf(start + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"), 501);
   EXPECT_EQ(StatusOf(start + "Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n"),
             400);
   EXPECT_EQ(StatusOf(start + "X-A: b\r\n folded\r\n\r\n"), 400);
