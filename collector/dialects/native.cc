@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ingest/body_events.h"
 #include "base/ingest/json_document.h"
 #include "base/ingest/json_text.h"
 #include "collector/dialects/answers.h"
@@ -73,21 +74,14 @@ class Reader {
   // Each line by itself, so that a bad one does not take the others along. `whole`: what is wrong
   // with all of them as one text; told when no line is any good.
   Status AddLines(std::string_view body, const Status& whole) {
-    JsonDocument* document = ThreadsDocument();
-    while (!body.empty()) {
-      const std::size_t end = std::min(body.find('\n'), body.size());
-      const std::string_view line = Trim(body.substr(0, end));
-      body.remove_prefix(std::min(end + 1, body.size()));
-      if (line.empty()) continue;
-      const Status parsed = document->Parse(line);
-      if (parsed.ok()) {
-        RETURN_IF_ERROR(Add(document->root(), /*stays=*/false));
-      } else if (events_->HasRoomFor(0)) {
-        events_->AddRejected({parsed.code(), std::string(Message(parsed))});
-      } else {
+    const auto add = [this](std::size_t /*line*/, const StatusOr<JsonValue>& value) {
+      if (value.ok()) return Add(*value, /*stays=*/false);
+      if (!events_->HasRoomFor(0))
         return OutOfRange("more than {} bytes as events", kMaxBatchBytes);
-      }
-    }
+      events_->AddRejected({value.status().code(), std::string(Message(value.status()))});
+      return OkStatus();
+    };
+    RETURN_IF_ERROR(ForEachBodyValue(body, add));
     return events_->rejected() < events_->size() ? OkStatus() : whole;
   }
 
@@ -135,18 +129,16 @@ class Native final : public Dialect {
   }
 
   Status Decode(const EdgeRequest& request, SentEvents* events) const override {
-    const std::string_view body = Trim(request.body);
+    const std::string_view body = Trim(WithoutByteOrderMark(request.body));
     if (body.empty()) return InvalidArgument("no events: the body is empty");
     Reader reader(events);
     JsonDocument* document = ThreadsDocument();
-    if (body.front() == '[') {
-      RETURN_IF_ERROR(document->Parse(body));
-      return reader.AddAll(document->root());
-    }
-    const Status whole = document->ParseSequence(body);
+    const bool is_array = body.front() == '[';
+    const Status whole = is_array ? document->Parse(body) : document->ParseSequence(body);
     if (whole.code() == StatusCode::kOutOfRange) return whole;
-    if (!whole.ok()) return reader.AddLines(body, whole);
+    if (!whole.ok()) return reader.AddLines(request.body, whole);
     const JsonValue all = document->root();
+    if (is_array) return reader.AddAll(all);
     if (const JsonValue only = *all.items().begin();
         body.size() <= kMaxBeaconBytes && only[kKeyInBody].IsString() &&
         only[kEventsInBody].IsArray() && only.raw().size() == body.size()) {

@@ -8,8 +8,8 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
 #include "base/event_time.h"
+#include "base/ingest/body_events.h"
 #include "base/ingest/native_event.h"
-#include "server/ingest/body_events.h"
 
 namespace carillon {
 namespace {

@@ -86,6 +86,17 @@ TEST_F(NativeTest, RejectsABadLineAndTakesTheOthers) {
   EXPECT_THAT(answer.body, ::testing::HasSubstr(R"({"index":3,"error":"no JSON object"})"));
 }
 
+TEST_F(NativeTest, ReadsOddBodiesAsANodeDoes) {
+  for (const char* body : {"[INFO] x\n{\"a\":1}", "[1,2]\n{\"a\":1}", "\xef\xbb\xbf[{\"a\":1}]",
+                           "{\"b\": [\n  {\"inner\": 1}\n], \"c\": NaN}\n{\"a\":1}"}) {
+    ASSERT_TRUE(Decode(body).ok()) << body;
+    ASSERT_EQ(events_.size() - events_.rejected(), 1U) << body;
+    EXPECT_EQ(events_.event(events_.size() - 1).json, R"({"a":1})");
+  }
+  EXPECT_EQ(Decode("{\n  \"b\": [\n    {}\n  ],\n  \"c\": NaN\n}").code(),
+            StatusCode::kInvalidArgument);
+}
+
 TEST_F(NativeTest, RefusesABodyWithoutAnyEvent) {
   EXPECT_EQ(Decode("").code(), StatusCode::kInvalidArgument);
   EXPECT_EQ(Decode(" \n ").code(), StatusCode::kInvalidArgument);

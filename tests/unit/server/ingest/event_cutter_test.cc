@@ -102,6 +102,19 @@ TEST(EventCutterTest, RefusesAnEmptyBodyAndAllOfAMalformedArrayOrIndentedObject)
   }
 }
 
+TEST(EventCutterTest, TakesNoInnerObjectOfAMalformedIndentedEventForAnEvent) {
+  const std::string inside = "\n  \"items\": [\n    {\"inner\": 1}\n\n  ],\n  \"total\": NaN\n}";
+  for (const std::string& broken : {"{" + inside, "{\"id\": 7," + inside}) {
+    const auto cut = CutOf("{\"n\":1}\n" + broken + "\n{\"n\":2}");
+    ASSERT_TRUE(cut.ok());
+    EXPECT_EQ(Contents(*cut), Contents(*CutOf("{\"n\":1}\n{\"n\":2}"))) << broken;
+    EXPECT_EQ(cut->counts.rejected, 6U);
+    EXPECT_EQ(cut->counts.errors.back().line, 8U);
+  }
+  // Lines that are all indented alike are NDJSON.
+  EXPECT_EQ(CutOf("  {\"n\":\n  {\"n\":1}\n  {\"n\":2}")->counts.accepted, 2U);
+}
+
 TEST(EventCutterTest, CountsAllErrorsAndNamesTheFirst) {
   std::string body;
   for (int i = 0; i < 150; ++i) body += "x\n";

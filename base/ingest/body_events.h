@@ -15,11 +15,13 @@ using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonVa
 
 // Visits the values of a body: the elements of one array, or values one after the other, each of
 // which may span lines. Unless the rest of the body is valid JSON, a line that is no JSON by itself
-// is visited as an error, and costs no other line.
+// is visited as an error. It costs no other line, except those that are indented below its bracket.
 //
 // INVALID_ARGUMENT: the body is an array or indented, and malformed. OUT_OF_RANGE: such a body has
 // more than kMaxDocumentNodes. Other errors: of `visit`.
 // Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
 Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
+
+std::string_view WithoutByteOrderMark(std::string_view body);
 
 }  // namespace carillon

@@ -1,0 +1,101 @@
+#include "base/ingest/body_events.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace carillon {
+namespace {
+
+constexpr std::string_view kJsonSpace = " \t\r\n";
+
+// Removes the white space before `text`, and returns the number of line ends in it.
+std::size_t SkipJsonSpace(std::string_view* text) {
+  const std::string_view space = text->substr(0, text->find_first_not_of(kJsonSpace));
+  text->remove_prefix(space.size());
+  return static_cast<std::size_t>(std::ranges::count(space, '\n'));
+}
+
+// Of the line that begins at `at`, if only white space stands before that.
+std::size_t IndentationAt(std::string_view body, const char* at) {
+  const std::string_view before = body.substr(0, static_cast<std::size_t>(at - body.data()));
+  return before.size() - (before.rfind('\n') + 1);
+}
+
+// Visits each further line of a malformed value as an error, and removes it from `rest`. These are
+// the lines that are indented deeper than the value's first: an object in them is no event.
+Status RejectInnerLines(std::string_view body, std::size_t indentation, std::string_view* rest,
+                        std::size_t* line, const BodyVisitor& visit) {
+  const Status why = InvalidArgument("part of the malformed JSON that begins on line {}", *line);
+  while (true) {
+    std::string_view next = *rest;
+    const std::size_t ends = SkipJsonSpace(&next);
+    if (next.empty() || IndentationAt(body, next.data()) <= indentation) return OkStatus();
+    *line += ends;
+    RETURN_IF_ERROR(visit(*line, why));
+    *rest = next.substr(std::min(next.find('\n'), next.size()));
+  }
+}
+
+// A line such as "[INFO] started" before NDJSON does not make the body an array.
+bool BeginsArrayOfObjects(std::string_view text) {
+  text.remove_prefix(1);
+  SkipJsonSpace(&text);
+  return text.starts_with('{');
+}
+
+// The first item begins on `line`, unless `list` is an array whose bracket does.
+Status VisitItems(JsonValue list, bool has_bracket, std::size_t line, const BodyVisitor& visit) {
+  const char* from = has_bracket ? list.raw().data() : nullptr;
+  for (const JsonValue item : list.items()) {
+    const char* const begin = item.raw().data();
+    if (from != nullptr) line += static_cast<std::size_t>(std::count(from, begin, '\n'));
+    from = begin;
+    RETURN_IF_ERROR(visit(line, item));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+std::string_view WithoutByteOrderMark(std::string_view body) {
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  return body.substr(body.starts_with(kMark) ? kMark.size() : 0);
+}
+
+Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
+  body = WithoutByteOrderMark(body);
+  const std::string_view whole = body;
+  std::size_t line = 1 + SkipJsonSpace(&body);
+  JsonDocument document;
+  if (body.starts_with('[')) {
+    const Status parsed = document.Parse(body);
+    if (parsed.ok()) return VisitItems(document.root(), /*has_bracket=*/true, line, visit);
+    if (BeginsArrayOfObjects(body)) return parsed;
+  }
+  const std::size_t first_line = line;
+  bool may_span_lines = true;  // tried once, so that the cost stays linear
+  for (; !body.empty(); line += SkipJsonSpace(&body)) {
+    const std::string_view text = body.substr(0, body.find('\n'));
+    const Status parsed = document.ParseSequence(text);
+    if (!parsed.ok() && std::exchange(may_span_lines, false)) {
+      const Status rest = document.ParseSequence(body);
+      if (rest.ok()) return VisitItems(document.root(), /*has_bracket=*/false, line, visit);
+      // The lines of such an object are no events, even if they are not indented.
+      if (line == first_line && text.find_last_not_of(kJsonSpace) == 0 && text[0] == '{') {
+        return rest;
+      }
+    }
+    body.remove_prefix(text.size());
+    if (parsed.ok()) {
+      RETURN_IF_ERROR(VisitItems(document.root(), /*has_bracket=*/false, line, visit));
+      continue;
+    }
+    RETURN_IF_ERROR(visit(line, parsed));
+    if (text[0] != '{' && text[0] != '[') continue;
+    RETURN_IF_ERROR(
+        RejectInnerLines(whole, IndentationAt(whole, text.data()), &body, &line, visit));
+  }
+  return OkStatus();
+}
+
+}  // namespace carillon
