@@ -161,7 +161,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     }
     ClaimOrder order{.bucket = kIdempotencyBucket,
                      .owner = OwnerOfTerms(rules_.terms),
-                     .ids = {ClaimIdOfPost(rules_.target.bucket, rules_.idempotency_key)}};
+                     .ids = {ClaimIdOfPost(rules_.target.bucket, rules_.idempotency_key, ballot_)}};
     Ask(ClaimInput{.request = {}, .order = std::move(order), .deadline = {}},
         [self = shared_from_this()](Answer answer) {
           self->Then([answer = std::move(answer)](Job* job) { return job->HandleClaim(answer); });
@@ -193,6 +193,12 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     RETURN_IF_ERROR(Annotate(answer.status, "cannot record the Idempotency-Key"));
     const auto& claims = std::get<ClaimsAnswer>(answer.value);
     if (claims.verdicts.front() == ClaimVerdict::kUndecided) {
+      // A replica that is away or fails makes the answer an error. So all have voted, and without
+      // an owner their votes are split for good: every attempt finds that, and takes the next id.
+      if (claims.owners.front().value().IsNil() && MayWait()) {
+        ++ballot_;
+        return Claim();
+      }
       return Unavailable("cannot record the Idempotency-Key: too few of its replicas agree");
     }
     const PostTerms first = TermsOfOwner(claims.owners.front());
@@ -283,6 +289,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   Done done_;
   const Instant wait_until_;
   BucketProperties bucket_;
+  std::uint32_t ballot_ = 0;
   CutRules rules_;
   PostCounts counts_;
   std::optional<ChunkWrites> writes_;

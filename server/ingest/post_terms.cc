@@ -33,8 +33,10 @@ std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body) {
   return Hash64(text) >> (64 - (8 * kFingerprintBytes));
 }
 
-ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key) {
-  const Hash128Value hash = Hash128(fmt::format("POST:{}:{}", bucket, idempotency_key));
+ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
+                      std::uint32_t ballot) {
+  const Hash128Value hash = Hash128(fmt::format(
+      "POST{}:{}:{}", ballot == 0 ? "" : std::to_string(ballot), bucket, idempotency_key));
   Uuid id;
   StoreLittleEndian(hash.low, std::span(id.bytes).first(8));
   StoreLittleEndian(hash.high, std::span(id.bytes).last(8));

@@ -35,7 +35,9 @@ struct PostTerms {
 // Tells requests apart that have the same key. `body` is decompressed. Cost: a hash of the body.
 std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body);
 
-ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key);
+// `ballot` counts from 0. The next one is claimed only if nobody can win this one.
+ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
+                      std::uint32_t ballot);
 ClaimOwner OwnerOfTerms(const PostTerms& terms);
 PostTerms TermsOfOwner(const ClaimOwner& owner);
 

@@ -212,6 +212,22 @@ class PostToClusterTest(cluster.ClusterTest):
             self.wait_until(lambda: deliver(members[0], first), "a repeat on the restarted node")
         self.assertEqual(numbers(members[2]), list(range(10 * len(acknowledged))))
 
+    def test_a_key_for_which_each_replica_has_voted_alone_is_stored_once_in_the_end(self):
+        members = self.make_cluster(3)
+        self.wait_until(lambda: all(post(one, b'{"n":0}', "first").status == 200 for one in members),
+                        "the bucket of the keys on all nodes")
+        for member in members:
+            member.kill()
+        for member in members:
+            member.start()
+            self.assertEqual(post(member, b'{"n":1}', "split").status, 503)
+            member.kill()
+        for member in members:
+            member.start()
+        for member in members:
+            self.wait_until(lambda at=member: post(at, b'{"n":1}', "split").status == 200, "a 200")
+        self.assertEqual(numbers(members[0]), [0, 1])
+
 
 if __name__ == "__main__":
     support.main()

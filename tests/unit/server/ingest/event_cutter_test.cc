@@ -194,7 +194,7 @@ TEST(PostTermsTest, StayAsTheyAre) {
                         .fingerprint = FingerprintOf({}, "{}\n")};
   EXPECT_EQ(TermsOfOwner(OwnerOfTerms(terms)), terms);
   EXPECT_EQ(ToString(OwnerOfTerms(terms).value()), "fa68e5cf-8b01-0000-80bd-41c1b0b4d99f");
-  EXPECT_EQ(ToString(ClaimIdOfPost("events", "key").value()),
+  EXPECT_EQ(ToString(ClaimIdOfPost("events", "key", 0).value()),
             "3c88bbc3-b70e-1bd4-f0ab-0148df107b68");
   EXPECT_EQ(PostedChunkNumber("key", terms.fingerprint, 1, "{}\n"), 3806234419951347181U);
 }
