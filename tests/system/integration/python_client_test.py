@@ -10,6 +10,7 @@ import subprocess
 import time
 import tomllib
 import unittest
+import unittest.mock
 from datetime import datetime, timedelta, timezone
 
 from harness import debian_python, support  # noqa: F401
@@ -19,7 +20,7 @@ import crc32c
 import grpc
 import xxhash
 import zstandard
-from carillon import _checksum, _keys, _messages, _prefetch, _times
+from carillon import _checksum, _keys, _messages, _outbox, _prefetch, _times, _writer
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 
@@ -205,6 +206,41 @@ class ClientTest(support.NodeTest):
         self.node = self.start()
         self.wait_until(lambda: unless_failed(lambda: writer.flush() is None), "a flush")
         self.assertEqual(numbers(self.client.read()), [0, 1])
+
+    def test_a_backfill_may_take_longer_than_the_timeout(self):
+        # The writer's clock: the puts and commits of a round take most of the timeout.
+        clock = unittest.mock.Mock(wraps=time)
+        clock.monotonic.return_value = 0
+        cluster = self.client._cluster
+        try_all, sizes = cluster.try_all, []
+
+        def slowly(name, calls):
+            sizes.append(len(calls))
+            clock.monotonic.return_value += cluster.timeout * 0.4
+            with writer._changed:
+                writer._changed.notify_all()
+            return try_all(name, calls)
+
+        for module in (_outbox, _writer):
+            self.enterContext(unittest.mock.patch.object(module, "time", clock))
+        self.enterContext(unittest.mock.patch.object(cluster, "try_all", slowly))
+        with self.client.writer(seals=False) as writer, writer._changed:
+            for n in range(400):
+                writer.write({"n": n, "timestamp": self.now - 10 - 4 * n})
+        self.assertGreater(clock.monotonic(), 3 * cluster.timeout)
+        self.assertGreater(max(sizes), 100)
+        self.assertEqual(numbers(self.client.read("-1h")), [*range(400)])
+
+    def test_a_failed_close_counts_the_dropped_events(self):
+        writer = self.client.writer(seals=False)
+        writer.write({"n": 0})
+        writer.flush()
+        self.node.kill()
+        self.client._cluster.timeout = 0.5
+        for n in range(1, 4):
+            writer.write({"n": n})
+        with self.assertRaisesRegex(carillon.Error, "has dropped 3 of 4 events: "):
+            writer.close()
 
     def test_the_handler_stores_records(self):
         log = logging.Logger("shop")
