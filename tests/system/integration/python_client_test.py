@@ -317,6 +317,27 @@ class ClientTest(support.NodeTest):
         add(6, 0)
         expect(6)
 
+    def test_follow_gives_no_old_event_after_deletions_and_a_restore(self):
+        def expect_only(n):
+            # It is late too, and later than the others, so it is listed after them.
+            self.write([{"n": n, "timestamp": self.now - 7000}])
+            self.assertEqual(next(events)["n"], n)
+
+        self.write({"n": n, "timestamp": self.now - 7200} for n in range(3))
+        backup = os.path.join(self.root, "backup")
+        self.node.output("backup", backup, "--once")
+        before = int(time.time()) + 1
+        events = self.client.follow("-1m")
+        self.write([{"n": 10}])
+        self.assertEqual(next(events)["n"], 10)
+        self.wait_until(lambda: time.time() >= before + 1, "the next second has passed")
+        self.delete("n = 0")
+        self.delete("n = 1")
+        expect_only(11)
+        self.node.output("restore", backup, "--as-of", before, "--yes")
+        expect_only(12)
+        self.assertEqual(numbers(self.client.read("-1d")), [0, 1, 2, 10, 11, 12])
+
     def test_queries_give_typed_rows_and_data_frames(self):
         self.write({"n": n, "timestamp": self.now, "tags": [n], "s": "é", "ok": True, "mixed": "x"}
                    for n in range(3))
