@@ -10,6 +10,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/event_origin.h"
 #include "base/removed_chunk.h"
+#include "base/restore_mark.h"
 
 namespace carillon {
 namespace {
@@ -194,6 +195,7 @@ Status ChunkRewrite::Plan(Item* item, ByteSpan value) {
   ASSIGN_OR_RETURN(item->value, EncodeSuccessor(key, wanted, max_chunk_bytes_));
   // By its raw_bytes a later load knows that the successor was made of its lines.
   item->next = {.key = SuccessorKey(key), .raw_bytes = item->chunk.raw_bytes};
+  item->chunk.events = events;  // a caller may know only the key
   item->events = wanted_events;
   item->deleted = events - std::min(events, wanted_events);
   item->state = State::kPlanned;
@@ -305,6 +307,9 @@ Status ChunkRewrite::CommitItems(const std::vector<Item*>& items) {
   for (const Item* const item : items) {
     if (!mutations_.keeps_predecessor) lines.push_back(RemovalLine(item->chunk.key));
     for (const ChunkKey& key : item->abandoned) lines.push_back(RemovalLine(key));
+    if (item->next.events > item->chunk.events) {
+      lines.push_back(RemovalLine(RestoreMarkOf(item->next.key)));
+    }
     lines.push_back(item->next.events == 0 ? RemovalLine(item->next.key) : item->next);
   }
   const Status status = store_->CommitLines(std::move(lines));

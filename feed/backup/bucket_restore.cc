@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/restore_mark.h"
+#include "base/system_buckets.h"
 #include "feed/copy/copier.h"
 #include "feed/copy/difference.h"
 
@@ -42,6 +44,24 @@ bool EndsRestore(const Status& status) {
   return IsAway(status) || status.code() == StatusCode::kPermissionDenied ||
          status.code() == StatusCode::kUnauthenticated ||
          status.code() == StatusCode::kResourceExhausted;
+}
+
+// The marks have commits of their own, before the chunks: a copier withholds all chunks of a stream
+// if one fails in a commit with removals. A mark without its chunk has no effect.
+Status CommitRestoreMarks(const std::set<ChunkKey>& chunks, CopySide* target) {
+  std::vector<Commit> commits;
+  for (const ChunkKey& key : chunks) {
+    if (commits.empty() || commits.back().epoch != key.epoch || commits.back().dc != key.dc ||
+        commits.back().chunks.size() == kMaxChunksPerCommit) {
+      commits.push_back({.bucket = target->bucket(), .epoch = key.epoch, .dc = key.dc});
+    }
+    commits.back().chunks.push_back(RemovalLine(RestoreMarkOf(key)));
+  }
+  for (const Status& status : target->CommitAll(commits)) {
+    // A second that has expired meanwhile refuses its chunks too.
+    if (status.code() != StatusCode::kOutOfRange) RETURN_IF_ERROR(status);
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -116,6 +136,9 @@ Status BucketRestore::CopyChunks(const Compared& compared, CopySide* target) {
     for (const Fate& fate : second.fates) {
       if (fate.kind == Fate::Kind::kDeleted) new_keys.insert(fate.chunk.key);
     }
+  }
+  if (undoes() && !HasDefinitions(request_.bucket.name)) {
+    RETURN_IF_ERROR(CommitRestoreMarks(new_keys, target));
   }
   Copier copier(&source_, target, &SystemClock(), {.before_batch = progress_});
   Status status;

@@ -10,6 +10,7 @@
 #include "base/event_origin.h"
 #include "base/hash.h"
 #include "base/json_writer.h"
+#include "base/restore_mark.h"
 
 namespace carillon {
 namespace {
@@ -56,6 +57,25 @@ bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
   batch->revision = static_cast<std::uint32_t>(revision);
   batch->result = result;
   return is_batch;
+}
+
+// Takes the chunks out of `fresh` that succeed one of `gone`, but are more than its remainder.
+std::vector<const ChunkInfo*> TakeRestored(const std::vector<std::string>& gone,
+                                           const std::vector<ChunkKey>& removed,
+                                           std::vector<const ChunkInfo*>* fresh) {
+  std::vector<const ChunkInfo*> restored;
+  if (gone.empty()) return restored;
+  std::vector<ChunkKey> earlier;
+  for (const std::string& text : gone) {
+    if (const auto key = ParseChunkKey(text); key.ok()) earlier.push_back(*key);
+  }
+  const std::set<ChunkKey> marks(removed.begin(), removed.end());
+  for (const ChunkInfo* chunk : std::exchange(*fresh, {})) {
+    const bool is_restored = std::ranges::any_of(
+        earlier, [&](const ChunkKey& key) { return IsRestoredSince(chunk->key, key, marks); });
+    (is_restored ? restored : *fresh).push_back(chunk);
+  }
+  return restored;
 }
 
 }  // namespace
@@ -111,7 +131,9 @@ bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<Chu
   if (group.files) {
     MakeFilesAgain(gone);
   } else {
+    const Chunks restored = TakeRestored(gone, removed, &fresh);
     Remove(group, gone, &fresh);
+    Add(group, restored, on_time);
   }
   Add(group, fresh, on_time);
   return differs;

@@ -117,6 +117,30 @@ class ConsumeTest(support.NodeTest):
         self.assertEqual([line["event"]["n"] for line in later[1:]], [0, 2])
         self.assertNotEqual(later[1]["key"], key)
 
+    def test_restored_and_reloaded_events_come_to_a_group_that_never_had_them(self):
+        def delete(condition):
+            self.cli("delete", "--from", self.since, "--to", "now", "--where", condition, "--yes")
+
+        path = os.path.join(self.root, "events.ndjson")
+        with open(path, "w", encoding="utf-8") as file:
+            for n in range(6):
+                print(json.dumps({"timestamp": self.since + n // 3, "type": "WEB", "n": n}),
+                      file=file)
+        self.cli("load", path)
+        backup = os.path.join(self.root, "backup")
+        self.cli("backup", backup, "--once")
+        before = int(time.time()) + 1
+        self.wait_until(lambda: time.time() >= before + 1, "the next second has passed")
+        delete("n in (0, 3)")
+        self.assertEqual(sorted(one["n"] for one in self.take(4, "--from", self.since)),
+                         [1, 2, 4, 5])
+        delete("n >= 3")
+        self.cli("restore", backup, "--as-of", before, "--yes")
+        self.assertEqual(sorted(one["n"] for one in self.take(6)), [*range(6)])
+        delete("n = 0")
+        self.cli("load", path)
+        self.assertEqual([one["n"] for one in self.take(3)], [0, 1, 2])
+
     def test_a_reset_gives_everything_under_new_names(self):
         self.load(range(3))
         name = f"echo $CARILLON_BATCH >> {self.out}"

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/event_origin.h"
+#include "base/restore_mark.h"
 #include "feed/groups/leases.h"
 
 namespace carillon {
@@ -134,6 +135,39 @@ TEST(GroupWindowTest, ABatchFollowsItsChunksThroughDeletions) {
   window.RepeatRemainders({7, kStart, 1, 0});
   EXPECT_EQ(window.batches().back().chunks, std::vector{ToString(last.key)});
   EXPECT_TRUE(window.batches().back().removed.empty());
+}
+
+// The group compares at two places of a chain of deletions that has one restore.
+TEST(GroupWindowTest, ASuccessorIsNewIfARestoreLiesBetween) {
+  constexpr std::size_t kRestored = 2;
+  std::vector<ChunkInfo> chain = {Chunk(5, 77)};
+  while (chain.size() < 5) chain.push_back(Chunk(5, NextChunkNumber(chain.back().key.number)));
+  const auto compare = [&](GroupWindow* window, std::size_t at) {
+    std::vector<ChunkKey> removed;
+    for (std::size_t i = 0; i < at; ++i) removed.push_back(chain[i].key);
+    if (at >= kRestored) removed.push_back(RestoreMarkOf(chain[kRestored].key));
+    return window->Compare(SomeGroup(), kLimit, {chain[at]}, removed, kLimit);
+  };
+  for (std::size_t had = 0; had < chain.size(); ++had) {
+    for (std::size_t now = had + 1; now < chain.size(); ++now) {
+      SCOPED_TRACE(fmt::format("from {} to {}", had, now));
+      GroupWindow window(kStart);
+      compare(&window, had);
+      EXPECT_TRUE(compare(&window, now));
+      EXPECT_FALSE(compare(&window, now));
+      const bool is_new = had < kRestored && kRestored <= now;
+      const std::vector<GroupBatch>& batches = window.batches();
+      ASSERT_EQ(batches.size(), is_new ? 3 : 2);
+      EXPECT_EQ(batches[1].removed, std::vector{ToString(chain[had].key)});
+      EXPECT_EQ(batches.back().chunks, std::vector{ToString(chain[now].key)});
+      EXPECT_EQ(batches.back().removed.empty(), is_new);
+      EXPECT_EQ(window.RemainingChunks(batches[0]).empty(), is_new);
+    }
+  }
+}
+
+TEST(GroupWindowTest, TheNumberOfARestoreMarkIsPartOfTheFormat) {
+  EXPECT_EQ(RestoreMarkOf(Chunk(5, (std::uint64_t{1} << 32) + 7).key), Chunk(5, 5851747091).key);
 }
 
 TEST(GroupWindowTest, AChunkIsNotNewToWhoHadItsSuccessor) {
