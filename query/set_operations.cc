@@ -5,7 +5,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
-#include "query/functions.h"
+#include "query/decimal_sum.h"
 #include "query/result_memory.h"
 
 namespace carillon::sql {
@@ -129,17 +129,10 @@ StatusOr<Result> SeriesOf(const Value& start, const Value& stop, const Value& st
     return InvalidArgument(
         "generate_series takes numbers, or two times and an interval; the step cannot be zero");
   }
-  const Function& add = *FindFunction("+");
-  Scratch scratch;
   for (Value value = start; !value.is_null() && Order(value, stop) * direction <= 0;) {
     RETURN_IF_ERROR(copier.Poll());
     RETURN_IF_ERROR(copier.Add({&value, 1}));
-    const Value both[] = {value, step};
-    value = add.call({both, 2}, &scratch);
-    // Ten steps of 0.1 reach 1, as in decimal arithmetic.
-    if (value.kind == Kind::kDouble) {
-      value = NumberOf(fmt::format("{:.14e}", value.number)).value_or(value);
-    }
+    value = DecimalSum(value, step, 1);  // ten steps of 0.1 reach 1
   }
   return copier.Take({""});
 }

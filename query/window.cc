@@ -4,12 +4,34 @@
 #include <numeric>
 
 #include "query/compound.h"
-#include "query/functions.h"
+#include "query/decimal_sum.h"
 #include "query/result_memory.h"
 #include "query/sql.h"
 
 namespace carillon::sql {
 namespace {
+
+// The value that lies `offset` above `key`, or below it if `sign` is negative.
+StatusOr<Value> EdgeOfRange(const Value& key, const Value& offset, int sign) {
+  if (key.kind == Kind::kTime && offset.kind != Kind::kInterval) {
+    return InvalidArgument("RANGE over times needs an interval as its offset, such as '5 s'");
+  }
+  const Value edge = DecimalSum(key, offset, sign);
+  if (edge.is_null()) {
+    return InvalidArgument(
+        "RANGE with an offset needs numbers or times in ORDER BY: cast the value, or use ROWS");
+  }
+  // From there on, a double has no fraction, and several integers round to the same double.
+  constexpr double kLeastRounded = 0x1p52;
+  const bool is_integer = key.kind == Kind::kInteger || !key.text.empty();
+  if (is_integer && edge.kind == Kind::kDouble &&
+      std::abs(ToDouble(key).value_or(0)) >= kLeastRounded) {
+    return InvalidArgument(
+        "{}",
+        WithPsqlHint("RANGE over such large integers needs edges that are integers of 64 bits"));
+  }
+  return edge;
+}
 
 // Computes one window function. Positions count in the sorted order of all rows.
 class WindowRun {
@@ -124,13 +146,9 @@ class WindowRun {
   }
   StatusOr<std::size_t> LocateValue(const Frame::Bound& bound, bool is_end, std::size_t position) {
     const SortKey& key = window_.order[0];
-    const Value both[] = {KeyOf(key.value, RowAt(position)), bound.offset->constant};
-    const Value edge =
-        ((bound.direction > 0) != key.descending ? plus_ : minus_)->call({both, 2}, &scratch_);
-    if (edge.is_null()) {
-      return InvalidArgument(
-          "RANGE with an offset needs numbers or times in ORDER BY: cast the value, or use ROWS");
-    }
+    ASSIGN_OR_RETURN(const Value edge,
+                     EdgeOfRange(KeyOf(key.value, RowAt(position)), bound.offset->constant,
+                                 key.descending ? -bound.direction : bound.direction));
     const auto found = std::partition_point(
         sorted_.begin() + static_cast<std::ptrdiff_t>(first_),
         sorted_.begin() + static_cast<std::ptrdiff_t>(limit_), [&](std::uint32_t row) {
@@ -286,8 +304,6 @@ class WindowRun {
   std::vector<std::vector<Value>>& rows_;
   ResultMemory* const memory_;
   Lease lease_;
-  const Function* const plus_ = FindFunction("+");
-  const Function* const minus_ = FindFunction("-");
   std::vector<std::uint32_t> sorted_;  // numbers of rows
   std::size_t first_ = 0;              // of the partition at hand
   std::size_t limit_ = 0;
