@@ -24,29 +24,37 @@ std::size_t ThreadsOf(const QueryOptions& options) {
   return std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kMaxScanThreads);
 }
 
-// The types of the default bucket that FROM names, if it names no bucket; otherwise null. They must
-// have events in the query's range of time, so that a misspelled bucket stays an error.
-std::shared_ptr<const sql::TypeTable> FindTypeTable(const NodeContext& parts, QueryRequest request,
-                                                    const CancelFlag& cancelled) {
+// Answers a query whose FROM names types of the default bucket; otherwise returns `refusal`. The
+// types must have events in the query's range of time, so that a misspelled bucket stays an error.
+StatusOr<QueryAnswer> AnswerOverTypes(const NodeContext& parts, QueryRequest request,
+                                      const CancelFlag& cancelled,
+                                      const QueryService::Progress& progress,
+                                      const Status& refusal) {
   const WallTime now = parts.clock->WallNow();
   const auto now_us = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch()).count();
   const auto query =
       sql::ParseSql(request.sql, {.now_us = now_us, .parameters = request.parameters});
-  if (!query.ok()) return nullptr;
+  if (!query.ok()) return refusal;
   const sql::Query& source = sql::SourceOf(**query);
   const SharedState state = parts.node->state();
   if (source.bucket.empty() || !state || state->FindBucket(source.bucket) != nullptr) {
-    return nullptr;
+    return refusal;
   }
   sql::TimeRange times = source.times;
   if (!times.has_first() && !request.all) times.first = now_us - kDayUs;
   const EpochRange seconds = sql::SecondsOf(times);
-  request.sql = fmt::format("SELECT DISTINCT type FROM {} WHERE epoch >= {} AND epoch < {}",
-                            kDefaultBucket, seconds.first.value(), seconds.limit.value());
-  const StatusOr<QueryAnswer> types = QueryRun(parts, request, cancelled, {}).Answer();
-  if (!types.ok()) return nullptr;
+  QueryRequest survey = request;
+  survey.sql = fmt::format("SELECT DISTINCT type FROM {} WHERE epoch >= {} AND epoch < {}",
+                           kDefaultBucket, seconds.first.value(), seconds.limit.value());
+  const StatusOr<QueryAnswer> types = QueryRun(parts, survey, cancelled, {}).Answer();
+  if (!types.ok())
+    return types.status().code() == StatusCode::kUnavailable ? types.status() : refusal;
   std::optional<sql::TypeTable> table = TypeTableOf(source.bucket, types->result);
-  return table ? std::make_shared<sql::TypeTable>(*std::move(table)) : nullptr;
+  if (!table) return refusal;
+  request.type_table = std::make_shared<sql::TypeTable>(*std::move(table));
+  ASSIGN_OR_RETURN(QueryAnswer answer, QueryRun(parts, request, cancelled, progress).Answer());
+  answer.partial = answer.partial || types->partial;
+  return answer;
 }
 
 // Whether the node that has asked for a share has cancelled it, or is gone. For many threads.
@@ -160,11 +168,7 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   if (sql::NeedsStages(answer.status())) {
     answer = AnswerInStages(parts_, query.order, query.cancelled, query.progress);
   } else if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
-    QueryRequest of_types = query.order;
-    of_types.type_table = FindTypeTable(parts_, query.order, query.cancelled);
-    if (of_types.type_table != nullptr) {
-      answer = QueryRun(parts_, of_types, query.cancelled, query.progress).Answer();
-    }
+    answer = AnswerOverTypes(parts_, query.order, query.cancelled, query.progress, answer.status());
   }
   if (!answer.ok()) return answer;
   for (std::string& warning : sql::WarningsOf(answer->result)) {

@@ -61,6 +61,7 @@ class StagedRun {
       sum.listed_events += answer_.progress.listed_events;
       if (progress_) progress_(sum);
     };
+    RETURN_IF_ERROR(outage_);
     RETURN_IF_ERROR(parts_.limits.poll());
     turn_.reset();
     StatusOr<QueryAnswer> answer =
@@ -122,6 +123,7 @@ class StagedRun {
     if (parts_.node->state()->FindBucket(name) != nullptr) return std::nullopt;
     // After an error the name stays a bucket, whose source is refused.
     const StatusOr<sql::Result> types = Survey("SELECT DISTINCT type", {.bucket = kDefaultBucket});
+    if (types.status().code() == StatusCode::kUnavailable) outage_ = types.status();
     return types.ok() ? TypeTableOf(name, *types) : std::nullopt;
   }
 
@@ -132,6 +134,7 @@ class StagedRun {
   sql::Views views_;
   sql::SqlOptions options_;
   std::optional<ComputeTurns::Turn> turn_;  // while the last stage computes
+  Status outage_;                           // why it is unknown whether a name is an event type
   QueryAnswer answer_;
 };
 

@@ -146,9 +146,9 @@ def first_difference(sql, ours, theirs):
     return next((f"{a} instead of {b}" for a, b in zip(ours, theirs) if not same(a, b)), None)
 
 
-def ask(node, sql, token=None):
+def ask(node, sql, token=None, **options):
     with node.client() as client:
-        return client.request("POST", "/v1/query", json.dumps({"sql": sql}),
+        return client.request("POST", "/v1/query", json.dumps({"sql": sql, **options}),
                               headers={"Authorization": f"Bearer {token}"} if token else {})
 
 
@@ -264,6 +264,61 @@ class SourcesTest(ShopTest):
         refused = ask(node, "SELECT (SELECT count(*) FROM events)")
         self.assertEqual(refused.status, 400, refused)
         self.assertIn("no lower time bound", refused.json()["detail"])
+
+
+class MarksTest(support.NodeTest):
+    """What is wrong with one source marks the answer, wherever that source stands."""
+
+    EVENTS = "events WHERE epoch > 0"
+    STATEMENTS = [
+        f"SELECT count(*) FROM {EVENTS} AND n IN (SOURCE)",
+        f"SELECT count(*) FROM {EVENTS} AND n NOT IN (SOURCE)",
+        f"SELECT count(*) FROM {EVENTS} AND n > ALL (SOURCE)",
+        f"SELECT count(*) FROM {EVENTS} AND n > (SOURCE LIMIT 1)",
+        f"SELECT count(*) FROM {EVENTS} AND EXISTS (SOURCE)",
+        "SELECT count(*) FROM events e WHERE epoch > 0 AND NOT EXISTS (SOURCE AND s.n = e.n)",
+        f"WITH w AS (SOURCE GROUP BY n) SELECT count(*) FROM w a, w b, {EVENTS}",
+        "SELECT count(*) FROM events e JOIN (SOURCE GROUP BY n) w USING (n) WHERE e.epoch > 0",
+        f"SELECT count(*) FROM (SOURCE) a FULL JOIN (SELECT n FROM {EVENTS}) b USING (n)",
+        f"SOURCE UNION SELECT n FROM {EVENTS}",
+        f"SELECT n FROM {EVENTS} EXCEPT SOURCE",
+        "SELECT rank() OVER (ORDER BY n) FROM (SOURCE) w",
+        "SOURCE GROUP BY ROLLUP (n)"]
+
+    def answers(self, node, bucket, **options):
+        source = f"SELECT n FROM {bucket} s WHERE s.epoch > 0 AND s.n > 0"
+        for statement in self.STATEMENTS:
+            yield statement, ask(node, statement.replace("SOURCE", source), **options)
+
+    def test_a_dead_node_and_an_undecodable_chunk(self):
+        nodes = self.start_ring(3)
+        node, first = nodes[0], int(time.time()) - 100
+        node.output("bucket", "create", "single", "--n-val", 1)
+        node.output("bucket", "create", "odd")
+        events = [{"timestamp": first + n, "type": "A", "n": n} for n in range(1, 30)]
+        for bucket in ("events", "single"):
+            node.output("load", "--bucket", bucket, "-", stdin=as_lines(events))
+        node.output("load", "--bucket", "odd", "-",
+                    stdin=as_lines([{"timestamp": first, "type": "A", "n": "x"}, *events]))
+        key = f"{first}:1:0:A:none:chunk7"
+        with node.client() as client:
+            self.assertEqual(client.put_chunk(key, b"no events", bucket="odd").status, 201)
+            self.assertEqual(client.commit(first, {key: b"no events"}, bucket="odd").status, 201)
+        nodes[2].kill()
+
+        for sql, answer in self.answers(node, "odd"):
+            self.assertEqual((answer.status, answer.json().get("partial")), (200, False), sql)
+            self.assertRegex("\n".join(answer.json()["warnings"]),
+                             "skipped 1 chunk that cannot be decoded.*\nn is a string", sql)
+        for sql, answer in self.answers(node, "single"):
+            self.assertEqual(answer.status, 503, (sql, answer))
+        for sql, answer in self.answers(node, "single", partial=True):
+            self.assertEqual((answer.status, answer.json().get("partial")), (200, True), sql)
+
+        # It is now unknown whether `a` is an event type, which must not look like a misspelling.
+        nodes[1].kill()
+        for sql in ("SELECT n FROM a WHERE epoch > 0", "SELECT 1 UNION SELECT n FROM a"):
+            self.assertEqual(ask(node, sql).status, 503, sql)
 
 
 if __name__ == "__main__":
