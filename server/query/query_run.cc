@@ -1,6 +1,9 @@
 #include "server/query/query_run.h"
 
 #include <algorithm>
+#include <functional>
+#include <thread>
+#include <utility>
 
 #include "base/contains.h"
 #include "base/event_time.h"
@@ -39,19 +42,6 @@ std::vector<ChunkInfo> TakeFrom(std::uint64_t epoch, std::vector<ChunkInfo>* chu
   return taken;
 }
 
-// As ListSeconds, for `order`.
-StatusOr<SecondsAnswer> ListFor(const QueryRequest& order, const NodeContext& parts,
-                                const std::string& bucket, const EpochRange& range,
-                                std::uint32_t max_chunks = 0) {
-  constexpr char kWhat[] = "the list of seconds";
-  const Instant began = parts.clock->Now();
-  if (order.waits) order.waits(kWhat, began, std::nullopt);
-  auto page = parts.store->ListSeconds(
-      bucket, range, {.allow_partial = order.allow_partial, .max_chunks = max_chunks});
-  if (order.waits) order.waits(kWhat, began, parts.clock->Now());
-  return page;
-}
-
 NodeContext ContextOfQuery(NodeContext parts, CancelFlag cancelled) {
   parts.limits =
       LimitsOfQuery(parts.limits, [cancelled = std::move(cancelled)] { return cancelled->load(); });
@@ -83,6 +73,34 @@ QueryRun::QueryRun(const NodeContext& parts, QueryRequest order, CancelFlag canc
 
 Status QueryRun::CheckCancelled() const {
   return cancelled_->load() ? Cancelled("the query was cancelled") : OkStatus();
+}
+
+// While a node is down, a list is partial if a fallback hands a partition over meanwhile
+// (ManifestReads). A list that begins afterwards is whole. Partitions are handed over in bursts.
+template <typename List>
+auto QueryRun::UntilWhole(const List& list) const {
+  constexpr auto kLongestPause = std::chrono::milliseconds(160);
+  for (auto pause = std::chrono::milliseconds(10);; pause *= 2) {
+    auto listed = list();
+    if (!listed.ok() || !listed->partial || !can_be_whole_ || answer_.partial ||
+        pause > kLongestPause || cancelled_->load()) {
+      return listed;
+    }
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+StatusOr<SecondsAnswer> QueryRun::ListPage(const EpochRange& range,
+                                           std::uint32_t max_chunks) const {
+  constexpr char kWhat[] = "the list of seconds";
+  const Instant began = parts_.clock->Now();
+  if (order_.waits) order_.waits(kWhat, began, std::nullopt);
+  auto page = UntilWhole([&] {
+    return parts_.store->ListSeconds(
+        source_->bucket, range, {.allow_partial = order_.allow_partial, .max_chunks = max_chunks});
+  });
+  if (order_.waits) order_.waits(kWhat, began, parts_.clock->Now());
+  return page;
 }
 
 Status QueryRun::Plan() {
@@ -123,6 +141,8 @@ Status QueryRun::Plan() {
         "interval '1 hour', or allow a full scan (--all, or \"all\": true)",
         source_->bucket);
   }
+  const auto down = std::ranges::count_if(view->health, std::not_fn(IsWell));
+  can_be_whole_ = std::cmp_less(down, bucket->second.AcksWanted());
   places_ = std::make_unique<ChunkOwners>(*view, parts_.self);
   return OkStatus();
 }
@@ -174,8 +194,8 @@ Status QueryRun::ReadWindows(EpochRange* left, std::uint64_t most_listed) {
     const std::uint64_t listed = explanation_.chunks;
     const std::uint64_t most = std::clamp(listed, kLeastOfWindow, kMostOfWindow);
     const bool may_halve = size > kFirstWindowSeconds;
-    ASSIGN_OR_RETURN(SecondsAnswer page, ListFor(order_, parts_, source_->bucket, window,
-                                                 may_halve ? static_cast<std::uint32_t>(most) : 0));
+    ASSIGN_OR_RETURN(SecondsAnswer page,
+                     ListPage(window, may_halve ? static_cast<std::uint32_t>(most) : 0));
     if (page.next_from && may_halve) {
       crowded_from = window.first.value();
       size = kFirstWindowSeconds;  // if the window has only seconds to come
@@ -196,8 +216,7 @@ Status QueryRun::ReadWindows(EpochRange* left, std::uint64_t most_listed) {
 // It comes before tokens and blocks: these then have every second that it calls complete.
 Status QueryRun::ReadWatermark(const EpochRange& range) {
   const std::uint64_t last = range.limit.value() - 1;
-  ASSIGN_OR_RETURN(const SecondsAnswer page,
-                   ListFor(order_, parts_, source_->bucket, EpochsFrom(last, last + 1)));
+  ASSIGN_OR_RETURN(const SecondsAnswer page, ListPage(EpochsFrom(last, last + 1)));
   NoteCompleteness(page);
   return OkStatus();
 }
@@ -330,9 +349,11 @@ void QueryRun::NoteCompleteness(const SecondsAnswer& page) {
 Status QueryRun::ReadView(const EpochRange& range) {
   const MaintainedView view{.name = source_->view, .sql = shared_sql_, .bucket = source_->bucket};
   // Hours before the range are left out by the query, if no group has events of two days.
-  ASSIGN_OR_RETURN(const ViewChecker::Cover cover,
-                   parts_.view_checker->CoverOf(view, range, sql::GroupsWithinDays(*source_),
-                                                order_.allow_partial));
+  const auto find_cover = [&] {
+    return parts_.view_checker->CoverOf(view, range, sql::GroupsWithinDays(*source_),
+                                        order_.allow_partial);
+  };
+  ASSIGN_OR_RETURN(const ViewChecker::Cover cover, UntilWhole(find_cover));
   answer_.partial = cover.partial;
   kept_ = std::make_unique<StoredGroups>(parts_, source_->view, query_.get(), cancelled_);
   const Status status = kept_->Read(cover.kept, partial_.get());
@@ -417,8 +438,7 @@ Status QueryRun::Read(const EpochRange& range, std::optional<SecondsAnswer> firs
   while (from) {
     ASSIGN_OR_RETURN(const SecondsAnswer page,
                      first_page ? *std::exchange(first_page, std::nullopt)
-                                : ListFor(order_, parts_, source_->bucket,
-                                          {.first = *from, .limit = range.limit}));
+                                : ListPage({.first = *from, .limit = range.limit}));
     NoteCompleteness(page);
     RETURN_IF_ERROR(Count(page.seconds, &chunks));
     from = page.next_from;

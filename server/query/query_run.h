@@ -42,6 +42,9 @@ class QueryRun {
 
   template <typename Attempt>
   auto UntilNothingIsRemoved(const Attempt& attempt);
+  template <typename List>
+  auto UntilWhole(const List& list) const;
+  StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
   StatusOr<QueryAnswer> AnswerOnce();
   Status Plan();
   Status ReadAll();
@@ -86,6 +89,7 @@ class QueryRun {
   std::unique_ptr<sql::Partial> partial_;
   std::unique_ptr<StoredGroups> kept_;  // of the view that is asked
   bool newest_first_ = false;           // the first rows are wanted, the newest first
+  bool can_be_whole_ = false;           // fewer than w nodes are down
   std::unique_ptr<ChunkOwners> places_;
   // Of the batch at hand, by hour: the members that have computed their share without a list.
   // After ComputeHours, it has only the hours that all members have computed.
