@@ -103,7 +103,7 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
   return left;
 }
 
-// As MayCount. The first row of each chunk stands for it.
+// As MayCount. The first row of each chunk stands for it, also in warnings.
 StatusOr<std::vector<std::uint32_t>> BlockScan::SelectChunks(std::span<const std::uint32_t> asked) {
   const EpochRange seconds = SecondsOf(query_.times);
   std::vector<std::uint32_t> chunks;
@@ -118,7 +118,6 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::SelectChunks(std::span<const std
     std::ranges::transform(chunks, rows.begin(),
                            [&](std::uint32_t index) { return block_.chunks[index].first_row; });
     ASSIGN_OR_RETURN(const std::vector<std::uint32_t> passed, evaluator_.Select(condition, rows));
-    evaluator_.DropNotes(0);
     chunks = RowsAt(chunks, passed);
   }
   return chunks;

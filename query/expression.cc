@@ -36,6 +36,12 @@ struct Operand {
   }
 };
 
+// What stands for an element of an array, or a key of a lookup table, in a comparison.
+const Expression& AnyField() {
+  static const auto* const field = new Expression(Expression::Slot(0, Kind::kNull));
+  return *field;
+}
+
 void CountMismatch(Warnings* warnings, Mismatch mismatch) {
   if (warnings == nullptr) return;
   if (mismatch.has == Kind::kInteger) mismatch.has = Kind::kDouble;
@@ -96,7 +102,8 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
   if (b.is_literal()) order = CompareWithLiteral(a.value, b.value.text);
   if (a.is_literal() && (order = CompareWithLiteral(b.value, a.value.text))) order = -*order;
   if (order || (for_equality && !MayBeMeantEqual(a.value, b.value))) return order;
-  const bool blames_b = a.of.is_constant() || (a.of.kind != Kind::kNull && !b.of.is_constant());
+  const bool has_name = !b.of.is_constant() && &b.of != &AnyField();
+  const bool blames_b = a.of.is_constant() || (a.of.kind != Kind::kNull && has_name);
   CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
                            .operand = blames_b ? &b.of : &a.of,
                            .operation = {},
@@ -264,12 +271,6 @@ Value EvaluateCompound(const Expression& expression, std::span<const Value> row,
   return scratch->Admit(texts) ? made : Value::Null();
 }
 
-// What stands for an element of an array, or a key of a lookup table, in a comparison.
-const Expression& AnyField() {
-  static const auto* const field = new Expression(Expression::Slot(0, Kind::kNull));
-  return *field;
-}
-
 Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   const SomeValues values = EvaluateArguments(expression, row, scratch);
   if (values[1].is_null()) return Value::Null();
@@ -297,12 +298,23 @@ Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scra
   return has_null ? Value::Null() : Value::Bool(false);
 }
 
+// The index misses keys of a wrong type, such as times among numbers. One row stands for all.
+void WarnOfKeyTypes(const Expression& lookup, std::span<const Value> keys, Warnings* warnings) {
+  Decoder decoder(lookup.table->bytes());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const Value other = Decode(&decoder);
+    if (other.kind == keys[i].kind) continue;
+    CompareOperands({lookup.arguments[i], keys[i]}, {AnyField(), other}, true, warnings);
+  }
+}
+
 Value EvaluateLookup(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   const SomeValues keys = EvaluateArguments(expression, row, scratch);
   if (std::ranges::any_of(keys, &Value::is_null)) return Value::Null();
   const KeyIndex& index = expression.table->index();
-  for (std::uint32_t at = index.First(HashOfKeys(keys)); at != KeyIndex::kEnd;
-       at = index.Next(at)) {
+  const std::uint32_t first = index.First(HashOfKeys(keys));
+  if (first == KeyIndex::kEnd) WarnOfKeyTypes(expression, keys, scratch->warnings());
+  for (std::uint32_t at = first; at != KeyIndex::kEnd; at = index.Next(at)) {
     Decoder decoder(expression.table->RowAt(at));
     Value wanted;
     bool matches = true;

@@ -53,6 +53,9 @@ class JoinRun {
     std::vector<const Expression*> own_keys = {};
     std::vector<const Expression*> left_keys = {};  // that must equal them
     KeyIndex index = {};
+    // A row of the index that has no Next. Keys that the index lacks are compared with it, for the
+    // warning if they have a wrong type.
+    std::uint32_t example = KeyIndex::kEnd;
     std::vector<bool> has_match = {};  // of each row, if rows without a match are kept
   };
 
@@ -84,7 +87,10 @@ class JoinRun {
     for (auto row = static_cast<std::uint32_t>(rows); row-- > 0;) {
       RETURN_IF_ERROR(CountPair());
       Fill(level, row);
-      if (const auto hash = HashOf(level.own_keys)) level.index.Add(*hash, row);
+      const std::optional<std::uint64_t> hash = HashOf(level.own_keys);
+      if (!hash) continue;
+      level.index.Add(*hash, row);
+      if (level.example == KeyIndex::kEnd) level.example = row;
     }
     return OkStatus();
   }
@@ -137,6 +143,7 @@ class JoinRun {
     if (is_indexed) {
       const std::optional<std::uint64_t> hash = HashOf(level.left_keys);
       row = hash ? level.index.First(*hash) : KeyIndex::kEnd;
+      if (hash && row == KeyIndex::kEnd) row = level.example;
     }
     bool has_match = false;
     for (; row < level.step->rows->rows.size();

@@ -80,11 +80,16 @@ Status Scan::AddCount(const ChunkKey& key, std::uint64_t events) {
 }
 
 Status Scan::Add(const ChunkKey& key, ByteSpan ndjson) {
-  if (!MayCount(*query_, key)) return OkStatus();
+  const auto second = static_cast<std::int64_t>(key.epoch.value()) * kSecondUs;
+  if (second + kSecondUs <= query_->times.first || second >= query_->times.limit) return OkStatus();
   const ChunkKey shown = WithTexts(key);
   FillFromKey(query_->columns, shown, &row_);
+  // As MayCount, but with warnings. They count once for the chunk.
+  Scratch scratch(partial_->warnings());
+  for (const Expression& condition : std::span(query_->conditions).last(query_->chunk_conditions)) {
+    if (!Evaluate(condition, row_, &scratch).is_true()) return OkStatus();
+  }
   partial_->BeginChunk();
-  const auto second = static_cast<std::int64_t>(key.epoch.value()) * kSecondUs;
   const bool is_cut = second < query_->times.first || second + kSecondUs > query_->times.limit;
   const bool reads_time = is_cut || !times_.empty();
   EventReader* const reader = reads_time ? &timed_reader_ : &reader_;

@@ -232,12 +232,6 @@ StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Exp
   if (is_swapped) std::swap(left, right);
   const Op op = for_equality ? Op::kEqual : sign.size() == 2 ? Op::kLessOrEqual : Op::kLess;
   Expression comparison = Expression::Of(op, Kind::kBool, {std::move(left), std::move(right)});
-  if (std::ranges::all_of(comparison.arguments, &Expression::is_constant)) {
-    // Conditions without columns are decided before events are read, where nothing counts warnings.
-    Expression ignored;
-    for (std::string& text : Try(comparison, &ignored).Texts())
-      query_->warnings.push_back(std::move(text));
-  }
   if (for_equality) {
     ASSIGN_OR_RETURN(comparison, OrSameContents(std::move(comparison)));
   }

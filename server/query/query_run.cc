@@ -507,6 +507,7 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
       answer_.progress.listed_events += chunk.events;
       if (!sql::MayCount(*source_, chunk.key)) {
         ++explanation_.passed_over;
+        RETURN_IF_ERROR(scan.Add(chunk.key, {}));  // counts the warnings about its key
       } else if (counts_only && is_whole && !LacksCount(chunk)) {
         ++explanation_.counted;
         RETURN_IF_ERROR(scan.AddCount(chunk.key, chunk.events));
