@@ -26,6 +26,12 @@ bool IsStartOfBin(const Query& query, const Expression& bin) {
   return source == Column::Source::kTime || source == Column::Source::kSecond;
 }
 
+std::size_t CountNodes(std::span<const Expression> expressions) {
+  std::size_t nodes = expressions.size();
+  for (const Expression& one : expressions) nodes += CountNodes(one.arguments);
+  return nodes;
+}
+
 class JoinPlanner {
  public:
   JoinPlanner(Query query, std::vector<JoinInput> inputs, Stages* stages)
@@ -67,7 +73,8 @@ class JoinPlanner {
   }
 
  private:
-  static constexpr std::uint32_t kNoTable = UINT32_MAX;  // of columns that nothing reads any more
+  static constexpr std::uint32_t kNoTable = UINT32_MAX;   // of columns that nothing reads any more
+  static constexpr std::size_t kMaxCopiedNodes = 50'000;  // each lookup has a copy of its keys
 
   Tables TablesOf(const Expression& expression) const {
     Tables tables = 0;
@@ -292,7 +299,8 @@ class JoinPlanner {
     });
   }
 
-  // Turns the columns of a fetched table into lookups. False: a row may have several matches.
+  // Turns the columns of a fetched table into lookups. False: a row may have several matches, or
+  // the lookups are too large.
   bool LookUp(std::uint32_t table, Tables known, std::size_t* bytes) {
     JoinStep& step = inputs_[table].step;
     const bool is_inner = step.kind == JoinKind::kInner;
@@ -317,16 +325,19 @@ class JoinPlanner {
       *bytes += lookup->bytes().size();
       if (is_inner) query_.conditions.push_back(HasKeys(lookup, keys));
     }
+    const std::size_t key_nodes = CountNodes(keys);
     for (Expression* root : Roots()) {
       ReplaceParts(root, [&](Expression* part) {
         if (part->op != Op::kSlot || TablesOf(*part) != TableBit(table)) return false;
+        copied_nodes_ += key_nodes;
+        if (copied_nodes_ > kMaxCopiedNodes) return true;
         const std::uint32_t number = query_.columns[part->slot].number;
         *part = keys.empty() ? Expression::ConstantLike(step.rows->rows[0][number], *part)
                              : LookupOf(lookup, keys, places[number], *part);
         return true;
       });
     }
-    return *bytes <= LookupTable::kMaxBytes;
+    return *bytes <= LookupTable::kMaxBytes && copied_nodes_ <= kMaxCopiedNodes;
   }
 
   // The join as a query over the bucket `main` alone. It spoils this planner.
@@ -361,6 +372,7 @@ class JoinPlanner {
   std::vector<JoinInput> inputs_;
   Stages* const stages_;
   bool keeps_right_rows_ = false;  // there is a RIGHT or FULL join
+  std::size_t copied_nodes_ = 0;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "query/stages.h"
 
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -64,6 +65,20 @@ TEST(StagesTest, TheNodesCountEqualRowsForOtherJoins) {
   EXPECT_THAT(
       RowsSentFor("SELECT t, count(*) FROM events, unnest(tags) t WHERE who = 1 GROUP BY t"),
       ElementsAre("events 1"));
+}
+
+// As lookups, the keys of the last table would have 100^4 copies of those of the first.
+TEST(StagesTest, TheLastStageJoinsTablesWhoseKeysMultiply) {
+  const auto key_of = [](int table) {
+    const std::vector names(100, fmt::format("t{}.who", table));
+    return fmt::format("coalesce({}, t0.ms)", fmt::join(names, ", "));
+  };
+  std::string sql = fmt::format("SELECT sum({}) FROM events t0", key_of(4));
+  for (int table = 1; table <= 4; ++table) {
+    sql += fmt::format(" LEFT JOIN (VALUES (1), (2)) t{0}(who) ON t{0}.who = {1}", table,
+                       key_of(table - 1));
+  }
+  EXPECT_EQ(Answer(sql, kShopAndCustomers), "4");
 }
 
 TEST(StagesTest, ReadsOnceWhatIsUsedTwice) {
