@@ -396,6 +396,10 @@ Expression Expression::ConstantLike(const Value& value, const Expression& like) 
   // A number that is whole by chance must not make a division one of integers.
   if (value.is_number() && like.kind != Kind::kInteger) expression.kind = Kind::kDouble;
   if (value.is_null()) expression.kind = like.kind;
+  // The string of a field still counts as the time that it spells.
+  if (value.kind == Kind::kText && like.kind == Kind::kNull) {
+    expression.as_time = TimeOfText(value.text);
+  }
   return expression;
 }
 
@@ -420,7 +424,7 @@ bool operator==(const Expression& a, const Expression& b) {
       a.table == b.table || (a.table && b.table && a.table->digest() == b.table->digest());
   return a.op == b.op && a.slot == b.slot && a.function == b.function && same_pattern &&
          same_table && a.constant.kind == b.constant.kind && Order(a.constant, b.constant) == 0 &&
-         a.arguments == b.arguments;
+         a.constant.months == b.constant.months && a.arguments == b.arguments;
 }
 
 Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch) {

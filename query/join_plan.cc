@@ -183,6 +183,8 @@ class JoinPlanner {
     const auto bound = [&](const Expression& condition, std::size_t side) {
       const Expression& own = condition.arguments[side];
       if (TablesOf(own) != TableBit(table) || own.kind != Kind::kTime) return;
+      // A row that the bound removes comes back as nulls, which must not meet the condition.
+      if (IsNullable(table) && !OnNulls(own).is_null()) return;
       const std::optional<TimeRange> times = TimesIn(condition.arguments[1 - side]);
       if (!times) return;
       if (times->empty()) {

@@ -133,8 +133,10 @@ void Partial::AddMarks(const std::vector<bool>& wanted, Result* result) const {
   for (const Expression& one : query_->conditions) chooses = chooses || ReadsAny(one, estimated_);
   for (const Expression& one : query_->keys) chooses = chooses || ReadsAny(one, estimated_);
   for (const Expression& one : query_->having) chooses = chooses || ReadsAny(one, slots);
+  // The mark of a column covers its order, but a later stage may leave the column out.
+  const bool is_cut = query_->limit != Query::kNoLimit || query_->offset != 0;
   for (const SortKey& key : query_->order) {
-    chooses = chooses || (result->estimated.empty() && ReadsAny(key.value, slots));
+    chooses = chooses || ((is_cut || result->estimated.empty()) && ReadsAny(key.value, slots));
   }
   if (chooses) result->warnings.Add("the rows were chosen, grouped, or ordered by an estimate");
 }

@@ -124,7 +124,7 @@ Status ExpressionReader::ReadParts(AggregateCall* call) {
     ASSIGN_OR_RETURN(call->order, ReadSortKeys(node.List("agg_order")));
   }
   if (node.Has("agg_filter")) {
-    ASSIGN_OR_RETURN(call->aggregate.filter, ReadCondition(node.Get("agg_filter")));
+    ASSIGN_OR_RETURN(call->aggregate.filter, ReadFilter(node.Get("agg_filter")));
   }
   return OkStatus();
 }

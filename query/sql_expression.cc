@@ -86,11 +86,22 @@ StatusOr<Expression> ExpressionReader::ReadCondition(const Node& node) {
   return Call("a condition", {std::move(condition)}, node.location());
 }
 
+StatusOr<Expression> ExpressionReader::ReadFilter(const Node& node) {
+  const bool before = std::exchange(null_is_false_, true);
+  StatusOr<Expression> filter = ReadCondition(node);
+  null_is_false_ = before;
+  return filter;
+}
+
 StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   if (++depth_ > kMaxExpressionDepth) {
     return Refuse(node.location(), "the expression is nested too deeply");
   }
+  const bool before = null_is_false_;
+  null_is_false_ = before && (node.type == "SubLink" ||
+                              (node.type == "BoolExpr" && node.Text("boolop") != "NOT_EXPR"));
   StatusOr<Expression> expression = ReadKind(node);
+  null_is_false_ = before;
   --depth_;
   if (!expression.ok()) return expression;
   if (expression->location < 0) expression->location = node.location();
@@ -194,13 +205,10 @@ StatusOr<Expression> ExpressionReader::ReadConstant(const Node& node) {
 
 StatusOr<Expression> ExpressionReader::ReadBool(const Node& node) {
   const std::string_view op = node.Text("boolop");
-  const int negations = op == "NOT_EXPR" ? 1 : 0;
   std::vector<Expression> arguments;
-  open_negations_ += negations;
   for (const Node& argument : node.List("args")) {
     ASSIGN_OR_RETURN(arguments.emplace_back(), ReadCondition(argument));
   }
-  open_negations_ -= negations;
   return Expression::Of(op == "AND_EXPR"  ? Op::kAnd
                         : op == "OR_EXPR" ? Op::kOr
                                           : Op::kNot,
@@ -404,7 +412,7 @@ StatusOr<Expression> ExpressionReader::ReadCase(const Node& node) {
   std::vector<Expression> parts;
   for (const Node& when : node.List("args")) {
     ASSIGN_OR_RETURN(Expression condition,
-                     node.Has("arg") ? Read(when.Get("expr")) : ReadCondition(when.Get("expr")));
+                     node.Has("arg") ? Read(when.Get("expr")) : ReadFilter(when.Get("expr")));
     if (node.Has("arg")) {
       ASSIGN_OR_RETURN(Expression value, Read(node.Get("arg")));
       ASSIGN_OR_RETURN(condition, ReadComparison("=", std::move(value), std::move(condition)));

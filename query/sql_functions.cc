@@ -320,6 +320,10 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   if (name == "random" && arguments.empty()) {
     if (scope_->tables().empty())
       return Refuse(location, "FROM is missing: SELECT ... FROM events");
+    if (scope_->tables().size() > 1) {
+      query_->warnings.emplace_back(
+          "in a join, random() has one value for each row of the first table");
+    }
     return ColumnOf({.source = Column::Source::kRandom});
   }
   if (name == "version" && arguments.empty()) {

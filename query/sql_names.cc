@@ -159,8 +159,20 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
   const Table& table = scope_->tables()[number];
   std::vector<std::string>& parts = name.parts;
   name.folds = name.folds && std::ranges::none_of(parts, HasCapital);
-  if (const Output* const column = table.Find(parts[0]))
+  if (const Output* const column = table.Find(parts[0])) {
+    if (std::ranges::count(table.columns, parts[0], &Output::name) > 1) {
+      query_->warnings.push_back(
+          fmt::format("a subquery has several columns named {}; the first is used", parts[0]));
+    }
     return Inside(column->value, parts, location);
+  }
+  if (table.events() != nullptr && std::ranges::any_of(table.columns, [&](const Output& other) {
+        return other.name == "event" && other.value != table.events()->value;
+      })) {
+    return Refuse(location, fmt::format("{} may be in several tables of the subquery: select it "
+                                        "there by name instead of *",
+                                        parts[0]));
+  }
   if (table.is_bucket) {
     for (const NamedColumn& column : kBuiltInColumns) {
       if (parts.size() == 1 && column.name == parts[0]) {

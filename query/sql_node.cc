@@ -21,19 +21,19 @@ void NoteLocations(simdjson::dom::element element, int* least) {
   }
 }
 
-void NoteColumns(simdjson::dom::element element, std::vector<Node>* columns) {
+void NoteNodes(simdjson::dom::element element, std::string_view type, std::vector<Node>* nodes) {
   simdjson::dom::array list;
   if (element.get(list) == simdjson::SUCCESS) {
-    for (const simdjson::dom::element one : list) NoteColumns(one, columns);
+    for (const simdjson::dom::element one : list) NoteNodes(one, type, nodes);
   }
   simdjson::dom::object object;
   if (element.get(object) != simdjson::SUCCESS) return;
   for (const simdjson::dom::key_value_pair& member : object) {
-    if (member.key == "ColumnRef") {
-      columns->push_back(
+    if (member.key == type) {
+      nodes->push_back(
           {.type = member.key, .body = Node::Element(simdjson::dom::element(member.value))});
     } else if (member.key != "subselect") {
-      NoteColumns(member.value, columns);
+      NoteNodes(member.value, type, nodes);
     }
   }
 }
@@ -77,11 +77,11 @@ int Node::FirstLocation() const {
   return least;
 }
 
-std::vector<Node> ColumnsWithin(const Node& node) {
-  if (node.type == "ColumnRef") return {node};
-  std::vector<Node> columns;
-  if (node.body.error() == simdjson::SUCCESS) NoteColumns(node.body.value_unsafe(), &columns);
-  return columns;
+std::vector<Node> NodesWithin(const Node& node, std::string_view type) {
+  if (node.type == type) return {node};
+  std::vector<Node> nodes;
+  if (node.body.error() == simdjson::SUCCESS) NoteNodes(node.body.value_unsafe(), type, &nodes);
+  return nodes;
 }
 
 std::vector<std::string> NamesOf(const Node& node, const char* member) {

@@ -41,8 +41,8 @@ Status RefuseAt(std::string_view sql, int location, std::string_view why);
 // The names of a node's list of strings: `a.b` is {"a", "b"}.
 std::vector<std::string> NamesOf(const Node& node, const char* member);
 
-// The names of columns in an expression, without those in its subqueries.
-std::vector<Node> ColumnsWithin(const Node& node);
+// The outermost nodes of a type in an expression, without those in its subqueries.
+std::vector<Node> NodesWithin(const Node& node, std::string_view type);
 
 inline constexpr int kMaxExpressionDepth = 200;
 // Expression::slot of the Op::kWindow that stands for a row's position in its window.
@@ -78,6 +78,8 @@ class ExpressionReader {
   StatusOr<std::vector<Expression>> ReadAll(const std::vector<Node>& nodes);
   // An expression that must be a boolean.
   StatusOr<Expression> ReadCondition(const Node& node);
+  // A condition whose null has the effect of false, as in WHERE.
+  StatusOr<Expression> ReadFilter(const Node& node);
   StatusOr<Expression> ReadComparison(std::string_view sign, Expression left, Expression right);
   StatusOr<Expression> Call(std::string_view name, std::vector<Expression> arguments, int location);
   Expression Coalesce(std::vector<Expression> arguments);
@@ -122,7 +124,8 @@ class ExpressionReader {
   Status CountBytes(std::size_t bytes, int location);
 
   int depth() const { return depth_; }
-  bool is_negated() const { return open_negations_ > 0; }  // within NOT
+  // Whether only AND and OR stand between a filter and the subquery that is being read.
+  bool null_is_false() const { return null_is_false_; }
 
   // INVALID_ARGUMENT with the position of `location`.
   Status Refuse(int location, std::string_view why) const { return RefuseAt(sql_, location, why); }
@@ -217,7 +220,7 @@ class ExpressionReader {
   std::vector<Window> windows_;
   int depth_ = 0;
   int open_cases_ = 0;  // within CASE, a constant that fails may never be computed
-  int open_negations_ = 0;
+  bool null_is_false_ = false;
   bool in_aggregate_ = false;
   bool in_window_ = false;
 };

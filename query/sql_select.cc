@@ -122,7 +122,7 @@ Status SelectReader::ReadClauses(const Node& select, Use use) {
 
 Status SelectReader::ReadCondition(const Node& node, std::string_view clause,
                                    std::vector<Expression>* out) {
-  ASSIGN_OR_RETURN(Expression condition, reader_.ReadCondition(node));
+  ASSIGN_OR_RETURN(Expression condition, reader_.ReadFilter(node));
   if (clause != "HAVING" && HasOp(condition, Op::kAggregate)) {
     return Refuse(node, fmt::format("aggregates are not allowed in {}: use HAVING", clause));
   }

@@ -38,7 +38,7 @@ StatusOr<Expression> ArrayOfColumn(const Relation& relation) {
 // The bits of the sides whose columns an expression names.
 StatusOr<int> SelectReader::SideOf(const Node& node) const {
   int sides = 0;
-  for (const Node& column : ColumnsWithin(node)) {
+  for (const Node& column : NodesWithin(node, "ColumnRef")) {
     ASSIGN_OR_RETURN(const bool is_outer, scope_.IsOuter(reader_.PathOf(column)));
     sides |= is_outer ? kOuterSide : kInnerSide;
   }
@@ -75,6 +75,8 @@ StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
     std::swap(left, right);
     if (sign != "=" && sign != "<>") sign[0] = sign[0] == '<' ? '>' : '<';
   }
+  // The outer query reads its side, and does not know the names of this one.
+  if (!NodesWithin(right, "SubLink").empty()) return false;
   ASSIGN_OR_RETURN(Expression value, reader_.Read(left));
   if (HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
     return Refuse(left, "aggregates and window functions are not allowed in WHERE");
@@ -280,8 +282,11 @@ StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation&
   if (keys.empty() || keys.size() != rows.names.size()) {
     return Refuse(node, "the subquery must have as many columns as there are values before it");
   }
-  if (keys.size() > 1 && (is_negated || reader_.is_negated())) {
-    return ReferToPsql(node, "NOT IN with several columns is not supported: write NOT EXISTS");
+  // A row with a null still differs from a row that differs in another column. A lookup cannot
+  // tell.
+  if (keys.size() > 1 && (is_negated || !reader_.null_is_false())) {
+    return ReferToPsql(
+        node, "IN with several columns is supported only as a condition without NOT: write EXISTS");
   }
   for (const Expression& key : keys) reader_.WarnOfDivision(key);
   if (rows.rows.empty()) return BoolConstant(is_negated);

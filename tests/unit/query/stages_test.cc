@@ -169,6 +169,8 @@ TEST(StagesTest, AnEstimateStaysMarked) {
   EXPECT_THAT(warnings("TABLE m UNION SELECT 1"), HasSubstr("column m is an estimate"));
   EXPECT_THAT(warnings("SELECT m FROM m, (VALUES (1)) v"), HasSubstr("column m is an estimate"));
   EXPECT_THAT(warnings("SELECT (TABLE m)"), HasSubstr("depends on an estimate"));
+  EXPECT_THAT(warnings("SELECT k FROM (SELECT 1 AS k, m FROM m ORDER BY m LIMIT 1) first"),
+              HasSubstr("by an estimate"));
 }
 
 TEST(SourceCodecTest, ADamagedSourceIsRefusedOrComputed) {
