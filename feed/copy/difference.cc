@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/event_origin.h"
+#include "base/restore_mark.h"
 
 namespace carillon {
 namespace {
@@ -23,17 +24,19 @@ struct StreamLines {
   std::vector<ChunkKey> removed;
 };
 
-// Each addition with the removals of its predecessors, and every other removal alone.
+// Each addition with its restore mark and the removals of its predecessors. Every other removal is
+// alone.
 std::vector<LineGroup> GroupByRemainders(const StreamLines& stream) {
   std::vector<LineGroup> groups;
   std::map<std::uint64_t, std::size_t> group_of_number;
   for (const ChunkInfo& chunk : stream.added) {
     group_of_number[chunk.key.number] = groups.size();
+    if (!stream.removed.empty()) group_of_number[RestoreMarkOf(chunk.key).number] = groups.size();
     groups.push_back({chunk});
   }
   for (const ChunkKey& removed : stream.removed) {
-    auto remainder = group_of_number.end();
     std::uint64_t number = removed.number;
+    auto remainder = group_of_number.find(number);
     for (int i = 0; i < kMaxNextNumbers && remainder == group_of_number.end(); ++i) {
       number = NextChunkNumber(number);
       remainder = group_of_number.find(number);

@@ -4,6 +4,7 @@
 
 #include "base/event_origin.h"
 #include "base/random.h"
+#include "base/restore_mark.h"
 
 namespace carillon {
 namespace {
@@ -53,6 +54,7 @@ TEST(DifferenceTest, ARemainderIsInTheCommitOfItsPredecessorsRemovalAtAnySize) {
         earlier.push_back(chunk.key);
         chunk.key.number = NextChunkNumber(chunk.key.number);
       }
+      if (!earlier.empty() && random.OneIn(2)) earlier.push_back(RestoreMarkOf(chunk.key));
       for (const ChunkKey& key : earlier) remainders[key] = chunk.key;
       source.removed.insert(source.removed.end(), earlier.begin(), earlier.end());
       source.chunks.push_back(chunk);
