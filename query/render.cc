@@ -30,8 +30,9 @@ std::string RowsJson(const Result& result) {
   std::string out = "[";
   for (const std::vector<Value>& row : result.rows) {
     if (out.size() > 1) out += ",\n";
+    out.push_back('[');
     for (std::size_t i = 0; i < row.size(); ++i) {
-      out.push_back(i == 0 ? '[' : ',');
+      if (i > 0) out.push_back(',');
       AppendJson(row[i], &out);
     }
     out.push_back(']');
@@ -45,8 +46,9 @@ std::string RowsNdjson(const Result& result) {
   for (const std::string& name : result.names) names.push_back(JsonString(name) + ":");
   std::string out;
   for (const std::vector<Value>& row : result.rows) {
+    out.push_back('{');
     for (std::size_t i = 0; i < row.size(); ++i) {
-      out.push_back(i == 0 ? '{' : ',');
+      if (i > 0) out.push_back(',');
       out += names[i];
       AppendJson(row[i], &out);
     }
