@@ -29,8 +29,8 @@ class ColumnMaker {
   ColumnMaker& operator=(ColumnMaker&&) noexcept;
 
   // Adds a chunk: all its events, or none. Requires: the block is not full. False: it is too
-  // large, has a line that is no JSON object or names something twice, or has more fields than are
-  // kept count of; questions read such a chunk itself.
+  // large, has a line that is no JSON object or names something twice, has a number beyond the
+  // range of a double, or has more fields than are kept count of; queries read such a chunk itself.
   bool Add(const ChunkInfo& chunk, ByteSpan ndjson);
 
   bool IsFull() const;

@@ -7,6 +7,7 @@
 #include "query/compound.h"
 #include "query/event_reader.h"
 #include "query/functions.h"
+#include "query/json_number.h"
 #include "query/set_operations.h"
 
 namespace carillon::sql {
@@ -89,9 +90,13 @@ Value FieldOfEvent(Arguments a, Scratch* scratch) {
   FieldPath path{.parts = {}, .folds = a[1].is_true()};
   for (Members parts(a[2], scratch); parts.Next();) path.parts.emplace_back(parts.value().text);
   if (path.parts.empty()) return Value::Null();
-  EventReader reader({std::move(path)});
+  EventReader reader({path});
   Value value;
   if (!reader.Read(a[0].text, a[0].text.size(), {&value, 1})) return Value::Null();
+  if (IsOverflow(value)) {
+    scratch->Warn(OverflowWarning(path.parts), 1);
+    return Value::Null();
+  }
   if (!value.text.empty()) value.text = scratch->New()->assign(value.text);
   return value;
 }

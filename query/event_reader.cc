@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "query/json_number.h"
 #include "query/json_scanner.h"
 #include "query/member_finder.h"
 
@@ -120,9 +121,15 @@ bool TakeScalar(JsonScanner* json, Scratch* scratch, Value* value) {
     *value = Value::Bool(word == "true");
     return true;
   }
-  const std::optional<Value> number = NumberOf(word);
-  if (number) *value = *number;
-  return number.has_value();
+  if (const std::optional<Value> number = NumberOf(word)) {
+    *value = *number;
+    return true;
+  }
+  const std::optional<Value> beyond = NumberBeyondDouble(word);
+  if (!beyond) return false;
+  *value = *beyond;
+  if (value->is_null()) scratch->Warn(OverflowWarning({}), 1);
+  return true;
 }
 
 struct EventReader::State {
@@ -192,6 +199,7 @@ bool EventReader::State::ReadValue(JsonScanner json, Wanted* wanted, std::span<V
     if (!wanted->IsRead()) return true;
     Value value;
     if (!TakeScalar(&json, &scratch, &value)) return false;
+    if (value.is_null() && first != 'n') value = OverflowNull();
     Set(*wanted, value, values);
     return true;
   }
@@ -204,7 +212,7 @@ bool EventReader::State::ReadValue(JsonScanner json, Wanted* wanted, std::span<V
   return first == '{' ? ReadObject(json.at(), wanted, values) : ReadList(json, wanted, values);
 }
 
-// Stops when no later member can change a value.
+// Stops when no later member can change a value. So the first of a repeated name must count.
 bool EventReader::State::ReadObject(const char* begin, Wanted* wanted, std::span<Value> values) {
   // Some events are read to their end, to notice a second spelling of a name.
   constexpr std::uint64_t kReadAllEvery = 64;
@@ -214,9 +222,9 @@ bool EventReader::State::ReadObject(const char* begin, Wanted* wanted, std::span
   const auto is_found = [&](std::size_t value) { return !values[value].is_null(); };
   const auto read = [&](std::string_view key, const char* value) {
     Wanted* const one = Match(key, &wanted->inside);
-    if (one == nullptr) return true;
+    if (one == nullptr || std::exchange(one->met_in, events) == events) return true;
     is_sound = ReadValue(ScannerAt(value), one, values);
-    if (std::exchange(one->met_in, events) != events && one->has_values) --missing;
+    if (one->has_values) --missing;
     return is_sound &&
            (missing > 0 || reads_all || !std::ranges::all_of(wanted->spares_inside, is_found));
   };

@@ -7,6 +7,7 @@
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "base/hash.h"
+#include "query/json_number.h"
 
 namespace carillon::sql {
 namespace {
@@ -107,8 +108,17 @@ Status Scan::Add(const ChunkKey& key, ByteSpan ndjson) {
     if (event.empty()) continue;
     ++place.line;
     ++counts_.events;
-    if (!reader->Read(event, readable, read)) ++counts_.unreadable;
-    for (std::size_t i = 0; i < fields_.size(); ++i) row_[fields_[i]] = read_[i];
+    if (!reader->Read(event, readable, read)) {
+      ++counts_.unreadable;
+      partial_->warnings()->Add("a line is not a JSON object, so its fields are null", 1);
+    }
+    for (std::size_t i = 0; i < fields_.size(); ++i) {
+      if (IsOverflow(read_[i])) {
+        partial_->warnings()->Add(OverflowWarning(query_->columns[fields_[i]].path.parts), 1);
+        read_[i] = Value::Null();
+      }
+      row_[fields_[i]] = read_[i];
+    }
     for (const std::size_t i : events_) row_[i] = Value::Json(event);
     if (random_) row_[*random_] = RandomOf(place);
     if (reads_time) {

@@ -528,6 +528,18 @@ TEST(ColumnScanTest, LeavesOddChunksToTheEvents) {
   EXPECT_EQ(asked.by_events, 3U);
 }
 
+TEST(ColumnScanTest, LeavesNumbersBeyondADoubleToTheEvents) {
+  const std::vector<TestChunk> chunks = {
+      {.key = "1700000000:1:0:web:click:chunk0", .events = R"({"ms":1,"p":0.5})"},
+      {.key = "1700000000:1:0:web:click:chunk1", .events = R"({"ms":2,"p":1e-400})"},
+      {.key = "1700000000:1:0:web:click:chunk2", .events = R"({"ms":4,"p":1e400})"}};
+  const Asked asked =
+      AskColumns("SELECT sum(ms), count(p) FROM events", chunks, MakeColumns(chunks));
+  EXPECT_EQ(asked.answer, "2:7|2:2|\n");
+  EXPECT_EQ(asked.by_events, 2U);
+  EXPECT_NE(asked.warnings.find("p is a number beyond the range"), std::string::npos);
+}
+
 // Whichever read fails, the caller can read the events instead without counting a row twice.
 TEST(ColumnScanTest, NoticesDamageBeforeItAddsAnything) {
   const Columns columns = MakeColumns({LargeChunk(kWeb, 1)});

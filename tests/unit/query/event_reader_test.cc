@@ -93,6 +93,16 @@ TEST(EventReaderTest, RefusesWhatIsNoObjectAlsoIfTheFieldComesFirst) {
   }
 }
 
+// Most events are read only as far as needed, and some to their end.
+TEST(EventReaderTest, TheFirstOfARepeatedNameCountsInEveryEvent) {
+  EventReader reader({{.parts = {"a"}}, {.parts = {"u", "id"}}});
+  for (int i = 0; i < 70; ++i) {
+    EXPECT_EQ(ReadAsJson(&reader, 2, R"({"a":1,"a":2})"), "1 null");
+    EXPECT_EQ(ReadAsJson(&reader, 2, R"({"u":{"id":6,"id":7},"a":1,"a":2})"), "1 6");
+    EXPECT_EQ(ReadAsJson(&reader, 2, R"({"u":{"z":1},"u":{"id":7}})"), "null null");
+  }
+}
+
 TEST(EventReaderTest, NoticesASecondSpellingInAnyEvent) {
   EventReader reader({{.parts = {"userid"}}});
   for (int i = 0; i < 5; ++i) EXPECT_EQ(ReadAsJson(&reader, 1, R"({"userId":1})"), "1");
