@@ -109,6 +109,12 @@ StatusOr<Bytes> Exporter::ReadAsParquet(const ExportBatch& batch, ExportedFile* 
       &file->damaged));
   file->events = events.events();
   file->raw_bytes = events.raw_bytes();
+  if (events.unreadable() > 0 && !settings_.parquet->empty()) {
+    const std::lock_guard lock(mutex_);
+    warn_(
+        fmt::format("warning: the window at second {} has {} with null columns: not a JSON object",
+                    batch.window.first.value(), Counted(events.unreadable(), "line")));
+  }
   *columns = events.counts();
   for (const ColumnCounts& column : *columns) file->unfit += column.unfit;
   return events.Take();

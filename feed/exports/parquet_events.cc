@@ -5,12 +5,13 @@
 #include <span>
 #include <utility>
 
-#include <absl/strings/str_split.h>
+#include <fmt/ranges.h>
 
 #include "base/chunk/chunk_codec.h"
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "base/utf8.h"
+#include "query/json_number.h"
 #include "query/scan.h"
 
 namespace carillon {
@@ -30,8 +31,33 @@ std::vector<ParquetColumn> SchemaOf(const std::vector<ExportColumn>& columns) {
   return schema;
 }
 
-std::vector<std::string> PartsOfField(const std::string& field) {
-  return absl::StrSplit(field, '.');
+// Takes the name that `field` begins with, and removes its quotes. Empty: it is malformed.
+std::string TakeFieldPart(std::string_view* field) {
+  std::string name;
+  if (!field->starts_with('"')) {
+    name = field->substr(0, field->find('.'));
+    field->remove_prefix(name.size());
+    return name;
+  }
+  while (true) {
+    const std::size_t close = field->find('"', 1);
+    if (close == std::string_view::npos) return "";
+    name += field->substr(1, close - 1);
+    field->remove_prefix(close + 1);
+    if (!field->starts_with('"')) return name;
+    name += '"';  // it was doubled
+  }
+}
+
+// Empty: `field` is malformed.
+std::vector<std::string> PartsOfField(std::string_view field) {
+  std::vector<std::string> parts;
+  while (!parts.emplace_back(TakeFieldPart(&field)).empty()) {
+    if (field.empty()) return parts;
+    if (!field.starts_with('.')) break;
+    field.remove_prefix(1);
+  }
+  return {};
 }
 
 // Names are matched exactly: an export that met two spellings of a name could not go on.
@@ -56,17 +82,32 @@ sql::Value AsTimestamp(const sql::Value& value) {
   return time ? sql::Value::Time(*time) : value;
 }
 
+// What a column of `type` gets of the value that was read at `path`. nullopt: it does not fit.
+std::optional<sql::Value> CellOf(sql::Value value, ParquetType type, std::string_view event,
+                                 const sql::FieldPath& path) {
+  // A double may be rounded, so these types take the digits from the event.
+  const bool is_exact = type == ParquetType::kInteger || type == ParquetType::kString;
+  if (is_exact && (value.kind == sql::Kind::kDouble || sql::IsOverflow(value))) {
+    const std::string_view digits = sql::SpellingOfNumber(event, path.parts);
+    if (digits.empty()) return std::nullopt;
+    if (type == ParquetType::kString) return sql::Value::Text(digits);
+    const std::optional<std::int64_t> integer = sql::ExactIntegerOf(digits);
+    return integer ? std::optional(sql::Value::Integer(*integer)) : std::nullopt;
+  }
+  if (type == ParquetType::kTimestamp) value = AsTimestamp(value);
+  return Fits(value, type) && !sql::IsOverflow(value) ? std::optional(value) : std::nullopt;
+}
+
 StatusOr<ExportColumn> ParseExportColumn(const std::string& text) {
   const std::size_t colon = std::min(text.rfind(':'), text.size());
   const std::string field = text.substr(0, colon);
   const std::string_view type = std::string_view(text).substr(std::min(colon + 1, text.size()));
   const auto* const found =
       std::ranges::find_if(kTypeNames, [type](const auto& named) { return named.first == type; });
-  if (found == std::end(kTypeNames) || RepairUtf8(field) != field ||
-      std::ranges::any_of(PartsOfField(field), &std::string::empty)) {
+  if (found == std::end(kTypeNames) || RepairUtf8(field) != field || PartsOfField(field).empty()) {
     return InvalidArgument(
-        "invalid column '{}': expected FIELD:TYPE, such as tuning.ms:double; the types are "
-        "integer, double, string, boolean, and timestamp",
+        "invalid column '{}': expected FIELD:TYPE, such as tuning.ms:double or "
+        "'\"http.status\":integer'; the types are integer, double, string, boolean, and timestamp",
         text);
   }
   return ExportColumn{.field = field, .type = found->second};
@@ -75,7 +116,7 @@ StatusOr<ExportColumn> ParseExportColumn(const std::string& text) {
 }  // namespace
 
 std::string ExportColumn::Name() const {
-  std::string name = field;
+  std::string name = fmt::format("{}", fmt::join(PartsOfField(field), "_"));
   std::ranges::replace(name, '.', '_');
   return name;
 }
@@ -106,7 +147,8 @@ StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::st
 ParquetEvents::ParquetEvents(const std::vector<ExportColumn>& columns)
     : columns_(columns),
       writer_(SchemaOf(columns)),
-      reader_(FieldPathsOf(columns)),
+      paths_(FieldPathsOf(columns)),
+      reader_(paths_),
       counts_(columns.size()) {}
 
 void ParquetEvents::Add(const ChunkKey& key, ByteSpan lines) {
@@ -117,7 +159,8 @@ void ParquetEvents::Add(const ChunkKey& key, ByteSpan lines) {
   std::vector<Value> row;
   raw_bytes_ += lines.size();
   events_ += ForEachEvent(lines, [&](std::string_view event) {
-    reader_.Read(event, static_cast<std::size_t>(lines.data() + lines.size() - event.data()), read);
+    const auto readable = static_cast<std::size_t>(lines.data() + lines.size() - event.data());
+    if (!reader_.Read(event, readable, read)) ++unreadable_;
     row = {Value::Time(sql::TimeOfEvent(std::span(read).subspan(columns_.size()), second)),
            Value::Text(shown.dc),
            Value::Text(shown.cell),
@@ -125,11 +168,10 @@ void ParquetEvents::Add(const ChunkKey& key, ByteSpan lines) {
            Value::Text(shown.subtype),
            Value::Json(event)};
     for (std::size_t i = 0; i < columns_.size(); ++i) {
-      const ParquetType type = columns_[i].type;
-      const Value value = type == ParquetType::kTimestamp ? AsTimestamp(read[i]) : read[i];
-      const bool fits = Fits(value, type);
-      if (!value.is_null()) ++(fits ? counts_[i].written : counts_[i].unfit);
-      row.push_back(fits ? value : Value::Null());
+      const std::optional<Value> cell = CellOf(read[i], columns_[i].type, event, paths_[i]);
+      row.push_back(cell.value_or(Value::Null()));
+      if (!cell) ++counts_[i].unfit;
+      if (!row.back().is_null()) ++counts_[i].written;
     }
     writer_.Add(row);
     return true;

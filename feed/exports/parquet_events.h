@@ -14,10 +14,12 @@ namespace carillon {
 
 // A field of the events that an export writes as a column of its own.
 struct ExportColumn {
-  std::string field;  // as the events spell it, with '.' between the names of nested objects
+  // As the events spell it, with '.' between the names of nested objects. A name may be in double
+  // quotes, as in SQL.
+  std::string field;
   ParquetType type = ParquetType::kString;
 
-  // With '_' for each '.', which Spark would take for a struct.
+  // Without quotes, and with '_' for each '.', which Spark would take for a struct.
   std::string Name() const;
   // "tuning.ms:double"
   std::string Text() const;
@@ -30,7 +32,7 @@ StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::st
 // The values that the events had for one ExportColumn.
 struct ColumnCounts {
   std::uint64_t written = 0;
-  std::uint64_t unfit = 0;  // of another type, and so written as null
+  std::uint64_t unfit = 0;  // of another type or out of range, and so written as null
 };
 
 // Events as a Parquet file. Its columns are time, dc, cell, type, subtype, and event, as in SQL,
@@ -46,15 +48,19 @@ class ParquetEvents {
   Bytes Take() { return writer_.Take(); }
 
   std::uint64_t events() const { return events_; }
+  std::uint64_t unreadable() const { return unreadable_; }  // of those: no JSON objects
   std::uint64_t raw_bytes() const { return raw_bytes_; }
   const std::vector<ColumnCounts>& counts() const { return counts_; }  // by column
 
  private:
   const std::vector<ExportColumn> columns_;
   ParquetWriter writer_;
-  sql::EventReader reader_;  // of the columns' fields, and then of those that may have the time
+  const std::vector<sql::FieldPath>
+      paths_;  // of the columns, and then those that may have the time
+  sql::EventReader reader_;
   std::vector<ColumnCounts> counts_;
   std::uint64_t events_ = 0;
+  std::uint64_t unreadable_ = 0;
   std::uint64_t raw_bytes_ = 0;
 };
 

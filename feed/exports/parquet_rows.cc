@@ -11,11 +11,12 @@
 namespace carillon {
 namespace {
 
-ParquetType OwnTypeOf(const sql::Value& value) {
-  if (value.kind == sql::Kind::kBool) return ParquetType::kBoolean;
-  if (value.kind == sql::Kind::kInteger) return ParquetType::kInteger;
-  if (value.kind == sql::Kind::kDouble) return ParquetType::kDouble;
-  return value.kind == sql::Kind::kTime ? ParquetType::kTimestamp : ParquetType::kString;
+ParquetType OwnTypeOf(sql::Kind kind) {
+  if (kind == sql::Kind::kNull) return ParquetType::kNull;
+  if (kind == sql::Kind::kBool) return ParquetType::kBoolean;
+  if (kind == sql::Kind::kInteger) return ParquetType::kInteger;
+  if (kind == sql::Kind::kDouble) return ParquetType::kDouble;
+  return kind == sql::Kind::kTime ? ParquetType::kTimestamp : ParquetType::kString;
 }
 
 // nullopt: the values have types that do not go together.
@@ -26,11 +27,11 @@ std::optional<ParquetType> CommonTypeOf(const std::vector<std::vector<sql::Value
   bool is_exact = true;
   for (const std::vector<sql::Value>& row : rows) {
     const sql::Value& value = row[column];
-    if (!value.is_null()) types.insert(OwnTypeOf(value));
+    if (!value.is_null()) types.insert(OwnTypeOf(value.kind));
     if (value.kind != sql::Kind::kInteger) continue;
     is_exact = is_exact && value.integer >= -kMaxExact && value.integer <= kMaxExact;
   }
-  if (types.size() <= 1) return types.empty() ? ParquetType::kString : *types.begin();
+  if (types.size() <= 1) return types.empty() ? ParquetType::kNull : *types.begin();
   const bool are_numbers = types == std::set{ParquetType::kInteger, ParquetType::kDouble};
   return are_numbers && is_exact ? std::optional(ParquetType::kDouble) : std::nullopt;
 }
@@ -38,7 +39,8 @@ std::optional<ParquetType> CommonTypeOf(const std::vector<std::vector<sql::Value
 }  // namespace
 
 ParquetRows RowsAsParquet(const std::vector<std::string>& names,
-                          const std::vector<std::vector<sql::Value>>& rows) {
+                          const std::vector<std::vector<sql::Value>>& rows,
+                          const std::vector<sql::Kind>& kinds) {
   ParquetRows result;
   std::vector<ParquetColumn> columns;
   std::set<std::string> taken;  // in lower case, as Spark and DuckDB compare names
@@ -52,7 +54,11 @@ ParquetRows RowsAsParquet(const std::vector<std::string>& names,
     if (name != names[i]) {
       result.warnings.push_back(fmt::format("a further column {} is named {}", names[i], name));
     }
-    const std::optional<ParquetType> type = CommonTypeOf(rows, i);
+    std::optional<ParquetType> type = CommonTypeOf(rows, i);
+    // An expression of kDouble, such as a sum, may yield only integers.
+    if (type == ParquetType::kNull && !kinds.empty() && kinds[i] != sql::Kind::kDouble) {
+      type = OwnTypeOf(kinds[i]);
+    }
     if (!type) {
       result.warnings.push_back(fmt::format(
           "{} has values of several types, and is written as strings; cast it to choose a type",

@@ -21,7 +21,7 @@ constexpr std::string_view kParquetMagic = "PAR1";
 constexpr std::size_t kMaxPageRows = 1 << 16;
 constexpr int kPageLevel = 1;
 
-enum PhysicalType : std::uint8_t { kBit = 0, kInt64 = 2, kFloat64 = 5, kByteArray = 6 };
+enum PhysicalType : std::uint8_t { kBit = 0, kInt32 = 1, kInt64 = 2, kFloat64 = 5, kByteArray = 6 };
 constexpr unsigned kOptional = 1;
 constexpr unsigned kPlainEncoding = 0;
 constexpr unsigned kRleEncoding = 3;
@@ -32,6 +32,7 @@ constexpr unsigned kConvertedMicros = 10;
 
 PhysicalType PhysicalTypeOf(ParquetType type) {
   if (type == ParquetType::kBoolean) return kBit;
+  if (type == ParquetType::kNull) return kInt32;
   if (type == ParquetType::kDouble) return kFloat64;
   return type == ParquetType::kString ? kByteArray : kInt64;
 }
@@ -46,6 +47,8 @@ Bytes SchemaElementOf(const ParquetColumn& column) {
     const ThriftStruct utc_micros =
         ThriftStruct().Bool(1, true).Struct(2, ThriftStruct().Struct(2, {}));
     element.Int32(6, kConvertedMicros).Struct(10, ThriftStruct().Struct(8, utc_micros));
+  } else if (column.type == ParquetType::kNull) {
+    element.Struct(10, ThriftStruct().Struct(11, {}));
   }
   return element.End();
 }
@@ -84,6 +87,8 @@ bool Fits(const sql::Value& value, ParquetType type) {
       return value.is_number();
     case ParquetType::kTimestamp:
       return value.kind == sql::Kind::kTime;
+    case ParquetType::kNull:
+      return false;
     case ParquetType::kString:
       break;
   }
@@ -160,6 +165,8 @@ class ParquetWriter::Column {
         return PutFixed(&page_.values, std::bit_cast<std::uint64_t>(*sql::ToDouble(value)));
       case ParquetType::kString:
         return AppendString(value);
+      case ParquetType::kNull:
+        return;
     }
   }
 

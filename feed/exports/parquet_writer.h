@@ -11,7 +11,8 @@
 
 namespace carillon {
 
-enum class ParquetType : std::uint8_t { kBoolean, kInteger, kDouble, kTimestamp, kString };
+// A column of kNull has only nulls; readers let it stand for any type.
+enum class ParquetType : std::uint8_t { kBoolean, kInteger, kDouble, kTimestamp, kString, kNull };
 
 struct ParquetColumn {
   std::string name;

@@ -136,6 +136,24 @@ class ParquetTest(support.NodeTest):
         self.assertEqual([json.loads(row[5]) for row in file["rows"]], events)
         self.assertEqual(file["ranges"], [[file["rows"][0][0], file["rows"][2][0]]])
 
+    def test_a_number_is_exact_or_null_and_a_name_may_have_a_dot(self):
+        numbers = ["9007199254740993.0", "12345678901234567.5", "1e-400", "1e400"]
+        self.node.output("load", "-", "--type", "WEB", stdin="".join(
+            f'{{"a":{one},"s":{one},"d":{one},"http.status":200,"timestamp":{self.first}.5}}\n'
+            for one in numbers).encode())
+        columns = ("a:integer", "s:string", "d:double", '"http.status":integer')
+        said = self.export("--packing", "parquet", *(f"--column={one}" for one in columns)).stderr
+        self.assertIn(b"3 values of another type became null in the column a:integer", said)
+        self.assertIn(b"1 value of another type became null in the column d:double", said)
+        path, = glob.glob(self.folder + "/**/*.parquet", recursive=True)
+        file = self.python("pyarrow", DESCRIBE, path)
+        self.assertEqual(file["types"]["http_status"], "int64")
+        self.assertEqual([row[6:] for row in file["rows"]], [
+            [2 ** 53 + 1, numbers[0], float(numbers[0]), 200],
+            [None, numbers[1], float(numbers[1]), 200],
+            [None, "1e-400", 0.0, 200], [None, "1e400", None, 200]])
+        self.assertTrue(all(".500000" in row[0] for row in file["rows"]), file["rows"])
+
     def test_a_destination_has_one_format_and_one_schema(self):
         self.load(map(self.event, range(10)))
         self.export("--column", "n:integer", code=2)
@@ -184,7 +202,15 @@ class ParquetTest(support.NodeTest):
                          [[1, 2.0, True, "7", '{"x": 1}'], [-2 ** 63, 2.5, None, "é", None]])
         self.assertIn("id has values of several types", said)
         self.assertEqual(peers.ask_duckdb(f"SELECT sum(ms) FROM '{path}'"), "4.5\n")
-        self.assertEqual(ask("SELECT n FROM events WHERE n = 5")[0]["rows"], [])
+        empty, _ = ask("SELECT time, epoch, type, count(*), n FROM events WHERE n = 5 "
+                       "GROUP BY 1, 2, 3, n")
+        self.assertEqual(empty["rows"], [])
+        self.assertEqual(empty["types"], {"time": "timestamp[us, tz=UTC]", "epoch": "int64",
+                                          "type": "string", "count": "int64", "n": "null"})
+        nulls, _ = ask("SELECT max(time), sum(n) FROM events WHERE n = 5")
+        self.assertEqual(nulls["rows"], [[None, None]])
+        self.assertEqual(nulls["types"], {"max": "timestamp[us, tz=UTC]", "sum": "null"})
+        self.assertEqual(peers.ask_duckdb(f"SELECT count(sum), count(*) FROM '{path}'"), "0,1\n")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <iostream>
 #include <iterator>
@@ -11,6 +12,7 @@
 #include "feed/exports/parquet_rows.h"
 #include "query/field_survey.h"
 #include "query/render.h"
+#include "query/sql.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/sql_prompt.h"
@@ -61,6 +63,7 @@ std::string Shortened(double number) {
 
 // Numbers to the right. What would move the cursor is shown as a space.
 std::string TableOf(const sql::Result& result) {
+  if (result.names.empty()) return Counted(result.rows.size(), "row") + " without columns\n";
   std::vector<Table::Column> columns;
   for (std::size_t i = 0; i < result.names.size(); ++i) {
     bool has_number = false;
@@ -151,8 +154,29 @@ std::string EmptyColumns(const sql::Result& result) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
-std::string ParquetOf(const sql::Result& result) {
-  ParquetRows parquet = RowsAsParquet(result.names, result.rows);
+// The types that the SQL fixes for its columns; an answer has only those of its values. Empty: the
+// query cannot be planned without a node, as a join cannot.
+std::vector<sql::Kind> KindsOfColumns(const SqlQuestion& question,
+                                      const std::vector<std::string>& names) {
+  const auto now = SystemClock().WallNow().time_since_epoch();
+  sql::SqlOptions options{.now_us = std::chrono::floor<std::chrono::microseconds>(now).count()};
+  for (const SqlValue& one : question.parameters) {
+    const bool is_integer = one.kind == SqlValue::Kind::kInteger;
+    options.parameters.push_back(is_integer ? sql::Value::Integer(one.integer)
+                                            : sql::Value::Text(one.text));
+  }
+  const auto query = sql::ParseSql(question.sql, options);
+  if (!query.ok() || !std::ranges::equal((*query)->outputs, names, {}, &sql::Output::name)) {
+    return {};
+  }
+  std::vector<sql::Kind> kinds;
+  for (const sql::Output& output : (*query)->outputs) kinds.push_back(output.value.kind);
+  return kinds;
+}
+
+std::string ParquetOf(const SqlQuestion& question, const sql::Result& result) {
+  ParquetRows parquet =
+      RowsAsParquet(result.names, result.rows, KindsOfColumns(question, result.names));
   for (const std::string& warning : parquet.warnings) PrintWarning(warning);
   return std::move(parquet.file);
 }
@@ -192,14 +216,14 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   std::string text = as == "csv"       ? sql::RowsCsv(result)
                      : as == "ndjson"  ? sql::RowsNdjson(result)
                      : as == "json"    ? sql::RowsJson(result) + "\n"
-                     : as == "parquet" ? ParquetOf(result)
+                     : as == "parquet" ? ParquetOf(question, result)
                                        : TableOf(result);
   RETURN_IF_ERROR(session->out().Write(text));
   RETURN_IF_ERROR(session->out().Flush());
   if (shows_progress && as == "table") {
     std::fprintf(stderr, "%s\n", Summary(*answer, elapsed()).c_str());
   }
-  if (answer->read.unreadable > 0) {
+  if (answer->read.unreadable > 0 && answer->warnings.empty()) {  // a node of 0.2.0 has none
     PrintError(
         fmt::format("skipped {}: not a JSON object", Counted(answer->read.unreadable, "line")));
   }

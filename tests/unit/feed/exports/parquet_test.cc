@@ -39,7 +39,9 @@ TEST(ParquetEventsTest, ColumnsHaveAFieldATypeAndANameOfTheirOwn) {
   ASSERT_TRUE(columns.ok());
   EXPECT_EQ(columns->front().Name(), "a_b");
   EXPECT_EQ(columns->back().Text(), "x:y:timestamp");
-  for (const char* text : {"", "a", "a:", ":string", "a..b:string", "a:int", "Time:timestamp"}) {
+  EXPECT_EQ(ParseExportColumns({R"(a."b.""c""".d:string)"})->front().Name(), R"(a_b_"c"_d)");
+  for (const char* text : {"", "a", "a:", ":string", "a..b:string", "a:int", "Time:timestamp",
+                           "a.:string", R"("a:string)", R"("":string)", R"("a"b:string)"}) {
     EXPECT_FALSE(ParseExportColumns({text}).ok()) << text;
   }
   EXPECT_THAT(ToString(ParseExportColumns({"a.b:double", "A_b:string"}).status()),
@@ -55,6 +57,7 @@ TEST(ParquetEventsTest, CountsTheValuesThatDoNotFit) {
              "{\"n\":1.5,\"t\":\"soon\"}\n{\"n\":\"1\"}\n{\"n\":99999999999999999999}\n"
              "{\"n\":null}\nno object\n");
   EXPECT_EQ(events.events(), 7U);
+  EXPECT_EQ(events.unreadable(), 1U);
   std::vector<std::uint64_t> counts;
   for (const ColumnCounts& one : events.counts())
     counts.insert(counts.end(), {one.written, one.unfit});
