@@ -99,6 +99,7 @@ paths:
         '200':
           description: >-
             One event per line. The trailer X-Carillon-Unreadable-Chunks counts skipped chunks.
+            Trailers named X-Carillon-Warning hold warnings about the condition `where`.
           content: {application/x-ndjson: {schema: {type: string}}}
         default: {$ref: '#/components/responses/Problem'}
 

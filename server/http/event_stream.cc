@@ -11,6 +11,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/log.h"
 #include "base/removed_chunk.h"
+#include "server/http/warning_header.h"
 
 namespace carillon {
 
@@ -120,7 +121,8 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       limited_(wishes.max_events != 0),
       lines_(std::move(wishes.lines)),
       passes_over_(wishes.passes_over_unreadable),
-      on_removed_(std::move(wishes.on_removed)) {
+      on_removed_(std::move(wishes.on_removed)),
+      warnings_(std::move(wishes.warnings)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
   allows_partial_ = range != nullptr && range->allow_partial;
   node_->Open(request_, std::move(input), inbox_, std::move(wishes.trace));
@@ -171,6 +173,9 @@ BodyStream::Piece EventStream::End() const {
   if (unreadable_ > 0) {
     end.trailers.emplace_back(kUnreadableTrailer,
                               fmt::format("{} {}", unreadable_, first_unreadable_));
+  }
+  if (warnings_ != nullptr) {
+    for (const std::string& warning : *warnings_) end.trailers.push_back(WarningHeader(warning));
   }
   return end;
 }

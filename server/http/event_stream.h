@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/chunk/dictionary_cache.h"
 #include "query/event_lines.h"
@@ -49,6 +50,8 @@ class EventStream final : public BodyStream {
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
     // If set, it hears of each chunk that was deleted since it was listed, within Next.
     std::function<void(const ChunkKey&)> on_removed = {};
+    // If set, the warnings that it holds at the end become trailers.
+    std::shared_ptr<const std::vector<std::string>> warnings = {};
   };
   // `input`, a ReadRangeInput or GetChunksInput, has the id `request`. It holds `permit` to its
   // end.
@@ -86,6 +89,7 @@ class EventStream final : public BodyStream {
   const bool passes_over_;       // what cannot be read
   bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
   const std::function<void(const ChunkKey&)> on_removed_;
+  const std::shared_ptr<const std::vector<std::string>> warnings_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;
   StreamItem waiting_;  // for fetch_, while there is one

@@ -11,10 +11,10 @@ namespace carillon {
 
 namespace {
 
-StatusOr<EventLines> ParseLines(const QueryString& parameters) {
+StatusOr<EventLines> ParseLines(const QueryString& parameters, const EventFilter::Warn& warn) {
   EventLines lines;
   if (const auto where = parameters.Find("where")) {
-    auto filter = EventFilter::Make(*where, SystemClock().WallNow());
+    auto filter = EventFilter::Make(*where, SystemClock().WallNow(), warn);
     if (!filter.ok()) return Annotate(filter.status(), "where");
     lines.where = *std::move(filter);
   }
@@ -34,7 +34,10 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
                                  "partial", "where", "with", "follow", "notices"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
-  ASSIGN_OR_RETURN(order.lines, ParseLines(parameters));
+  const auto warnings = std::make_shared<std::vector<std::string>>();
+  const auto warn = [warnings](const std::string& warning) { warnings->push_back(warning); };
+  ASSIGN_OR_RETURN(order.lines, ParseLines(parameters, warn));
+  order.warnings = warnings;
   ASSIGN_OR_RETURN(order.follows, parameters.Flag("follow"));
   ASSIGN_OR_RETURN(order.with_notices, parameters.Flag("notices"));
   // Without the key around each event, a notice would look like one.
@@ -88,7 +91,8 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                     EventStream::Wishes{.max_events = order->max_events,
                                                         .lines = std::move(order->lines),
                                                         .passes_over_unreadable = true,
-                                                        .trace = request.visit.trace},
+                                                        .trace = request.visit.trace,
+                                                        .warnings = std::move(order->warnings)},
                                     std::move(permit));
   reply(std::move(response));
 }

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "query/event_lines.h"
 #include "server/http/router.h"
@@ -17,6 +20,8 @@ struct EventsOrder {
   EventLines lines = {};
   bool follows = false;  // without an end: from now on, unless told otherwise
   bool with_notices = false;
+  // Those of `lines.where`, which adds them while it is used.
+  std::shared_ptr<const std::vector<std::string>> warnings = {};
 };
 // `to` is not in the range. INVALID_ARGUMENT names the parameter.
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds);

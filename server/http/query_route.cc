@@ -10,6 +10,7 @@
 #include "server/http/http_status.h"
 #include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
+#include "server/http/warning_header.h"
 
 namespace carillon {
 namespace {
@@ -42,13 +43,6 @@ std::string StringsJson(const std::vector<std::string>& strings) {
     AppendJsonString(one, &out);
   }
   return out + "]";
-}
-
-// A header holds only printable ASCII.
-std::string HeaderText(std::string text) {
-  std::ranges::replace_if(
-      text, [](char c) { return c < ' ' || c > '~'; }, '?');
-  return text;
 }
 
 std::string AnswerJson(const QueryAnswer& answer) {
@@ -85,7 +79,7 @@ HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept) {
   }
   if (answer.partial) response.headers.emplace_back("X-Carillon-Partial", "true");
   for (const std::string& warning : answer.warnings) {
-    response.headers.emplace_back("X-Carillon-Warning", HeaderText(warning));
+    response.headers.push_back(WarningHeader(warning));
   }
   return response;
 }

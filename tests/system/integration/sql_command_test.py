@@ -50,6 +50,32 @@ class SqlCommandTest(support.NodeTest):
         misspelled = self.assert_done(node.cli("sql", f"SELECT 1 FROM wbe {RECENT}"), 1)
         self.assertIn(b"no bucket 'wbe'", misspelled.stderr)
 
+    def test_a_query_without_columns_has_empty_rows(self):
+        node = self.start_with_orders()
+        for form, printed in (("ndjson", b"{}\n{}\n"), ("json", b"[[],\n[]]\n"),
+                              ("table", b"2 rows without columns\n")):
+            done = node.cli("sql", "--as", form, f"SELECT FROM web {RECENT}")
+            self.assertEqual(self.assert_done(done).stdout, printed)
+
+    def test_every_reader_warns_of_a_number_that_is_too_large(self):
+        node = self.start()
+        now = int(time.time()) - 60
+        lines = "".join(f'{{"timestamp":{now},"type":"WEB","ms":{ms},"p":{p}}}\n'
+                        for ms, p in ((1, "0.5"), (2, "1e-400"), (4, "1e400"), (8, "9" * 401)))
+        self.assert_done(node.cli("load", "-", stdin=lines.encode()))
+        warning = "p is a number beyond the range of a double, and is read as null (2 values)"
+        where = "p < 0.05 OR ms = 4"
+        read = self.assert_done(node.cli("read", "--from", "-1h", "--where", where))
+        self.assertEqual(read.stdout.decode().splitlines(), lines.splitlines()[1:3])
+        self.assertIn(warning, read.stderr.decode())
+        sql = json.dumps({"sql": f"SELECT sum(ms), max(p) FROM events {RECENT}"})
+        with node.client() as client:
+            answers = (client.request("POST", "/v1/query", sql, {"Accept": "text/csv"}),
+                       client.get("/v1/events", from_="-1h", where="p > 1"))
+        self.assertEqual([one.body for one in answers], [b"sum,max\r\n15,0.5\r\n", b""])
+        for answer in answers:
+            self.assertIn(warning, answer.headers["X-Carillon-Warning"])
+
     def test_the_prompt_completes_and_remembers(self):
         node = self.start_with_orders()
         ours, theirs = pty.openpty()
