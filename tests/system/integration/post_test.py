@@ -214,7 +214,7 @@ class PostToClusterTest(cluster.ClusterTest):
 
     def test_a_key_for_which_each_replica_has_voted_alone_is_stored_once_in_the_end(self):
         members = self.make_cluster(3)
-        self.wait_until(lambda: all(post(one, b'{"n":0}', "first").status == 200 for one in members),
+        self.wait_until(lambda: all(post(one, b'{"n":0}', "k").status == 200 for one in members),
                         "the bucket of the keys on all nodes")
         for member in members:
             member.kill()
