@@ -110,9 +110,11 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch);
   std::vector<ChunkInfo> fresh;
   for (const Second& second : page.seconds) {
-    const auto removed = std::ranges::equal_range(page.removed, second.epoch, {}, &ChunkKey::epoch);
+    const std::span removed(
+        std::ranges::lower_bound(page.removed, second.epoch, {}, &ChunkKey::epoch),
+        std::ranges::upper_bound(page.removed, second.epoch, {}, &ChunkKey::epoch));
     for (const ChunkInfo& chunk : second.chunks) {
-      if (IsNew(chunk.key, {removed.begin(), removed.end()})) fresh.push_back(chunk);
+      if (IsNew(chunk.key, removed)) fresh.push_back(chunk);
     }
   }
   // Within the window the lists decide, so its names need not wait.

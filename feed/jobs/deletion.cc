@@ -38,9 +38,9 @@ Status MakeReliable(BucketStore* store, const std::string& bucket, const Seconds
     }
     std::vector<ChunkInfo>& lines = commits.back().chunks;
     lines.push_back(RemovalLine(key));
-    for (const Second& second :
-         std::ranges::equal_range(page.seconds, key.epoch, {}, &Second::epoch)) {
-      for (const ChunkInfo& chunk : second.chunks) {
+    for (auto second = std::ranges::lower_bound(page.seconds, key.epoch, {}, &Second::epoch);
+         second != page.seconds.end() && second->epoch == key.epoch; ++second) {
+      for (const ChunkInfo& chunk : second->chunks) {
         if (IsRemainderOf(chunk.key, key) && !Contains(lines, chunk)) lines.push_back(chunk);
       }
     }

@@ -93,6 +93,8 @@ FORBIDDEN = [
     (r"#include <(grpc|boost|rocksdb|sys/|unistd|fcntl)", "the outside"),
     (r"\bLog(Info|Warning|Error)\(", "logging"),
 ]
+NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"
+                 r"|partition|stable_partition)\b")
 MAX_FILE_LINES = 600
 MAX_FUNCTION_LINES = 70
 
@@ -155,6 +157,8 @@ def check_habits(path, lines):
             complain(path, number, "a loose end: finish it or file an issue")
         if path.startswith("tests/") and "integration" not in path and re.search(r"\b(sleep_for|usleep)\b", line):
             complain(path, number, "a test that sleeps")
+        if re.search(NOT_FOR_CLANG, line):
+            complain(path, number, "Clang 14, which builds the sanitized tests, has no range views")
         if len(line) > 100:
             complain(path, number, f"{len(line)} columns, at most 100")
 

@@ -1,8 +1,8 @@
 #include <map>
 #include <memory>
-#include <ranges>
 #include <utility>
 
+#include <absl/strings/str_split.h>
 #include <fmt/ranges.h>
 
 #include "base/units.h"
@@ -130,7 +130,8 @@ Outcome RunAlertShow(Session* session, const std::string& name) {
   const v1::AlertStatus& status = alert.status();
   std::string text;
   const auto line = [&](std::string_view title, const std::string& value) {
-    for (const auto part : std::views::split(value, '\n')) {
+    if (value.empty()) return;
+    for (const auto part : absl::StrSplit(value, '\n')) {
       text += fmt::format("{:<11}{}\n", std::exchange(title, ""),
                           EscapeControls({part.begin(), part.end()}));
     }

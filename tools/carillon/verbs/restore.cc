@@ -1,8 +1,9 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <ranges>
 #include <string>
+
+#include <absl/strings/str_split.h>
 
 #include "base/event_name.h"
 #include "base/json_writer.h"
@@ -88,7 +89,7 @@ StatusOr<RestoreChoice> RestoreChoiceOf(const RestoreOptions& options, const std
     choice.bucket = bucket;
   }
   if (!options.with) return choice;
-  for (const auto part : std::views::split(*options.with, ',')) {
+  for (const auto part : absl::StrSplit(*options.with, ',')) {
     const std::string name(part.begin(), part.end());
     if (name != "hooks" && name != "groups" && name != "alerts" && name != "accounts") {
       return InvalidArgument("--with takes hooks, groups, alerts, and accounts, not '{}'", name);
