@@ -8,17 +8,17 @@
 #include <filesystem>
 #include <utility>
 
-#include "base/checksum.h"
 #include "collector/tail/tail_paths.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::size_t kCompareAtOnce = 1 << 20;
+constexpr std::uint64_t kMaxSearchBytes = std::uint64_t{64} << 20;
 constexpr int kMaxLinks = 8;
 constexpr std::size_t kMostTried = 16;
 
-// Head and end, of the file that is there when it is read. False: it has gone.
+// Head and end, of the file that is there when it is read. False: it has gone, or is cut.
 bool ReadEnds(SeenFile* seen) {
   const auto file = OpenFile::Open(seen->path, seen->identity);
   if (!file.ok()) return false;
@@ -26,30 +26,31 @@ bool ReadEnds(SeenFile* seen) {
   if (!size.ok()) return false;
   seen->size = size->bytes;
   const std::size_t end = BytesBefore(seen->size);
-  return file->Read(0, std::min<std::uint64_t>(seen->size, kTailHeadBytes), &seen->head).ok() &&
-         file->Read(seen->size - end, end, &seen->end).ok();
+  const std::size_t head = std::min<std::uint64_t>(seen->size, kTailHeadBytes);
+  return file->Read(0, head, &seen->head).ok() && seen->head.size() == head &&
+         file->Read(seen->size - end, end, &seen->end).ok() && seen->end.size() == end;
 }
 
-void AddSeen(SeenFile seen, const TailFiles& files, std::vector<SeenFile>* all) {
+// False: it is no regular file.
+bool Identify(SeenFile* seen) {
   FileLook look;
-  if (!LookAtFile(AT_FDCWD, seen.path.c_str(), 0, &look)) return;
-  seen.identity = look.identity;
-  seen.size = look.size;
-  if (!files.IsKnown(seen.identity, seen.size)) {
-    if (!ReadEnds(&seen) || IsPackedHead(seen.head)) return;
-  }
-  all->push_back(std::move(seen));
+  if (!LookAtFile(AT_FDCWD, seen->path.c_str(), 0, &look)) return false;
+  seen->identity = look.identity;
+  seen->size = look.size;
+  return true;
 }
 
-void AddPacked(SeenFile seen, const TailFiles& files, PackedFiles* packed,
-               std::vector<SeenFile>* all) {
-  FileLook look;
-  if (!LookAtFile(AT_FDCWD, seen.path.c_str(), 0, &look)) return;
-  seen.identity = look.identity;
-  seen.size = look.size;
-  if (files.IsKnown(seen.identity, seen.size) || packed->Look(files.Missed(), &seen)) {
-    all->push_back(std::move(seen));
-  }
+// False: it is to be left out.
+bool Sample(const TailFiles& files, SeenFile* seen) {
+  return files.IsOpen(seen->identity) || (ReadEnds(seen) && !IsPackedHead(seen->head));
+}
+
+// What the names of the rotated files of `path` begin with. app.log.1 may be app.log.2.gz by now.
+std::string RotatedPrefix(const std::filesystem::path& path) {
+  std::string name = IsPackedName(path.native()) ? path.stem() : path.filename();
+  const std::size_t last = name.find_last_not_of("0123456789");
+  if (last != std::string::npos && name[last] == '.') name.resize(last + 1);
+  return name;
 }
 
 // The path, and what it leads to: Kubernetes rotates the latter.
@@ -68,7 +69,7 @@ std::vector<std::filesystem::path> PathsOf(const std::string& path) {
 bool IsEqualToEnd(const OpenFile& seen, const OpenFile& file, std::uint64_t at) {
   std::string one;
   std::string other;
-  for (std::uint64_t done = 0; done < kCompareBytes; done += other.size()) {
+  for (std::uint64_t done = 0; done < kMaxSearchBytes; done += other.size()) {
     if (!file.Read(at + done, kCompareAtOnce, &other).ok()) return false;
     if (other.empty()) return true;
     if (!seen.Read(done, other.size(), &one).ok() || one != other) return false;
@@ -83,7 +84,7 @@ std::uint64_t FindTrimmed(const OpenFile& seen, const OpenFile& file) {
   if (!seen.Read(0, kTailHeadBytes, &head).ok() || head.size() < kLeastCopyBytes) return 0;
   std::string block;
   std::size_t tried = 0;
-  for (std::uint64_t at = 1; at < kCompareBytes; at += block.size() - head.size() + 1) {
+  for (std::uint64_t at = 1; at < kMaxSearchBytes; at += block.size() - head.size() + 1) {
     if (!file.Read(at, kCompareAtOnce, &block).ok() || block.size() < head.size()) return 0;
     for (std::size_t found = 0; (found = block.find(head, found)) != std::string::npos; ++found) {
       if (IsEqualToEnd(seen, file, at + found)) return at + found;
@@ -97,6 +98,10 @@ std::uint64_t FindTrimmed(const OpenFile& seen, const OpenFile& file) {
 
 std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, const TailFiles& files,
                                    std::set<std::string>* too_many, std::set<std::string>* unread) {
+  const auto note_denied = [unread](const std::string& path) {
+    if (::access(path.c_str(), R_OK) == 0 || errno != EACCES) return;
+    unread->insert(fmt::format("{} cannot be read: permission denied", path));
+  };
   std::vector<SeenFile> all;
   for (const TailPattern& pattern : patterns) {
     PatternPaths found = FindPaths(pattern.paths);
@@ -104,83 +109,76 @@ std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, con
     if (found.paths.empty()) unread->insert(fmt::format("{} matches no file", pattern.paths));
     for (const std::string& path : found.paths) {
       if (IsPackedName(path)) continue;
-      const std::size_t seen = all.size();
-      AddSeen({.path = path, .tail = pattern.tail}, files, &all);
-      if (all.size() == seen && ::access(path.c_str(), R_OK) != 0 && errno == EACCES) {
-        unread->insert(fmt::format("{} cannot be read: permission denied", path));
+      SeenFile seen{.path = path, .tail = pattern.tail};
+      if (Identify(&seen)) {
+        all.push_back(std::move(seen));
+      } else {
+        note_denied(path);
       }
     }
   }
+  std::vector<SeenFile*> by_age;
+  for (SeenFile& seen : all) by_age.push_back(&seen);
+  std::stable_sort(by_age.begin(), by_age.end(),
+                   [](const SeenFile* a, const SeenFile* b) { return MayBeOriginalOf(*b, *a); });
+  for (SeenFile* seen : by_age) {
+    if (Sample(files, seen)) continue;
+    note_denied(seen->path);
+    seen->path.clear();
+  }
+  std::erase_if(all, [](const SeenFile& seen) { return seen.path.empty(); });
   return all;
 }
 
 std::vector<SeenFile> ScanSiblings(const TailFiles& files, PackedFiles* packed) {
   std::set<std::filesystem::path> looked;
-  std::vector<SeenFile> all;
-  for (const TailFile* missed : files.Missed()) {
-    for (const std::filesystem::path& path : PathsOf(missed->path)) {
+  std::set<std::string> paths;
+  const std::vector<const TailFile*> missed = files.Missed();
+  for (const TailFile* file : missed) {
+    for (const std::filesystem::path& path : PathsOf(file->path)) {
       if (!looked.insert(path).second) continue;
-      const std::string begin = path.filename();
+      const std::string begin = RotatedPrefix(path);
       std::error_code error;
       std::filesystem::directory_iterator entry(path.parent_path(), error);
       std::size_t count = 0;
       for (; !error && entry != std::filesystem::directory_iterator{}; entry.increment(error)) {
         if (++count > kMaxPathsOfPattern) break;
         const std::string name = entry->path().filename();
-        if (!name.starts_with(begin) || name.ends_with(".tmp")) continue;
-        SeenFile seen{.path = entry->path(), .sibling = true};
-        if (IsPackedName(name)) {
-          AddPacked(std::move(seen), files, packed, &all);
-        } else {
-          AddSeen(std::move(seen), files, &all);
-        }
+        if (name.starts_with(begin) && !name.ends_with(".tmp")) paths.insert(entry->path());
       }
+    }
+  }
+  std::vector<SeenFile> all;
+  for (const std::string& path : paths) {
+    SeenFile seen{.path = path, .sibling = true};
+    if (!Identify(&seen) || files.IsOpen(seen.identity)) continue;
+    if (IsPackedName(path) ? packed->Look(missed, &seen) : Sample(files, &seen)) {
+      all.push_back(std::move(seen));
     }
   }
   return all;
 }
 
-std::optional<std::uint32_t> CrcBeforeOf(const OpenFile& file, std::uint64_t offset) {
-  const std::size_t before = BytesBefore(offset);
-  std::string bytes;
-  const Status read = file.Read(offset - before, before, &bytes);
-  if (!read.ok() || bytes.size() < before) return std::nullopt;
-  return Crc32c(bytes);
-}
-
 Comparison CompareFiles(const OpenFile& seen, std::uint64_t seen_size, const OpenFile& file,
-                        const TailFile& known, std::uint64_t from) {
+                        const TailFile& known) {
   using Result = Comparison::Result;
-  Comparison compared{.result = Result::kMore, .equal = from, .linked = file.IsLinked()};
+  const auto size = file.Look();
+  if (!size.ok() || size->bytes < known.offset) return {};
+  Comparison compared{.result = seen_size <= size->bytes ? Result::kInside : Result::kLonger,
+                      .equal = std::min(seen_size, size->bytes),
+                      .size = size->bytes,
+                      .linked = file.IsLinked()};
+  const std::size_t wanted = std::min<std::uint64_t>(compared.equal, kCompareBytes);
   std::string one;
   std::string other;
-  while (compared.result == Result::kMore && compared.equal < from + kCompareBytes) {
-    const std::size_t wanted =
-        std::min<std::uint64_t>(seen_size - std::min(seen_size, compared.equal), kCompareAtOnce);
-    if (wanted == 0) {
-      compared.result = Result::kInside;
-      break;
-    }
-    const bool read = seen.Read(compared.equal, wanted, &one).ok() && one.size() == wanted &&
-                      file.Read(compared.equal, wanted, &other).ok();
+  for (const std::uint64_t at : {std::uint64_t{0}, compared.equal - wanted}) {
+    const bool read = seen.Read(at, wanted, &one).ok() && one.size() == wanted &&
+                      file.Read(at, wanted, &other).ok() && other.size() == wanted;
     if (!read) return {};
-    const auto end = std::mismatch(other.begin(), other.end(), one.begin()).first;
-    compared.equal += static_cast<std::uint64_t>(end - other.begin());
-    if (end != other.end()) {
-      compared.result = Result::kDiffer;
-    } else if (other.size() < wanted) {
-      compared.result = Result::kLonger;
-    }
+    if (one != other) compared.result = Result::kDiffer;
   }
   // Last, so that a truncation before this is seen.
-  const auto size = file.Look();
-  const bool whole = size.ok() && size->bytes >= known.offset && size->bytes >= compared.equal &&
-                     CrcBeforeOf(file, known.offset) == known.before;
-  if (!whole) return {};
-  compared.size = size->bytes;
-  if (compared.result == Result::kLonger && compared.equal < compared.size) {
-    compared.result = Result::kMore;  // it grows
-  }
+  if (CrcBeforeOf(file, known.offset) != known.before) return {};
   if (compared.result == Result::kDiffer && !compared.linked) {
     compared.trimmed = FindTrimmed(seen, file);
     if (compared.trimmed > 0) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,7 +19,7 @@ struct TailPattern {
 // Regular files that the patterns match, each with what TailFiles::Look wants to know. Packed files
 // are left out. Adds patterns that match too much to `too_many`. Adds a sentence to `unread` for
 // each pattern that matches nothing, and for each file that may not be read. Cost: a stat of each,
-// and reads of those that are not known.
+// and reads of those that are not open, copies before their originals.
 std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, const TailFiles& files,
                                    std::set<std::string>* too_many, std::set<std::string>* unread);
 // The same of files beside those that `files` misses, with names that begin like theirs; if the
@@ -28,11 +27,9 @@ std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, con
 // unpacked.
 std::vector<SeenFile> ScanSiblings(const TailFiles& files, PackedFiles* packed);
 
-// The CRC32C of the BytesBefore(offset) bytes before `offset`; nullopt: there are fewer.
-std::optional<std::uint32_t> CrcBeforeOf(const OpenFile& file, std::uint64_t offset);
-// As TailContents::compare. Compares at most kCompareBytes.
-inline constexpr std::uint64_t kCompareBytes = std::uint64_t{64} << 20;
+// As TailContents::compare. Compares the first and the last kCompareBytes that both files have.
+inline constexpr std::size_t kCompareBytes = 64 << 10;
 Comparison CompareFiles(const OpenFile& seen, std::uint64_t seen_size, const OpenFile& file,
-                        const TailFile& known, std::uint64_t from);
+                        const TailFile& known);
 
 }  // namespace carillon

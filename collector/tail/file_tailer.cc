@@ -33,18 +33,20 @@ const TailOptions* FindTail(const std::vector<TailOptions>& tails, const std::st
   return found == tails.end() ? nullptr : &*found;
 }
 
-Instant Now() {
-  return SystemClock().Now();
+std::optional<std::uint64_t> SizeOf(const OpenFile& file) {
+  const auto size = file.Look();
+  return size.ok() ? std::optional(size->bytes) : std::nullopt;
 }
 
 }  // namespace
 
 FileTailer::FileTailer(std::vector<TailOptions> tails, std::string host, TailStore* store,
-                       KeepLines keep)
+                       KeepLines keep, const Clock* clock)
     : tails_(std::move(tails)),
       host_(std::move(host)),
       store_(store),
       keep_(std::move(keep)),
+      clock_(clock),
       files_(store->state(), NamesOf(tails_, false), NamesOf(tails_, true)),
       packed_(store->directory()) {
   for (const TailOptions& tail : tails_) {
@@ -67,34 +69,37 @@ void FileTailer::Stop() {
 }
 
 void FileTailer::Loop() {
-  Instant look_at;
-  Instant siblings_at;
-  Instant save_at = Now() + kSaveEvery;
   Duration wait{0};
-  while (thread_.Pause(wait)) {
-    const Instant now = Now();
-    if (now >= look_at) {
-      const bool siblings = now >= siblings_at;
-      Look(siblings);
-      look_at =
-          now + std::clamp(kLookShare * (Now() - now),
-                           open_.size() <= kFewFiles ? kPollEvery : kLookEvery, kMostLookWait);
-      if (siblings) siblings_at = now + kSiblingsEvery;
-    }
-    // Nothing is read of a file before its number is on the disk.
-    bool more = false;
-    if (files_.TakeChanged() || now >= save_at) {
-      if (Save()) {
-        save_at = now + kSaveEvery;
-      } else {
-        save_at = now;
-        retry_ = kMostRetry;
-      }
-    }
-    if (retry_ == Duration(0)) more = Round();
-    wait = more && retry_ == Duration(0) ? Duration(0) : std::max(kPollEvery, retry_);
-    retry_ = Duration(0);
+  while (thread_.Pause(wait)) wait = Poll();
+}
+
+Duration FileTailer::Poll() {
+  const Instant now = clock_->Now();
+  if (IsLookDue(now)) {
+    const bool siblings = now >= siblings_at_;
+    if (Look(siblings)) Look(false);  // a file is read after a look that found it open
+    looked_ = now;
+    look_at_ = now + std::clamp(kLookShare * (clock_->Now() - now), kPollEvery, kMostLookWait);
+    if (siblings) siblings_at_ = now + kSiblingsEvery;
   }
+  // Nothing is read of a file before its number, its first bytes, and its copies are on the disk.
+  if (files_.TakeChanged() || now >= save_at_) {
+    const bool saved = Save();
+    save_at_ = saved ? now + kSaveEvery : now;
+    if (!saved) return kMostRetry;
+  }
+  const bool more = Round();
+  const Duration retry = std::exchange(retry_, Duration(0));
+  return more && retry == Duration(0) ? Duration(0) : std::max(kPollEvery, retry);
+}
+
+bool FileTailer::IsLookDue(Instant now) const {
+  if (now < look_at_) return false;
+  if (open_.size() <= kFewFiles || now - looked_ >= kLookEvery) return true;
+  return std::ranges::any_of(open_, [](const auto& entry) {
+    const auto size = entry.second.file.Look();
+    return !size.ok() || *size != entry.second.checked;
+  });
 }
 
 // Of one that is packed its content.
@@ -113,21 +118,32 @@ TailContents FileTailer::Contents() {
     const auto file = OpenFile::Open(seen.path, seen.identity);
     return file.ok() ? CrcBeforeOf(*file, offset) : std::nullopt;
   };
-  contents.compare = [this](const SeenFile& seen, const TailFile& known, std::uint64_t from) {
+  contents.compare = [this](const SeenFile& seen, const TailFile& known) {
     const auto one = OpenFile::Open(seen.path, seen.identity);
     if (!one.ok()) return Comparison{};
     const auto open = open_.find(known.number);
-    if (open != open_.end()) return CompareFiles(*one, seen.size, open->second.file, known, from);
+    if (open != open_.end()) return CompareFiles(*one, seen.size, open->second.file, known);
     const auto other = OpenFile::Open(known.path, known.identity);
-    return other.ok() ? CompareFiles(*one, seen.size, *other, known, from) : Comparison{};
+    return other.ok() ? CompareFiles(*one, seen.size, *other, known) : Comparison{};
   };
   return contents;
 }
 
-void FileTailer::Look(bool siblings) {
+// Whether it has opened a file.
+bool FileTailer::Look(bool siblings) {
   const std::size_t too_many = too_many_.size();
   std::set<std::string> unread;
-  std::vector<SeenFile> seen = ScanPatterns(patterns_, files_, &too_many_, &unread);
+  std::vector<SeenFile> seen;
+  // A file that is truncated meanwhile may have been copied with its new content. Each repetition
+  // closes a file.
+  CheckOpenFiles();
+  do {
+    for (auto& [number, open] : open_) {
+      open.is_read = open.is_read && open.limit == open.end;
+      open.limit = open.end;
+    }
+    seen = ScanPatterns(patterns_, files_, &too_many_, &unread);
+  } while (!CheckOpenFiles());
   for (const std::string& why : unread) {
     if (!unread_.contains(why)) LogWarning("tail: {}", why);
   }
@@ -139,40 +155,59 @@ void FileTailer::Look(bool siblings) {
   if (siblings) {
     for (SeenFile& one : ScanSiblings(files_, &packed_)) seen.push_back(std::move(one));
   }
-  if (std::ranges::any_of(seen, [](const SeenFile& one) { return !one.head.empty(); })) {
-    NoticeTruncations();
-  }
+  const std::size_t were_open = open_.size();
   std::vector<OpenTailFile> opens;
-  files_.Look(Now(), seen, Contents(), &opens);
+  files_.Look(clock_->Now(), seen, Contents(), &opens);
   for (const OpenTailFile& open : opens) {
     auto file = OpenSeen(open.path, open.identity);
     if (!file.ok()) {
       LogWarning("tail: {}", ToString(file.status()));
-      files_.HandleNotOpen(open.number, Now());
+      files_.HandleNotOpen(open.number, clock_->Now());
       continue;
     }
     open_.emplace(open.number, Open{.file = *std::move(file)});
   }
-  packed_.Clear();
+  packed_.Clear(files_.Missed());
   TellNotes();
   counts_.files = open_.size();
+  return open_.size() > were_open;
 }
 
-// A new file may be the copy of what an open file has held only since it was last read.
-void FileTailer::NoticeTruncations() {
-  std::vector<std::pair<std::uint64_t, std::uint64_t>> replaced;
-  for (const auto& [number, open] : open_) {
+// False: a file was truncated or has failed, and is closed.
+bool FileTailer::CheckOpenFiles() {
+  const std::size_t were_open = open_.size();
+  for (auto next = open_.begin(); next != open_.end();) {
+    auto& [number, open] = *next++;
     const auto size = open.file.Look();
-    if (!size.ok() || *size == open.read_at) continue;
-    const Status read = open.file.Read(files_.ReadFrom(number), kTailHeadBytes, &block_);
-    const auto size_now = open.file.Look();
-    if (!read.ok() || !size_now.ok()) continue;  // the next round reports it
-    std::uint64_t instead = 0;
-    if (!files_.Check(number, block_, size_now->bytes, Now(), &instead)) {
-      replaced.emplace_back(number, instead);
-    }
+    if (size.ok() && *size == open.checked) continue;
+    if (!ReadChecked(number, kTailHeadBytes) || !size.ok()) continue;
+    const std::optional<std::uint32_t> before = CrcBeforeOf(open.file, size->bytes);
+    if (!before.has_value()) continue;
+    open.checked = *size;
+    open.end = {.size = size->bytes, .before = *before};
   }
-  for (const auto& [number, instead] : replaced) Replace(number, instead);
+  return open_.size() == were_open;
+}
+
+// Into block_, from TailFiles::ReadFrom on. False: the file was truncated or has failed, and is
+// closed.
+bool FileTailer::ReadChecked(std::uint64_t number, std::size_t wanted) {
+  const OpenFile& file = open_.at(number).file;
+  const std::uint64_t from = files_.ReadFrom(number);
+  Status read = file.Read(from, std::max(wanted, kTailHeadBytes), &block_);
+  // A truncation in the middle of the read joins old bytes to new ones.
+  std::string again;
+  if (read.ok()) read = file.Read(from, std::min(block_.size(), kTailHeadBytes), &again);
+  if (again != std::string_view(block_).substr(0, kTailHeadBytes)) block_.clear();
+  if (read.ok() && files_.Check(number, block_, clock_->Now())) return true;
+  if (read.ok()) {
+    ++counts_.replaced;
+  } else {
+    LogWarning("tail: {}: {}", files_.Find(number)->path, ToString(read));
+    files_.HandleNotOpen(number, clock_->Now());
+  }
+  open_.erase(number);
+  return false;
 }
 
 void FileTailer::TellNotes() {
@@ -225,7 +260,7 @@ bool FileTailer::ReadAll(std::vector<Batch>* batches) {
   std::uint64_t behind = 0;
   for (const auto& [number, open] : open_) {
     const std::uint64_t offset = files_.Find(number)->offset;
-    behind += open.size > offset ? open.size - offset : 0;
+    behind += open.limit.size > offset ? open.limit.size - offset : 0;
   }
   counts_.behind = behind;
   return more;
@@ -238,35 +273,25 @@ std::size_t FileTailer::LinesAtOnce(const TailOptions& tail) const {
 bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
   Open& open = open_.at(number);
   const TailFile& file = *files_.Find(number);
-  const auto size = open.file.Look();
-  const bool finishing = files_.IsFinishing(number);
-  if (size.ok() && finishing && files_.IsRead(number, size->bytes)) {
+  // A file that has grown since the look is not finished.
+  const bool finishing = files_.IsFinishing(number) && open.limit.size == SizeOf(open.file);
+  if (finishing && files_.IsRead(number, open.limit.size)) {
     files_.Close(number);
     open_.erase(number);
     return false;
   }
-  if (size.ok() && *size == open.read_at && !finishing) return false;
+  if ((open.is_read && !finishing) || open.limit.size <= file.offset) return false;
+  const std::size_t before = BytesBefore(file.offset);
+  const std::uint64_t rest = open.limit.size - file.offset;
   const std::size_t wanted =
-      std::max(kReadBytes, batch->tail->max_line_bytes + 2) + BytesBefore(file.offset);
-  const Status read =
-      size.ok() ? open.file.Read(files_.ReadFrom(number), wanted, &block_) : size.status();
-  const auto size_now = open.file.Look();
-  if (!read.ok() || !size_now.ok()) {
-    LogWarning("tail: {}: {}", file.path, ToString(read.ok() ? size_now.status() : read));
-    files_.HandleNotOpen(number, Now());
-    open_.erase(number);
-    return false;
-  }
-  open.size = size_now->bytes;
-  std::uint64_t instead = 0;
-  const auto fresh = files_.Check(number, block_, open.size, Now(), &instead);
-  if (!fresh.has_value()) {
-    Replace(number, instead);
-    return true;
-  }
-  const bool at_end = block_.size() < wanted;
-  const bool more = TakeLines(number, *fresh, at_end && finishing, at_end, batch) || !at_end;
-  if (!more) open.read_at = *size;
+      std::min<std::uint64_t>(rest, std::max(kReadBytes, batch->tail->max_line_bytes + 2));
+  if (!ReadChecked(number, before + wanted)) return false;
+  // Check misses a truncation if the file begins again with all that is known of it.
+  if (CrcBeforeOf(open.file, open.limit.size) != open.limit.before) return false;
+  const std::string_view fresh = std::string_view(block_).substr(before, wanted);
+  const bool at_end = wanted == rest || fresh.size() < wanted;
+  const bool more = TakeLines(number, fresh, at_end && finishing, at_end, batch) || !at_end;
+  open.is_read = !more;
   return more;
 }
 
@@ -281,7 +306,7 @@ bool FileTailer::TakeLines(std::uint64_t number, std::string_view fresh, bool la
       .max_line_bytes = joins ? kMaxTailLineBytes : tail.max_line_bytes,
       .max_lines = joins ? kMaxEventsInRequest : room,
       .last = last,
-      .encoding = EncodingOf(file.head.empty() ? fresh : std::string_view(file.head))};
+      .encoding = EncodingOf(file.offset == 0 ? fresh : std::string_view(file.head))};
   CutResult cut = CutLines(fresh, file.offset, file.in_cut_line, options);
   if (joins) {
     JoinLines(number, room, last, at_end, &cut, batch);
@@ -333,7 +358,7 @@ void FileTailer::AddLog(std::uint64_t number, const std::vector<FileLine>& lines
   const TailOptions& tail = *batch->tail;
   std::optional<LogJoiner>& joiner = open_.at(number).log;
   if (!joiner.has_value()) joiner.emplace(tail.log);
-  const auto now = static_cast<std::int64_t>(WallSeconds(SystemClock().WallNow()));
+  const auto now = static_cast<std::int64_t>(WallSeconds(clock_->WallNow()));
   for (LogEvent& event : joiner->Join(lines, tail.max_line_bytes, now)) {
     const std::string id = IdOf(number, event.end, event.cut);
     reader_.Add(&event,
@@ -366,16 +391,6 @@ void FileTailer::AddLine(std::uint64_t number, const FileLine& line, bool rest_i
   origin.id = id;
   if (!reader_.Add(line, origin, &batch->events)) ++counts_.no_json;
   if (line.cut) ++counts_.cut;
-}
-
-void FileTailer::Replace(std::uint64_t number, std::uint64_t instead) {
-  ++counts_.replaced;
-  auto open = open_.extract(number);
-  if (instead == 0) return;
-  open.key() = instead;
-  open.mapped().read_at = {};
-  open.mapped().log.reset();
-  open_.insert(std::move(open));
 }
 
 // Returns when all that is to be kept is kept, or is not.
@@ -411,14 +426,14 @@ void FileTailer::Finish(Batch* batch) {
       LogWarning("tail: a line is left out: {}", ToString(status));
       store_->Advance(batch->advances);
     }
-    for (const TailAdvance& advance : batch->advances) files_.Advance(advance, Now());
+    for (const TailAdvance& advance : batch->advances) files_.Advance(advance, clock_->Now());
     counts_.lines += never ? 0 : lines - batch->events.rejected();
     counts_.refused += never ? 1 : batch->events.rejected();
     counts_.bytes += batch->bytes;
     if (careful != careful_.end() && lines > 0 && --careful->second == 0) careful_.erase(careful);
     return;
   }
-  for (const TailAdvance& advance : batch->advances) open_.at(advance.number).read_at = {};
+  for (const TailAdvance& advance : batch->advances) open_.at(advance.number).is_read = false;
   if (never) {
     careful_[batch->tail->name] = lines;
     return;

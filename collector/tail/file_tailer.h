@@ -56,10 +56,11 @@ struct TailCounts {
 using KeepLines = std::function<void(const std::string& tenant, SentEvents* events,
                                      std::function<void(EdgeOutcome)> done)>;
 
-// The one thread that reads files, as TailFiles decides, and has their lines kept. It looks at
-// files that are open kPollEvery, and for others as often while there are few, else kLookEvery;
-// less often if that takes more than a part in kLookShare of its time. A position moves on when
-// what is before it is kept; when nothing can be kept it waits: the files are the buffer.
+// The one thread that reads files, as TailFiles decides, and has their lines kept. It looks for
+// files every kPollEvery while there are few or one of them has changed, else every kLookEvery;
+// less often if that takes more than a part in kLookShare of its time. It reads what the files had
+// before the last look. A position moves on when what is before it is kept; when nothing can be
+// kept it waits: the files are the buffer.
 //
 // Threads: Start and Stop one caller; the rest any.
 class FileTailer {
@@ -72,21 +73,32 @@ class FileTailer {
   static constexpr std::size_t kBatchBytes = 1 << 20;  // of one tail, about
   static constexpr Duration kMostRetry = std::chrono::seconds(10);
 
-  // `store` outlives this.
-  FileTailer(std::vector<TailOptions> tails, std::string host, TailStore* store, KeepLines keep);
+  // `store` and `clock` outlive this.
+  FileTailer(std::vector<TailOptions> tails, std::string host, TailStore* store, KeepLines keep,
+             const Clock* clock = &SystemClock());
   ~FileTailer();  // Stop
 
   void Start();
   // Waits for what is being kept, and saves the positions.
   void Stop();
+  // One turn of the thread, for a caller that does not Start it. Returns the time until the next.
+  Duration Poll();
 
   const TailCounts& counts() const { return counts_; }
 
  private:
+  // A size that a file had, and the checksum before it, which tells that content from a later one.
+  struct End {
+    std::uint64_t size = 0;
+    std::uint32_t before = 0;
+    friend bool operator==(const End&, const End&) = default;
+  };
   struct Open {
     OpenFile file;
-    OpenFile::Size read_at;  // how it looked when there was nothing more to be read
-    std::uint64_t size = 0;
+    OpenFile::Size checked;        // how it looked when it was last checked for a truncation
+    End end;                       // at that check
+    End limit;                     // before the last look: so far it may be read
+    bool is_read = false;          // up to `limit`
     std::optional<LogJoiner> log;  // of LineFormat::kLog, once it is read
   };
   // Lines of one tail on their way.
@@ -99,10 +111,12 @@ class FileTailer {
   };
 
   void Loop();
-  void Look(bool siblings);
+  bool IsLookDue(Instant now) const;
+  bool Look(bool siblings);
   TailContents Contents();
   StatusOr<OpenFile> OpenSeen(const std::string& path, const FileIdentity& identity);
-  void NoticeTruncations();
+  bool CheckOpenFiles();
+  bool ReadChecked(std::uint64_t number, std::size_t wanted);
   void TellNotes();
   bool Save();
   bool Round();
@@ -116,7 +130,6 @@ class FileTailer {
   std::string IdOf(std::uint64_t number, std::uint64_t end, bool rest_is_left_out) const;
   void AddLine(std::uint64_t number, const FileLine& line, bool rest_is_left_out, LineOrigin origin,
                Batch* batch);
-  void Replace(std::uint64_t number, std::uint64_t instead);
   void Send(std::vector<Batch>* batches);
   void Finish(Batch* batch);
   std::size_t LinesAtOnce(const TailOptions& tail) const;
@@ -125,6 +138,7 @@ class FileTailer {
   const std::string host_;
   TailStore* const store_;
   const KeepLines keep_;
+  const Clock* const clock_;
   TailCounts counts_;
 
   // The thread's own.
@@ -140,6 +154,10 @@ class FileTailer {
   std::string block_;
   std::uint64_t next_ = 0;  // the file to begin with
   Duration retry_{0};       // before anything is read again
+  Instant looked_;
+  Instant look_at_;  // at the earliest
+  Instant siblings_at_;
+  Instant save_at_;
 
   std::mutex mutex_;  // guards what follows
   std::condition_variable kept_;

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/checksum.h"
+
 namespace carillon {
 namespace {
 
@@ -101,6 +103,14 @@ Status OpenFile::Write(std::uint64_t offset, std::string_view bytes) {
     bytes.remove_prefix(static_cast<std::size_t>(wrote));
   }
   return OkStatus();
+}
+
+std::optional<std::uint32_t> CrcBeforeOf(const OpenFile& file, std::uint64_t offset) {
+  const std::size_t before = BytesBefore(offset);
+  std::string bytes;
+  const Status read = file.Read(offset - before, before, &bytes);
+  if (!read.ok() || bytes.size() < before) return std::nullopt;
+  return Crc32c(bytes);
 }
 
 }  // namespace carillon

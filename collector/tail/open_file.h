@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -46,5 +47,8 @@ class OpenFile {
   explicit OpenFile(int descriptor) : descriptor_(descriptor) {}
   int descriptor_;
 };
+
+// The CRC32C of the BytesBefore(offset) bytes before `offset`; nullopt: there are fewer.
+std::optional<std::uint32_t> CrcBeforeOf(const OpenFile& file, std::uint64_t offset);
 
 }  // namespace carillon

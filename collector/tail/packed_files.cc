@@ -116,6 +116,16 @@ bool PackedFiles::Look(const std::vector<const TailFile*>& missed, SeenFile* see
     head += bytes.substr(0, kTailHeadBytes - head.size());
     return head.size() < kTailHeadBytes;
   });
+  // It may have been renamed since it was seen: then the next look tries again.
+  const auto has_moved = [&] {
+    FileLook look;
+    if (LookAtFile(AT_FDCWD, seen->path.c_str(), 0, &look) && look.identity == seen->identity) {
+      return false;
+    }
+    tried_.erase(seen->identity);
+    return true;
+  };
+  if (has_moved()) return false;
   if (is_first && status.code() == StatusCode::kUnimplemented) Fail(seen->path, status);
   if (head.empty()) return false;
   std::uint64_t from = ~std::uint64_t{0};
@@ -133,6 +143,7 @@ bool PackedFiles::Look(const std::vector<const TailFile*>& missed, SeenFile* see
   const std::uint64_t packed_size = std::exchange(seen->size, 0);
   Unpacking unpacking{.from = from, .file = *std::move(file), .seen = seen};
   status = Unpack(seen->path, [&](std::string_view bytes) { return unpacking.Take(bytes); });
+  if (has_moved()) return false;
   if (status.ok()) status = unpacking.status;
   if (!status.ok()) {
     // What is still being packed is looked at again when it has grown.
@@ -153,7 +164,13 @@ OpenFile PackedFiles::Take(const FileIdentity& identity) {
   return std::move(unpacked_.extract(identity).mapped());
 }
 
-void PackedFiles::Clear() {
+void PackedFiles::Clear(const std::vector<const TailFile*>& missed) {
+  // Its uncompressed file was preferred, and has gone since.
+  for (const auto& [identity, file] : unpacked_) {
+    for (const TailFile* one : missed) {
+      if (CrcBeforeOf(file, one->offset) == one->before) tried_.erase(identity);
+    }
+  }
   unpacked_.clear();
   if (tried_.size() > kMaxTried) tried_.clear();
 }

@@ -37,8 +37,8 @@ class PackedFiles {
   const OpenFile* Find(const FileIdentity& identity) const;
   // The same, for the caller to keep. Requires: Find(identity) is not null.
   OpenFile Take(const FileIdentity& identity);
-  // Closes all that were not taken.
-  void Clear();
+  // Closes all that were not taken. Look tries again those in which one of `missed` goes on.
+  void Clear(const std::vector<const TailFile*>& missed);
 
   // What people should know of, in words, since this was last asked.
   std::vector<std::string> TakeNotes() { return std::exchange(notes_, {}); }

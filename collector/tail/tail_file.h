@@ -33,8 +33,12 @@ struct TailFile {
   FileIdentity identity;
   std::uint64_t offset = 0;  // all before it is kept
   bool in_cut_line = false;  // at `offset` is the rest of a line that was cut off
-  std::string head;          // the file's first bytes, as far as they are known
+  std::string head;          // the file's first bytes, as far as they are known; maybe not read yet
   std::uint32_t before = 0;  // CRC32C of the BytesBefore(offset) bytes there
+  // Its first `offset` bytes are those of another file, and are read there.
+  bool copy = false;
+  // Of a copy: the number of that file, until it is read up to `offset`; then 0.
+  std::uint32_t original = 0;
   friend bool operator==(const TailFile&, const TailFile&) = default;
 };
 
@@ -45,22 +49,21 @@ struct SeenFile {
   bool sibling = false;  // matches none, but its name begins like that of a file that is missed
   FileIdentity identity;
   std::uint64_t size = 0;
-  // Its first kTailHeadBytes, and its last kTailBeforeBytes. Not needed if TailFiles::IsKnown.
+  // Its first kTailHeadBytes, and its last kTailBeforeBytes. Not needed if TailFiles::IsOpen.
   std::string head;
   std::string end;
 };
 
-// How a file that is seen compares with one that is known, byte by byte.
+// How a file that is seen compares with one that is known.
 struct Comparison {
   enum class Result : std::uint8_t {
     kUnknown,  // the known file was truncated, or cannot be read
-    kMore,     // equal up to here, and there is more to compare
     kInside,   // the seen file is the beginning of the known one, or all of it
     kLonger,   // the known file is the beginning of the seen one
     kDiffer,
   };
   Result result = Result::kUnknown;
-  std::uint64_t equal = 0;  // so many first bytes are the same
+  std::uint64_t equal = 0;  // unless they differ: so many bytes are the same
   std::uint64_t size = 0;   // of the known file, looked at after that of the seen one
   // Of kLonger: the seen file lacks so many first bytes of the known one. Looked for only when no
   // name leads to the known one.
@@ -75,9 +78,7 @@ struct TailContents {
   // cannot be read. What tells a file from another that begins like it.
   std::function<std::optional<std::uint32_t>(const SeenFile& seen, std::uint64_t offset)>
       crc_before;
-  // The first `from` bytes are known to be equal. May stop early (kMore).
-  std::function<Comparison(const SeenFile& seen, const TailFile& known, std::uint64_t from)>
-      compare;
+  std::function<Comparison(const SeenFile& seen, const TailFile& known)> compare;
 };
 
 // A file of a number is read up to `offset`.
@@ -85,7 +86,6 @@ struct TailAdvance {
   std::uint64_t number = 0;
   std::uint64_t offset = 0;
   bool in_cut_line = false;
-  std::string head;
   std::uint32_t before = 0;
 };
 

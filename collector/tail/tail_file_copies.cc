@@ -1,6 +1,7 @@
 #include "collector/tail/tail_file_copies.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace carillon {
 
@@ -9,16 +10,24 @@ bool BeginAlike(std::string_view one, std::string_view other) {
   return size > 0 && one.substr(0, size) == other.substr(0, size);
 }
 
-CopyVerdict JudgeCopy(const Comparison& compared, bool in_place, Duration quiet) {
+bool MayBeOriginalOf(const SeenFile& one, const SeenFile& other) {
+  return std::pair(one.identity.born_ns, one.path.size()) <
+         std::pair(other.identity.born_ns, other.path.size());
+}
+
+CopyVerdict JudgeCopy(const Comparison& compared, bool in_place) {
   switch (compared.result) {
     case Comparison::Result::kUnknown:
-    case Comparison::Result::kMore:
       return CopyVerdict::kWait;
     case Comparison::Result::kInside:
-      if (!in_place) return CopyVerdict::kWait;
-      if (compared.linked && compared.equal < kTailHeadBytes) return CopyVerdict::kAnother;
-      if (compared.equal == compared.size) return CopyVerdict::kWait;
-      return quiet < kTailHoldBack ? CopyVerdict::kWait : CopyVerdict::kAnother;
+      if (!in_place) return CopyVerdict::kCopy;
+      if (compared.linked) {
+        return compared.equal < kTailHeadBytes ? CopyVerdict::kAnother : CopyVerdict::kCopy;
+      }
+      if (compared.equal == compared.size) {
+        return compared.read ? CopyVerdict::kGoesOn : CopyVerdict::kWait;
+      }
+      return compared.equal < kLeastCopyBytes ? CopyVerdict::kAnother : CopyVerdict::kCopy;
     case Comparison::Result::kLonger:
       if (compared.equal == 0) return CopyVerdict::kAnother;
       if (compared.linked && !in_place) return CopyVerdict::kAnother;

@@ -5,17 +5,19 @@
 #include "base/checksum.h"
 
 namespace carillon {
-namespace {
-
-constexpr std::size_t kMaxMarks = 32;
-
-}  // namespace
 
 TailFiles::TailFiles(TailState state, std::set<std::string> tails, std::set<std::string> from_end)
     : state_(std::move(state)), tails_(std::move(tails)), from_end_(std::move(from_end)) {
   std::erase_if(state_.files,
                 [&](const auto& entry) { return !tails_.contains(entry.second.tail); });
-  for (const auto& [number, file] : state_.files) watches_[number] = {};
+  for (const auto& [number, file] : state_.files) {
+    watches_[number].phase = file.copy ? Phase::kAtRest : Phase::kMissed;
+    if (file.copy) {
+      known_[file.identity] = number;
+    } else {
+      missed_.insert(number);
+    }
+  }
 }
 
 const TailFile* TailFiles::Find(std::uint64_t number) const {
@@ -23,7 +25,7 @@ const TailFile* TailFiles::Find(std::uint64_t number) const {
   return found == state_.files.end() ? nullptr : &found->second;
 }
 
-const TailFile* TailFiles::FindKnown(const FileIdentity& identity) const {
+TailFile* TailFiles::FindKnown(const FileIdentity& identity) {
   const auto found = known_.find(identity);
   return found == known_.end() ? nullptr : &state_.files.at(found->second);
 }
@@ -34,58 +36,50 @@ void TailFiles::Lose(std::uint64_t number) {
   if (found != known_.end() && found->second == number) known_.erase(found);
 }
 
-bool TailFiles::IsKnown(const FileIdentity& identity, std::uint64_t size) const {
-  const TailFile* known = FindKnown(identity);
-  if (known == nullptr) return false;
-  return watches_.at(known->number).phase != Phase::kAtRest || known->offset == size;
+bool TailFiles::IsOpen(const FileIdentity& identity) const {
+  const auto found = known_.find(identity);
+  return found != known_.end() && watches_.at(found->second).phase != Phase::kAtRest;
 }
 
 std::vector<const TailFile*> TailFiles::Missed() const {
   std::vector<const TailFile*> missed;
-  for (const auto& [number, file] : state_.files) {
-    if (watches_.at(number).phase == Phase::kMissed) missed.push_back(&file);
-  }
+  for (const std::uint64_t number : missed_) missed.push_back(Find(number));
   return missed;
 }
 
 // False: all that are known are there.
 bool TailFiles::MakeRoom() {
   if (state_.files.size() < kMaxTailFiles) return true;
-  for (const auto& [number, watch] : watches_) {
-    if (watch.phase != Phase::kMissed) continue;
-    ++forgotten_;
-    Forget(number);
-    return true;
-  }
-  return false;
+  if (missed_.empty()) return false;
+  ++forgotten_;
+  Forget(*missed_.begin());
+  return true;
 }
 
-// What was held back because it is a part of `leader` is read with it.
-void TailFiles::LetCopiesRest(std::uint64_t leader, Instant now) {
-  std::vector<SeenFile> copies;
-  for (auto& [identity, held] : held_) {
-    if (held.leader != leader) continue;
-    const bool read = held.inside && held.seen.size <= state_.files.at(leader).offset;
-    if (read) copies.push_back(held.seen);
-    held.leader = 0;
-    held.equal = 0;
+// A copy is read when its original is read as far as the copy goes.
+void TailFiles::MarkReadCopies() {
+  for (auto& [number, file] : state_.files) {
+    const TailFile* original = file.original == 0 ? nullptr : Find(file.original);
+    if (original == nullptr || original->offset < file.offset) continue;
+    file.original = 0;
+    changed_ = true;
   }
-  for (const SeenFile& copy : copies) Rest(now, copy);
 }
 
 void TailFiles::Forget(std::uint64_t number) {
   Lose(number);
   state_.files.erase(number);
   watches_.erase(number);
+  missed_.erase(number);
   changed_ = true;
 }
 
 // What nothing was read of is not missed.
 void TailFiles::Miss(std::uint64_t number, Instant now) {
   if (state_.files.at(number).offset == 0) return Forget(number);
-  LetCopiesRest(number, now);
   Watch& watch = watches_.at(number);
   watch.phase = Phase::kMissed;
+  missed_.insert(number);
   Lose(number);
   watch.since = now;
   changed_ = true;
@@ -100,72 +94,45 @@ std::uint64_t TailFiles::ReadFrom(std::uint64_t number) const {
   return file.offset - BytesBefore(file.offset);
 }
 
-std::optional<std::string_view> TailFiles::Check(std::uint64_t number, std::string_view bytes,
-                                                 std::uint64_t size, Instant now,
-                                                 std::uint64_t* instead) {
-  const TailFile& file = state_.files.at(number);
+bool TailFiles::Check(std::uint64_t number, std::string_view bytes, Instant now) {
+  TailFile& file = state_.files.at(number);
   const std::size_t before = BytesBefore(file.offset);
-  const bool goes_on = size >= file.offset && bytes.size() >= before &&
-                       Crc32c(bytes.substr(0, before)) == file.before;
-  if (file.offset == 0) {  // it may have been truncated since it was compared
-    watches_.at(number).head = bytes.substr(0, kTailHeadBytes);
-    for (auto& [identity, held] : held_) {
-      if (held.leader == number && !BeginAlike(bytes, held.seen.head)) held.inside = false;
-    }
+  const std::uint64_t first = ReadFrom(number);
+  const bool has_head = first <= file.head.size();  // `bytes` begin in it, or at its end
+  const bool goes_on = bytes.size() >= before && Crc32c(bytes.substr(0, before)) == file.before &&
+                       (!has_head || bytes.starts_with(std::string_view(file.head).substr(first)));
+  if (!goes_on) {
+    ++replaced_;
+    watches_.at(number).source = file.identity;
+    Miss(number, now);
+    return false;
   }
-  if (goes_on) return bytes.substr(before);
-  *instead = Replace(number, now);
-  return std::nullopt;
-}
-
-std::uint64_t TailFiles::Replace(std::uint64_t number, Instant now) {
-  ++replaced_;
-  const TailFile old = state_.files.at(number);
-  const bool followed = watches_.at(number).phase == Phase::kFollowed;
-  Miss(number, now);
-  if (!followed || !MakeRoom()) return 0;
-  const std::uint64_t next = state_.next_number++;
-  state_.files[next] = {
-      .number = next, .tail = old.tail, .path = old.path, .identity = old.identity};
-  known_[old.identity] = next;
-  watches_[next] = {.phase = Phase::kFollowed, .since = now, .seen = true};
-  return next;
+  if (has_head) {
+    const std::string_view more =
+        bytes.substr(file.head.size() - first, kTailHeadBytes - file.head.size());
+    file.head += more;
+    changed_ = changed_ || !more.empty();  // by it a copy is known
+  }
+  return true;
 }
 
 TailAdvance TailFiles::AfterReading(std::uint64_t number, std::string_view bytes, std::size_t taken,
                                     bool in_cut_line) const {
   const TailFile& file = state_.files.at(number);
   const std::size_t end = BytesBefore(file.offset) + taken;  // in `bytes`
-  TailAdvance after{.number = number,
-                    .offset = file.offset + taken,
-                    .in_cut_line = in_cut_line,
-                    .head = file.head};
-  const std::uint64_t first = file.offset - BytesBefore(file.offset);
-  const std::size_t head = file.head.size();
-  if (head < kTailHeadBytes && first <= head && head < after.offset) {
-    const std::string_view known = bytes.substr(0, end);
-    after.head += known.substr(head - first, kTailHeadBytes - head);
-  }
-  const std::size_t before = BytesBefore(after.offset);
-  after.before = Crc32c(bytes.substr(end - before, before));
-  return after;
+  const std::size_t before = BytesBefore(file.offset + taken);
+  return {.number = number,
+          .offset = file.offset + taken,
+          .in_cut_line = in_cut_line,
+          .before = Crc32c(bytes.substr(end - before, before))};
 }
 
 void TailFiles::Advance(const TailAdvance& advance, Instant now) {
   TailFile& file = state_.files.at(advance.number);
-  Watch& watch = watches_.at(advance.number);
-  while (!watch.marks.empty() &&
-         (watch.marks.size() >= kMaxMarks || now - watch.marks.front().until > kTailHoldBack)) {
-    watch.marks.pop_front();
-  }
-  watch.marks.push_back({file.offset, file.before, now});
   file.offset = advance.offset;
   file.in_cut_line = advance.in_cut_line;
-  // By it a copy is known: not to be lost with this process.
-  changed_ = changed_ || file.head != advance.head;
-  file.head = advance.head;
   file.before = advance.before;
-  watch.since = now;
+  watches_.at(advance.number).since = now;
 }
 
 bool TailFiles::IsFinishing(std::uint64_t number) const {
@@ -177,7 +144,7 @@ bool TailFiles::IsRead(std::uint64_t number, std::uint64_t size) const {
 }
 
 void TailFiles::Close(std::uint64_t number) {
-  LetCopiesRest(number, watches_.at(number).since);
+  MarkReadCopies();
   Forget(number);
 }
 

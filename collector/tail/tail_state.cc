@@ -14,6 +14,10 @@ constexpr std::uint8_t kVersion = 1;
 constexpr std::string_view kIdPrefix = "tail-";
 constexpr std::size_t kSaltDigits = 16;
 constexpr std::size_t kCrcDigits = 8;
+// Flags of a file.
+constexpr unsigned kInCutLine = 1;
+constexpr unsigned kCopy = 2;
+constexpr unsigned kUnreadCopy = 4;
 
 void PutFile(const TailFile& file, Bytes* out) {
   PutVarint(out, file.number);
@@ -23,9 +27,11 @@ void PutFile(const TailFile& file, Bytes* out) {
   PutVarint(out, file.identity.inode);
   PutFixed(out, static_cast<std::uint64_t>(file.identity.born_ns));
   PutVarint(out, file.offset);
-  PutFixed(out, static_cast<std::uint8_t>(file.in_cut_line));
+  const unsigned flags = (file.in_cut_line ? kInCutLine : 0) | (file.copy ? kCopy : 0) |
+                         (file.original != 0 ? kUnreadCopy : 0);
+  PutFixed(out, static_cast<std::uint8_t>(flags));
   PutString(out, file.head);
-  PutFixed(out, file.before);
+  PutFixed(out, file.original != 0 ? file.original : file.before);
 }
 
 TailFile TakeFile(Decoder* decoder) {
@@ -37,9 +43,11 @@ TailFile TakeFile(Decoder* decoder) {
   file.identity.inode = decoder->Varint();
   file.identity.born_ns = static_cast<std::int64_t>(decoder->Fixed<std::uint64_t>());
   file.offset = decoder->Varint();
-  file.in_cut_line = decoder->Fixed<std::uint8_t>() != 0;
+  const unsigned flags = decoder->Fixed<std::uint8_t>();
+  file.in_cut_line = (flags & kInCutLine) != 0;
+  file.copy = (flags & kCopy) != 0;
   file.head = decoder->String();
-  file.before = decoder->Fixed<std::uint32_t>();
+  ((flags & kUnreadCopy) != 0 ? file.original : file.before) = decoder->Fixed<std::uint32_t>();
   return file;
 }
 

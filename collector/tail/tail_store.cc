@@ -80,7 +80,6 @@ void TailStore::Advance(const std::vector<TailAdvance>& advances) {
     TailFile& file = found->second;
     file.offset = advance.offset;
     file.in_cut_line = advance.in_cut_line;
-    file.head = advance.head;
     file.before = advance.before;
     saved_ = false;
   }

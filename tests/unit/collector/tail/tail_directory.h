@@ -91,20 +91,18 @@ class TailDirectory {
               return file == disk_.end() ? std::nullopt : CrcBefore(*file->second, offset);
             },
             .compare =
-                [this](const SeenFile& one, const TailFile& known, std::uint64_t from) {
+                [this](const SeenFile& one, const TailFile& known) {
                   const auto open = open_.find(known.number);
                   return Compare(one, open != open_.end() ? *open->second : *disk_.at(known.path),
-                                 known, from);
+                                 known);
                 }};
   }
 
-  Comparison Compare(const SeenFile& seen, const Disk& file, const TailFile& known,
-                     std::uint64_t from) const {
+  Comparison Compare(const SeenFile& seen, const Disk& file, const TailFile& known) const {
     using Result = Comparison::Result;
     const std::string one = disk_.at(seen.path)->bytes.substr(0, seen.size);
     const std::string& other = file.bytes;
     if (CrcBefore(file, known.offset) != known.before) return {};
-    EXPECT_EQ(one.substr(0, from), other.substr(0, from));
     const std::size_t least = std::min(one.size(), other.size());
     const auto end = std::mismatch(one.begin(), one.begin() + least, other.begin()).first;
     const auto equal = static_cast<std::uint64_t>(end - one.begin());
@@ -129,27 +127,21 @@ class TailDirectory {
             .read = other.find('\n', known.offset) == std::string::npos};
   }
 
-  // All lines that are new, in all files that are open.
+  // All lines that are new, in all files that are open. It looks again after a truncation.
   std::vector<std::string> Read() {
+    const auto bytes_of = [this](std::uint64_t number) {
+      const std::string_view bytes = open_.at(number)->bytes;
+      return bytes.substr(std::min<std::uint64_t>(files_->ReadFrom(number), bytes.size()));
+    };
+    const auto is_truncated = [&](const auto& open) {
+      return !files_->Check(open.first, bytes_of(open.first), now_);
+    };
+    if (std::erase_if(open_, is_truncated) > 0) Look(Duration(0));
     std::vector<std::string> lines;
-    std::vector<std::uint64_t> numbers;
-    for (const auto& [number, file] : open_) numbers.push_back(number);
-    for (std::size_t i = 0; i < numbers.size(); ++i) {
-      const std::uint64_t number = numbers[i];
-      const std::string bytes = open_.at(number)->bytes;
-      const std::uint64_t from = std::min<std::uint64_t>(files_->ReadFrom(number), bytes.size());
-      std::uint64_t instead = 0;
-      const auto fresh =
-          files_->Check(number, std::string_view(bytes).substr(from), bytes.size(), now_, &instead);
-      if (!fresh.has_value()) {
-        auto node = open_.extract(number);
-        if (instead == 0) continue;
-        node.key() = instead;
-        open_.insert(std::move(node));
-        numbers.push_back(instead);
-        continue;
-      }
-      TakeLines(number, std::string_view(bytes).substr(from), *fresh, &lines);
+    for (auto next = open_.begin(); next != open_.end();) {
+      const std::uint64_t number = next++->first;
+      const std::string_view bytes = bytes_of(number);
+      TakeLines(number, bytes, bytes.substr(BytesBefore(files_->Find(number)->offset)), &lines);
     }
     return lines;
   }

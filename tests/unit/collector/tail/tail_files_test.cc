@@ -131,9 +131,7 @@ TEST_F(TailFilesTest, ReadsTheRestOutOfTheCopyThatATruncationLeaves) {
   Write("/app.log", "3\n");  // not read yet
   Copy("/app.log", "/app.log.1");
   disk_.at("/app.log")->bytes = "4\n";
-  EXPECT_THAT(Read(), ElementsAre("4"));
-  Look();
-  EXPECT_THAT(Read(), ElementsAre("3"));
+  EXPECT_THAT(Read(), ElementsAre("3", "4"));
 }
 
 TEST_F(TailFilesTest, ReadsNothingTwiceThatIsCopiedToANameThatMatches) {
@@ -150,10 +148,8 @@ TEST_F(TailFilesTest, ReadsNothingTwiceThatIsCopiedToANameThatMatches) {
   Write("/app.log", "4\n");
   disk_.at("/app.log.1")->bytes += "4\n";
   disk_.at("/app.log")->bytes = "";
-  Read();
-  Look();
   EXPECT_THAT(Read(), ElementsAre("4"));
-  Look(kTailHoldBack);
+  Look(TailFiles::kHoldBack);
   EXPECT_THAT(Read(), IsEmpty());
 }
 
@@ -201,7 +197,7 @@ TEST_F(TailFilesTest, FindsACopyThatWasMadeWhileItWasAway) {
   Restart();
   Look();
   std::vector<std::string> lines = Read();
-  Look(kTailHoldBack);
+  Look(TailFiles::kHoldBack);
   for (const std::string& line : Read()) lines.push_back(line);
   EXPECT_THAT(lines, ::testing::UnorderedElementsAre("2", "3 is longer"));
 }
@@ -373,7 +369,7 @@ TEST_F(TailFilesTest, ALogThatBeginsLikeTheOneBeforeItIsReadFromItsStart) {
     Look();
     Write("/app.log", fmt::format("{}\n", i));
     std::vector<std::string> lines = Read();
-    Look(kTailHoldBack);
+    Look(TailFiles::kHoldBack);
     for (const std::string& line : Read()) lines.push_back(line);
     EXPECT_THAT(lines, ElementsAre("started", fmt::format("{}", i)));
   }
@@ -390,6 +386,19 @@ TEST_F(TailFilesTest, SaysWhatMayBeLost) {
   Look(TailFiles::kForgetAfter);
   EXPECT_EQ(files_->forgotten(), 1u);
   EXPECT_THAT(notes_, ElementsAre(::testing::HasSubstr("after byte 2 are lost")));
+}
+
+TEST_F(TailFilesTest, ReportsNoLossOfAFileWhoseCopyEndsWhereItWasRead) {
+  Write("/app.log", "1\n");
+  Look();
+  Read();
+  Copy("/app.log", "/app.log.1");
+  Look();
+  disk_.at("/app.log")->bytes.clear();
+  Read();
+  Look(TailFiles::kForgetAfter);
+  EXPECT_THAT(files_->Missed(), IsEmpty());
+  EXPECT_EQ(files_->forgotten(), 0u);
 }
 
 // What the intake has may be all that is known beyond the number.

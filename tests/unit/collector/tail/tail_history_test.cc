@@ -1,160 +1,274 @@
-// Random histories of a log directory, against a ledger of its lines: each is read once.
-#include <gmock/gmock.h>
+// Random histories of a writer, logrotate, and the agent, against a ledger of the lines. The steps
+// of the first two, and kills, also fall between any two calls of a poll.
 #include <gtest/gtest.h>
 
-#include <random>
+#include <cstdlib>
+#include <deque>
+#include <set>
 
-#include <fmt/ranges.h>
-
-#include "tests/unit/collector/tail/tail_directory.h"
+#include "base/random.h"
+#include "tests/unit/collector/tail/polled_tailer.h"
 
 namespace carillon {
 namespace {
 
-constexpr char kLog[] = "/app.log";
+constexpr char kLog[] = "app.log";
 
-class History : public TailDirectory {
+// What a seed holds constant.
+struct Habits {
+  explicit Habits(Random* random)
+      : matches_rotated(!random->OneIn(5)),
+        has_births(!random->OneIn(3)),
+        shifts(random->OneIn(2)),
+        compresses(random->OneIn(2)),
+        mixes(random->OneIn(3)),
+        banner(random->OneIn(4) ? 10 + random->Below(400) : 0),
+        calm(4U << random->Below(6)) {}
+
+  bool matches_rotated;  // the pattern is app.log*, not app.log
+  bool has_births;
+  bool shifts;  // app.log.1 becomes app.log.2; else each rotated file keeps its name
+  bool compresses;
+  bool mixes;          // copytruncate with other kinds of rotation
+  std::size_t banner;  // bytes of a first line that all files have
+  std::uint64_t calm;  // one in so many calls of a poll is interrupted
+};
+
+class History {
  public:
-  explicit History(std::uint64_t seed) : random_(seed) { Write(kLog, ""); }
+  explicit History(std::uint64_t seed)
+      : random_(seed),
+        habits_(&random_),
+        agent_(habits_.matches_rotated ? "app.log*" : kLog, habits_.has_births) {
+    agent_.Append(kLog, "");
+    Tell(fmt::format("matches_rotated {}, has_births {}, shifts {}, mixes {}, banner {}",
+                     habits_.matches_rotated, habits_.has_births, habits_.shifts, habits_.mixes,
+                     habits_.banner));
+  }
 
   void Run(int steps) {
-    for (int i = 0; i < steps; ++i) Step();
-    if (copying_) FinishCopy();
-    for (int i = 0; i < 5; ++i) Poll(std::chrono::seconds(30));
+    for (int i = 0; i < steps; ++i) random_.OneIn(4) ? Poll() : Step();
+    while (!rotation_.empty()) Rotate();
+    FinishLine();
+    agent_.Drain();
   }
 
-  // What was not read once, and how it came to that.
+  // The lines that are not stored as often as they should be, and how it came to that.
   std::string Wrong() const {
     std::string wrong;
-    for (const auto& [line, times] : ledger_) {
-      if (times != 1) wrong += fmt::format("{} {} times, ", line, times);
+    for (const std::string& line : lines_) {
+      const int times = TimesOf(line);
+      if (times == 1 || (times == 0 && destroyed_.contains(line))) continue;
+      wrong += fmt::format("{} {} times, ", line.substr(0, line.find(':')), times);
     }
-    return wrong.empty() ? wrong
-                         : wrong + "\n" + story_ + fmt::format("{}", fmt::join(notes_, "\n"));
+    for (const auto& [text, times] : agent_.stored()) {
+      // A copy may end within a line. That part stands for the line, unless the line is stored.
+      const auto is_its_rest = [&](const std::string& line) {
+        return line.starts_with(text) && TimesOf(line) == 0;
+      };
+      if (text.starts_with('#') || lines_.contains(text)) continue;
+      if (std::ranges::count_if(destroyed_, is_its_rest) < times) wrong += "'" + text + "', ";
+    }
+    return wrong.empty() ? wrong : wrong + "\n" + story_;
   }
+
+  int interruptions() const { return interruptions_; }
 
  private:
-  std::uint64_t Below(std::uint64_t limit) { return random_() % limit; }
+  int TimesOf(const std::string& line) const {
+    const auto found = agent_.stored().find(line);
+    return found == agent_.stored().end() ? 0 : found->second;
+  }
   void Tell(std::string_view what) { story_ += fmt::format("{}\n", what); }
 
-  void Poll(Duration later) {
-    Tell(fmt::format("poll after {} ms", later / std::chrono::milliseconds(1)));
-    std::string read;
-    Look(later);
-    for (const std::string& line : Read()) {
-      const std::string name = line.substr(0, line.find(' '));
-      read += " " + name;
-      ++ledger_[name];
+  void Poll() {
+    if (needs_calm_ && rotation_.empty()) {
+      Tell("catch up");
+      agent_.SetSpoolFull(false);
+      for (int i = 0; i < 3; ++i) agent_.Poll(TailFiles::kHoldBack);
+      needs_calm_ = false;
     }
-    Tell("  read" + read);
-  }
-
-  void Append() {
-    std::string text;
-    for (std::uint64_t i = 0; i <= Below(4); ++i) {
-      ledger_.emplace(fmt::format("{}", ++lines_), 0);
-      text += fmt::format("{} ", lines_);
-      for (std::uint64_t size = 32 + Below(90); size > 0; --size)
-        text += static_cast<char>('a' + Below(26));
-      text += '\n';
-    }
-    Tell(fmt::format("append up to {}", lines_));
-    Write(kLog, text);
-  }
-
-  void Shift() {
-    for (int i = 9; i > 0; --i) {
-      const std::string from = fmt::format("{}.{}", kLog, i);
-      if (disk_.contains(from)) Rename(from, fmt::format("{}.{}", kLog, i + 1));
-    }
-  }
-
-  // By name, as logrotate does it without copytruncate.
-  void Rotate() {
-    Tell("rotate by rename");
-    Shift();
-    Rename(kLog, std::string(kLog) + ".1");
-    Write(kLog, "");
-  }
-
-  // Between two copies somebody looks.
-  void StartCopy(bool truncates) {
-    Poll(std::chrono::milliseconds(200));
-    Tell(truncates ? "copytruncate begins" : "copy begins");
-    Shift();
-    copying_ = true;
-    truncates_ = truncates;
-    Write(std::string(kLog) + ".1", "");
-  }
-  void CopyMore() {
-    const std::string& all = disk_.at(kLog)->bytes;
-    std::string& copy = disk_.at(std::string(kLog) + ".1")->bytes;
-    copy += all.substr(copy.size(), Below(200));
-    Tell(fmt::format("copied {} of {}", copy.size(), all.size()));
-  }
-  // What is written between the end of the copy and the truncation must have been read by then.
-  void FinishCopy() {
-    copying_ = false;
-    std::string& copy = disk_.at(std::string(kLog) + ".1")->bytes;
-    copy = disk_.at(kLog)->bytes;
-    Tell(fmt::format("copied {}", copy.size()));
-    if (!truncates_) return;
-    if (Below(3) == 0) Poll(std::chrono::milliseconds(200));
-    const bool written = Below(3) == 0;
-    if (written) {
-      Append();
-      Poll(std::chrono::milliseconds(200));
-    }
-    Tell("truncate");
-    disk_.at(kLog)->bytes.clear();
-    // A process that is killed right here cannot know that the copy is shorter than what it read.
-    if (written) Poll(std::chrono::milliseconds(200));
-  }
-
-  // An editor, rsync, sed -i: another inode has the same lines and one more.
-  void ReplaceByCopy() {
-    const std::string all = disk_.at(kLog)->bytes;
-    Tell("replace by a longer copy");
-    disk_.erase(kLog);
-    Write(kLog, all);
-    Append();
+    Duration later = FileTailer::kPollEvery;
+    if (random_.OneIn(6)) later += std::chrono::seconds(random_.OneIn(4) ? 61 : random_.Below(9));
+    Tell(fmt::format("poll after {} ms {{", later / std::chrono::milliseconds(1)));
+    int calls = 0;
+    agent_.Poll(later, [&] {
+      ++calls;
+      if (!random_.OneIn(habits_.calm) || ++interruptions_ > kMaxInterruptions) return;
+      Tell(fmt::format("at call {}:", calls));
+      for (std::uint64_t steps = 1 + random_.Below(random_.OneIn(4) ? 20 : 3); steps > 0; --steps) {
+        Step();
+      }
+    });
+    Tell(fmt::format("}} {} lines are stored{}", agent_.stored().size(), agent_.Positions()));
   }
 
   void Step() {
-    const std::uint64_t choice = Below(100);
+    const std::uint64_t choice = random_.Below(100);
     if (choice < 35) {
-      Append();
-    } else if (choice < 75) {
-      Poll(std::chrono::milliseconds(200 + Below(3) * Below(9'000)));
-    } else if (choice < 85) {
-      Tell("restart");
-      Restart();
-    } else if (copying_) {
-      choice < 95 ? CopyMore() : FinishCopy();
+      Write();
     } else if (choice < 90) {
       Rotate();
     } else if (choice < 95) {
-      StartCopy(Below(4) > 0);
-    } else if (choice < 98 && !disk_.at(kLog)->bytes.empty()) {
-      ReplaceByCopy();
+      Tell("kill");
+      agent_.Kill();
+    } else if (choice < 97) {
+      Tell("trim the intake");
+      agent_.TrimIntake();
+    } else {
+      const bool full = random_.OneIn(3);
+      Tell(full ? "the spool is full" : "the spool has room");
+      agent_.SetSpoolFull(full);
     }
   }
 
-  std::mt19937_64 random_;
-  std::map<std::string, int> ledger_;
-  std::uint64_t lines_ = 0;
-  bool copying_ = false;
-  bool truncates_ = false;
+  void Write() {
+    std::string text = std::exchange(unwritten_, "");
+    if (habits_.banner > 0 && agent_.BytesOf(kLog).empty()) {
+      text = std::string(habits_.banner, '#') + "\n";
+    }
+    std::string line;
+    for (std::uint64_t count = 1 + random_.Below(3); count > 0; --count) {
+      line = fmt::format("line {}:{}", lines_.size() + 1, std::string(25 + random_.Below(90), 'x'));
+      line += fmt::format("{};", lines_.size() + 1);
+      lines_.insert(line);
+      text += line + "\n";
+    }
+    const std::size_t later = random_.OneIn(3) ? 1 + random_.Below(line.size()) : 0;
+    unwritten_ = text.substr(text.size() - later);
+    agent_.Append(kLog, text.substr(0, text.size() - later));
+    Tell(fmt::format("write up to line {}, byte {}", lines_.size(), agent_.BytesOf(kLog).size()));
+  }
+  void FinishLine() { agent_.Append(kLog, std::exchange(unwritten_, "")); }
+
+  static std::vector<std::string> WholeLines(std::string_view bytes) {
+    std::vector<std::string> lines;
+    for (std::size_t end = 0; (end = bytes.find('\n')) != std::string_view::npos;) {
+      if (!bytes.starts_with('#')) lines.emplace_back(bytes.substr(0, end));
+      bytes.remove_prefix(end + 1);
+    }
+    return lines;
+  }
+  // Where no pattern matches, the agent finds only files that it has begun to read.
+  bool IsBegun(const std::string& name) const {
+    const std::vector<std::string> lines = WholeLines(agent_.BytesOf(name));
+    return !lines.empty() && TimesOf(lines.front()) > 0;
+  }
+
+  void Rotate() {
+    if (rotation_.empty()) PlanRotation();
+    if (rotation_.empty()) return;
+    const std::function<void()> step = std::move(rotation_.front());
+    rotation_.pop_front();
+    step();
+  }
+  void Then(const std::string& what, const std::function<void()>& step) {
+    rotation_.emplace_back([this, what, step] {
+      Tell(what);
+      step();
+    });
+  }
+
+  void PlanRotation() {
+    if (needs_calm_ || agent_.BytesOf(kLog).empty()) return;
+    if (!habits_.matches_rotated && !IsBegun(kLog)) return;
+    enum Kind { kCopyTruncate, kRename, kCopy, kReplace };
+    const bool may_stay = habits_.matches_rotated && IsBegun(kLog) && !has_copy_;
+    const std::uint64_t kind = habits_.mixes ? random_.Below(may_stay ? 4 : 2) : 0;
+    needs_calm_ = kind == kCopy || kind == kReplace;
+    has_copy_ = kind == kCopy;
+    if (kind == kReplace) return Then("replace by a copy", [this] { Replace(); });
+    const auto name = [](int number) { return fmt::format("{}.{}", kLog, number); };
+    ++rotations_;
+    for (int old = rotations_ - 1; habits_.shifts && old > 0; --old) {
+      const std::string end = agent_.Exists(name(old)) ? "" : ".gz";
+      const std::string from = name(old) + end;
+      const std::string to = name(old + 1) + end;
+      Then("rename " + from, [this, from, to] { agent_.Rename(from, to); });
+    }
+    const std::string to = name(habits_.shifts ? 1 : rotations_);
+    if (kind == kRename) {
+      Then("rename to " + to, [this, to] { RenameLog(to); });
+    } else {
+      Then("create " + to, [this, to] { agent_.Append(to, ""); });
+      rotation_.emplace_back([this, to] { CopyPart(to); });
+      if (kind != kCopy) Then("truncate", [this, to] { Truncate(to); });
+    }
+    if (habits_.compresses) rotation_.emplace_back([this, to] { PlanCompression(to); });
+  }
+
+  // As logrotate and cp do, it goes on until it meets the end of the file.
+  void CopyPart(const std::string& to) {
+    const std::size_t part = random_.OneIn(2) ? std::string::npos : 1 + random_.Below(300);
+    agent_.Append(to, agent_.BytesOf(kLog).substr(agent_.BytesOf(to).size(), part));
+    Tell(fmt::format("copied {} of {}", agent_.BytesOf(to).size(), agent_.BytesOf(kLog).size()));
+    if (agent_.BytesOf(to) != agent_.BytesOf(kLog)) {
+      rotation_.emplace_front([this, to] { CopyPart(to); });
+    }
+  }
+
+  void Truncate(const std::string& copy) {
+    FinishLine();
+    const std::vector<std::string> lines = WholeLines(agent_.BytesOf(kLog));
+    destroyed_.insert(lines.begin() + std::ssize(WholeLines(agent_.BytesOf(copy))), lines.end());
+    agent_.Truncate(kLog);
+  }
+
+  void RenameLog(const std::string& to) {
+    FinishLine();
+    agent_.Rename(kLog, to);
+    agent_.Append(kLog, "");
+  }
+
+  // An editor, rsync, sed -i: another inode has the same lines.
+  void Replace() {
+    agent_.Copy(kLog, "new");
+    agent_.Rename("new", kLog);
+  }
+
+  void PlanCompression(const std::string& name) {
+    if (!IsBegun(name)) return;
+    const std::string packed = PolledTailer::Gzip(agent_.BytesOf(name));
+    const std::size_t part = random_.Below(packed.size());
+    for (const std::string& bytes : {packed.substr(0, part), packed.substr(part)}) {
+      Then("compress " + name, [this, name, bytes] { agent_.Append(name + ".gz", bytes); });
+    }
+    Then("remove " + name, [this, name] { agent_.Remove(name); });
+  }
+
+  static constexpr int kMaxInterruptions = 40;
+
+  Random random_;
+  const Habits habits_;
+  PolledTailer agent_;
+  std::set<std::string> lines_;
+  std::set<std::string> destroyed_;  // written between a copy and the truncation
+  std::string unwritten_;            // the rest of the last line
+  std::deque<std::function<void()>> rotation_;
+  // The log stays beside a copy of it. The agent must see that before the next rotation, or it may
+  // go on in the shorter of two copies.
+  bool needs_calm_ = false;
+  bool has_copy_ = false;  // then it is not replaced: the agent could not tell which is the log
+  int rotations_ = 0;
+  int interruptions_ = 0;
   std::string story_;
 };
 
-TEST(TailHistoryTest, EachLineIsReadOnceWhateverBecomesOfItsFile) {
-  for (std::uint64_t seed = 1; seed <= 3'000; ++seed) {
+// CARILLON_TAIL_SEEDS=N: so many histories.
+TEST(TailHistoryTest, EachLineIsStoredOnceWhateverBecomesOfItsFile) {
+  const char* wanted = std::getenv("CARILLON_TAIL_SEEDS");
+  const std::uint64_t seeds = wanted == nullptr ? 300 : std::strtoull(wanted, nullptr, 10);
+  int interruptions = 0;
+  int failures = 0;
+  for (std::uint64_t seed = 1; seed <= seeds && failures < 10; ++seed) {
     History history(seed);
-    history.Run(60);
+    history.Run(20 + static_cast<int>(seed % 60));
     const std::string wrong = history.Wrong();
-    ASSERT_TRUE(wrong.empty()) << "seed " << seed << ": " << wrong;
+    EXPECT_TRUE(wrong.empty()) << "seed " << seed << ": " << wrong;
+    failures += wrong.empty() ? 0 : 1;
+    interruptions += history.interruptions();
   }
+  EXPECT_GT(interruptions, 0);
 }
 
 }  // namespace

@@ -29,6 +29,14 @@ TEST(TailStateTest, ComesBackAsItWasWritten) {
   EXPECT_EQ(*DecodeTailState(EncodeTailState({})), TailState());
 }
 
+TEST(TailStateTest, KeepsCopiesAndTheirOriginals) {
+  TailState state = Example();
+  state.files[15] = {.number = 15, .offset = 9, .before = 7, .copy = true};
+  state.files[16] = {
+      .number = 16, .offset = 5000, .in_cut_line = true, .copy = true, .original = 17};
+  EXPECT_EQ(*DecodeTailState(EncodeTailState(state)), state);
+}
+
 // docs/FORMATS.md, "Spool".
 TEST(TailStateTest, HasTheBytesThatAreWrittenDown) {
   TailState state{.salt = 1, .next_number = 3, .started = {"a"}};
@@ -110,8 +118,7 @@ TEST_F(TailStoreTest, KeepsWhatWasSaved) {
   store->Set(Example());
   ASSERT_TRUE(store->Save().ok());
   EXPECT_EQ(Open()->state(), Example());
-  store->Advance(
-      {{.number = 17, .offset = 5000, .head = "h", .before = 2}, {.number = 3, .offset = 1}});
+  store->Advance({{.number = 17, .offset = 5000, .before = 2}, {.number = 3, .offset = 1}});
   EXPECT_EQ(Open()->state(), Example());  // not saved yet
   ASSERT_TRUE(store->Save().ok());
   EXPECT_EQ(Open()->state().files.at(17).offset, 5000u);
@@ -134,7 +141,7 @@ TEST_F(TailStoreTest, AnOlderCopyIsNotBelieved) {
   ASSERT_TRUE(store->Save().ok());
   const auto old = ReadWholeFile(&files_, "/spool/TAIL", 1 << 20);
   ASSERT_TRUE(old.ok());
-  store->Advance({{.number = 17, .offset = 5000, .head = "h", .before = 2}});
+  store->Advance({{.number = 17, .offset = 5000, .before = 2}});
   ASSERT_TRUE(store->Save().ok());
   ASSERT_TRUE(ReplaceFile(&files_, "/spool", "TAIL", *old).ok());
   EXPECT_EQ(Open()->state().files.at(17).offset, 5000u);

@@ -1,0 +1,264 @@
+#include "collector/tail/file_tailer.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/unit/collector/tail/polled_tailer.h"
+
+namespace carillon {
+namespace {
+
+std::string NumberedLine(int number) {
+  return fmt::format("line {} of a log that is rotated by copying it", number);
+}
+
+std::string NumberedLines(int first, int last) {
+  std::string text;
+  for (int number = first; number <= last; ++number) text += NumberedLine(number) + "\n";
+  return text;
+}
+
+void ExpectEachOnce(PolledTailer* agent, int last) {
+  agent->Drain();
+  std::map<std::string, int> wanted;
+  for (int number = 1; number <= last; ++number) wanted[NumberedLine(number)] = 1;
+  EXPECT_EQ(agent->stored(), wanted);
+}
+
+void CopyTruncate(PolledTailer* agent, const std::string& to) {
+  agent->Copy("app.log", to);
+  agent->Truncate("app.log");
+}
+
+// Runs `before`, a poll with `during` at its n-th call, and `after`; for each n.
+using Scene = std::function<void(PolledTailer*)>;
+void AtEachCall(const Scene& before, const Scene& during, const Scene& after) {
+  for (int at = 0;; ++at) {
+    SCOPED_TRACE(fmt::format("at call {}", at));
+    PolledTailer agent;
+    before(&agent);
+    int calls = 0;
+    agent.Poll(FileTailer::kPollEvery, [&] {
+      if (calls++ == at) during(&agent);
+    });
+    ASSERT_GT(calls, 0);
+    if (calls <= at) return;
+    after(&agent);
+  }
+}
+
+TEST(FileTailerTest, KnowsTheCopyOfWhatAFileHasHeldOnlySinceTheLastPoll) {
+  PolledTailer agent;
+  agent.Append("app.log", NumberedLines(1, 2));
+  agent.Poll();
+  CopyTruncate(&agent, "app.log.1");
+  agent.Append("app.log", NumberedLines(3, 5));
+  agent.Copy("app.log", "app.log.2");
+  ExpectEachOnce(&agent, 5);
+}
+
+TEST(FileTailerTest, ReadsTheCopyOfAFileThatIsTruncatedBeforeAnythingIsRead) {
+  PolledTailer agent;
+  const std::string banner = std::string(kTailHeadBytes, '#') + "\n";
+  agent.SetSpoolFull(true);
+  agent.Append("app.log", banner + NumberedLines(1, 2));
+  agent.Poll();
+  agent.Copy("app.log", "app.log.1");
+  agent.Poll();
+  agent.Truncate("app.log");
+  agent.Append("app.log", banner + NumberedLines(3, 5));
+  agent.Drain();
+  for (int i = 1; i <= 5; ++i) EXPECT_EQ(agent.stored().at(NumberedLine(i)), 1) << i;
+}
+
+TEST(FileTailerTest, ALogWhoseFirstBytesLookedLikeACopyIsRotatedLikeAnyOther) {
+  PolledTailer agent;
+  agent.Append("app.log.1", NumberedLines(1, 2));
+  agent.Poll();
+  const std::string text = NumberedLines(3, 5);
+  agent.Append("app.log", text.substr(0, 4));
+  agent.Poll();
+  agent.Append("app.log", text.substr(4));
+  agent.Poll();
+  agent.Append("app.log", NumberedLines(6, 7));
+  CopyTruncate(&agent, "app.log.2");
+  ExpectEachOnce(&agent, 7);
+}
+
+TEST(FileTailerTest, ARestartBetweenCopyAndTruncationRepeatsNothing) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Poll();
+        agent->Kill();
+        agent->Copy("app.log", "app.log.1");
+      },
+      [](PolledTailer* agent) {
+        agent->Truncate("app.log");
+        agent->Append("app.log", NumberedLines(3, 5));
+      },
+      [](PolledTailer* agent) {
+        agent->Poll();
+        agent->Append("app.log", NumberedLines(6, 7));
+        CopyTruncate(agent, "app.log.2");
+        ExpectEachOnce(agent, 7);
+      });
+}
+
+TEST(FileTailerTest, KnowsACopyThatIsShorterThanWhatWasReadAlsoAfterAKill) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Poll();
+        agent->Append("app.log", NumberedLines(3, 4));
+      },
+      [](PolledTailer* agent) {
+        agent->Copy("app.log", "app.log.1");
+        agent->Append("app.log", NumberedLines(5, 5));
+      },
+      [](PolledTailer* agent) {
+        if (!agent->stored().contains(NumberedLine(5))) agent->Poll();
+        agent->Kill();
+        agent->Truncate("app.log");
+        ExpectEachOnce(agent, 5);
+      });
+}
+
+TEST(FileTailerTest, ARotationAndTheNextCopyMayFallIntoOnePoll) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Poll();
+        agent->Append("app.log", NumberedLines(3, 4));
+      },
+      [](PolledTailer* agent) {
+        CopyTruncate(agent, "app.log.1");
+        agent->Append("app.log", NumberedLines(5, 6));
+        agent->Copy("app.log", "app.log.2");
+      },
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(7, 7));
+        ExpectEachOnce(agent, 7);
+      });
+}
+
+TEST(FileTailerTest, ACopyThatOvertakesTheLookAtItsOriginalIsNotTakenForIt) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Append("app.log.1", "");
+      },
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(3, 4));
+        agent->Copy("app.log", "app.log.1");
+      },
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(5, 5));
+        ExpectEachOnce(agent, 5);
+      });
+}
+
+TEST(FileTailerTest, ATruncationInTheMiddleOfAReadMixesNoBytes) {
+  AtEachCall([](PolledTailer* agent) { agent->Append("app.log", NumberedLines(1, 2)); },
+             [](PolledTailer* agent) {
+               agent->Append("app.log", NumberedLines(3, 4));
+               CopyTruncate(agent, "app.log.1");
+               agent->Append("app.log", NumberedLines(5, 9));
+             },
+             [](PolledTailer* agent) { ExpectEachOnce(agent, 9); });
+}
+
+// cp app.log app.log.old; : > app.log
+TEST(FileTailerTest, ACopyMayOverwriteTheCopyBeforeIt) {
+  PolledTailer agent;
+  agent.Append("app.log.old", "");
+  for (int first = 1; first < 10; first += 3) {
+    agent.Append("app.log", NumberedLines(first, first + 1));
+    agent.Poll();
+    agent.Append("app.log", NumberedLines(first + 2, first + 2));
+    agent.Truncate("app.log.old");
+    CopyTruncate(&agent, "app.log.old");
+    agent.Poll();
+  }
+  ExpectEachOnce(&agent, 9);
+}
+
+TEST(FileTailerTest, FindsARotatedFileThatWasCompressedAndRenumbered) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Poll();
+        agent->SetSpoolFull(true);
+        agent->Append("app.log", NumberedLines(3, 4));
+        CopyTruncate(agent, "app.log.1");
+        agent->Poll();
+        agent->Poll();
+        agent->Kill();
+        agent->Append("app.log.2.gz", PolledTailer::Gzip(agent->BytesOf("app.log.1")));
+        agent->Remove("app.log.1");
+      },
+      [](PolledTailer* agent) { agent->Rename("app.log.2.gz", "app.log.3.gz"); },
+      [](PolledTailer* agent) {
+        agent->Kill();
+        agent->Rename("app.log.3.gz", "app.log.4.gz");
+        ExpectEachOnce(agent, 4);
+      });
+}
+
+TEST(FileTailerTest, FindsARotatedFileWhoseCompressionEndsDuringAPoll) {
+  AtEachCall(
+      [](PolledTailer* agent) {
+        agent->Append("app.log", NumberedLines(1, 2));
+        agent->Poll();
+        agent->Kill();
+        agent->Append("app.log", NumberedLines(3, 4));
+        CopyTruncate(agent, "app.log.1");
+        agent->Append("app.log.1.gz", PolledTailer::Gzip(agent->BytesOf("app.log.1")));
+      },
+      [](PolledTailer* agent) { agent->Remove("app.log.1"); },
+      [](PolledTailer* agent) { ExpectEachOnce(agent, 4); });
+}
+
+TEST(FileTailerTest, FollowsAnEqualFileThatTookThePlaceOfTheLog) {
+  PolledTailer agent;
+  agent.Append("app.log", NumberedLines(1, 2));
+  agent.Poll();
+  agent.Copy("app.log", "new");
+  agent.Rename("new", "app.log");
+  agent.Drain();
+  agent.Append("app.log", NumberedLines(3, 4));
+  CopyTruncate(&agent, "app.log.1");
+  ExpectEachOnce(&agent, 4);
+}
+
+TEST(FileTailerTest, ALongFirstLineThatEachRotationRepeatsHidesNoTruncation) {
+  const std::string banner = std::string(kTailHeadBytes, '#') + "\n";
+  AtEachCall([&](PolledTailer* agent) { agent->Append("app.log", banner + NumberedLines(1, 4)); },
+             [&](PolledTailer* agent) {
+               CopyTruncate(agent, "app.log.1");
+               agent->Append("app.log", banner + NumberedLines(5, 6));
+               agent->Copy("app.log", "app.log.2");
+               agent->Append("app.log", NumberedLines(7, 7));
+             },
+             [](PolledTailer* agent) {
+               agent->Truncate("app.log");
+               agent->Drain();
+               for (int i = 1; i <= 6; ++i) EXPECT_EQ(agent->stored().at(NumberedLine(i)), 1) << i;
+             });
+}
+
+TEST(FileTailerTest, ReadsAFirstLineThatEachRotationRepeats) {
+  PolledTailer agent;
+  for (int rotation = 1; rotation <= 3; ++rotation) {
+    agent.Append("app.log", "time,level,message\n");
+    agent.Poll();
+    EXPECT_EQ(agent.stored().at("time,level,message"), rotation);
+    agent.Append("app.log", NumberedLines(rotation, rotation));
+    agent.Poll();
+    CopyTruncate(&agent, fmt::format("app.log.{}", rotation));
+  }
+  agent.Drain();
+  EXPECT_EQ(agent.stored().at("time,level,message"), 3);
+}
+
+}  // namespace
+}  // namespace carillon
