@@ -135,9 +135,9 @@ fields = ["card"]
         self.assertEqual(messages(events), {"no json": 1})
         self.assertEqual(running.metric("tail_unparsed_lines_total"), 1)
 
-    def rotate_and_compare(self, rotate, paths, most_repeated=0):
-        """Kills the agent again and again while a writer rotates its file; nothing may be lost,
-        and at most `most_repeated` lines may come twice."""
+    def rotate_and_compare(self, rotate, paths):
+        """Kills the agent again and again while a writer rotates its file; each line must come
+        once."""
         log = self.path("app.log")
         config = f'[[tail]]\npaths = "{self.root}/{paths}"\nstart = "beginning"\n'
         running = self.start_agent(config)
@@ -155,8 +155,7 @@ fields = ["card"]
         wanted = collections.Counter(writer.written)
         found = self.await_messages(wanted)
         self.assertEqual(+(wanted - found), collections.Counter(), running.log()[-2000:])
-        repeated = found - wanted
-        self.assertLessEqual(repeated.total(), most_repeated, (repeated, running.log()[-2000:]))
+        self.assertEqual(found - wanted, collections.Counter(), running.log()[-2000:])
         print(f"{len(wanted)} lines, {KILLS} kills", flush=True)
 
     def rename(self, writer, file):
@@ -190,8 +189,7 @@ fields = ["card"]
             os.truncate(writer.path, 0)
             return file
 
-        # A known fault: on a busy machine, a few lines rarely come twice. Long runs allow none.
-        self.rotate_and_compare(rotate, "app.log*", most_repeated=0 if support.LONG else 20)
+        self.rotate_and_compare(rotate, "app.log*")
 
     def test_what_a_full_spool_does_not_take_stays_in_the_file(self):
         self.node.kill()
