@@ -1589,6 +1589,7 @@ components:
         source_removed: {type: boolean}
         deletions_to_repeat: {type: array, items: {$ref: '#/components/schemas/Deletion'}}
         deletions_examined_to: {type: integer}
+        deletions_dismissed_to: {type: integer}
     Deletion:
       type: object
       properties:
@@ -1598,6 +1599,8 @@ components:
         dc: {type: string}
         created_at: {type: integer}
         finished_at: {type: integer}
+        failed: {type: boolean}
+        filter_hashes: {type: array, items: {type: integer}}
     Alert:
       type: object
       properties:

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/system_buckets.h"
 #include "feed/jobs/job.h"
+#include "query/fingerprint.h"
+#include "query/sql.h"
 #include "server/catalog/copy_reports.h"
 
 namespace carillon {
@@ -60,6 +63,27 @@ const v1::Copy* FindCopy(const std::vector<v1::Copy>& copies, const std::string&
   return found == copies.end() ? nullptr : &*found;
 }
 
+// The spelling of a condition does not count, but the value of now() does.
+Bytes MeaningOfCondition(const DeletionRequest& request) {
+  const auto now = std::chrono::floor<std::chrono::microseconds>(request.now.time_since_epoch());
+  // Under IS TRUE the planner leaves bounds of the time in the condition.
+  const auto query = sql::ParseSql(
+      fmt::format("SELECT 1 FROM events WHERE ({}\n) IS TRUE", *request.where), {now.count()});
+  return query.ok() ? sql::FingerprintOf(**query) : *request.where;
+}
+
+// A condition often names a person, so readers of the bucket get only a short hash.
+void AddFilterHashes(const DeletionRequest& request, v1::Deletion* deletion) {
+  const auto add = [deletion](const std::string& filter) {
+    deletion->add_filter_hashes(static_cast<std::uint32_t>(Hash64(filter)));
+  };
+  if (request.filter.cell) add("cell " + *request.filter.cell);
+  if (request.filter.type) add("type " + *request.filter.type);
+  if (request.filter.subtype) add("subtype " + *request.filter.subtype);
+  if (request.where) add("where " + MeaningOfCondition(request));
+  std::ranges::sort(*deletion->mutable_filter_hashes());
+}
+
 }  // namespace
 
 Status ReportCopy(const CatalogCall& call, const v1::ReportCopyRequest& request,
@@ -77,6 +101,11 @@ Status ReportCopy(const CatalogCall& call, const v1::ReportCopyRequest& request,
   }
   copy.set_reported_at(call.store()->NowSeconds());
   copy.set_created_at(last == nullptr ? copy.reported_at() : last->created_at());
+  if (last != nullptr &&
+      last->replication().deletions_dismissed_to() > copy.replication().deletions_dismissed_to()) {
+    copy.mutable_replication()->set_deletions_dismissed_to(
+        last->replication().deletions_dismissed_to());
+  }
   return call.host->copies()->Store(copy);
 }
 
@@ -126,6 +155,8 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
     deletion->set_dc(job.request.filter.dc.value_or(""));
     deletion->set_created_at(created_at);
     deletion->set_finished_at(job.finished_at);
+    deletion->set_failed(job.state == Job::State::kFailed);
+    AddFilterHashes(job.request, deletion);
   }
   return OkStatus();
 }

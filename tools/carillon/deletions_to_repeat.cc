@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "tools/carillon/input/time_text.h"
 
@@ -16,18 +17,38 @@ bool IsOfDc(const v1::Deletion& deletion, const std::string& dc) {
   return deletion.dc().empty() || deletion.dc() == dc;
 }
 
-// Beyond the limit, the last entry stands for its job and all later ones.
+// Beyond the limit, one entry without a job and without filters stands for all others.
 void AddDeletionToRepeat(v1::Deletion deletion, Deletions* all) {
-  if (std::ranges::count(*all, deletion.job(), &v1::Deletion::job) == 0 &&
-      all->size() < kMaxDeletionsToRepeat) {
-    *all->Add() = std::move(deletion);
-    return;
+  const auto find = [&] { return std::ranges::find(*all, deletion.job(), &v1::Deletion::job); };
+  if (find() == all->end() && all->size() >= kMaxDeletionsToRepeat) {
+    deletion.clear_job();
+    deletion.clear_filter_hashes();
   }
-  v1::Deletion& entry =
-      *std::ranges::find(all->begin(), all->end() - 1, deletion.job(), &v1::Deletion::job);
-  entry.set_from(std::min(entry.from(), deletion.from()));
-  entry.set_to(std::max(entry.to(), deletion.to()));
-  entry.set_created_at(std::max(entry.created_at(), deletion.created_at()));
+  const auto entry = find();
+  if (entry == all->end()) return all->Add(std::move(deletion));
+  entry->set_from(std::min(entry->from(), deletion.from()));
+  entry->set_to(std::max(entry->to(), deletion.to()));
+  entry->set_created_at(std::max(entry->created_at(), deletion.created_at()));
+}
+
+// The seconds of `deletion` from the first one that the target has kept and has not repeated it in.
+EpochRange UnrepeatedRange(const v1::Deletion& deletion, const DeletionsOfClusters& clusters,
+                           const v1::Copy& status) {
+  std::vector<EpochRange> repeats;
+  for (const v1::Deletion& here : clusters.target) {
+    const bool is_repeat = IsOfDc(here, status.dc()) && here.finished_at() != 0 && !here.failed() &&
+                           here.created_at() >= deletion.created_at() &&
+                           std::ranges::includes(deletion.filter_hashes(), here.filter_hashes());
+    if (is_repeat) repeats.push_back({Epoch(here.from()), Epoch(here.to())});
+  }
+  std::ranges::sort(repeats, {}, &EpochRange::first);
+  EpochRange rest = {std::max(Epoch(deletion.from()), clusters.only_in_target.first),
+                     Epoch(deletion.to())};
+  for (const EpochRange& repeat : repeats) {
+    if (repeat.first > rest.first || repeat.limit <= rest.first) continue;
+    rest.first = status.max_lag_seconds() == 0 ? rest.limit : repeat.limit;
+  }
+  return rest;
 }
 
 }  // namespace
@@ -42,22 +63,16 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
     if (is_examined || !IsOfDc(deletion, status->dc())) continue;
     deletion.set_from(std::max(deletion.from(), only.first.value()));
     deletion.set_to(std::min(deletion.to(), only.limit.value()));
-    if (deletion.from() < deletion.to()) AddDeletionToRepeat(std::move(deletion), &candidates);
+    candidates.Add(std::move(deletion));
   }
 
   Deletions open;
   for (const v1::Deletion& deletion : candidates) {
-    EpochRange rest = {std::max(Epoch(deletion.from()), only.first), Epoch(deletion.to())};
-    for (const v1::Deletion& here : clusters.target) {
-      const bool repeats = IsOfDc(here, status->dc()) && here.finished_at() != 0 &&
-                           here.created_at() >= deletion.created_at() &&
-                           here.from() <= rest.first.value();
-      if (!repeats || here.to() <= rest.first.value()) continue;
-      rest.first = status->max_lag_seconds() == 0 ? rest.limit : Epoch(here.to());
-    }
+    if (deletion.created_at() <= link->deletions_dismissed_to()) continue;
+    const EpochRange rest = UnrepeatedRange(deletion, clusters, *status);
     if (rest.first >= rest.limit) continue;
     ASSIGN_OR_RETURN(const bool has_events, clusters.has_events(rest));
-    if (has_events) *open.Add() = deletion;
+    if (has_events) AddDeletionToRepeat(deletion, &open);
   }
   *link->mutable_deletions_to_repeat() = std::move(open);
   link->set_deletions_examined_to(status->current_at());
@@ -65,11 +80,20 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
 }
 
 std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion& deletion) {
+  const std::string range =
+      fmt::format("--dc {} --from {} --to {}", status.dc(), FormatTime(Epoch(deletion.from())),
+                  FormatTime(Epoch(deletion.to())));
+  if (deletion.job().empty()) {
+    return fmt::format(
+        "more of the source's deletions cover events that only this cluster still keeps ({}): "
+        "repeat those "
+        "of its carillon job list here, and then run carillon replicate dismiss {}",
+        range, status.name());
+  }
   return fmt::format(
-      "the source's deletion {} covers events that only this cluster still keeps: repeat it here, "
-      "with --dc {} --from {} --to {}",
-      deletion.job(), status.dc(), FormatTime(Epoch(deletion.from())),
-      FormatTime(Epoch(deletion.to())));
+      "the source's deletion {} covers events that only this cluster still keeps: take its filters "
+      "from carillon job show, and repeat it here, with {} --even-if-empty",
+      deletion.job(), range);
 }
 
 }  // namespace carillon

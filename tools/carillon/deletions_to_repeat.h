@@ -24,6 +24,8 @@ struct DeletionsOfClusters {
 };
 
 // Updates `deletions_to_repeat` and `deletions_examined_to` of a replication's status.
+// A deletion leaves the list when later ones of the target, with the same filters or with some of
+// them, have succeeded for all its seconds.
 // A status without `max_lag_seconds` is that of a single pass, and cannot tell what earlier passes
 // have followed. So it names every deletion of seconds that have expired since, until a repeat
 // covers the first of them. Requires: `clusters` was read after `status->current_at()`. Errors:

@@ -172,7 +172,13 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
   EpochRange& only = clusters.only_in_target;
   ASSIGN_OR_RETURN(only.first, first_kept(target_));
   ASSIGN_OR_RETURN(only.limit, first_kept(source_));
-  if (only.first < only.limit || !status->replication().deletions_to_repeat().empty()) {
+  const bool has_open = !status->replication().deletions_to_repeat().empty();
+  if (has_open) {
+    ASSIGN_OR_RETURN(const std::optional<v1::Copy> stored, FindStatus());
+    status->mutable_replication()->set_deletions_dismissed_to(
+        stored.value_or(*status).replication().deletions_dismissed_to());
+  }
+  if (only.first < only.limit || has_open) {
     ASSIGN_OR_RETURN(clusters.source, deletions(source_));
     ASSIGN_OR_RETURN(clusters.target, deletions(target_));
   }

@@ -91,22 +91,44 @@ class ReplicateTest(replication.ReplicationTest):
         self.ams.output("delete", *ALL)
         self.assertEqual(self.once(self.ams, self.lhr)["conflicts"], 0)
 
+    def await_deletions_to_repeat(self, count, service):
+        """Returns the options of each, from a report that has seen all deletions so far."""
+        now = time.time()
+        for _ in range(3):  # the service checks and reports at its own pace
+            now = self.wait_until(lambda: [one["reported_at"] for one in statuses(self.lhr)
+                                           if one["reported_at"] > now], service.log)[0]
+        self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"] == count,
+                        lambda: (count, statuses(self.lhr), service.log()))
+        lines = self.lhr.cli("replicate", "status").stdout.decode().splitlines()
+        return [line.split("here, with ")[1].split() for line in lines if "here, with " in line]
+
     def test_a_deletion_that_the_sources_ttl_hides_is_a_problem_until_it_is_repeated(self):
         load(self.ams, orders(range(10), age=3 * 86400) + orders([10]), "ams")
         service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
         self.await_events(self.lhr, range(11), service)
         self.assertEqual(service.stop(), 0, service.log())
-        self.ams.output("delete", "--where", "id = 1", *ALL)
+        relative = "id = 3 AND time > now() - interval '5 days'"
+        old = ("--from", 0, "--to", int(time.time()) - 2 * 86400, "--yes")
+        for condition in ("id = 1", "id = 99", relative):
+            self.ams.output("delete", "--where", condition, *old, "--even-if-empty")
         self.ams.output("bucket", "set", "events", "--ttl", "1d")
         self.once(self.ams, self.lhr, code=3)
 
         service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
-        self.wait_until(lambda: b"follow 1 deletion" in self.lhr.cli("ring", "status").stdout,
+        self.wait_until(lambda: b"follow 3 deletions" in self.lhr.cli("ring", "status").stdout,
                         service.log)
-        advice = self.assert_done(self.lhr.cli("replicate", "status"), 3).stdout.decode()
-        options = advice.split("repeat it here, with ")[1].split()
-        self.lhr.output("delete", "--where", "id = 1", *options, "--yes")
-        self.await_events(self.lhr, [0, *range(2, 11)], service)
+        options = self.await_deletions_to_repeat(3, service)[0]
+        self.assert_done(self.lhr.cli("replicate", "status"), 3)
+        # Another condition, a narrower deletion, and another value of now().
+        for other in (["id = 2"], ["id = 1", "--type", "refund"], [relative]):
+            self.lhr.output("delete", "--where", *other, *options, "--yes")
+        self.await_deletions_to_repeat(3, service)
+        for repeat in ("id=1", "id = 99"):  # the second one finds nothing
+            self.lhr.output("delete", "--where", repeat, *options, "--yes")
+        self.await_events(self.lhr, [0, *range(4, 11)], service)
+        self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"] == 1, service.log)
+        self.assertIn(b"1 deletion", self.lhr.output("replicate", "dismiss", "events.ams"))
+        self.await_deletions_to_repeat(0, service)
         self.wait_until(lambda: self.lhr.cli("replicate", "status").returncode == 0, service.log)
 
     def test_setups_that_cannot_work_are_refused_and_change_nothing(self):

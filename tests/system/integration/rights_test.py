@@ -130,6 +130,7 @@ def examples():
         ("replicate --once", SOURCE, ""),
         ("replicate", SOURCE, Until("is_replicating")),
         ("replicate status", "", ""),
+        ("replicate dismiss", "shop.ams", ""),
         ("replicate remove", "shop.ams", ""),
 
         ("dictionary list", "", ""),

@@ -25,6 +25,7 @@ struct DeleteOptions {
   std::string to;
   DeletionFilter filter;
   std::optional<std::string> where;
+  bool even_if_empty = false;
   bool yes = false;
 };
 
@@ -194,14 +195,16 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   } else {
     PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");
   }
-  if (events && !options.yes) {
+  const bool starts = events || options.even_if_empty;
+  if (starts && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
-    const std::string question = fmt::format("Permanently delete {} of {} {}?",
-                                             Counted(*events, "event"), request.bucket, range_text);
+    const std::string question =
+        fmt::format("Permanently delete {} of {} {}?", Counted(events.value_or(0), "event"),
+                    request.bucket, range_text);
     if (!Confirm(question)) return Cancelled("nothing was deleted");
   }
   RemovedSoFar removed;
-  if (events) {
+  if (starts) {
     const bool draws = IsTerminal(2) && !session->json();
     const auto report = [&](const RemovedSoFar& so_far) {
       if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(so_far.events));
@@ -227,6 +230,8 @@ void AddDelete(CommandParser* parser, Session* session) {
   verb.Value("--type", &options->filter.type, "only events of this type, or of several: web,api");
   verb.Value("--subtype", &options->filter.subtype, "only of this subtype");
   verb.Value("--where", &options->where, kWhereHelp);
+  verb.Flag("--even-if-empty", &options->even_if_empty,
+            "run the job even if nothing matches, so that a replication sees it");
   verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunDelete(session, *options); });
 }

@@ -206,20 +206,40 @@ Outcome RunReplicateStatus(Session* session) {
   return is_well ? ExitCode::kDone : ExitCode::kPartial;
 }
 
-Outcome RunReplicateRemove(Session* session, const std::string& name) {
+StatusOr<v1::Copy> FindNamedReplication(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, ListReplications(session));
   const auto copy = std::ranges::find(copies, name, &v1::Copy::name);
   if (copy == copies.end()) return NotFound("no replication '{}'", name);
+  return *copy;
+}
+
+// The service keeps its own list, and learns of the dismissal from the stored time.
+Outcome RunReplicateDismiss(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(v1::Copy copy, FindNamedReplication(session, name));
+  v1::Replication* const link = copy.mutable_replication();
+  const auto count = static_cast<std::uint64_t>(link->deletions_to_repeat_size());
+  for (const v1::Deletion& one : link->deletions_to_repeat()) {
+    link->set_deletions_dismissed_to(std::max(link->deletions_dismissed_to(), one.created_at()));
+  }
+  link->clear_deletions_to_repeat();
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  RETURN_IF_ERROR(catalog->ReportCopy(copy));
+  if (session->json()) return session->out().Write(ReplicationJson(copy));
+  return session->out().Write(fmt::format("dismissed {}\n", Counted(count, "deletion")));
+}
+
+Outcome RunReplicateRemove(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(const v1::Copy copy, FindNamedReplication(session, name));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   ASSIGN_OR_RETURN(Client* const client, session->client());
   // Its writer leaves, so that nothing in this cluster waits for the dc.
-  const Seal goodbye{.writer = copy->replication().writer() | Seal::kLeaves,
+  const Seal goodbye{.writer = copy.replication().writer() | Seal::kLeaves,
                      .epoch = Seal::kNothing};
   RETURN_IF_ERROR(catalog->RemoveCopy(name));
   // Otherwise the writer expires in 2 minutes.
   (void)client->CommitSecond(
-      {.bucket = copy->bucket(), .epoch = Now(), .dc = copy->dc(), .seal = goodbye});
-  if (session->json()) return session->out().Write(ReplicationJson(*copy));
+      {.bucket = copy.bucket(), .epoch = Now(), .dc = copy.dc(), .seal = goodbye});
+  if (session->json()) return session->out().Write(ReplicationJson(copy));
   return session->out().Write(fmt::format("removed replication {}; its events stay\n", name));
 }
 
@@ -248,6 +268,13 @@ void AddReplicate(CommandParser* parser, Session* session) {
                                  "  carillon replicate status"});
   status.OnRun([=] { return RunReplicateStatus(session); });
   auto name = std::make_shared<std::string>();
+  Command dismiss =
+      verb.AddVerb({"dismiss", "", "Forget the deletions that the status asks you to repeat",
+                    "It deletes nothing. Use it if you have deleted the events in another way, or\n"
+                    "want to keep them.\n\n"
+                    "  carillon replicate dismiss events.ams"});
+  dismiss.Positional("NAME", name.get(), "the replication, as the status lists it");
+  dismiss.OnRun([=] { return RunReplicateDismiss(session, *name); });
   Command remove =
       verb.AddVerb({"remove", "", "Forget a replication that has ended permanently",
                     "Stop its service first. The events stay, and can then be deleted here.\n\n"

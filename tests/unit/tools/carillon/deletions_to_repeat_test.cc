@@ -15,8 +15,9 @@ class DeletionsToRepeatTest : public testing::Test {
     clusters_.only_in_target = EpochsFrom(100, 200);
     clusters_.has_events = [](const EpochRange& /*range*/) { return true; };
   }
-  static void Add(Deletions* all, std::uint64_t from, std::uint64_t to, std::uint64_t at,
-                  const std::string& dc = "") {
+  static v1::Deletion* Add(Deletions* all, std::uint64_t from, std::uint64_t to, std::uint64_t at,
+                           const std::string& dc = "",
+                           const std::vector<std::uint32_t>& filters = {}) {
     v1::Deletion* const deletion = all->Add();
     deletion->set_job(std::to_string(at));
     deletion->set_from(from);
@@ -24,6 +25,8 @@ class DeletionsToRepeatTest : public testing::Test {
     deletion->set_dc(dc);
     deletion->set_created_at(at);
     deletion->set_finished_at(at);
+    deletion->mutable_filter_hashes()->Add(filters.begin(), filters.end());
+    return deletion;
   }
   std::string Open(std::uint64_t current_at) {
     status_.set_current_at(current_at);
@@ -61,10 +64,35 @@ TEST_F(DeletionsToRepeatTest, OneWhoseSecondsExpiredDuringAnOutageStaysUntilAllO
   EXPECT_EQ(Open(1100), "");
 }
 
+TEST_F(DeletionsToRepeatTest, OnlyAnEqualOrWiderOneThatHasSucceededRepeatsIt) {
+  Add(&clusters_.source, 100, 200, 1000, "", {3, 7});
+  Add(&clusters_.target, 0, 900, 1001, "", {3, 8});
+  Add(&clusters_.target, 0, 900, 1002, "", {3, 7, 9});
+  Add(&clusters_.target, 0, 900, 1003, "", {3, 7})->set_failed(true);
+  Add(&clusters_.target, 0, 900, 1004, "", {3, 7})->set_finished_at(0);
+  Add(&clusters_.target, 150, 900, 1005, "", {7});
+  EXPECT_EQ(Open(1010), "[100,200)");
+  Add(&clusters_.target, 0, 150, 1011, "", {3, 7});
+  EXPECT_EQ(Open(1020), "");
+}
+
+TEST_F(DeletionsToRepeatTest, ADismissalEndsOnlyTheEarlierOnes) {
+  Add(&clusters_.source, 100, 110, 1000);
+  Add(&clusters_.source, 120, 130, 1001);
+  EXPECT_EQ(Open(1002), "[100,110)[120,130)");
+  status_.mutable_replication()->set_deletions_dismissed_to(1000);
+  EXPECT_EQ(Open(1003), "[120,130)");
+}
+
 TEST_F(DeletionsToRepeatTest, ManyFitInAStatusAndEndWhenTheTargetsEventsExpire) {
-  for (std::uint64_t i = 0; i < 1000; ++i) Add(&clusters_.source, 150, 151 + i / 20, 1000 + i);
+  for (std::uint32_t i = 0; i < 1000; ++i) {
+    Add(&clusters_.source, 150, 151 + i / 20, 1000 + i, "", {1, 2, 3, 4 + i});
+  }
   EXPECT_TRUE(Open(3000).ends_with("[150,200)"));
   EXPECT_LT(status_.ByteSizeLong(), 4000);
+  // No single repeat ends the entry that stands for many.
+  for (std::uint32_t i : {39, 40, 999}) Add(&clusters_.target, 0, 900, 3001, "", {4 + i});
+  EXPECT_TRUE(Open(3010).ends_with("[150,200)"));
   clusters_.only_in_target = EpochsFrom(200, 300);
   EXPECT_EQ(Open(3100), "");
 }
