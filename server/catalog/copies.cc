@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/system_buckets.h"
 #include "feed/jobs/job.h"
+#include "proto/replicated_dc.h"
 #include "query/fingerprint.h"
 #include "query/sql.h"
 #include "server/catalog/copy_reports.h"
@@ -164,21 +165,7 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
 Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
                           const EpochRange& range) {
   ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
-  const std::uint64_t now = host->store()->NowSeconds();
-  for (const v1::Copy& copy : all) {
-    if (copy.kind() != kReplicationKind || copy.bucket() != bucket) continue;
-    if (!dc.empty() && dc != copy.dc()) continue;
-    const v1::Replication& link = copy.replication();
-    const std::uint64_t ttl = link.source_ttl_seconds();
-    const std::uint64_t first = std::max(link.since(), ttl == 0 ? 0 : now - std::min(now, ttl));
-    if (range.limit.value() <= first) continue;
-    return FailedPrecondition(
-        "dc {} of bucket {} is replicated from {}: change it there, and this cluster follows{}. If "
-        "that replication has ended, run carillon replicate remove {}",
-        copy.dc(), bucket, copy.peer(), dc.empty() ? ". Here, select another dc with --dc" : "",
-        copy.name());
-  }
-  return OkStatus();
+  return CheckNotReplicated(all, bucket, dc, range, host->store()->NowSeconds());
 }
 
 StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const std::string& bucket) {

@@ -19,10 +19,7 @@ Status RemoveCopy(const CatalogCall& call, const v1::RemoveCopyRequest& request,
 Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalRequest& request,
                         v1::GetBucketRemovalResponse* response);
 
-// Two clusters that both rewrite a chunk give one key different bytes, and then each keeps the
-// events that the other has deleted. So only the cluster where a dc is written may change it.
-// FAILED_PRECONDITION: `dc` of `bucket` is replicated into this cluster, and the replication covers
-// a part of `range`. An empty `dc` means all.
+// The rule of proto/replicated_dc.h, for this cluster and now.
 Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
                           const EpochRange& range);
 // For each backup of `bucket` that reports to the cluster: what to tell a user who deletes events.

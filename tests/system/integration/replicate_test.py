@@ -5,7 +5,7 @@ import os
 import shutil
 import time
 
-from harness import hook_program, replication, support
+from harness import hook_program, replication, riak, support
 from harness.replication import ids, load, statuses
 
 ALL = ("--from", "-7d", "--to", "now+1m", "--yes")
@@ -46,6 +46,8 @@ class ReplicateTest(replication.ReplicationTest):
         load(self.ams, orders(range(100)), "ams")
         service = self.serve([self.ams], [self.lhr], "ams")
         self.await_events(self.lhr, range(100), service)
+        backup = os.path.join(self.root, "backup")
+        self.lhr.output("backup", backup, "--once")
         load(self.ams, orders([100], age=6 * 86400), "ams")
         self.ams.output("delete", "--where", "id < 10", *ALL)
         self.await_events(self.lhr, range(10, 101), service)
@@ -53,8 +55,21 @@ class ReplicateTest(replication.ReplicationTest):
         for scope in ([], ["--dc", "ams"]):
             self.assert_refused(self.lhr.cli("delete", *scope, *ALL), self.ams.grpc)
         self.assert_refused(self.lhr.cli("bucket", "remove", "events", "--yes"), "is replicated")
+        self.assert_refused(self.lhr.cli("restore", backup, "--bucket", "events", "--as-of", "now",
+                                         "--yes"), "is replicated")
         self.assert_refused(self.lhr.cli("bucket", "remove", "copy-status", "--yes"), "system")
         self.assert_done(self.lhr.cli("delete", "--dc", "lhr", *ALL))
+        gateway = riak.Gateway(os.path.join(self.root, "riak.log"), self.lhr.grpc)
+        self.addCleanup(gateway.kill)
+        with riak.Client(gateway.protobuf) as client:
+            key = client.keys("data")[0]
+            with self.assertRaisesRegex(riak.Refused, "dc ams of bucket events is replicated"):
+                client.delete("data", key)
+            self.assertIsNotNone(client.get("data", key))
+            own = key.replace(":ams:", ":lhr:")
+            client.put("data", own, b'[{"id":0}]')
+            client.delete("data", own)
+            self.assertIsNone(client.get("data", own))
 
         self.lhr.kill()
         shutil.rmtree(self.lhr.directory)

@@ -9,9 +9,11 @@
 #include "base/hash.h"
 #include "base/removed_chunk.h"
 #include "base/units.h"
+#include "carillon/v1/catalog.pb.h"
 #include "client/admin_calls.h"
 #include "client/conversion.h"
 #include "client/rewrite_store.h"
+#include "proto/replicated_dc.h"
 #include "ring/hash_ring.h"
 #include "ring/preference_list.h"
 
@@ -52,6 +54,18 @@ std::optional<Seal> SealOfList(const std::string& bucket, const ChunkKey& second
   if (is_complete && is_old) return std::nullopt;
   return Seal{.writer = Hash64(fmt::format("riak {} {}", bucket, second.dc)) % Seal::kMarks,
               .epoch = second.epoch};
+}
+
+Status CheckMayDelete(AdminCalls* admin, const std::string& bucket, const ChunkKey& key) {
+  v1::ListCopiesRequest request;
+  request.set_bucket(bucket);
+  const auto listed =
+      admin->Ask<v1::ListCopiesResponse>("/carillon.v1.CatalogService/ListCopies", request);
+  if (listed.status().code() == StatusCode::kUnimplemented) return OkStatus();  // an older node
+  RETURN_IF_ERROR(listed.status());
+  const std::vector<v1::Copy> copies(listed->copies().begin(), listed->copies().end());
+  return CheckNotReplicated(copies, bucket, key.dc, {key.epoch, Epoch(key.epoch.value() + 1)},
+                            WallSeconds(SystemClock().WallNow()));
 }
 
 }  // namespace
@@ -244,6 +258,8 @@ Status Gateway::PutData(const Request& request) {
 
 // The removal of a key that does not exist would forbid its first put.
 Status Gateway::DeleteData(const ChunkKey& key) {
+  // Also of a missing key: the replication may still bring it.
+  RETURN_IF_ERROR(CheckMayDelete(admin_.get(), options_.bucket, key));
   ASSIGN_OR_RETURN(const std::optional<Bytes> value, FindValue(key));
   if (!value) return OkStatus();
   ClientRewriteStore store(client_.get(), options_.bucket);

@@ -8,6 +8,7 @@
 #include "client/catalog.h"
 #include "client/rewrite_store.h"
 #include "feed/documents.h"
+#include "proto/replicated_dc.h"
 #include "ring/bucket_change.h"
 #include "tools/carillon/cluster_side.h"
 #include "tools/carillon/input/time_text.h"
@@ -35,19 +36,6 @@ StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
   if (!is_default || bucket.properties != BucketProperties()) return false;
   ASSIGN_OR_RETURN(const SideHours hours, side->ListHours(kEveryEpoch));
   return hours.tokens.empty();
-}
-
-// As with a deletion, two clusters must not give one chunk different successors.
-Status CheckUndoesNoReplica(Catalog* catalog, const std::string& bucket, const std::string& dc) {
-  ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies(bucket));
-  for (const v1::Copy& copy : copies) {
-    if (copy.kind() != "replication" || (!dc.empty() && dc != copy.dc())) continue;
-    return FailedPrecondition(
-        "dc {} of bucket {} is replicated from {}: undo its deletions there, and this cluster "
-        "follows. Here, select another dc with --dc",
-        copy.dc(), bucket, copy.peer());
-  }
-  return OkStatus();
 }
 
 }  // namespace
@@ -197,7 +185,11 @@ Status RestoreRun::Prepare() {
     }
     if (bucket.preview.returning.empty()) continue;
     ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
-    RETURN_IF_ERROR(CheckUndoesNoReplica(catalog, bucket.name, choice_.filter.dc));
+    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies(bucket.name));
+    for (const auto& [time, undone] : bucket.preview.returning) {
+      RETURN_IF_ERROR(CheckNotReplicated(copies, bucket.name, choice_.filter.dc, undone.seconds,
+                                         repository_->Now()));
+    }
   }
   return OkStatus();
 }
