@@ -36,6 +36,17 @@ class DeleteTest(support.NodeTest):
         for command, code in ((["delete"], 1), (["read"], 0), (["read", "--newest", 5], 0)):
             self.assertRegex(self.cli(*command, *where, code=code).stderr, b"warning: .*priority")
 
+    def test_changes_pass_by_an_endpoint_that_has_died(self):
+        self.cli("load", self.path)
+        self.cli("bucket", "create", "shop")
+        dead = self.start(os.path.join(self.root, "dead"))
+        dead.kill()
+        for command in (("delete", *self.range, "--yes"), ("bucket", "remove", "shop", "--yes"),
+                        ("tenant", "create", "acme"), ("key", "create", "acme")):
+            self.assert_done(support.run_cli(*command, endpoint=f"{dead.grpc},{self.node.grpc}"))
+        self.assertEqual(self.events(), 0)
+        self.assertEqual(len(self.cli("--format", "json", "job", "list").stdout.splitlines()), 2)
+
     def test_events_go_and_come_back_once(self):
         self.cli("load", self.path)
         before = self.cli("--format", "json", "seconds", *self.range).stdout
