@@ -237,11 +237,8 @@ class S3 final : public Destination {
     const std::string what = Describe(name);
     const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
-    // A gateway may report a failed write in the body of a 200.
-    if (code / 100 == 2 && method == "PUT" && answer.body.find("<Error>") != std::string::npos) {
-      return Unavailable("{}: {}", what, S3ErrorText(answer.body));
-    }
     if (code / 100 == 2) {
+      RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
       return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
     }
     if (code == 416) return Object();  // an empty object has no first byte
@@ -257,6 +254,17 @@ class S3 final : public Destination {
       if (code == 501 || reason.starts_with("NotImplemented")) return Unimplemented("{}", reason);
     }
     return Judge(what, code, answer.body, easy, settings);
+  }
+
+  // S3 may fail after it has sent the status 200. Only the body of an object can be anything.
+  static Status CheckBodyOfSuccess(const Request& request, const std::string& body) {
+    if (request.method == "GET" && request.query.empty()) return OkStatus();
+    const auto has = [&body](const char* tag) { return body.find(tag) != std::string::npos; };
+    if (has("<Error>")) return Unavailable("{}", S3ErrorText(body));
+    if (has("<ListBucketResult") && !has("</ListBucketResult>")) {
+      return Unavailable("the list of objects is incomplete");
+    }
+    return OkStatus();
   }
 
   // Of the whole object, whether the server has sent the range or all of it.

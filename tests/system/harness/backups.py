@@ -75,13 +75,16 @@ class S3Proxy:
     """Passes requests on to an S3 server on loopback, and counts them.
 
     `on_request(method, is_done)` is called before and after the server gets a request. If it
-    returns true, the client gets no answer. `refused` are methods that get 403."""
+    returns true, the client gets no answer. `refused` are methods that get 403. If
+    `false_success(method, path)` returns a body, the client gets it with 200, and the server gets
+    nothing."""
 
     def __init__(self, url):
         self.methods = collections.Counter()
         self.stored = []  # the path of each PUT that the server has accepted
         self.on_request = lambda method, is_done: False
         self.refused = set()
+        self.false_success = lambda method, path: None
         proxy = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -96,10 +99,12 @@ class S3Proxy:
                 if len(body) < size or proxy.on_request(self.command, False):
                     return
                 status, headers, answer = 403, [], b"<Error><Code>AccessDenied</Code></Error>"
-                if self.command not in proxy.refused:
+                if false_body := proxy.false_success(self.command, self.path):
+                    status, answer = 200, false_body
+                elif self.command not in proxy.refused:
                     status, headers, answer = self.forward(body)
-                if self.command == "PUT" and status == 200:
-                    proxy.stored.append(self.path)
+                    if self.command == "PUT" and status == 200:
+                        proxy.stored.append(self.path)
                 if proxy.on_request(self.command, True):
                     return
                 self.send_response_only(status)

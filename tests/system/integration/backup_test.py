@@ -198,9 +198,31 @@ class S3Test(Scenarios):
     def test_damage_erasure_and_the_number_of_requests(self):
         server = peers.SeaweedFs(self, volume_mb=1024)
         for name in ("damage_is_named_refused_and_repaired", "prune_erases_what_was_deleted",
-                     "packs_are_large_and_an_idle_pass_writes_nothing"):
+                     "packs_are_large_and_an_idle_pass_writes_nothing",
+                     "an_error_with_status_200_is_retried"):
             with self.subTest(name):
                 getattr(self, "check_" + name)(backups.S3Prefix(self, server, name))
+
+    def check_an_error_with_status_200_is_retried(self, destination):
+        error = b"<?xml version='1.0'?>\n<Error><Code>InternalError</Code></Error>"
+        attempts = collections.Counter()
+
+        def false_success(method, path):
+            attempts[method, path] += 1
+            if "list-type" in path:
+                return {1: error, 2: b"<ListBucketResult><Contents>"}.get(attempts[method, path])
+            return error if method != "GET" and attempts[method, path] == 1 else None
+
+        destination.proxy.false_success = false_success
+        node = self.start_other("status-200")
+        self.load(node, visits(past_hour(1), 3))
+        self.back_up(node, destination)
+        self.assertIn("12 events", self.run_on(node, destination, "backup verify", "--read"))
+        self.delete(node)
+        self.back_up(node, destination)
+        self.next_second()
+        self.run_on(node, destination, "backup prune", "--keep-deleted", 0)
+        self.assertEqual(destination.names("packs/"), [])
 
     def kill_at(self, node, destination, moment, *command):
         """Kills the command before or after a request: they count as two moments. Returns whether
