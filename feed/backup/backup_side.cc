@@ -152,6 +152,7 @@ Status BackupSide::AddCommit(const Commit& commit) {
       open.catalog.Add(RemovedBy(line.key), {.removed_at = stamp}, std::nullopt);
       continue;
     }
+    if (!IsViewPiece(line.key)) events_ += line.events;
     const PutValue& value = open.values.at(line.key);
     open.catalog.Add(line.key,
                      {.events = line.events,

@@ -40,6 +40,8 @@ class BackupSide : public CopySide {
   // The source hides the seconds before `first`. A longer ttl can show them again under the same
   // token, so the token of their hour is not stored.
   void SetFirstKept(Epoch first) { first_kept_ = first; }
+  // Of all its commits, without the rows of views.
+  std::uint64_t events() const { return events_; }
   // In the hours that it has opened.
   std::vector<Damage> damage() const;
 
@@ -84,6 +86,7 @@ class BackupSide : public CopySide {
   PackWriter* const packs_;
   const BucketLife bucket_;
   Epoch first_kept_;
+  std::uint64_t events_ = 0;
   std::map<std::uint64_t, FileSet> hours_;
   std::optional<std::uint64_t> listed_at_;
   std::map<std::uint64_t, std::vector<Damage>> damage_;

@@ -47,6 +47,7 @@ struct RestorePreview {
   std::uint64_t events_present = 0;   // the target has them already
   std::uint64_t last_written = 0;     // the time of the bucket's newest catalog
   bool has_matching_streams = false;  // in the hours of the range
+  bool has_view_rows = false;         // its counts of events then have no meaning
   bool has_deleted_values = false;    // that an earlier `as_of` would bring back
 
   std::vector<Damage> damage;

@@ -111,6 +111,7 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
   }
   for (std::size_t i = 0; i < second.fates.size(); ++i) {
     const Fate& fate = second.fates[i];
+    if (IsViewPiece(second.saved.chunks[i].key)) preview->has_view_rows = true;
     if (fate.kind == Fate::Kind::kPresent) {
       preview->events_present += second.saved.chunks[i].events;
       continue;

@@ -23,8 +23,9 @@ StatusOr<std::string> FaultOfPack(Repository* repository, const BucketHour& hour
 }
 
 // A prune may replace the packs of an hour while they are checked. The hour then has new catalogs.
-Status VerifyHour(Repository* repository, const BucketHour& which, bool reads,
-                  const Progress& progress, Verified* verified) {
+Status VerifyHour(Repository* repository, const SavedBucket& bucket, std::uint64_t number,
+                  bool reads, const Progress& progress, Verified* verified) {
+  const BucketHour which{bucket.life, number};
   ASSIGN_OR_RETURN(LoadedHour hour, repository->LoadHour(which));
   ASSIGN_OR_RETURN(
       CheckedLines checked,
@@ -43,7 +44,8 @@ Status VerifyHour(Repository* repository, const BucketHour& which, bool reads,
   verified->packs += hour.catalog.packs.size();
   for (const Line* line : LinesWithValues(hour.catalog)) {
     verified->chunks += 1;
-    verified->events += line->events;
+    const bool has_events = !bucket.is_system() && !IsViewPiece(hour.catalog.KeyOf(*line));
+    if (has_events) verified->events += line->events;
     verified->value_bytes += line->value_bytes;
   }
   return OkStatus();
@@ -134,7 +136,7 @@ StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket
     ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket.life));
     for (const auto& [hour, unused] : hours) {
       RETURN_IF_ERROR(progress(0));
-      RETURN_IF_ERROR(VerifyHour(repository, {bucket.life, hour}, reads, progress, &verified));
+      RETURN_IF_ERROR(VerifyHour(repository, bucket, hour, reads, progress, &verified));
     }
   }
   return verified;

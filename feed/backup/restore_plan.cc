@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/event_origin.h"
-#include "query/view.h"
+#include "feed/backup/state.h"
 
 namespace carillon::backup {
 namespace {
@@ -15,10 +15,6 @@ struct TargetLines {
   std::map<ChunkKey, const ChunkInfo*> listed;
   std::set<ChunkKey> removed;
 };
-
-bool IsViewPiece(const ChunkKey& key) {
-  return key.cell.starts_with("view") && (key.type == kHourType || key.type == kDayType);
-}
 
 // A key on the chain can be skipped, so all of them are looked at. Beyond a skipped one, a listed
 // chunk may be there by accident; a remainder has the raw_bytes of its chunk.

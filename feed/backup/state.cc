@@ -51,6 +51,14 @@ std::optional<SavedBucket> TakeSavedBucket(Decoder* decoder) {
 
 }  // namespace
 
+bool SavedBucket::is_system() const {
+  return IsSystemBucket(life.name) && IsSystemBucket(life.name, properties);
+}
+
+bool IsViewPiece(const ChunkKey& key) {
+  return key.cell.starts_with("view") && (key.type == kHourType || key.type == kDayType);
+}
+
 const SavedBucket* SavedState::FindBucket(const std::string& name) const {
   const auto found = std::ranges::find_if(buckets, [&](const SavedBucket& bucket) {
     return bucket.removed_at == 0 && bucket.life.name == name;

@@ -8,6 +8,7 @@
 
 #include "base/bucket.h"
 #include "base/bytes.h"
+#include "base/chunk_key.h"
 #include "base/ids.h"
 #include "base/status.h"
 #include "feed/backup/names.h"
@@ -21,8 +22,14 @@ struct SavedBucket {
   BucketProperties properties;   // the last ones before its removal
   bool has_events = false;       // a backup has been told to save them
   std::uint64_t removed_at = 0;  // when a pass first missed it; 0: it exists
+
+  // Its chunks hold the cluster's own documents, and no events.
+  bool is_system() const;
   friend bool operator==(const SavedBucket&, const SavedBucket&) = default;
 };
+
+// Whether the chunk holds rows of a view. Its count of events then has no meaning.
+bool IsViewPiece(const ChunkKey& key);
 
 // As the cluster exports them.
 struct SavedAccounts {

@@ -239,14 +239,17 @@ class DirectoryTest(Scenarios):
 
     def test_a_removed_view_returns_with_the_rows_of_expired_events(self):
         node, destination = self.start(), self.directory_destination()
-        _, rows, _ = self.fill_cluster(node)
-        self.back_up(node, destination)
+        lines, rows, _ = self.fill_cluster(node)
+        saved = self.back_up(node, destination)["events"]
+        verified = json.loads(self.run_on(node, destination, "backup verify", "--format", "json"))
+        self.assertEqual((saved, verified["events"]), (len(lines), len(lines)))
         before = self.next_second()
         node.output("view", "remove", "sales", "--yes")
         self.back_up(node, destination)
         said = self.run_on(node, destination, "restore", "--bucket", "sales", code=1)
         self.assertIn("--as-of", said)
-        self.run_on(node, destination, "restore", "--bucket", "sales", "--as-of", before, "--yes")
+        self.assertIn("restored 0 events", self.run_on(node, destination, "restore", "--bucket",
+                                                       "sales", "--as-of", before, "--yes"))
         self.assertEqual(self.rows_of_view(node), rows)
 
 

@@ -127,6 +127,7 @@ Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassRes
   const std::uint64_t ttl = bucket.properties.ttl_seconds;
   copy->target.SetFirstKept(Epoch(ttl == 0 ? 0 : now - std::min(now, ttl)));
   const CopyTotals before = copy->copier.totals();
+  const std::uint64_t events_before = copy->target.events();
   Status status = copy->copier.RunPass(&copy->schedule);
   for (int round = 1; round < kMaxRounds && status.ok(); ++round) {
     if (copy->schedule.CountIncomplete() == 0) break;
@@ -140,7 +141,7 @@ Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassRes
 
   const CopyTotals& totals = copy->copier.totals();
   result->chunks += totals.chunks - before.chunks;
-  result->events += totals.events - before.events;
+  if (!bucket.is_system()) result->events += copy->target.events() - events_before;
   result->value_bytes += totals.value_bytes - before.value_bytes;
   result->removals += totals.removals - before.removals;
   result->compared_hours += totals.compared_hours - before.compared_hours;

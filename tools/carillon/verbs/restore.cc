@@ -111,14 +111,21 @@ struct RestoreOutlook {
   std::vector<backup::Damage> damage;
 };
 
+// The rows of a view and the cluster's own documents are no events.
+std::uint64_t CountOfEvents(const RestoreRun::Bucket& bucket, std::uint64_t lines) {
+  return bucket.saved.is_system() || bucket.preview.has_view_rows ? 0 : lines;
+}
+
 RestoreOutlook OutlookOf(const RestoreRun& run) {
   RestoreOutlook all;
   for (const RestoreRun::Bucket& bucket : run.buckets()) {
     const backup::RestorePreview& preview = bucket.preview;
-    all.events += preview.events;
+    all.events += CountOfEvents(bucket, preview.events);
     all.chunks += preview.chunks;
     all.value_bytes += preview.value_bytes;
-    for (const auto& [time, row] : preview.returning) all.returning += row.events;
+    for (const auto& [time, row] : preview.returning) {
+      all.returning += CountOfEvents(bucket, row.events);
+    }
     all.removed += preview.events_removed;
     all.pruned += preview.pruned_events;
     all.first_whole_time = std::max(all.first_whole_time, preview.first_whole_time);
@@ -144,7 +151,7 @@ std::string NotesOfRestore(const RestoreRun::Bucket& bucket) {
                     FormatTime(Epoch(bucket.saved.removed_at)),
                     preview.saved_hours == 0 ? "; it was empty, or a prune has erased it" : "");
   }
-  if (preview.events_present > 0 && !IsSystemBucket(name)) {
+  if (CountOfEvents(bucket, preview.events_present) > 0) {
     notes += fmt::format("bucket {} already has {} of the backup\n", name,
                          Counted(preview.events_present, "event"));
   }
@@ -178,11 +185,11 @@ std::string RestorePreviewText(const RestoreRun& run) {
     notes += NotesOfRestore(bucket);
     last_written = std::max(last_written, preview.last_written);
     if (preview.chunks == 0) continue;
-    missing.Add({bucket.name, FormatCount(preview.events), FormatCount(preview.chunks),
-                 FormatBytes(preview.value_bytes)});
+    missing.Add({bucket.name, FormatCount(CountOfEvents(bucket, preview.events)),
+                 FormatCount(preview.chunks), FormatBytes(preview.value_bytes)});
     for (const auto& [time, row] : preview.returning) {
       returning.Add({bucket.name, time == backup::kLatest ? "now" : FormatTime(Epoch(time)),
-                     FormatCount(row.events), FormatTime(row.seconds.first),
+                     FormatCount(CountOfEvents(bucket, row.events)), FormatTime(row.seconds.first),
                      FormatTime(row.seconds.limit)});
     }
   }
@@ -248,7 +255,7 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
   for (const RestoreRun::Bucket& bucket : run->buckets()) {
     if (bucket.events == nullptr) continue;
     const backup::RestoreResult& one = bucket.events->result();
-    done.events += one.events;
+    done.events += CountOfEvents(bucket, one.events);
     done.chunks += one.chunks;
     done.value_bytes += one.value_bytes;
     done.left_out += one.left_out;

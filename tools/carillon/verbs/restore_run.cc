@@ -16,10 +16,6 @@
 namespace carillon {
 namespace {
 
-bool IsSavedSystemBucket(const backup::SavedBucket& bucket) {
-  return IsSystemBucket(bucket.life.name) && IsSystemBucket(bucket.life.name, bucket.properties);
-}
-
 Status NoSavedBucket(const backup::SavedState& newest, const std::string& name) {
   for (auto bucket = newest.buckets.rbegin(); bucket != newest.buckets.rend(); ++bucket) {
     if (bucket->life.name != name || !bucket->has_events) continue;
@@ -94,11 +90,11 @@ StatusOr<bool> RestoreRun::NeedsViews(const backup::SavedBucket& views) {
 // and a hook would deliver everything. Checkpoints of views hold the old cluster's tokens.
 Status RestoreRun::ChooseBuckets() {
   const backup::SavedBucket* const views = state_.FindBucket(kViewsBucket);
-  const bool has_views = views != nullptr && IsSavedSystemBucket(*views) && views->has_events;
+  const bool has_views = views != nullptr && views->is_system() && views->has_events;
   if (choice_.bucket) {
     const backup::SavedBucket* const saved = state_.FindBucket(*choice_.bucket);
     if (saved == nullptr || !saved->has_events) return NoSavedBucket(newest_, *choice_.bucket);
-    if (IsSavedSystemBucket(*saved)) {
+    if (saved->is_system()) {
       return InvalidArgument("'{}' is a system bucket: see --with", *choice_.bucket);
     }
     Add(*saved, {.range = {choice_.from.value_or(kEveryEpoch.first),
@@ -106,7 +102,7 @@ Status RestoreRun::ChooseBuckets() {
                  .filter = choice_.filter});
   } else {
     for (const backup::SavedBucket& saved : state_.buckets) {
-      const bool is_wanted = !IsSavedSystemBucket(saved) || saved.life.name == kDictionaryBucket;
+      const bool is_wanted = !saved.is_system() || saved.life.name == kDictionaryBucket;
       if (saved.removed_at == 0 && is_wanted) Add(saved, {});
     }
   }
@@ -122,7 +118,7 @@ Status RestoreRun::ChooseBuckets() {
         std::pair(kGroupsBucket, choice_.with.contains("groups")),
         std::pair(kAlertStateBucket, with_alerts), std::pair(kAlertRulesBucket, with_alerts)}) {
     const backup::SavedBucket* const saved = state_.FindBucket(name);
-    if (saved != nullptr && IsSavedSystemBucket(*saved) && is_wanted) Add(*saved, {});
+    if (saved != nullptr && saved->is_system() && is_wanted) Add(*saved, {});
   }
   return OkStatus();
 }
@@ -131,7 +127,7 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   ASSIGN_OR_RETURN(Client* const client, session_->client());
   ClusterSide side(client, nullptr, bucket->name);
   const auto there = std::ranges::find(present, bucket->name, &NamedBucket::name);
-  const bool is_system = IsSavedSystemBucket(bucket->saved);
+  const bool is_system = bucket->saved.is_system();
   bucket->properties = bucket->saved.properties;
   if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
   const std::uint64_t wanted_ttl = bucket->properties.ttl_seconds;
