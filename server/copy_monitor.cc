@@ -38,9 +38,8 @@ void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
                                       Counted(copy.conflicts(), "key"), copy.first_conflict()));
   }
   if (const int count = copy.replication().deletions_to_repeat_size(); count != 0) {
-    add("copy_deletions",
-        fmt::format("cannot follow {} of events that only this cluster still keeps",
-                    Counted(static_cast<std::uint64_t>(count), "deletion")));
+    add("copy_deletions", fmt::format("cannot follow {} of older events",
+                                      Counted(static_cast<std::uint64_t>(count), "deletion")));
   }
 }
 

@@ -85,13 +85,14 @@ std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion&
                   FormatTime(Epoch(deletion.to())));
   if (deletion.job().empty()) {
     return fmt::format(
-        "more of the source's deletions cover events that only this cluster still keeps ({}): "
+        "more of the source's deletions cover events that the replication does not reach ({}): "
         "repeat those "
         "of its carillon job list here, and then run carillon replicate dismiss {}",
         range, status.name());
   }
   return fmt::format(
-      "the source's deletion {} covers events that only this cluster still keeps: take its filters "
+      "the source's deletion {} covers events that the replication does not reach: take its "
+      "filters "
       "from carillon job show, and repeat it here, with {} --even-if-empty",
       deletion.job(), range);
 }

@@ -17,7 +17,7 @@ using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
 struct DeletionsOfClusters {
   Deletions source;
   Deletions target;
-  // The seconds that the target keeps and the source does not, when both were read.
+  // The seconds that the target keeps, and that the source does not keep or does not replicate.
   EpochRange only_in_target;
   // Whether the target has events of the replicated dc in a range.
   std::function<StatusOr<bool>(const EpochRange&)> has_events;

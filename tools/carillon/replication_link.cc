@@ -153,7 +153,7 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
   if (!has_events) return OkStatus();
   return FailedPrecondition(
       "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
-      "events here: add --from {} to keep them, or delete them first",
+      "events here: add --from {} to keep them, also if the source has restored the bucket",
       options_.bucket, FormatTime(Epoch(removed_at)), removed_at + 1);
 }
 
@@ -172,6 +172,7 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
   EpochRange& only = clusters.only_in_target;
   ASSIGN_OR_RETURN(only.first, first_kept(target_));
   ASSIGN_OR_RETURN(only.limit, first_kept(source_));
+  only.limit = std::max(only.limit, Epoch(status->replication().since()));
   const bool has_open = !status->replication().deletions_to_repeat().empty();
   if (has_open) {
     ASSIGN_OR_RETURN(const std::optional<v1::Copy> stored, FindStatus());

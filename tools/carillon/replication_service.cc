@@ -142,7 +142,7 @@ Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
 Status ReplicationRun::RefuseRemovedSource() {
   Status refusal = FailedPrecondition(
       "the source's bucket '{}' was removed, and its removals are not copied. To replicate a new "
-      "bucket of that name, run carillon replicate remove {} first",
+      "or restored bucket of that name, run carillon replicate remove {}, and start again",
       report_.bucket(), report_.name());
   report_.mutable_replication()->set_source_removed(true);
   report_.set_trouble(std::string(Message(refusal)));

@@ -106,16 +106,17 @@ class ReplicateTest(replication.ReplicationTest):
         self.ams.output("delete", *ALL)
         self.assertEqual(self.once(self.ams, self.lhr)["conflicts"], 0)
 
-    def await_deletions_to_repeat(self, count, service):
-        """Returns the options of each, from a report that has seen all deletions so far."""
+    def count_deletions_to_repeat(self, service):
+        """Waits for a report that has seen all deletions so far."""
         now = time.time()
-        for _ in range(3):  # the service checks and reports at its own pace
+        for _ in range(2):  # the service checks the deletions between two reports
             now = self.wait_until(lambda: [one["reported_at"] for one in statuses(self.lhr)
                                            if one["reported_at"] > now], service.log)[0]
-        self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"] == count,
-                        lambda: (count, statuses(self.lhr), service.log()))
-        lines = self.lhr.cli("replicate", "status").stdout.decode().splitlines()
-        return [line.split("here, with ")[1].split() for line in lines if "here, with " in line]
+        return statuses(self.lhr)[0]["deletions_to_repeat"]
+
+    def options_of_repeat(self):
+        advice = self.assert_done(self.lhr.cli("replicate", "status"), 3).stdout.decode()
+        return advice.split("repeat it here, with ")[1].splitlines()[0].split()
 
     def test_a_deletion_that_the_sources_ttl_hides_is_a_problem_until_it_is_repeated(self):
         load(self.ams, orders(range(10), age=3 * 86400) + orders([10]), "ams")
@@ -132,18 +133,18 @@ class ReplicateTest(replication.ReplicationTest):
         service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
         self.wait_until(lambda: b"follow 3 deletions" in self.lhr.cli("ring", "status").stdout,
                         service.log)
-        options = self.await_deletions_to_repeat(3, service)[0]
-        self.assert_done(self.lhr.cli("replicate", "status"), 3)
+        options = self.options_of_repeat()
         # Another condition, a narrower deletion, and another value of now().
         for other in (["id = 2"], ["id = 1", "--type", "refund"], [relative]):
             self.lhr.output("delete", "--where", *other, *options, "--yes")
-        self.await_deletions_to_repeat(3, service)
+        self.assertEqual(self.count_deletions_to_repeat(service), 3)
         for repeat in ("id=1", "id = 99"):  # the second one finds nothing
             self.lhr.output("delete", "--where", repeat, *options, "--yes")
         self.await_events(self.lhr, [0, *range(4, 11)], service)
         self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"] == 1, service.log)
-        self.assertIn(b"1 deletion", self.lhr.output("replicate", "dismiss", "events.ams"))
-        self.await_deletions_to_repeat(0, service)
+        # A report of the same moment can replace a dismissal.
+        self.wait_until(lambda: self.lhr.output("replicate", "dismiss", "events.ams") and
+                        self.count_deletions_to_repeat(service) == 0, service.log)
         self.wait_until(lambda: self.lhr.cli("replicate", "status").returncode == 0, service.log)
 
     def test_setups_that_cannot_work_are_refused_and_change_nothing(self):
@@ -177,7 +178,8 @@ class ReplicateTest(replication.ReplicationTest):
             self.assert_refused(attempt("--dc", "ams", source=source, target=self.ams), "circle")
         self.assertEqual(statuses(self.ams), [])
 
-    def test_removing_the_sources_bucket_removes_nothing_even_if_it_is_created_again(self):
+    def test_removing_the_sources_bucket_removes_nothing_even_if_it_is_restored(self):
+        backup = os.path.join(self.root, "backup")
         for bucket in ("watched", "unwatched"):
             for one in (self.ams, self.lhr):
                 one.output("bucket", "create", bucket)
@@ -187,6 +189,7 @@ class ReplicateTest(replication.ReplicationTest):
             self.await_events(self.lhr, range(20), service, bucket=bucket)
             if bucket == "unwatched":
                 service.kill()
+                self.ams.output("backup", backup, "--once")
             self.ams.output("bucket", "remove", bucket, "--yes")
             if bucket == "watched":
                 self.assertEqual(service.process.wait(60), 1, service.log())
@@ -194,11 +197,19 @@ class ReplicateTest(replication.ReplicationTest):
             self.assert_refused(self.lhr.cli(*arguments), f"replicate remove {bucket}.ams")
             self.assert_refused(self.lhr.cli(*arguments, "--once"), "add --from")
             self.assertEqual(len(ids(self.lhr, bucket)), 20)
+        self.ams.output("restore", backup, "--bucket", bucket, "--as-of", "now", "--yes")
         self.lhr.output("replicate", "remove", "unwatched.ams")
         since = self.lhr.cli(*arguments).stderr.decode().split("--from ")[1].split()[0]
         load(self.ams, [{"id": 20, "timestamp": int(since)}], "ams", "--bucket", bucket)
-        service = self.serve([self.ams], [self.lhr], "ams", "--bucket", bucket, "--from", since)
+        service = self.serve([self.ams], [self.lhr], "ams", "--bucket", bucket, "--from", since,
+                             "--max-lag", "4s")
         self.await_events(self.lhr, range(21), service, bucket=bucket)
+        # The restored seconds are before --from, so the service can only name their deletion.
+        deletion = ("delete", "--bucket", bucket, "--where", "id = 1")
+        self.ams.output(*deletion, *ALL)
+        self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"], service.log)
+        self.lhr.output(*deletion, *self.options_of_repeat(), "--yes")
+        self.await_events(self.lhr, [0, *range(2, 21)], service, bucket=bucket)
 
     def test_a_mistyped_dc_is_named(self):
         load(self.ams, orders([1]), "ams")
