@@ -8,6 +8,8 @@
 #include <fmt/ranges.h>
 
 #include "base/backoff.h"
+#include "base/chunk/dictionary.h"
+#include "base/chunk/stored_dictionaries.h"
 #include "base/contains.h"
 #include "base/hash.h"
 #include "base/random.h"
@@ -184,6 +186,37 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
     ASSIGN_OR_RETURN(clusters.target, deletions(target_));
   }
   return UpdateDeletionsToRepeat(clusters, status);
+}
+
+Status ReplicationLink::RetireDictionaries() {
+  const auto list = [this](const End& end) -> StatusOr<SecondsPage> {
+    auto page =
+        end.client->ListSeconds({.bucket = kDictionaryBucket,
+                                 .range = kDictionarySecond,
+                                 .filter = {.dc = options_.dc, .subtype = options_.bucket}});
+    if (page.status().code() == StatusCode::kNotFound) return SecondsPage();  // no such bucket yet
+    RETURN_IF_ERROR(Annotate(page.status(), end.label));
+    return page;
+  };
+  ASSIGN_OR_RETURN(const SecondsPage source, list(source_));
+  std::set<ChunkKey> retired(source.removed.begin(), source.removed.end());
+  for (const StoredDictionary& one : DictionariesOf(source.seconds)) {
+    if (one.retired_at) retired.insert(one.chunk.key);
+  }
+  ASSIGN_OR_RETURN(const SecondsPage target, list(target_));
+  for (const StoredDictionary& one : DictionariesOf(target.seconds)) {
+    const ChunkKey& key = one.chunk.key;
+    if (one.retired_at || !retired.contains(key)) continue;
+    v1::ReplaceDictionariesRequest request;
+    request.set_name(options_.bucket);
+    request.set_dc(key.dc);
+    request.set_cell(key.cell);
+    request.set_type(key.type);
+    request.set_id(key.number);
+    RETURN_IF_ERROR(
+        Annotate(target_.catalog->ReplaceDictionaries(request).status(), target_.label));
+  }
+  return OkStatus();
 }
 
 Status ReplicationLink::CheckNotWrittenHere() {

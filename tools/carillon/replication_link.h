@@ -50,6 +50,9 @@ class ReplicationLink {
   StatusOr<std::string> DescribeMissingDc();
   // As UpdateDeletionsToRepeat. Cost: little, unless the target has the longer ttl.
   Status FindDeletionsToRepeat(v1::Copy* status);
+  // Retires the target's dictionaries that the source has retired or removed. They may contain
+  // values of deleted events, and only a retired one is ever removed. Cost: a list in each cluster.
+  Status RetireDictionaries();
   // Whether the source's bucket was removed after `status` was made.
   StatusOr<bool> IsSourceBucketRemoved(const v1::Copy& status);
   // ABORTED: another cluster answers at one end than at the first call. Connect again.

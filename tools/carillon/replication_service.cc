@@ -19,6 +19,7 @@ constexpr Duration kLongestRetry = std::chrono::seconds(2);
 constexpr Duration kLongestReportPause = std::chrono::seconds(15);
 // A failure that passes sooner is not reported: a node restarts, or a deletion races with a read.
 constexpr Duration kTroubleAfter = std::chrono::seconds(5);
+constexpr int kReportsPerRetirement = 4;  // the list of dictionaries crosses the link
 constexpr std::size_t kMaxTroubleBytes = 1000;
 
 // Runs a Replicator on a thread, so that reports and their round trips delay no new second.
@@ -110,6 +111,7 @@ class ReplicationRun {
   std::optional<Instant> trouble_since_;
   Instant report_at_ = Instant::min();
   Instant earliest_report_at_ = Instant::min();
+  Instant retire_at_ = Instant::min();
   bool has_checked_ = false;
   std::string missing_dc_;  // why --dc looks mistaken
 };
@@ -168,6 +170,10 @@ Status ReplicationRun::Check(const Status& failure) {
     ASSIGN_OR_RETURN(missing_dc_, link_->DescribeMissingDc());
   }
   has_checked_ = true;
+  if (const Instant now = SystemClock().Now(); now >= retire_at_) {
+    RETURN_IF_ERROR(link_->RetireDictionaries());
+    retire_at_ = now + kReportsPerRetirement * ReportPause();
+  }
   return OkStatus();
 }
 

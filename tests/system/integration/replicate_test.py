@@ -38,6 +38,7 @@ class ReplicateTest(replication.ReplicationTest):
         self.ams.output("delete", "--where", "id < 30 AND id % 2 = 0", *ALL)
         self.assertEqual(self.once(self.ams, self.lhr)["events"], 4485)
         self.await_events(self.lhr, [i for i in range(4500) if i >= 30 or i % 2])
+        self.assertRegex(self.lhr.output("dictionary", "list"), b"order.*retired")
         for source, target in ((self.ams, self.lhr), (self.lhr, self.ams)):
             self.assertEqual(set(self.once(source, target).values()), {0})
         self.assertEqual(statuses(self.lhr), [])
@@ -312,11 +313,14 @@ class SecureReplicateTest(replication.ReplicationTest):
                          b"source: unauthorized: log in.*--source-token-file")
         plain = lhr.cli("replicate", ams.grpc, "--dc", "ams", "--once", environment=copier)
         self.assertIn(b"source", self.assert_done(plain, 1).stderr)
-        service = self.serve([ams], [lhr], "ams", "--source-certs", ams_certs,
+        service = self.serve([ams], [lhr], "ams", "--source-certs", ams_certs, "--max-lag", "4s",
                              "--source-token-file", ams_token, environment=copier)
         self.await_events(lhr, range(4500), service, environment=lhr_admin)
+        self.assertRegex(lhr.output("dictionary", "list", environment=lhr_admin), b"order.*active")
         ams.output("delete", "--where", "id < 10", *ALL, environment=ams_admin)
         self.await_events(lhr, range(10, 4500), service, environment=lhr_admin)
+        self.wait_until(lambda: b"active" not in lhr.output("dictionary", "list",
+                                                            environment=lhr_admin), service.log)
         self.await_state(lhr, "ok", environment=copier)
 
 

@@ -118,6 +118,7 @@ Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
     ASSIGN_OR_RETURN(const std::string missing, link->DescribeMissingDc());
     if (!missing.empty()) PrintWarning(missing);
   }
+  RETURN_IF_ERROR(link->RetireDictionaries());
   RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
   const Deletions& to_repeat = status.replication().deletions_to_repeat();
   for (const v1::Deletion& one : to_repeat) PrintWarning(DescribeDeletionToRepeat(status, one));
