@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import os
+import re
 import threading
 import time
 
@@ -46,6 +47,14 @@ class DeleteTest(support.NodeTest):
             self.assert_done(support.run_cli(*command, endpoint=f"{dead.grpc},{self.node.grpc}"))
         self.assertEqual(self.events(), 0)
         self.assertEqual(len(self.cli("--format", "json", "job", "list").stdout.splitlines()), 2)
+
+    def test_the_matches_in_other_dcs_are_named(self):
+        for dc in ("1", "ams"):
+            self.cli("load", self.path, "--dc", dc)
+        for dc, warnings in (("ams", [b"leaves 3 matching events in dc 1"]), ("1", [])):
+            said = self.cli("delete", *self.range, "--dc", dc, "--where", "n < 3", "--yes").stderr
+            self.assertEqual(re.findall(b"leaves.*", said), warnings)
+        self.assertEqual(self.events(), 194)
 
     def test_events_go_and_come_back_once(self):
         self.cli("load", self.path)

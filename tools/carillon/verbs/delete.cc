@@ -1,5 +1,6 @@
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "base/event_name.h"
 #include "base/json_writer.h"
@@ -79,6 +80,21 @@ StatusOr<Content> LookAtEvents(Client* client, const RangeQuery& range, const st
     content[row[0].text].events = static_cast<std::uint64_t>(row[1].integer);
   }
   return content;
+}
+
+// A person is erased dc by dc if some are replicated, and a writer may have used another by
+// mistake.
+void WarnOfOtherDcs(Client* client, RangeQuery range, const std::string& where) {
+  const std::string dc = std::exchange(range.filter.dc, "");
+  SqlQuestion question = AskEvents("dc, count(*)", range, where);
+  question.sql += fmt::format(" AND dc <> '{}' GROUP BY dc ORDER BY dc", dc);  // a checked name
+  const StatusOr<SqlAnswer> answer = client->Query(question);
+  if (!answer.ok()) return PrintWarning("cannot search the other dcs: " + Explain(answer.status()));
+  for (const std::vector<SqlValue>& row : answer->rows) {
+    PrintWarning(fmt::format("--dc {} leaves {} in dc {}", dc,
+                             Counted(static_cast<std::uint64_t>(row[1].integer), "matching event"),
+                             row[0].text));
+  }
 }
 
 std::string DeletionTable(const Content& content, const OfType& all) {
@@ -163,6 +179,9 @@ StatusOr<std::optional<std::uint64_t>> ShowDeletion(Session* session,
   }
   if (content.empty() && request.where) {
     PrintError("no event meets the condition. A misspelt field is null: see carillon types");
+  }
+  if (request.where && request.filter.dc) {
+    WarnOfOtherDcs(client, {request.bucket, request.range, filter}, *request.where);
   }
   hint.Give(client, request.bucket, request.range);
   return content.empty() ? std::nullopt : std::optional(all.events);
