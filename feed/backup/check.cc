@@ -51,7 +51,30 @@ Status VerifyHour(Repository* repository, const SavedBucket& bucket, std::uint64
   return OkStatus();
 }
 
+std::string FirstPassName(const BucketLife& bucket) {
+  return DirectoryOf("passes/", bucket) + "first";
+}
+
 }  // namespace
+
+Status NoteWholePass(Repository* repository, const BucketLife& bucket) {
+  ASSIGN_OR_RETURN(const std::optional<Bytes> file, repository->Get(FirstPassName(bucket)));
+  if (file) return OkStatus();
+  return repository->Create(FirstPassName(bucket), FileContent(std::to_string(repository->Now())));
+}
+
+StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,
+                                             std::uint64_t time) {
+  ASSIGN_OR_RETURN(const std::optional<Bytes> file, repository->Get(FirstPassName(bucket)));
+  if (!file) {
+    return fmt::format("no pass has finished bucket {}: the backup may lack its older hours",
+                       bucket.name);
+  }
+  const std::uint64_t end = ParseDecimal("time", *file, kMaxEpoch).value_or(0);
+  if (end <= time) return "";
+  return fmt::format("the first pass of bucket {} ended at {}: an earlier time has only a part",
+                     bucket.name, TimeText(end));
+}
 
 std::vector<const Line*> LinesWithValues(const Catalog& catalog) {
   std::vector<const Line*> lines;
@@ -131,8 +154,8 @@ StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket
   ASSIGN_OR_RETURN(const FileSet files, repository->ListStates());
   ASSIGN_OR_RETURN(const CheckedStates states, CheckStates(repository, files));
   for (const auto& [id, damage] : states.damage) verified.damage.push_back(damage);
-  ASSIGN_OR_RETURN(const auto buckets, states.newest.BucketsWithEvents(only_bucket));
-  for (const SavedBucket& bucket : buckets) {
+  ASSIGN_OR_RETURN(verified.buckets, states.newest.BucketsWithEvents(only_bucket));
+  for (const SavedBucket& bucket : verified.buckets) {
     ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket.life));
     for (const auto& [hour, unused] : hours) {
       RETURN_IF_ERROR(progress(0));

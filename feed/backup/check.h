@@ -27,6 +27,7 @@ StatusOr<CheckedLines> CheckLines(Repository* repository, const Catalog& catalog
 std::vector<const Line*> LinesWithValues(const Catalog& catalog);
 
 struct Verified {
+  std::vector<SavedBucket> buckets;
   std::uint64_t hours = 0;
   std::uint64_t packs = 0;
   std::uint64_t chunks = 0;  // with a value, also if they are removed
@@ -39,6 +40,12 @@ struct Verified {
 // empty. Memory: the lines of one hour.
 StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
                           const Progress& progress);
+
+// Records that a pass has gone through all hours of the bucket, unless an earlier one has.
+Status NoteWholePass(Repository* repository, const BucketLife& bucket);
+// A warning if no pass had gone through all hours of the bucket at `time`. Otherwise empty.
+StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,
+                                             std::uint64_t time = kLatest);
 
 // The states of `files` that are damaged or missing, and the newest of the others.
 struct CheckedStates {

@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 import unittest
 
 from harness import backups, peers, process, support
@@ -106,6 +107,27 @@ class DirectoryTest(Scenarios):
 
     def test_prune_erases_what_was_deleted(self):
         self.check_prune_erases_what_was_deleted(self.directory_destination())
+
+    def test_a_backup_whose_first_pass_has_not_finished_says_so(self):
+        node, destination = self.start(), self.directory_destination()
+        self.load(node, visits(past_hour(3), 3, step=HOUR))
+        blocked = os.path.join(destination.text, "packs", "events~1",
+                               time.strftime("%Y-%m-%dT%H", time.gmtime(past_hour(3))))
+        self.back_up(node, destination, "--bucket", "rollups")
+        os.makedirs(os.path.dirname(blocked))
+        os.mknod(blocked)  # a file in the place of the oldest hour's directory
+        self.run_on(node, destination, "backup", "--once", code=1)
+        os.remove(blocked)
+        commands = ("backup verify", "backup status", "restore")
+        for command in commands:
+            self.assertIn("no pass has finished bucket events",
+                          self.run_on(node, destination, command))
+        during = self.next_second()
+        self.back_up(node, destination)
+        for command in commands:
+            self.assertNotIn("warning", self.run_on(node, destination, command))
+        self.assertIn("the first pass of bucket events ended",
+                      self.run_on(node, destination, "restore", "--as-of", during, "--dry-run"))
 
     def test_bad_input_changes_nothing(self):
         node, other, destination = self.start(), self.start_other("b"), self.directory_destination()
@@ -284,7 +306,7 @@ class S3Test(Scenarios):
         os.remove(path)
         self.assertGreater(self.back_up(node, destination)["stored_bytes"], megabytes * 10 ** 6)
         puts = destination.proxy.methods["PUT"]
-        self.assertLessEqual(puts, 25 if support.LONG else 7)
+        self.assertLessEqual(puts, 25 if support.LONG else 9)
         self.back_up(node, destination)
         self.assertEqual(destination.proxy.methods["PUT"], puts)
 

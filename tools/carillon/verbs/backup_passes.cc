@@ -22,6 +22,7 @@ struct BackupPasses::BucketCopy {
   backup::BackupSide target;
   Copier copier;
   HourSchedule schedule;
+  bool has_noted_pass = false;
 };
 
 BackupPasses::BackupPasses(Session* session, backup::Repository* repository, Options options)
@@ -136,8 +137,13 @@ Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassRes
   // The next pass notes the removal of a bucket.
   const bool is_gone = status.code() == StatusCode::kNotFound &&
                        copy->source.GetProperties().status().code() == StatusCode::kNotFound;
+  const bool has_ended = status.ok();
   if (is_gone || IsSourceRemoved(status)) status = OkStatus();
   status.Update(copy->target.Flush());
+  if (has_ended && status.ok() && !copy->has_noted_pass) {
+    status = NoteWholePass(repository_, bucket.life);
+    copy->has_noted_pass = status.ok();
+  }
 
   const CopyTotals& totals = copy->copier.totals();
   result->chunks += totals.chunks - before.chunks;

@@ -161,6 +161,16 @@ std::string BackupStatusText(const Uuid& cluster, const backup::SavedState& stat
                      all.empty() ? "no events\n" : table.Render(), notes);
 }
 
+Status WarnOfUnfinishedPasses(backup::Repository* repository,
+                              const std::vector<backup::SavedBucket>& buckets) {
+  for (const backup::SavedBucket& bucket : buckets) {
+    if (bucket.removed_at != 0) continue;
+    ASSIGN_OR_RETURN(const std::string warning, DescribeUnfinishedPass(repository, bucket.life));
+    if (!warning.empty()) PrintWarning(warning);
+  }
+  return OkStatus();
+}
+
 Outcome RunBackupStatus(Session* session, backup::Repository* repository,
                         const BackupUpkeepOptions& options) {
   ASSIGN_OR_RETURN(const Uuid cluster, repository->ReadIdentity());
@@ -168,6 +178,7 @@ Outcome RunBackupStatus(Session* session, backup::Repository* repository,
   const backup::SavedState state = found ? found->second : backup::SavedState();
   ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(options.bucket));
   ASSIGN_OR_RETURN(const std::vector<SavedFiles> all, ListSavedFiles(repository, buckets));
+  RETURN_IF_ERROR(WarnOfUnfinishedPasses(repository, buckets));
   const std::vector<v1::Copy> reports = ReportsOfBackup(session, repository->place(), cluster);
   RETURN_IF_ERROR(session->out().Write(
       (session->json() ? BackupStatusJson : BackupStatusText)(cluster, state, all, reports)));
@@ -191,6 +202,7 @@ Outcome RunBackupVerify(Session* session, backup::Repository* repository,
   ASSIGN_OR_RETURN(const backup::Verified verified,
                    Verify(repository, options.bucket, options.read, meter->AsProgress()));
   meter.reset();
+  RETURN_IF_ERROR(WarnOfUnfinishedPasses(repository, verified.buckets));
   std::string text;
   if (session->json()) {
     JsonWriter json;

@@ -145,6 +145,9 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
     if (bucket->change == Bucket::Change::kNone) bucket->properties = there->properties;
   }
   if (!bucket->saved.has_events) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string unfinished,
+                   DescribeUnfinishedPass(repository_, bucket->saved.life, choice_.filter.as_of));
+  if (!unfinished.empty()) PrintWarning(unfinished);
 
   // Without --from, the bucket must take what the saved one would still keep.
   const bool keeps_as_long = wanted_ttl == bucket->properties.ttl_seconds;
