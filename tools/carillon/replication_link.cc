@@ -254,6 +254,30 @@ Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
   return OkStatus();
 }
 
+Status ReplicationLink::LeaveOutReplicated(std::set<std::string>* dcs) {
+  dcs->erase(options_.dc);
+  for (const End* end : {&source_, &target_}) {
+    if (dcs->empty()) break;
+    ASSIGN_OR_RETURN(const auto copies, end->catalog->ListCopies(options_.bucket));
+    for (const v1::Copy& copy : copies) {
+      if (copy.has_replication()) dcs->erase(copy.dc());
+    }
+  }
+  return OkStatus();
+}
+
+StatusOr<std::set<std::string>> ReplicationLink::FindUnreplicatedDcs() {
+  constexpr std::uint64_t kRecentSeconds = 90;
+  ASSIGN_OR_RETURN(
+      const SidePage page,
+      source_.OtherSide().ListSeconds({Epoch(Now().value() - kRecentSeconds), kEveryEpoch.limit},
+                                      {}, CopySide::Detail::kDigests));
+  std::set<std::string> dcs;
+  for (const SideSecond& second : page.seconds) dcs.insert(second.dc);
+  RETURN_IF_ERROR(LeaveOutReplicated(&dcs));
+  return dcs;
+}
+
 StatusOr<std::string> ReplicationLink::DescribeMissingDc() {
   constexpr std::uint64_t kRecentSeconds = 60;
   std::set<std::string> dcs;
@@ -265,12 +289,7 @@ StatusOr<std::string> ReplicationLink::DescribeMissingDc() {
     for (const SideSecond& second : page.seconds) dcs.insert(second.dc);
     if (dcs.contains(options_.dc)) return "";
   }
-  for (const End* end : {&source_, &target_}) {
-    ASSIGN_OR_RETURN(const auto copies, end->catalog->ListCopies(options_.bucket));
-    for (const v1::Copy& copy : copies) {
-      if (copy.has_replication()) dcs.erase(copy.dc());
-    }
-  }
+  RETURN_IF_ERROR(LeaveOutReplicated(&dcs));
   if (dcs.empty()) return "";
   return fmt::format("found no events of dc {} in the source, which has dc {}: check --dc",
                      options_.dc, fmt::join(dcs, ", "));

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/catalog.h"
@@ -48,6 +49,8 @@ class ReplicationLink {
   // The dcs of the source that nothing replicates, if they suggest a mistake: a sample of the
   // source has them, and lacks this replication's dc. Empty: there is no such sign.
   StatusOr<std::string> DescribeMissingDc();
+  // The dcs of the source's last 90 seconds that are replicated into neither of the two clusters.
+  StatusOr<std::set<std::string>> FindUnreplicatedDcs();
   // As UpdateDeletionsToRepeat. Cost: little, unless the target has the longer ttl.
   Status FindDeletionsToRepeat(v1::Copy* status);
   // Retires the target's dictionaries that the source has retired or removed. They may contain
@@ -78,6 +81,7 @@ class ReplicationLink {
                   std::unique_ptr<Catalog> target_catalog);
   Status ExplainSourceFailure(const Status& status) const;
   StatusOr<bool> TargetHasEvents(EpochRange range);
+  Status LeaveOutReplicated(std::set<std::string>* dcs);
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
   const LinkOptions options_;

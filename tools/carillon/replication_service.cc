@@ -19,7 +19,7 @@ constexpr Duration kLongestRetry = std::chrono::seconds(2);
 constexpr Duration kLongestReportPause = std::chrono::seconds(15);
 // A failure that passes sooner is not reported: a node restarts, or a deletion races with a read.
 constexpr Duration kTroubleAfter = std::chrono::seconds(5);
-constexpr int kReportsPerRetirement = 4;  // the list of dictionaries crosses the link
+constexpr int kReportsPerUpkeep = 4;  // its lists cross the link
 constexpr std::size_t kMaxTroubleBytes = 1000;
 
 // Runs a Replicator on a thread, so that reports and their round trips delay no new second.
@@ -95,6 +95,7 @@ class ReplicationRun {
 
  private:
   Status Check(const Status& failure);
+  Status RunUpkeep();
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
   void Report(const ReplicationWorker::State& state);
@@ -111,7 +112,8 @@ class ReplicationRun {
   std::optional<Instant> trouble_since_;
   Instant report_at_ = Instant::min();
   Instant earliest_report_at_ = Instant::min();
-  Instant retire_at_ = Instant::min();
+  Instant upkeep_at_ = Instant::min();
+  std::set<std::string> unreplicated_dcs_;  // that it has warned of
   bool has_checked_ = false;
   std::string missing_dc_;  // why --dc looks mistaken
 };
@@ -170,10 +172,18 @@ Status ReplicationRun::Check(const Status& failure) {
     ASSIGN_OR_RETURN(missing_dc_, link_->DescribeMissingDc());
   }
   has_checked_ = true;
-  if (const Instant now = SystemClock().Now(); now >= retire_at_) {
-    RETURN_IF_ERROR(link_->RetireDictionaries());
-    retire_at_ = now + kReportsPerRetirement * ReportPause();
+  return SystemClock().Now() < upkeep_at_ ? OkStatus() : RunUpkeep();
+}
+
+Status ReplicationRun::RunUpkeep() {
+  RETURN_IF_ERROR(link_->RetireDictionaries());
+  ASSIGN_OR_RETURN(const std::set<std::string> dcs, link_->FindUnreplicatedDcs());
+  for (const std::string& dc : dcs) {
+    if (!unreplicated_dcs_.insert(dc).second) continue;
+    PrintWarning(
+        fmt::format("the source has new events of dc {}, which no service copies here", dc));
   }
+  upkeep_at_ = SystemClock().Now() + kReportsPerUpkeep * ReportPause();
   return OkStatus();
 }
 

@@ -212,6 +212,17 @@ class ReplicateTest(replication.ReplicationTest):
         self.lhr.output(*deletion, *self.options_of_repeat(), "--yes")
         self.await_events(self.lhr, [0, *range(2, 21)], service, bucket=bucket)
 
+    def test_events_with_a_mistaken_dc_are_named_and_can_be_erased(self):
+        load(self.ams, orders([1]), "ams")
+        load(self.ams, orders([2], age=2), "1")
+        service = self.serve([self.ams], [self.lhr], "ams")
+        self.await_events(self.lhr, [1], service)
+        self.wait_until(lambda: "new events of dc 1," in str(service.log()), service.log)
+        load(self.lhr, orders([3]), "ams")
+        self.once(self.lhr, self.ams)
+        self.ams.output("delete", "--dc", "ams", "--where", "id = 3", *ALL)
+        self.await_events(self.lhr, [1], service)
+
     def test_a_mistyped_dc_is_named(self):
         load(self.ams, orders([1]), "ams")
         text = "found no events of dc asm in the source, which has dc ams"
