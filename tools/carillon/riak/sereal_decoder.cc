@@ -123,8 +123,11 @@ class SerealReader {
 
   static std::optional<ByteSpan> StringOf(std::uint8_t tag, Decoder* input) {
     if (tag >= sereal::kShortBinary) return input->Take(tag - sereal::kShortBinary);
-    if (tag == sereal::kBinary || tag == sereal::kUtf8) return input->String();
-    return std::nullopt;
+    if (tag != sereal::kBinary && tag != sereal::kUtf8) return std::nullopt;
+    // Perl's characters include surrogates, which JSON cannot hold.
+    const ByteSpan bytes = input->String();
+    if (tag == sereal::kUtf8 && !simdjson::validate_utf8(bytes)) return std::nullopt;
+    return bytes;
   }
 
   // A key of a hash, or a class.
@@ -189,6 +192,8 @@ class SerealReader {
     if (tag >= sereal::kShortHash) return ReadHash(tag - sereal::kShortHash, input, depth);
     if (tag >= sereal::kShortArray) return ReadArray(tag - sereal::kShortArray, input, depth);
     switch (tag) {
+      case sereal::kUtf8:
+        return InvalidArgument("it has a character that is not Unicode");
       case sereal::kVarint:
         return WriteNumber(input->Varint());
       case sereal::kZigzag: {

@@ -48,6 +48,7 @@ TEST(SerealTest, RefusesWhatJsonCannotHold) {
   EXPECT_THAT(JsonOrError(Document("\x28\xab\x01\x29\x02")), HasSubstr("cycle"));
   EXPECT_THAT(JsonOrError(Document("\x31\x61x\x60")), HasSubstr("tag 0x31"));
   EXPECT_THAT(JsonOrError(Document("\x22\0\0\x80\x7f"s)), HasSubstr("inf"));
+  EXPECT_THAT(JsonOrError(Document("\x27\x05\xc3\xa9\xed\xa0\xbd")), HasSubstr("not Unicode"));
   EXPECT_THAT(JsonOrError(Document("\x52\x61x\x01\x61x\x02")), HasSubstr("key twice"));
   EXPECT_THAT(JsonOrError("=\xf3rl\x03\x02\x01\x05\x05"), HasSubstr("user data"));
 }
