@@ -287,6 +287,15 @@ class RulesTest(RiakTest):
         load(self.now + 1)
         self.assertTrue(is_complete(self.now + 1, "shop"))
 
+    def test_a_wrapped_value_keeps_its_charset(self):
+        key = chunk(self.now)
+        content = {1: b"\xe9", 2: "text/plain", 3: "latin1"}
+        self.client.call(riak.PUT, {1: "data", 2: key, 4: content})
+        self.assertEqual(self.client.get_content("data", key)[3], [b"latin1"])
+        with self.gateway.http_client() as http:
+            self.assertEqual(http.get(f"/riak/data/{key}").headers["Content-Type"],
+                             "text/plain; charset=latin1")
+
     def test_long_lists_of_keys(self):
         with open(os.path.join(self.root, "events"), "w+", encoding="utf-8") as file:
             for n in range(10_500):  # more than a page of a list
@@ -318,6 +327,7 @@ class RulesTest(RiakTest):
                 (riak.GET, {1: "data", 2: "bob"}, "use a key such as"),
                 (riak.PUT, {1: "data", 4: {1: "[]"}}, "use a key such as"),
                 (*put({10: {1: "a_bin", 2: "x"}}), "secondary indexes; use carillon sql"),
+                (*put({11: 1}), "tombstone; use a delete"),
                 (*put({6: {1: "data"}}), "links; use"), (*put({9: {1: "a"}}), "metadata; use"),
                 (25, {}, "indexes; use carillon sql"), (23, {}, "MapReduce; use carillon sql"),
                 (27, {}, "search; use carillon sql"), (56, {}, "search; use"),

@@ -203,15 +203,16 @@ HttpReply TextReply(int status, std::string body) {
 HttpReply ObjectReply(const Request& request, Content content) {
   constexpr std::uint64_t kLastSecond = 0xffff'ffff;  // as in the other protocol
   const WallTime modified{std::chrono::seconds(std::min(request.key.epoch.value(), kLastSecond))};
+  std::string type = content.type.empty() ? "application/octet-stream" : content.type;
+  if (!content.charset.empty()) type += "; charset=" + content.charset;
   HttpReply reply{
-      .headers = {
-          {"Content-Type", content.type.empty() ? "application/octet-stream" : content.type},
-          {"X-Riak-Vclock", ToBase64(kVectorClock)},
-          {"ETag", fmt::format("\"{}\"", TagOf(content))},
-          {"Last-Modified", std::string(HttpDate(modified))},
-          {"Link", fmt::format("</buckets/{}>; rel=\"up\"", NameOf(request.bucket))},
-          // A stored value may be a page. Its scripts must not read from the gateway.
-          {"Content-Security-Policy", "sandbox"}}};
+      .headers = {{"Content-Type", std::move(type)},
+                  {"X-Riak-Vclock", ToBase64(kVectorClock)},
+                  {"ETag", fmt::format("\"{}\"", TagOf(content))},
+                  {"Last-Modified", std::string(HttpDate(modified))},
+                  {"Link", fmt::format("</buckets/{}>; rel=\"up\"", NameOf(request.bucket))},
+                  // A stored value may be a page. Its scripts must not read from the gateway.
+                  {"Content-Security-Policy", "sandbox"}}};
   if (!content.encoding.empty()) reply.headers.emplace_back("Content-Encoding", content.encoding);
   reply.body = std::move(content.value);
   return reply;

@@ -62,12 +62,14 @@ StatusOr<Request> ParsePut(ByteSpan message) {
                    RequestAt(Request::Kind::kPut, {put.bucket_type(), put.bucket(), put.key()}));
   pb::Content& content = *put.mutable_content();
   if (!content.has_value()) return InvalidArgument("the put of {} has no value", put.key());
+  if (content.deleted()) return InvalidArgument("a put cannot store a tombstone; use a delete");
   if (content.has_index()) return Unsupported(Feature::kIndexes);
   if (content.has_link()) return Unsupported(Feature::kLinks);
   if (content.has_user_metadata()) return Unsupported(Feature::kUserMetadata);
   request.content = {.value = std::move(*content.mutable_value()),
                      .type = content.type(),
-                     .encoding = content.encoding()};
+                     .encoding = content.encoding(),
+                     .charset = content.charset()};
   request.if_none_match = put.if_none_match();
   request.returns_content = put.return_body() || put.return_head();
   request.omits_value = put.return_head();
@@ -97,6 +99,7 @@ Bytes ObjectFrame(Code code, const Request& request, std::optional<Content> cont
   fields.set_tag(TagOf(*content));
   fields.set_value(request.omits_value ? Bytes() : std::move(content->value));
   if (!content->type.empty()) fields.set_type(content->type);
+  if (!content->charset.empty()) fields.set_charset(content->charset);
   if (!content->encoding.empty()) fields.set_encoding(content->encoding);
   fields.set_modified_seconds(std::min<std::uint64_t>(request.key.epoch.value(),
                                                       std::numeric_limits<std::uint32_t>::max()));

@@ -90,6 +90,10 @@ Bytes Wrap(const Content& content) {
     line += R"(,"riak_content_encoding":)";
     AppendJsonString(content.encoding, &line);
   }
+  if (!content.charset.empty()) {
+    line += R"(,"riak_charset":)";
+    AppendJsonString(content.charset, &line);
+  }
   return line.append(R"(,"riak_value":")").append(ToBase64(content.value)).append("\"}\n");
 }
 
@@ -107,6 +111,7 @@ std::optional<Content> Unwrap(ByteSpan lines) {
   std::string base64;
   if (!take(kWrapperStart, &content.type)) return std::nullopt;
   take(R"(,"riak_content_encoding":)", &content.encoding);
+  take(R"(,"riak_charset":)", &content.charset);
   if (!take(R"(,"riak_value":)", &base64) || !scanner.Take("}\n") ||
       scanner.at() != lines.data() + lines.size()) {
     return std::nullopt;

@@ -16,6 +16,7 @@ struct Content {
   Bytes value = {};
   std::string type = {};      // empty: the client named none
   std::string encoding = {};  // such as "gzip"; likewise
+  std::string charset = {};   // likewise; in HTTP it is a part of the type
   friend bool operator==(const Content&, const Content&) = default;
 };
 
