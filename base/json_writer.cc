@@ -118,6 +118,13 @@ JsonWriter& JsonWriter::Decimal(double value) {
   return *this;
 }
 
+JsonWriter& JsonWriter::Significant(double value) {
+  if (!std::isfinite(value)) return Null();
+  Separate();
+  fmt::format_to(std::back_inserter(text_), "{:.6g}", value);
+  return *this;
+}
+
 JsonWriter& JsonWriter::Bool(bool value) {
   Separate();
   text_.append(value ? "true" : "false");

@@ -29,6 +29,8 @@ class JsonWriter {
   JsonWriter& Signed(std::int64_t value);
   // Two digits behind the point; what is no number becomes null.
   JsonWriter& Decimal(double value);
+  // As Decimal, but with six significant digits.
+  JsonWriter& Significant(double value);
   JsonWriter& Bool(bool value);
   JsonWriter& Null();
 

@@ -1,10 +1,7 @@
 #include "server/http/anomalies_route.h"
 
 #include <atomic>
-#include <cmath>
 #include <memory>
-
-#include <fmt/ranges.h>
 
 #include "base/json_writer.h"
 #include "feed/alerts/anomaly_search.h"
@@ -44,57 +41,65 @@ StatusOr<AnomalyRequest> ParseAnomalyRequest(ByteSpan body) {
   return request;
 }
 
-std::string LevelJson(std::optional<double> level) {
-  return level && std::isfinite(*level) ? fmt::format("{:.6g}", *level) : "null";
+void WriteLevel(std::string_view key, std::optional<double> level, JsonWriter* json) {
+  json->Key(key);
+  level ? json->Significant(*level) : json->Null();
 }
 
-std::string SeriesNameJson(const std::optional<std::string>& name) {
-  return name ? JsonString(*name) : "null";
+void WriteSeriesName(const std::optional<std::string>& name, JsonWriter* json) {
+  json->Key("series");
+  name ? json->Text(*name) : json->Null();
 }
 
-std::string FindingJson(const AnomalyReport& report, const AnomalyReport::Finding& finding) {
+void WriteFinding(const AnomalyReport& report, const AnomalyReport::Finding& finding,
+                  JsonWriter* json) {
   const LevelChange& change = finding.change;
-  return fmt::format(R"({{"series":{},"measure":"{}","kind":"{}","start":{},"end":{},)"
-                     R"("began_earlier":{},"usual":{},"level":{},"score":{}}})",
-                     SeriesNameJson(finding.series), ToString(change.measure),
-                     ToString(change.kind), report.SecondOf(change.first),
-                     change.is_ongoing ? "null" : std::to_string(report.SecondOf(change.limit)),
-                     change.began_earlier, LevelJson(change.usual), LevelJson(change.level),
-                     LevelJson(change.score));
+  json->BeginObject();
+  WriteSeriesName(finding.series, json);
+  json->Field("measure", ToString(change.measure)).Field("kind", ToString(change.kind));
+  json->Field("start", report.SecondOf(change.first)).Key("end");
+  change.is_ongoing ? json->Null() : json->Number(report.SecondOf(change.limit));
+  json->Key("began_earlier").Bool(change.began_earlier);
+  WriteLevel("usual", change.usual, json);
+  WriteLevel("level", change.level, json);
+  WriteLevel("score", change.score, json);
+  json->EndObject();
 }
 
-std::string VerdictJson(const AnomalyReport::Series& series) {
-  std::vector<std::string> judged;
-  std::vector<std::string> not_judged;
+void WriteVerdict(const AnomalyReport::Series& series, JsonWriter* json) {
+  const auto why_not = [&](Measure measure) -> std::string_view {
+    return series.verdict.not_judged[static_cast<std::size_t>(measure)];
+  };
+  json->BeginObject();
+  WriteSeriesName(series.name, json);
+  json->Key("judged").BeginArray();
   for (const Measure measure : kMeasures) {
-    const std::string_view why = series.verdict.not_judged[static_cast<std::size_t>(measure)];
-    if (why.empty()) {
-      judged.push_back(JsonString(ToString(measure)));
-    } else {
-      not_judged.push_back(
-          fmt::format(R"({{"measure":"{}","reason":{}}})", ToString(measure), JsonString(why)));
-    }
+    if (why_not(measure).empty()) json->Text(ToString(measure));
   }
-  return fmt::format(R"({{"series":{},"judged":[{}],"not_judged":[{}],"usual_rate":{}}})",
-                     SeriesNameJson(series.name), fmt::join(judged, ","),
-                     fmt::join(not_judged, ","), LevelJson(series.verdict.usual_rate));
+  json->EndArray().Key("not_judged").BeginArray();
+  for (const Measure measure : kMeasures) {
+    if (why_not(measure).empty()) continue;
+    json->BeginObject().Field("measure", ToString(measure));
+    json->Field("reason", why_not(measure)).EndObject();
+  }
+  json->EndArray();
+  WriteLevel("usual_rate", series.verdict.usual_rate, json);
+  json->EndObject();
 }
 
 std::string AnomalyReportJson(const AnomalyReport& report) {
-  std::vector<std::string> warnings;
-  std::vector<std::string> changes;
-  std::vector<std::string> series;
-  for (const std::string& warning : report.warnings) warnings.push_back(JsonString(warning));
-  for (const auto& finding : report.findings) changes.push_back(FindingJson(report, finding));
-  for (const auto& one : report.series) series.push_back(VerdictJson(one));
-  return fmt::format(R"({{"from":{},"to":{},"step":{},"earlier_days":{},"errors":{},"duration":{},)"
-                     R"("partial":{},"warnings":[{}],"changes":[{}],"series":[{}],)"
-                     R"("series_left_out":{}}})"
-                     "\n",
-                     report.window.from, report.window.to, report.window.step, report.earlier_days,
-                     JsonString(report.errors), JsonString(report.duration), report.is_partial,
-                     fmt::join(warnings, ","), fmt::join(changes, ","), fmt::join(series, ","),
-                     report.series_left_out);
+  JsonWriter json;
+  json.BeginObject().Field("from", report.window.from).Field("to", report.window.to);
+  json.Field("step", report.window.step).Field("earlier_days", report.earlier_days);
+  json.Field("errors", report.errors).Field("duration", report.duration);
+  json.Key("partial").Bool(report.is_partial).Key("warnings").BeginArray();
+  for (const std::string& warning : report.warnings) json.Text(warning);
+  json.EndArray().Key("changes").BeginArray();
+  for (const auto& finding : report.findings) WriteFinding(report, finding, &json);
+  json.EndArray().Key("series").BeginArray();
+  for (const auto& series : report.series) WriteVerdict(series, &json);
+  json.EndArray().Field("series_left_out", report.series_left_out);
+  return json.EndObject().Take() + "\n";
 }
 
 }  // namespace

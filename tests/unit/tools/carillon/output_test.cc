@@ -103,6 +103,10 @@ TEST(JsonWriterTest, PutsCommasWhereTheyBelong) {
   EXPECT_EQ(json.Take(), R"({"a":1,"b":[2,null,{}],"c":1.24,"d":true,"e":-4})");
 }
 
+TEST(JsonWriterTest, KeepsTheDigitsOfSmallNumbers) {
+  EXPECT_EQ(JsonWriter().Significant(0.001234567).Take(), "0.00123457");
+}
+
 TEST(JsonWriterTest, EscapesTexts) {
   JsonWriter json;
   json.Text(std::string("a\"b\\c\n\t\x01\x7f\xC3\xA9", 11));
