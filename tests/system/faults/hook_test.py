@@ -1,5 +1,6 @@
 """Hooks: a program beside the nodes gets every second, whatever happens to it and to them."""
 
+import collections
 import json
 import signal
 import time
@@ -13,6 +14,7 @@ class HookTest(cluster.ClusterTest):
         super().setUp()
         self.make_cluster(3)
         self.number = 0
+        self.loads = collections.Counter()  # by second
 
     def program(self, **options):
         program = Program(**options)
@@ -24,6 +26,7 @@ class HookTest(cluster.ClusterTest):
         first = int(time.time()) - ago - count // 10
         numbers = range(self.number, self.number + count)
         self.number += count
+        self.loads.update(range(first, first + (count + 9) // 10))
         lines = "".join(json.dumps({"timestamp": first + (number - numbers[0]) // 10,
                                     "type": "WEB", "n": number}) + "\n" for number in numbers)
         self.assert_done(self.alive()[0].cli("load", "-", stdin=lines.encode()))
@@ -46,7 +49,10 @@ class HookTest(cluster.ClusterTest):
             victim.start()
             self.await_well()
         epochs = [int(one["epoch"]) for one in program.seconds if "late" not in one]
-        self.assertLess(len(program.events), 3 * len(wanted))  # again, but not without end
+        # A second comes for each load into it, and may come again when a node dies or returns.
+        calls = collections.Counter(int(one["epoch"]) for one in program.seconds)
+        for epoch, count in calls.items():
+            self.assertLessEqual(count, self.loads[epoch] + 2 * len(self.members), epoch)
         self.assertGreater(len(set(epochs)), 10)
 
     def test_a_program_that_fails_holds_up_nobody(self):
