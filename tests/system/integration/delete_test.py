@@ -56,6 +56,15 @@ class DeleteTest(support.NodeTest):
             self.assertEqual(re.findall(b"leaves.*", said), warnings)
         self.assertEqual(self.events(), 194)
 
+    def test_the_matches_after_now_are_named(self):
+        events = "".join(json.dumps({"timestamp": self.first + offset, "type": "WEB", "n": 1})
+                         + "\n" for offset in (0, 390))
+        self.assert_done(self.node.cli("load", "-", stdin=events.encode()))
+        for to, warnings in (("now", [b"leaves 1 matching event"]), ("now+10m", [])):
+            done = self.cli("delete", "--from", "-1h", "--to", to, "--where", "n = 1", "--yes")
+            self.assertEqual(re.findall(b"leaves[^,]*", done.stderr), warnings)
+            self.assertIn(b"deleted 1 event", done.stdout)
+
     def test_events_go_and_come_back_once(self):
         self.cli("load", self.path)
         before = self.cli("--format", "json", "seconds", *self.range).stdout

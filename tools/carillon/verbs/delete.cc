@@ -41,7 +41,7 @@ const VerbText kDeleteText = {
         "finishes a deletion even if the command is interrupted: see carillon job list.\n\n"
         "  carillon delete --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"
         "  carillon delete --bucket shop --from 0 --to -30d --type web,api --yes\n"
-        "  carillon delete --from -30d --to now --where \"visitor = 'u12345'\"",
+        "  carillon delete --from -30d --to now+10m --where \"visitor = 'u12345'\"",
 };
 
 struct OfType {
@@ -95,6 +95,19 @@ void WarnOfOtherDcs(Client* client, RangeQuery range, const std::string& where) 
                              Counted(static_cast<std::uint64_t>(row[1].integer), "matching event"),
                              row[0].text));
   }
+}
+
+// `--to now` reads as "all so far", but leaves out this second, and what fast clocks have dated.
+void WarnOfLaterEvents(Client* client, RangeQuery range, const std::string& where) {
+  constexpr std::uint64_t kMostFutureSeconds = 86'400;  // that a node can be set to accept
+  range.range = {range.range.limit, Epoch(range.range.limit.value() + kMostFutureSeconds + 60)};
+  const StatusOr<SqlAnswer> answer = client->Query(AskEvents("count(*), max(epoch)", range, where));
+  if (!answer.ok()) return PrintWarning("cannot search after --to: " + Explain(answer.status()));
+  if (answer->rows.empty() || answer->rows[0][0].integer == 0) return;
+  const std::vector<SqlValue>& row = answer->rows[0];
+  PrintWarning(fmt::format("--to now leaves {}, dated up to {}: give a later --to",
+                           Counted(static_cast<std::uint64_t>(row[0].integer), "matching event"),
+                           FormatTime(Epoch(static_cast<std::uint64_t>(row[1].integer)))));
 }
 
 std::string DeletionTable(const Content& content, const OfType& all) {
@@ -182,6 +195,9 @@ StatusOr<std::optional<std::uint64_t>> ShowDeletion(Session* session,
   }
   if (request.where && request.filter.dc) {
     WarnOfOtherDcs(client, {request.bucket, request.range, filter}, *request.where);
+  }
+  if (request.where && WallTime(std::chrono::seconds(request.range.limit.value())) == request.now) {
+    WarnOfLaterEvents(client, {request.bucket, request.range, filter}, *request.where);
   }
   hint.Give(client, request.bucket, request.range);
   return content.empty() ? std::nullopt : std::optional(all.events);
