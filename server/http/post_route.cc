@@ -27,12 +27,18 @@ StatusOr<PostTarget> ParsePostTarget(std::string_view text) {
   return target;
 }
 
+// The header's specification quotes the key, and most clients do not.
+std::string_view WithoutQuotes(std::string_view key) {
+  const bool is_quoted = key.size() >= 2 && key.front() == '"' && key.back() == '"';
+  return is_quoted ? key.substr(1, key.size() - 2) : key;
+}
+
 StatusOr<PostRequest> ParsePost(HttpRequest http) {
   PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace)};
   ASSIGN_OR_RETURN(post.target, ParsePostTarget(http.query));
   ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
   if (!http.idempotency_key) return post;
-  post.idempotency_key = *std::move(http.idempotency_key);
+  post.idempotency_key = WithoutQuotes(*http.idempotency_key);
   if (post.idempotency_key.empty() || post.idempotency_key.size() > kMaxIdempotencyKeyBytes) {
     return InvalidArgument("{} has {} bytes, want 1 to {}", kIdempotencyHeader,
                            post.idempotency_key.size(), kMaxIdempotencyKeyBytes);

@@ -89,7 +89,7 @@ class PostTest(support.NodeTest):
         node.kill()
         node = self.start()
         node.output("bucket", "set", "events", "--max-chunk-bytes", "600")
-        again = post(node, gzip.compress(body), "k", {"Content-Encoding": "gzip"})
+        again = post(node, gzip.compress(body), '"k"', {"Content-Encoding": "gzip"})
         self.assertEqual((again.json(), stored(node)), (first, events))
         self.assert_refused(post(node, body + b"{}", "k"), 422, "another body")
         self.assert_refused(post(node, body, "k", cell="c"), 422, "other parameters")
