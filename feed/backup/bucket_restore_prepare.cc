@@ -118,6 +118,7 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
     }
     const Line& line = *catalog.Find(second.saved.chunks[i].key);
     const std::uint64_t events = line.events - std::min(line.events, fate.chunk.events);
+    if (fate.kind == Fate::Kind::kPartlyDeleted) preview->events_present += line.events - events;
     if (IsDeleted(fate) && !undoes()) {
       preview->events_staying_deleted += events;
     } else if (!Stores(fate)) {

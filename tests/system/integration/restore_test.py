@@ -217,6 +217,8 @@ class DirectoryTest(Scenarios):
             self.run_on(node, destination, "restore", "--into", bucket)
         self.delete(node, bucket="emptied")
         erase("cat", "erased")
+        self.assertIn(f"already has {len(without('cat'))} events",
+                      self.run_on(node, destination, "restore", "--into", "erased", "--dry-run"))
         for user in ("ann", "bob"):
             erase(user)
             self.back_up(node, destination)
