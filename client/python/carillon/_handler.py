@@ -29,7 +29,8 @@ def _report_error_of(call: Callable[[], None]) -> None:
 
 class Handler(logging.Handler):
     """Writes each record with `timestamp`, `type`, `level`, `logger`, `message`, `exception` and
-    `stack` if it has them, and the fields of `extra`.
+    `stack` if it has them, and the fields of `extra`. One of those with the name of one of these
+    gets the prefix `extra_`.
 
     It never waits for the cluster. While the writer's buffer is full, records are dropped and
     reported through `handleError`. Closing the handler closes the writer."""
@@ -49,8 +50,9 @@ class Handler(logging.Handler):
                 event["exception"] = formatter.formatException(record.exc_info)
             if record.stack_info:
                 event["stack"] = record.stack_info
-            event.update((name, _plain(value)) for name, value in vars(record).items()
-                         if name not in _STANDARD)
+            for name, value in vars(record).items():
+                if name not in _STANDARD:
+                    event[f"extra_{name}" if name in event else name] = _plain(value)
             self._writer.write(event, block=False)
         except (Error, TypeError, ValueError):
             self.handleError(record)

@@ -245,13 +245,15 @@ class ClientTest(support.NodeTest):
     def test_the_handler_stores_records(self):
         log = logging.Logger("shop")
         log.addHandler(handler := carillon.Handler(self.client.writer()))
-        log.warning("order %d", 7, extra={"user": 3, "ratio": float("inf"), "when": timedelta(0)})
+        log.warning("order %d", 7, extra={"user": 3, "ratio": float("inf"), "when": timedelta(0),
+                                          "type": "refund", "timestamp": 5})
         log.error("failed", exc_info=ZeroDivisionError("by zero"))
         handler.close()
-        first, second = self.client.read(type="log")
+        first, second = self.client.read(type=["other", "log"])
         del first["timestamp"]
         self.assertEqual(first, {"type": "log", "level": "warning", "logger": "shop", "user": 3,
-                                 "message": "order 7", "ratio": "inf", "when": "0:00:00"})
+                                 "message": "order 7", "ratio": "inf", "when": "0:00:00",
+                                 "extra_type": "refund", "extra_timestamp": 5})
         self.assertEqual(second["exception"], "ZeroDivisionError: by zero")
 
     def test_reads_decode_dictionaries_and_cross_pages(self):
