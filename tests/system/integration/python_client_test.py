@@ -1,5 +1,6 @@
 """The Python client of the checkout, against real nodes."""
 
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -39,6 +40,11 @@ def whole_protos():
     for file in descriptor_pb2.FileDescriptorSet.FromString(compiled).file:
         pool.Add(file)
     return pool
+
+
+def unless_failed(call):
+    with contextlib.suppress(carillon.Error):
+        return call()
 
 
 def numbers(events):
@@ -187,10 +193,6 @@ class ClientTest(support.NodeTest):
         def complete_seconds():
             with self.node.client() as http:
                 return [one for one in http.get("/v1/seconds").json()["seconds"] if one["complete"]]
-
-        def unless_failed(call):
-            with contextlib.suppress(carillon.Error):
-                return call()
 
         impatient = self.enterContext(carillon.Client(self.node.grpc, timeout=1))
         writer = support.poll(
@@ -374,6 +376,20 @@ class ClientTest(support.NodeTest):
         self.assertEqual(numbers(seen), [0, 2, 6])
         self.assertIn(unfinished.id, ids)
         self.assert_fails("FAILED_PRECONDITION", lambda: self.client.consumer("g", type="B"))
+
+    def test_the_loop_of_a_consumer_outlasts_an_outage(self):
+        self.write([{"n": 0, "timestamp": self.now - 600}])
+        self.client.consumer("g", start="-1h").close()
+        impatient = self.enterContext(carillon.Client(self.node.grpc, timeout=1))
+        consumer = support.poll(lambda: unless_failed(lambda: impatient.consumer("g")))
+        self.node.kill()
+        pool = concurrent.futures.ThreadPoolExecutor(1)
+        self.addCleanup(pool.shutdown, wait=False)
+        taken = pool.submit(next, iter(consumer))
+        self.assertRaises(TimeoutError, taken.result, 2)
+        self.node = self.start()
+        batch = taken.result(60)
+        self.assertEqual(self.wait_until(lambda: unless_failed(lambda: numbers(batch)), "it"), [0])
 
 
 class LoginTest(support.NodeTest):
