@@ -87,6 +87,7 @@ class WithoutNodesTest(unittest.TestCase):
             self.assertEqual(_times.seconds_of(given, now), now + offset, given)
         for given in ("5m", "-5", noon.replace(tzinfo=None), now * 1000, float("nan")):
             self.assertRaises(ValueError, _times.seconds_of, given, now)
+        self.assertRaisesRegex(TypeError, "not a time", _times.seconds_of, noon.date(), now)
 
     def test_a_secret_goes_to_another_machine_only_with_tls(self):
         with self.assertRaisesRegex(ValueError, "needs TLS"):
