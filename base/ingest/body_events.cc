@@ -21,6 +21,19 @@ std::size_t IndentationAt(std::string_view body, const char* at) {
   return before.size() - (before.rfind('\n') + 1);
 }
 
+// Whether the first line of `text` is an item of a list or a member's value, by what is around it.
+// A line of NDJSON is followed by no comma and no closing bracket.
+bool IsBetweenPunctuation(std::string_view body, std::string_view text) {
+  const std::string_view before =
+      body.substr(0, static_cast<std::size_t>(text.data() - body.data()));
+  const std::size_t last = before.find_last_not_of(kJsonSpace);
+  if (last == std::string_view::npos || before.substr(last, 1).find_first_of("[,:") != 0) {
+    return false;
+  }
+  const std::size_t next = text.find_first_not_of(kJsonSpace, text.find('\n'));
+  return next != std::string_view::npos && text.substr(next, 1).find_first_of(",]}") == 0;
+}
+
 // Visits each further line of a malformed value as an error, and removes it from `rest`. These are
 // the lines that are indented deeper than the value's first: an object in them is no event.
 Status RejectInnerLines(std::string_view body, std::size_t indentation, std::string_view* rest,
@@ -85,7 +98,12 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
         return rest;
       }
     }
+    const bool is_inner = parsed.ok() && !may_span_lines && IsBetweenPunctuation(whole, body);
     body.remove_prefix(text.size());
+    if (is_inner) {
+      RETURN_IF_ERROR(visit(line, InvalidArgument("part of the malformed JSON around it")));
+      continue;
+    }
     if (parsed.ok()) {
       RETURN_IF_ERROR(VisitItems(document.root(), /*has_bracket=*/false, line, visit));
       continue;

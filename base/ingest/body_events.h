@@ -15,7 +15,8 @@ using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonVa
 
 // Visits the values of a body: the elements of one array, or values one after the other, each of
 // which may span lines. Unless the rest of the body is valid JSON, a line that is no JSON by itself
-// is visited as an error. It costs no other line, except those that are indented below its bracket.
+// is visited as an error. It costs no other line, except those that are indented below its bracket,
+// and one that stands between its brackets or commas.
 //
 // INVALID_ARGUMENT: the body is an array or indented, and malformed. OUT_OF_RANGE: such a body has
 // more than kMaxDocumentNodes. Other errors: of `visit`.

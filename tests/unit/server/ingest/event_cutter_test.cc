@@ -115,6 +115,18 @@ TEST(EventCutterTest, TakesNoInnerObjectOfAMalformedIndentedEventForAnEvent) {
   EXPECT_EQ(CutOf("  {\"n\":\n  {\"n\":1}\n  {\"n\":2}")->counts.accepted, 2U);
 }
 
+TEST(EventCutterTest, TakesNoInnerObjectForAnEventHoweverItIsIndented) {
+  for (const std::string broken : {"{\"note\":\"a\nb\",\n  \"items\":[\n    {\"inner\":1}\n  ]\n}",
+                                   "{\"t\": NaN, \"items\": [\n{\"inner\":1},\n{\"inner\":2}\n]}",
+                                   "{\"t\": NaN, \"items\": [\n{\"inner\":1}\n,\n{\"inner\":2}\n]}",
+                                   "{\"t\": NaN, \"u\":\n{\"inner\":1}\n}",
+                                   "[NaN,\n{\"inner\":1}\n]", "{\"cut\":", "{\"cut\":[1,"}) {
+    const auto cut = CutOf("{\"n\":1}\n" + broken + "\n{\"n\":2}\n{\"n\":3}\n}");
+    ASSERT_TRUE(cut.ok());
+    EXPECT_EQ(Contents(*cut), Contents(*CutOf("{\"n\":1}\n{\"n\":2}\n{\"n\":3}"))) << broken;
+  }
+}
+
 TEST(EventCutterTest, CountsAllErrorsAndNamesTheFirst) {
   std::string body;
   for (int i = 0; i < 150; ++i) body += "x\n";
