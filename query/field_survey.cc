@@ -3,15 +3,17 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
 
 #include "base/ascii.h"
 #include "base/event_time.h"
+#include "query/json_scanner.h"
 
 namespace carillon {
 namespace {
 
-namespace dom = simdjson::dom;
-
+constexpr int kMaxSurveyDepth = 100;       // a deeper object is one field
 constexpr std::size_t kMaxNameBytes = 60;  // PostgreSQL has 63; some are left for a number
 
 // Cut between characters of UTF-8.
@@ -23,28 +25,29 @@ std::string CutName(std::string name) {
   return name;
 }
 
-std::string_view KindOfElement(dom::element_type type) {
-  switch (type) {
-    case dom::element_type::STRING:
+std::string_view KindOfJson(std::string_view json) {
+  switch (json.front()) {
+    case '"':
       return "text";
-    case dom::element_type::INT64:
-    case dom::element_type::UINT64:
-    case dom::element_type::DOUBLE:
-      return "number";
-    case dom::element_type::BOOL:
+    case 't':
+    case 'f':
       return "boolean";
-    case dom::element_type::ARRAY:
+    case '[':
       return "list";
-    case dom::element_type::OBJECT:
+    case '{':
       return "object";
-    case dom::element_type::NULL_VALUE:
-      break;
+    case 'n':
+      return "null";
+    default:
+      return "number";
   }
-  return "null";
 }
 
-std::string ExampleOf(dom::element value) {
-  std::string text = simdjson::minify(value);
+std::string ExampleOf(std::string_view json) {
+  std::string text(json.size() + simdjson::SIMDJSON_PADDING, ' ');
+  std::size_t size = 0;
+  if (simdjson::minify(json.data(), json.size(), text.data(), size) != simdjson::SUCCESS) size = 0;
+  text.resize(size);
   if (text.size() <= FieldSurvey::kMaxExample) return text;
   std::size_t cut = FieldSurvey::kMaxExample - 3;
   while (cut > 0 && (static_cast<unsigned char>(text[cut]) & 0xc0) == 0x80) --cut;
@@ -63,23 +66,45 @@ void NoteText(std::string_view text, FieldSurvey::Field* field) {
   }
 }
 
-void Note(const std::string& prefix, dom::object object,
-          std::map<std::string, FieldSurvey::Field>* fields) {
-  for (const dom::key_value_pair& member : object) {
-    const std::string path = prefix + NameInSql(member.key);
-    dom::object inside;
-    if (member.value.get(inside) == simdjson::SUCCESS && inside.size() > 0) {
-      Note(path + ".", inside, fields);
-      continue;
-    }
-    if (fields->size() >= FieldSurvey::kMaxFields && !fields->contains(path)) continue;
-    FieldSurvey::Field& field = (*fields)[path];
-    field.kinds.emplace(KindOfElement(member.value.type()));
-    field.has_fraction = field.has_fraction || member.value.type() == dom::element_type::DOUBLE;
-    if (member.value.type() == dom::element_type::UINT64) field.has_large_integer = true;
-    if (std::string_view text; member.value.get(text) == simdjson::SUCCESS) NoteText(text, &field);
-    if (field.events++ == 0) field.example = ExampleOf(member.value);
+void NoteValue(std::string_view json, FieldSurvey::Field* field) {
+  const std::string_view kind = KindOfJson(json);
+  field->kinds.emplace(kind);
+  if (kind == "text") {
+    std::string text;
+    sql::AppendUnescaped(json.substr(1, json.size() - 2), &text);
+    NoteText(text, field);
+  } else if (kind == "number" && json.find_first_of(".eE") != std::string_view::npos) {
+    field->has_fraction = true;
+  } else if (std::int64_t integer = 0; kind == "number") {
+    const auto parsed = std::from_chars(json.data(), json.data() + json.size(), integer);
+    if (parsed.ec == std::errc::result_out_of_range) field->has_large_integer = true;
   }
+  if (field->events++ == 0) field->example = ExampleOf(json);
+}
+
+// Of repeated names the first counts, as in SQL. False: `text` is no object with members.
+bool NoteMembers(const std::string& prefix, std::string_view text, int depth,
+                 std::map<std::string, FieldSurvey::Field>* fields) {
+  sql::JsonScanner json(text, text.size());
+  if (depth > kMaxSurveyDepth || !json.Take('{')) return false;
+  std::set<std::string> names;
+  do {
+    std::string_view written;
+    bool has_escapes = false;
+    if (!json.TakeString(&written, &has_escapes) || !json.Take(':') || json.Peek() == '\0') break;
+    const char* const begin = json.at();
+    if (!json.Skip()) break;
+    const std::string_view value(begin, json.at());
+    std::string name;
+    sql::AppendUnescaped(written, &name);
+    const std::string path = prefix + NameInSql(name);
+    if (!names.insert(std::move(name)).second) continue;
+    if (NoteMembers(path + ".", value, depth + 1, fields)) continue;
+    if (fields->size() < FieldSurvey::kMaxFields || fields->contains(path)) {
+      NoteValue(value, &(*fields)[path]);
+    }
+  } while (json.Take(','));
+  return !names.empty();
 }
 
 }  // namespace
@@ -111,17 +136,9 @@ std::string PlainName(std::string_view name) {
   return CutName(std::move(plain));
 }
 
-struct FieldSurvey::Parser {
-  dom::parser json;
-};
-
-FieldSurvey::FieldSurvey() : parser_(std::make_unique<Parser>()) {}
-FieldSurvey::~FieldSurvey() = default;
-
 void FieldSurvey::Add(std::string_view event) {
   ++events_;
-  dom::object object;
-  if (parser_->json.parse(event).get(object) == simdjson::SUCCESS) Note("", object, &fields_);
+  NoteMembers("", event, 0, &fields_);
 }
 
 }  // namespace carillon

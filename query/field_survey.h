@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,7 +21,7 @@ class FieldSurvey {
     std::set<std::string> kinds;     // "text", "number", "boolean", "list", "null"
     std::size_t events = 0;          // that have it
     bool has_fraction = false;       // a number that is not written as an integer
-    bool has_large_integer = false;  // above 2^63 - 1
+    bool has_large_integer = false;  // beyond 64 bits with a sign
     // What its strings spell.
     bool has_date = false;
     bool has_local_time = false;  // a date and a time of day, without a zone
@@ -33,9 +32,7 @@ class FieldSurvey {
   static constexpr std::size_t kMaxFields = 2000;  // beyond it, new ones are not noted
   static constexpr std::size_t kMaxExample = 40;   // bytes
 
-  FieldSurvey();
-  ~FieldSurvey();
-  // What is no JSON object counts, and has no fields.
+  // What is no JSON object counts, and has only the fields before its fault.
   void Add(std::string_view event);
 
   std::size_t events() const { return events_; }
@@ -43,8 +40,6 @@ class FieldSurvey {
   const std::map<std::string, Field>& fields() const { return fields_; }
 
  private:
-  struct Parser;
-  const std::unique_ptr<Parser> parser_;
   std::size_t events_ = 0;
   std::map<std::string, Field> fields_;
 };

@@ -28,6 +28,18 @@ TEST(FieldSurveyTest, TellsIntegersFromOtherNumbers) {
   EXPECT_TRUE(survey.fields().at("id").has_large_integer);
 }
 
+TEST(FieldSurveyTest, SeesTheFieldsThatSqlSees) {
+  FieldSurvey survey;
+  survey.Add(R"({"id":123456789012345678901234567890,"far":[ 1e400 ],"none":{ },"ms":1})");
+  survey.Add(R"({"ms":2,"ms":"x","u":{"id":1},"u":{"z":2}})");
+  EXPECT_TRUE(survey.fields().at("id").has_large_integer);
+  EXPECT_EQ(survey.fields().at("far").example, "[1e400]");
+  EXPECT_EQ(survey.fields().at("none").kinds, std::set<std::string>{"object"});
+  EXPECT_EQ(survey.fields().at("ms").events, 2U);
+  EXPECT_EQ(survey.fields().at("ms").kinds, std::set<std::string>{"number"});
+  EXPECT_FALSE(survey.fields().contains("u.z"));
+}
+
 TEST(FieldSurveyTest, CutsLongExamplesBetweenCharacters) {
   FieldSurvey survey;
   std::string text;
