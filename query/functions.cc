@@ -151,6 +151,16 @@ Value Remainder(Arguments a, Scratch* /*scratch*/) {
     if (a[1].integer == 0) return Value::Null();
     return Value::Integer(a[1].integer == -1 ? 0 : a[0].integer % a[1].integer);
   }
+  // An unsigned hash keeps its digits, and a double has lost the last of them.
+  if (a[0].kind == Kind::kDouble && !a[0].text.empty() && a[1].kind == Kind::kInteger &&
+      a[1].integer != 0) {
+    const bool is_negative = a[0].text.starts_with('-');
+    Int128 rest = 0;
+    for (const char digit : a[0].text.substr(is_negative ? 1 : 0)) {
+      rest = (rest * 10 + (digit - '0')) % a[1].integer;
+    }
+    return Value::Integer(static_cast<std::int64_t>(is_negative ? -rest : rest));
+  }
   const std::optional<double> left = ToDouble(a[0]);
   const std::optional<double> right = ToDouble(a[1]);
   return left && right && *right != 0 ? Value::Double(std::fmod(*left, *right)) : Value::Null();

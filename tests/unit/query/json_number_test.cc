@@ -34,6 +34,13 @@ TEST(JsonNumberTest, ANumberBeyondADoubleChangesOnlyItsField) {
   }
 }
 
+TEST(JsonNumberTest, TheRemainderOfALongIntegerIsExact) {
+  EXPECT_EQ(AnswerWithWarnings(
+                "SELECT h % 10, mod(h::numeric, -7), n % 1000 FROM events",
+                {{.events = R"({"h":18446744073709551615,"n":-123456789012345678901234567891})"}}),
+            "5|1|-891");
+}
+
 TEST(JsonNumberTest, AnIntegerIsExactOrRefused) {
   EXPECT_EQ(ExactIntegerOf("9007199254740993.0"), 9007199254740993);
   EXPECT_EQ(ExactIntegerOf("9.223372036854775807e18"), INT64_MAX);
