@@ -21,7 +21,7 @@ ParquetType OwnTypeOf(sql::Kind kind) {
 
 // nullopt: the values have types that do not go together.
 std::optional<ParquetType> CommonTypeOf(const std::vector<std::vector<sql::Value>>& rows,
-                                        std::size_t column) {
+                                        std::size_t column, sql::Kind fixed) {
   constexpr std::int64_t kMaxExact = std::int64_t{1} << 53;  // in a double
   std::set<ParquetType> types;
   bool is_exact = true;
@@ -31,7 +31,12 @@ std::optional<ParquetType> CommonTypeOf(const std::vector<std::vector<sql::Value
     if (value.kind != sql::Kind::kInteger) continue;
     is_exact = is_exact && value.integer >= -kMaxExact && value.integer <= kMaxExact;
   }
-  if (types.size() <= 1) return types.empty() ? ParquetType::kNull : *types.begin();
+  if (types.empty()) return OwnTypeOf(fixed);
+  // The next result of the query may have a fraction, and readers take the first file's type.
+  if (fixed == sql::Kind::kDouble && is_exact && types.contains(ParquetType::kInteger)) {
+    types.insert(ParquetType::kDouble);
+  }
+  if (types.size() == 1) return *types.begin();
   const bool are_numbers = types == std::set{ParquetType::kInteger, ParquetType::kDouble};
   return are_numbers && is_exact ? std::optional(ParquetType::kDouble) : std::nullopt;
 }
@@ -54,11 +59,8 @@ ParquetRows RowsAsParquet(const std::vector<std::string>& names,
     if (name != names[i]) {
       result.warnings.push_back(fmt::format("a further column {} is named {}", names[i], name));
     }
-    std::optional<ParquetType> type = CommonTypeOf(rows, i);
-    // An expression of kDouble, such as a sum, may yield only integers.
-    if (type == ParquetType::kNull && !kinds.empty() && kinds[i] != sql::Kind::kDouble) {
-      type = OwnTypeOf(kinds[i]);
-    }
+    const std::optional<ParquetType> type =
+        CommonTypeOf(rows, i, kinds.empty() ? sql::Kind::kNull : kinds[i]);
     if (!type) {
       result.warnings.push_back(fmt::format(
           "{} has values of several types, and is written as strings; cast it to choose a type",

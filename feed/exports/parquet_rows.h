@@ -16,8 +16,9 @@ struct ParquetRows {
 // The result of a query as one Parquet file. Each column gets the type that holds all its values
 // exactly, and is a string if no other type does. A name that occurs again gets a number. Pure.
 //
-// A column without values gets its type from `kinds`, which is empty or has the Expression::kind of
-// each column. If that leaves the type open, the column has Parquet's null type.
+// `kinds` is empty or has the Expression::kind of each column. A column of kDouble is a double
+// unless that would round an integer. One without values gets the type of its kind, or Parquet's
+// null type.
 ParquetRows RowsAsParquet(const std::vector<std::string>& names,
                           const std::vector<std::vector<sql::Value>>& rows,
                           const std::vector<sql::Kind>& kinds = {});

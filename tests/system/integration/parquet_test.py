@@ -207,10 +207,15 @@ class ParquetTest(support.NodeTest):
         self.assertEqual(empty["rows"], [])
         self.assertEqual(empty["types"], {"time": "timestamp[us, tz=UTC]", "epoch": "int64",
                                           "type": "string", "count": "int64", "n": "null"})
-        nulls, _ = ask("SELECT max(time), sum(n) FROM events WHERE n = 5")
-        self.assertEqual(nulls["rows"], [[None, None]])
-        self.assertEqual(nulls["types"], {"max": "timestamp[us, tz=UTC]", "sum": "null"})
+        nulls, _ = ask("SELECT max(time), sum(n), sum(n::float) AS cast FROM events WHERE n = 5")
+        self.assertEqual(nulls["rows"], [[None, None, None]])
+        self.assertEqual(nulls["types"], {"max": "timestamp[us, tz=UTC]", "sum": "null",
+                                          "cast": "double"})
         self.assertEqual(peers.ask_duckdb(f"SELECT count(sum), count(*) FROM '{path}'"), "0,1\n")
+        whole, _ = ask("SELECT ms::float a, ms::int b, ms c FROM events WHERE n = 1")
+        self.assertEqual(whole["types"], {"a": "double", "b": "int64", "c": "int64"})
+        large, _ = ask("SELECT sum(n::numeric) FROM events")
+        self.assertEqual(large["rows"], [[1 - 2 ** 63]])
 
 
 if __name__ == "__main__":

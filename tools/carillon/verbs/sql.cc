@@ -154,6 +154,20 @@ std::string EmptyColumns(const sql::Result& result) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
+// The planner leaves the type of a sum open, although that of numbers is a number.
+sql::Kind KindOfOutput(const sql::Query& query, const sql::Expression& value) {
+  if (!query.groups || value.op != sql::Op::kSlot || value.slot < query.keys.size()) {
+    return value.kind;
+  }
+  const sql::Aggregate& aggregate = query.aggregates[value.slot - query.keys.size()];
+  const bool adds =
+      aggregate.kind == sql::AggregateKind::kSum || aggregate.kind == sql::AggregateKind::kAverage;
+  if (!adds) return value.kind;
+  const sql::Kind kind = aggregate.argument->kind;
+  if (kind != sql::Kind::kInteger && kind != sql::Kind::kDouble) return value.kind;
+  return aggregate.kind == sql::AggregateKind::kSum ? kind : sql::Kind::kDouble;
+}
+
 // The types that the SQL fixes for its columns; an answer has only those of its values. Empty: the
 // query cannot be planned without a node, as a join cannot.
 std::vector<sql::Kind> KindsOfColumns(const SqlQuestion& question,
@@ -170,7 +184,9 @@ std::vector<sql::Kind> KindsOfColumns(const SqlQuestion& question,
     return {};
   }
   std::vector<sql::Kind> kinds;
-  for (const sql::Output& output : (*query)->outputs) kinds.push_back(output.value.kind);
+  for (const sql::Output& output : (*query)->outputs) {
+    kinds.push_back(KindOfOutput(**query, output.value));
+  }
   return kinds;
 }
 
