@@ -51,7 +51,10 @@ TakenBatch ExportMember::Release(const ExportBatch& batch) {
 }
 
 Status ExportMember::Finish(const ExportBatch& batch, std::string result) {
-  return member_.Finish(Release(batch), std::move(result));
+  const TakenBatch taken = Release(batch);
+  const Status finished = member_.Finish(taken, std::move(result));
+  if (!finished.ok() && finished.code() != StatusCode::kAborted) member_.GiveBack(taken);
+  return finished;
 }
 
 void ExportMember::GiveBack(const ExportBatch& batch) {

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import pathlib
 import signal
 import subprocess
 import time
@@ -51,6 +52,21 @@ class ConsumeTest(support.NodeTest):
     def start_member(self, command):
         return self.spawn(support.CLI, "--endpoint", self.node.grpc, "consume", "all", "--from",
                           self.since, "--exec", command, stderr=subprocess.DEVNULL)
+
+    def test_a_batch_whose_node_dies_before_it_is_finished_is_finished_later(self):
+        self.load([1])
+        log, pid = pathlib.Path(self.root, "log"), self.node.process.pid
+        command = f"cat >>{self.out}; mkdir {self.out}.once && kill -9 {pid}; true"
+        with open(log, "wb") as errors:
+            self.spawn(support.CLI, "--endpoint", self.node.grpc, "--timeout", "2", "consume",
+                       "all", "--from", self.since, "--exec", command, stderr=errors)
+        self.wait_until(lambda: self.written() and b"trying again" in log.read_bytes(),
+                        "an attempt to finish")
+        self.node.kill()
+        self.node = self.start()
+        self.load([2], second=1)
+        self.wait_until(lambda: '"n":2' in "".join(self.written()).replace(" ", ""), "the next one")
+        self.assertEqual([json.loads(line)["n"] for line in self.written()], [1, 2])
 
     def test_a_group_goes_on_where_it_is(self):
         self.load(range(3))

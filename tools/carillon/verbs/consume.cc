@@ -91,11 +91,12 @@ class Consumer {
  private:
   // OK: a batch is done, or there is none.
   Status TakeOne() {
+    if (is_finishing_) return Finish();
     // Events may have been deleted since the command failed.
-    if (batch_ && std::exchange(has_failed_, false)) {
+    if (batch_ && (std::exchange(has_failed_, false) || member_.IsLost(*batch_))) {
       member_.GiveBack(*std::exchange(batch_, std::nullopt));
     }
-    if (!batch_ || member_.IsLost(*batch_)) {
+    if (!batch_) {
       ASSIGN_OR_RETURN(batch_, member_.Next(std::chrono::milliseconds(500)));
       if (!batch_) return OkStatus();
       events_.clear();
@@ -103,11 +104,7 @@ class Consumer {
     } else if (!is_read_) {
       RETURN_IF_ERROR(ReadBatch());
     }
-    if (options_.command.empty()) {
-      RETURN_IF_ERROR(Finish());  // before somebody has seen it
-      RETURN_IF_ERROR(session_->out().Write(events_));
-      return session_->out().Flush();
-    }
+    if (options_.command.empty()) return Finish();
     const Status status = events_.empty() ? OkStatus() : Execute();
     has_failed_ = !status.ok();
     return status.ok() ? Finish() : status;
@@ -136,14 +133,17 @@ class Consumer {
     return OkStatus();
   }
 
+  // Until a node answers, it is not known whether the batch is done. Without a command, its events
+  // are printed only then, so that nobody sees them twice.
   Status Finish() {
     const Status status = member_.Finish(*batch_);
     // Another member has it: it is done there.
-    if (!status.ok() && status.code() != StatusCode::kAborted) return status;
+    is_finishing_ = !status.ok() && status.code() != StatusCode::kAborted;
+    if (is_finishing_) return status;
     batch_.reset();
-    if (status.ok()) return status;
-    if (options_.command.empty()) events_.clear();
-    return OkStatus();
+    if (!status.ok() || !options_.command.empty()) return OkStatus();
+    RETURN_IF_ERROR(session_->out().Write(events_));
+    return session_->out().Flush();
   }
 
   Status Execute() {
@@ -172,6 +172,7 @@ class Consumer {
   std::optional<TakenBatch> batch_;  // the one that is not done
   bool is_read_ = false;             // events_ are its
   bool has_failed_ = false;          // the command, for it
+  bool is_finishing_ = false;        // it awaits only a node's answer
   Bytes events_;
   Status last_;
 };
