@@ -193,6 +193,8 @@ Status Replicator::Advance(Lane* lane) {
         mark != lane->plan->watermarks.end()) {
       source_mark_ = mark->second;
       is_source_idle_ = Contains(lane->plan->idle_dcs, options_.dc);
+    } else if (lane == &new_) {
+      is_source_idle_ = true;  // as a restored cluster, whose writers have not sealed yet
     }
     lane->mark = source_mark_;
   }

@@ -34,6 +34,7 @@ class MemorySide final : public CopySide {
   std::map<ChunkKey, Bytes> values;
   std::map<ChunkKey, Bytes> dictionaries;
   std::map<std::string, Epoch> watermarks;
+  int seals = 0;
   std::uint64_t removal_time = 0;
   std::function<Status()> before_call = OkStatus;
   std::vector<EpochRange> listed;
@@ -142,6 +143,7 @@ class MemorySide final : public CopySide {
       }
       if (!results.back().ok()) continue;
       for (const ChunkInfo& line : commit.chunks) lines[line.key] = line;
+      seals += commit.seal ? 1 : 0;
       if (commit.seal) watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
     }
     return results;

@@ -87,6 +87,20 @@ TEST_F(ReplicatorTest, AfterAnOutageNewSecondsGoFirstWithinTheBandwidth) {
   EXPECT_GE(Mark().value(), Now() - 2);
 }
 
+TEST_F(ReplicatorTest, ItStopsSealingIfTheSourceHasLostItsWatermark) {
+  Start();
+  RunFor(5);
+  source_.watermarks.clear();
+  Start();
+  const int seals = target_.seals;
+  for (const Duration until = clock_.passed + std::chrono::minutes(2); clock_.passed < until;) {
+    clock_.passed += *replicator_->Step();
+    ASSERT_EQ(replicator_->Seal(), OkStatus());
+  }
+  EXPECT_GT(seals, 0);
+  EXPECT_EQ(target_.seals, seals);
+}
+
 TEST_F(ReplicatorTest, AChunkThatCannotBeReadHoldsBackTheSeal) {
   Start();
   RunFor(2);
