@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/event_origin.h"
+#include "base/restore_mark.h"
 #include "feed/backup/state.h"
 
 namespace carillon::backup {
@@ -15,6 +16,16 @@ struct TargetLines {
   std::map<ChunkKey, const ChunkInfo*> listed;
   std::set<ChunkKey> removed;
 };
+
+// After an undo, a successor may have events that a saved remainder lacks, in the place of others.
+bool MayHaveOtherEvents(const ChunkInfo& successor, const ChunkInfo& saved,
+                        const TargetLines& target) {
+  return successor.value_crc != saved.value_crc &&
+         IsRestoredSince(successor.key, saved.key, target.removed) &&
+         std::ranges::any_of(target.removed, [&](const ChunkKey& key) {
+           return key != saved.key && IsRemainderOf(saved.key, key);
+         });
+}
 
 // A key on the chain can be skipped, so all of them are looked at. Beyond a skipped one, a listed
 // chunk may be there by accident; a remainder has the raw_bytes of its chunk.
@@ -33,7 +44,10 @@ Fate FollowChain(const ChunkInfo& saved, const TargetLines& target) {
   if (successors.empty() && free) return {.kind = Fate::Kind::kDeleted, .chunk = {.key = *free}};
   std::uint64_t events = 0;
   for (const ChunkInfo* successor : successors) events += successor->events;
-  if (!successors.empty() && events >= saved.events) return {};
+  if (!successors.empty() && events >= saved.events) {
+    if (successors.size() > 1 || !MayHaveOtherEvents(*successors.front(), saved, target)) return {};
+    return {.kind = Fate::Kind::kOtherBytes, .chunk = *successors.front()};
+  }
   if (successors.size() != 1) return {.kind = Fate::Kind::kBlocked};
   return {.kind = Fate::Kind::kPartlyDeleted, .chunk = *successors.front()};
 }

@@ -17,7 +17,7 @@ struct Fate {
   enum class Kind : std::uint8_t {
     kPresent,        // under its key, or with all its events under a later one
     kMissing,        // its key is free
-    kOtherBytes,     // its key is listed with other bytes, which may be the same events
+    kOtherBytes,     // `chunk` is listed in its place with other bytes, which may hold its events
     kDeleted,        // nothing of it is listed; it can return under `chunk.key`
     kPartlyDeleted,  // `chunk` is its remainder
     kBlocked,        // it has several remainders, or its chain has no free key

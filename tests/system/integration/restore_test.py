@@ -229,6 +229,22 @@ class DirectoryTest(Scenarios):
         self.run_on(node, destination, "restore", "--into", "erased", "--yes", code=3)
         self.assert_events(node, without("cat"), "erased")
 
+    def test_an_undo_that_meets_an_earlier_one_returns_the_events_or_says_so(self):
+        node, destination = self.start(), self.directory_destination()
+        lines = self.load(node, visits(past_hour(1), 1, each=12)[3:])  # one chunk
+        self.back_up(node, destination)
+        whole = self.next_second()
+        self.delete(node, "--where", "user = 'ann'")
+        self.back_up(node, destination)
+        without_ann = self.next_second()
+        self.run_on(node, destination, "restore", "--as-of", whole, "--yes")
+        self.run_on(node, destination, "restore", "--as-of", without_ann, "--yes")
+        self.delete(node, "--where", "user = 'bob'")
+        self.assertIn("other events", self.run_on(node, destination, "restore", "--as-of",
+                                                  without_ann, "--yes", code=3))
+        self.run_on(node, destination, "restore", "--as-of", whole, "--yes")
+        self.assert_events(node, lines)
+
     def test_a_removed_bucket_stays_empty_without_as_of_and_the_command_says_why(self):
         node, destination = self.start(), self.directory_destination()
         node.output("bucket", "create", "shop")
