@@ -76,7 +76,8 @@ class Scenarios(backups.BackupTest):
         self.assertIn(b"30d", new.output("bucket", "show", "events", environment=ann))
         self.assertNotIn(b"billing", new.output("group", "list", environment=ann))
         destination.environment = {**anonymous, **ann}
-        self.assertIn("no events to restore", self.run_on(new, destination, "restore"))
+        self.assertRegex(self.run_on(new, destination, "restore"),
+                         "(?s)no events to restore.*leaves out the backup's groups")
         self.run_on(new, destination, "restore", "--with", "groups")
         self.assertIn(b"billing", new.output("group", "list", environment=ann))
 

@@ -196,6 +196,9 @@ std::string RestorePreviewText(const RestoreRun& run) {
   std::string text = missing.rows() == 0 ? "no events to restore\n" : missing.Render();
   if (returning.rows() > 0)
     text += "\nof these, deleted events that return:\n" + returning.Render();
+  for (const std::string& kind : run.left_out()) {
+    notes += fmt::format("leaves out the backup's {}: see --with\n", kind);
+  }
   if (run.WantsAccounts() && run.has_saved_accounts()) {
     notes += "adds the backup's users and tenants that the cluster lacks\n";
   }

@@ -118,7 +118,12 @@ Status RestoreRun::ChooseBuckets() {
         std::pair(kGroupsBucket, choice_.with.contains("groups")),
         std::pair(kAlertStateBucket, with_alerts), std::pair(kAlertRulesBucket, with_alerts)}) {
     const backup::SavedBucket* const saved = state_.FindBucket(name);
-    if (saved != nullptr && saved->is_system() && is_wanted) Add(*saved, {});
+    if (saved == nullptr || !saved->is_system()) continue;
+    if (is_wanted) {
+      Add(*saved, {});
+    } else if (!choice_.bucket && name != kAlertStateBucket) {
+      left_out_.emplace_back(name == kAlertRulesBucket ? "alerts" : name);
+    }
   }
   return OkStatus();
 }

@@ -50,6 +50,8 @@ class RestoreRun {
   // In the order of their restore.
   const std::vector<Bucket>& buckets() const { return buckets_; }
   const Uuid& saved_cluster() const { return saved_cluster_; }
+  // What a restore of all buckets leaves out although the backup has it, as words of `with`.
+  const std::vector<std::string>& left_out() const { return left_out_; }
   // Whether the choice includes users and tenants, and whether the backup has saved them.
   bool WantsAccounts() const;
   bool has_saved_accounts() const { return state_.accounts.has_value(); }
@@ -77,6 +79,7 @@ class RestoreRun {
   backup::SavedState state_;  // as of the chosen time
   backup::SavedState newest_;
   std::vector<Bucket> buckets_;
+  std::vector<std::string> left_out_;
 };
 
 }  // namespace carillon
