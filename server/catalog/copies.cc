@@ -1,7 +1,11 @@
 #include "server/catalog/copies.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
+
+#include <absl/strings/str_split.h>
+#include <fmt/ranges.h>
 
 #include "base/hash.h"
 #include "base/system_buckets.h"
@@ -73,14 +77,19 @@ Bytes MeaningOfCondition(const DeletionRequest& request) {
   return query.ok() ? sql::FingerprintOf(**query) : *request.where;
 }
 
+std::string SortedNames(const std::string& list) {
+  const std::set<std::string> names = absl::StrSplit(list, ',');
+  return fmt::format("{}", fmt::join(names, ","));
+}
+
 // A condition often names a person, so readers of the bucket get only a short hash.
 void AddFilterHashes(const DeletionRequest& request, v1::Deletion* deletion) {
   const auto add = [deletion](const std::string& filter) {
     deletion->add_filter_hashes(static_cast<std::uint32_t>(Hash64(filter)));
   };
   if (request.filter.cell) add("cell " + *request.filter.cell);
-  if (request.filter.type) add("type " + *request.filter.type);
-  if (request.filter.subtype) add("subtype " + *request.filter.subtype);
+  if (request.filter.type) add("type " + SortedNames(*request.filter.type));
+  if (request.filter.subtype) add("subtype " + SortedNames(*request.filter.subtype));
   if (request.where) add("where " + MeaningOfCondition(request));
   std::ranges::sort(*deletion->mutable_filter_hashes());
 }
