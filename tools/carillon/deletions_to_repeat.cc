@@ -85,15 +85,13 @@ std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion&
                   FormatTime(Epoch(deletion.to())));
   if (deletion.job().empty()) {
     return fmt::format(
-        "more of the source's deletions cover events that the replication does not reach ({}): "
-        "repeat those "
-        "of its carillon job list here, and then run carillon replicate dismiss {}",
+        "more deletions cover events that the replication does not reach ({}): repeat here those "
+        "of carillon job list in the dc's cluster, and then run carillon replicate dismiss {}",
         range, status.name());
   }
   return fmt::format(
-      "the source's deletion {} covers events that the replication does not reach: take its "
-      "filters "
-      "from carillon job show, and repeat it here, with {} --even-if-empty",
+      "the deletion {} covers events that the replication does not reach: take its filters from "
+      "carillon job show in the dc's cluster, and repeat it here, with {} --yes",
       deletion.job(), range);
 }
 

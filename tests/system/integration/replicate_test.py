@@ -127,7 +127,7 @@ class ReplicateTest(replication.ReplicationTest):
         relative = "id = 3 AND time > now() - interval '5 days'"
         old = ("--from", 0, "--to", int(time.time()) - 2 * 86400, "--yes")
         for condition in ("id = 1", "id = 99", relative):
-            self.ams.output("delete", "--where", condition, *old, "--even-if-empty")
+            self.ams.output("delete", "--where", condition, *old)
         self.ams.output("bucket", "set", "events", "--ttl", "1d")
         self.once(self.ams, self.lhr, code=3)
 
@@ -137,10 +137,10 @@ class ReplicateTest(replication.ReplicationTest):
         options = self.options_of_repeat()
         # Another condition, a narrower deletion, and another value of now().
         for other in (["id = 2"], ["id = 1", "--type", "refund"], [relative]):
-            self.lhr.output("delete", "--where", *other, *options, "--yes")
+            self.lhr.output("delete", "--where", *other, *options)
         self.assertEqual(self.count_deletions_to_repeat(service), 3)
         for repeat in ("id=1", "id = 99"):  # the second one finds nothing
-            self.lhr.output("delete", "--where", repeat, *options, "--yes")
+            self.lhr.output("delete", "--where", repeat, *options)
         self.await_events(self.lhr, [0, *range(4, 11)], service)
         self.wait_until(lambda: statuses(self.lhr)[0]["deletions_to_repeat"] == 1, service.log)
         # A report of the same moment can replace a dismissal.

@@ -26,7 +26,6 @@ struct DeleteOptions {
   std::string to;
   DeletionFilter filter;
   std::optional<std::string> where;
-  bool even_if_empty = false;
   bool yes = false;
 };
 
@@ -230,7 +229,9 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   } else {
     PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");
   }
-  const bool starts = events || options.even_if_empty;
+  // A replica may have matches that have expired here, and learns of the deletion from its job.
+  const bool starts = events || (options.yes && !is_older);
+  if (!starts && !is_older) PrintError("replications learn of this deletion only with --yes");
   if (starts && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
     const std::string question =
@@ -265,8 +266,6 @@ void AddDelete(CommandParser* parser, Session* session) {
   verb.Value("--type", &options->filter.type, "only events of this type, or of several: web,api");
   verb.Value("--subtype", &options->filter.subtype, "only of this subtype");
   verb.Value("--where", &options->where, kWhereHelp);
-  verb.Flag("--even-if-empty", &options->even_if_empty,
-            "run the job even if nothing matches, so that a replication sees it");
   verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunDelete(session, *options); });
 }
