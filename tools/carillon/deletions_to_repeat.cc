@@ -11,16 +11,18 @@ namespace {
 
 // Between the clocks of the service and of the two clusters.
 constexpr std::uint64_t kClockSkewSeconds = 5;
-constexpr int kMaxDeletionsToRepeat = 40;  // a status has room for them
+// A status has room for both.
+constexpr int kMaxDeletionsToRepeat = 40;
+constexpr int kMaxUpstreamDeletions = 20;
 
 bool IsOfDc(const v1::Deletion& deletion, const std::string& dc) {
   return deletion.dc().empty() || deletion.dc() == dc;
 }
 
-// Beyond the limit, one entry without a job and without filters stands for all others.
-void AddDeletionToRepeat(v1::Deletion deletion, Deletions* all) {
+// Beyond `limit`, one entry without a job and without filters stands for all others.
+void AddDeletion(v1::Deletion deletion, int limit, Deletions* all) {
   const auto find = [&] { return std::ranges::find(*all, deletion.job(), &v1::Deletion::job); };
-  if (find() == all->end() && all->size() >= kMaxDeletionsToRepeat) {
+  if (find() == all->end() && all->size() >= limit) {
     deletion.clear_job();
     deletion.clear_filter_hashes();
   }
@@ -29,6 +31,21 @@ void AddDeletionToRepeat(v1::Deletion deletion, Deletions* all) {
   entry->set_from(std::min(entry->from(), deletion.from()));
   entry->set_to(std::max(entry->to(), deletion.to()));
   entry->set_created_at(std::max(entry->created_at(), deletion.created_at()));
+  const bool is_running = entry->finished_at() == 0 || deletion.finished_at() == 0;
+  entry->set_finished_at(is_running ? 0 : std::max(entry->finished_at(), deletion.finished_at()));
+}
+
+// Of the source and of the clusters before it, oldest first.
+std::vector<v1::Deletion> DeletionsOfDc(const DeletionsOfClusters& clusters,
+                                        const std::string& dc) {
+  std::vector<v1::Deletion> all(clusters.source.begin(), clusters.source.end());
+  if (clusters.upstream) {
+    const Deletions& more = clusters.upstream->upstream_deletions();
+    all.insert(all.end(), more.begin(), more.end());
+  }
+  std::erase_if(all, [&](const v1::Deletion& one) { return !IsOfDc(one, dc); });
+  std::ranges::stable_sort(all, {}, &v1::Deletion::created_at);
+  return all;
 }
 
 // The seconds of `deletion` from the first one that the target has kept and has not repeated it in.
@@ -57,10 +74,15 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
   v1::Replication* const link = status->mutable_replication();
   const EpochRange& only = clusters.only_in_target;
   Deletions candidates = link->deletions_to_repeat();
-  for (v1::Deletion deletion : clusters.source) {
+  Deletions passed_on;
+  std::vector<v1::Deletion> all = DeletionsOfDc(clusters, status->dc());
+  std::for_each(all.rbegin(), all.rend(), [&](const v1::Deletion& newer) {
+    AddDeletion(newer, kMaxUpstreamDeletions, &passed_on);
+  });
+  for (v1::Deletion& deletion : all) {
     const std::uint64_t end = deletion.finished_at();
     const bool is_examined = end != 0 && end + kClockSkewSeconds < link->deletions_examined_to();
-    if (is_examined || !IsOfDc(deletion, status->dc())) continue;
+    if (is_examined) continue;
     deletion.set_from(std::max(deletion.from(), only.first.value()));
     deletion.set_to(std::min(deletion.to(), only.limit.value()));
     candidates.Add(std::move(deletion));
@@ -72,10 +94,13 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
     const EpochRange rest = UnrepeatedRange(deletion, clusters, *status);
     if (rest.first >= rest.limit) continue;
     ASSIGN_OR_RETURN(const bool has_events, clusters.has_events(rest));
-    if (has_events) AddDeletionToRepeat(deletion, &open);
+    if (has_events) AddDeletion(deletion, kMaxDeletionsToRepeat, &open);
   }
   *link->mutable_deletions_to_repeat() = std::move(open);
-  link->set_deletions_examined_to(status->current_at());
+  *link->mutable_upstream_deletions() = std::move(passed_on);
+  link->set_deletions_examined_to(
+      clusters.upstream ? std::min(status->current_at(), clusters.upstream->deletions_examined_to())
+                        : status->current_at());
   return OkStatus();
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -17,13 +18,16 @@ using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
 struct DeletionsOfClusters {
   Deletions source;
   Deletions target;
+  // The replication that brings the dc to the source, if it is not written there.
+  std::optional<v1::Replication> upstream;
   // The seconds that the target keeps, and that the source does not keep or does not replicate.
   EpochRange only_in_target;
   // Whether the target has events of the replicated dc in a range.
   std::function<StatusOr<bool>(const EpochRange&)> has_events;
 };
 
-// Updates `deletions_to_repeat` and `deletions_examined_to` of a replication's status.
+// Updates `deletions_to_repeat`, `upstream_deletions`, and `deletions_examined_to` of a
+// replication's status.
 // A deletion leaves the list when later ones of the target, with the same filters or with some of
 // them, have succeeded for all its seconds.
 // A status without `max_lag_seconds` is that of a single pass, and cannot tell what earlier passes

@@ -181,8 +181,11 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
     status->mutable_replication()->set_deletions_dismissed_to(
         stored.value_or(*status).replication().deletions_dismissed_to());
   }
+  ASSIGN_OR_RETURN(clusters.source, deletions(source_));
+  const auto upstream = FindReplication(source_.catalog.get(), options_);
+  RETURN_IF_ERROR(Annotate(upstream.status(), source_.label));
+  if (*upstream) clusters.upstream = (*upstream)->replication();
   if (only.first < only.limit || has_open) {
-    ASSIGN_OR_RETURN(clusters.source, deletions(source_));
     ASSIGN_OR_RETURN(clusters.target, deletions(target_));
   }
   return UpdateDeletionsToRepeat(clusters, status);

@@ -148,6 +148,21 @@ class ReplicateTest(replication.ReplicationTest):
                         self.count_deletions_to_repeat(service) == 0, service.log)
         self.wait_until(lambda: self.lhr.cli("replicate", "status").returncode == 0, service.log)
 
+    def test_the_end_of_a_chain_learns_of_a_deletion_whose_events_only_it_still_has(self):
+        (fra,) = self.cluster("fra")
+        load(self.ams, orders(range(3), age=3 * 86400), "ams")
+        self.once(self.ams, fra)
+        for node in (self.ams, self.lhr):
+            node.output("bucket", "set", "events", "--ttl", "1d")
+        self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
+        last = self.serve([self.lhr], [fra], "ams", "--max-lag", "4s")
+        said = self.ams.output("delete", "--where", "id = 1", *ALL)
+        self.assertIn(b"nothing to delete", said)
+        self.wait_until(lambda: b"follow 1 deletion" in fra.cli("ring", "status").stdout, last.log)
+        self.assertEqual(last.stop(), 0, last.log())
+        removed = self.assert_done(fra.cli("replicate", "remove", "events.ams"))
+        self.assertIn(b"repeat it here", removed.stderr)
+
     def test_setups_that_cannot_work_are_refused_and_change_nothing(self):
         def attempt(*more, source=self.ams, target=self.lhr):
             return target.cli("replicate", source.grpc, *more)

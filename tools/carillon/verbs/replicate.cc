@@ -237,6 +237,9 @@ Outcome RunReplicateRemove(Session* session, const std::string& name) {
   const Seal goodbye{.writer = copy.replication().writer() | Seal::kLeaves,
                      .epoch = Seal::kNothing};
   RETURN_IF_ERROR(catalog->RemoveCopy(name));
+  for (const v1::Deletion& one : copy.replication().deletions_to_repeat()) {
+    PrintWarning(DescribeDeletionToRepeat(copy, one));
+  }
   // Otherwise the writer expires in 2 minutes.
   (void)client->CommitSecond(
       {.bucket = copy.bucket(), .epoch = Now(), .dc = copy.dc(), .seal = goodbye});

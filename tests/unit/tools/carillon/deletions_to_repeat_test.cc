@@ -50,6 +50,25 @@ TEST_F(DeletionsToRepeatTest, OneThatWasFollowedBeforeItsSecondsExpiredIsNotName
   EXPECT_EQ(Open(1060), "");
 }
 
+TEST_F(DeletionsToRepeatTest, OneThatReachesTheSourceLateIsNamedAndPassedOn) {
+  clusters_.upstream.emplace().set_deletions_examined_to(990);
+  EXPECT_EQ(Open(2000), "");
+  Add(clusters_.upstream->mutable_upstream_deletions(), 0, 150, 1000);
+  clusters_.upstream->set_deletions_examined_to(2050);
+  EXPECT_EQ(Open(2060), "[100,150)");
+  ASSERT_EQ(status_.replication().upstream_deletions_size(), 1);
+  EXPECT_EQ(status_.replication().upstream_deletions(0).from(), 0U);
+}
+
+TEST_F(DeletionsToRepeatTest, TheOldestOfManyArePassedOnAsOne) {
+  for (std::uint64_t i = 0; i < 30; ++i) Add(&clusters_.source, 300 + i, 400 + i, 1000 + i);
+  EXPECT_EQ(Open(2000), "");
+  ASSERT_EQ(status_.replication().upstream_deletions_size(), 21);
+  const v1::Deletion& rest = status_.replication().upstream_deletions(20);
+  EXPECT_EQ(std::tuple(rest.job(), rest.from(), rest.to(), rest.finished_at()),
+            std::tuple("", 300U, 409U, 1009U));
+}
+
 TEST_F(DeletionsToRepeatTest, OneWhoseSecondsExpiredDuringAnOutageStaysUntilAllOfItIsRepeated) {
   Add(&clusters_.target, 0, 250, 999);
   Add(&clusters_.source, 210, 900, 1000);
