@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/event_name.h"
 #include "base/json_writer.h"
 #include "base/units.h"
@@ -207,9 +208,13 @@ StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request,
   const auto counts = [](const v1::Job& job) {
     return RemovedSoFar{job.seconds(), job.chunks(), job.events(), job.stored_bytes()};
   };
-  ASSIGN_OR_RETURN(const auto started, jobs->StartDeletion(MessageOfDeletion(request, false)));
+  const auto started = jobs->StartDeletion(MessageOfDeletion(request, false));
+  if (IsAway(started.status())) {
+    return Annotate(started.status(), "the deletion may have started, and is safe to repeat");
+  }
+  RETURN_IF_ERROR(started.status());
   ASSIGN_OR_RETURN(const v1::Job done,
-                   jobs->Await(started.job(), [&](const v1::Job& job) { report(counts(job)); }));
+                   jobs->Await(started->job(), [&](const v1::Job& job) { report(counts(job)); }));
   return counts(done);
 }
 
