@@ -76,8 +76,9 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
   Deletions candidates = link->deletions_to_repeat();
   Deletions passed_on;
   std::vector<v1::Deletion> all = DeletionsOfDc(clusters, status->dc());
-  std::for_each(all.rbegin(), all.rend(), [&](const v1::Deletion& newer) {
-    AddDeletion(newer, kMaxUpstreamDeletions, &passed_on);
+  std::for_each(all.rbegin(), all.rend(), [&](v1::Deletion newer) {
+    newer.clear_dc();  // all are of the status's dc, whose name may be long
+    AddDeletion(std::move(newer), kMaxUpstreamDeletions, &passed_on);
   });
   for (v1::Deletion& deletion : all) {
     const std::uint64_t end = deletion.finished_at();
