@@ -15,17 +15,21 @@ std::size_t SkipJsonSpace(std::string_view* text) {
   return static_cast<std::size_t>(std::ranges::count(space, '\n'));
 }
 
-// Of the line that begins at `at`, if only white space stands before that.
-std::size_t IndentationAt(std::string_view body, const char* at) {
-  const std::string_view before = body.substr(0, static_cast<std::size_t>(at - body.data()));
+// Requires: `part` is a piece of `body`.
+std::string_view TextBefore(std::string_view body, std::string_view part) {
+  return body.substr(0, static_cast<std::size_t>(part.data() - body.data()));
+}
+
+// Of the line that begins with `part`, if only white space stands before that.
+std::size_t IndentationAt(std::string_view body, std::string_view part) {
+  const std::string_view before = TextBefore(body, part);
   return before.size() - (before.rfind('\n') + 1);
 }
 
 // Whether the first line of `text` is an item of a list or a member's value, by what is around it.
 // A line of NDJSON is followed by no comma and no closing bracket.
 bool IsBetweenPunctuation(std::string_view body, std::string_view text) {
-  const std::string_view before =
-      body.substr(0, static_cast<std::size_t>(text.data() - body.data()));
+  const std::string_view before = TextBefore(body, text);
   const std::size_t last = before.find_last_not_of(kJsonSpace);
   if (last == std::string_view::npos || before.substr(last, 1).find_first_of("[,:") != 0) {
     return false;
@@ -42,7 +46,7 @@ Status RejectInnerLines(std::string_view body, std::size_t indentation, std::str
   while (true) {
     std::string_view next = *rest;
     const std::size_t ends = SkipJsonSpace(&next);
-    if (next.empty() || IndentationAt(body, next.data()) <= indentation) return OkStatus();
+    if (next.empty() || IndentationAt(body, next) <= indentation) return OkStatus();
     *line += ends;
     RETURN_IF_ERROR(visit(*line, why));
     *rest = next.substr(std::min(next.find('\n'), next.size()));
@@ -110,8 +114,7 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
     }
     RETURN_IF_ERROR(visit(line, parsed));
     if (text[0] != '{' && text[0] != '[') continue;
-    RETURN_IF_ERROR(
-        RejectInnerLines(whole, IndentationAt(whole, text.data()), &body, &line, visit));
+    RETURN_IF_ERROR(RejectInnerLines(whole, IndentationAt(whole, text), &body, &line, visit));
   }
   return OkStatus();
 }
