@@ -63,10 +63,6 @@ StatusOr<std::optional<TakenBatch>> GroupMember::Next(Duration wait) {
 
 Status GroupMember::Finish(const TakenBatch& batch, std::string result) {
   const StatusOr<BatchAnswer> answer = Ask({.done = {{batch.id, std::move(result)}}});
-  // A node aborts a call if it cannot store the progress. The batch is then not lost.
-  if (answer.status().code() == StatusCode::kAborted) {
-    return Unavailable("{}", Message(answer.status()));
-  }
   if (!answer.ok()) return answer.status();
   const std::lock_guard lock(mutex_);
   held_.erase(batch.id);
