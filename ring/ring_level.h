@@ -29,8 +29,12 @@ inline constexpr RingLevel kLevel2 = 2;
 // - stored jobs, the marks of retired dictionaries, and format 2 of partial results
 inline constexpr RingLevel kLevel3 = 3;
 
+// Version 0.4 switches on:
+// - the SQL of this version in requests between nodes, and in stored definitions
+inline constexpr RingLevel kLevel4 = 4;
+
 // What this program knows. It works in a ring of any level up to it.
-inline constexpr RingLevel kNewestLevel = kLevel3;
+inline constexpr RingLevel kNewestLevel = kLevel4;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -21,6 +21,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.2";
     case kLevel3:
       return "0.3";
+    case kLevel4:
+      return "0.4";
     default:
       return "newer";
   }
