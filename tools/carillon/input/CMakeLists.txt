@@ -1,2 +1,2 @@
 # tools/carillon/input: reads the files that `carillon load` takes, and times in arguments.
-carillon_library(base_chunk collector_formats ZLIB::ZLIB PkgConfig::archive)
+carillon_library(base_chunk base_ingest collector_formats ZLIB::ZLIB PkgConfig::archive)

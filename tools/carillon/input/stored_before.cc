@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
 #include "base/removed_chunk.h"
+#include "tools/carillon/input/stored_form.h"
 
 namespace carillon {
 namespace {
@@ -16,9 +18,23 @@ std::uint64_t HashOfName(std::string_view type, std::string_view subtype) {
   return HashOfKey(type, subtype);
 }
 
+void AppendEventsOf(ByteSpan lines, std::deque<std::string>* events) {
+  ForEachEvent(lines, [events](std::string_view event) {
+    events->emplace_back(event);
+    return true;
+  });
+}
+
 }  // namespace
 
-Status StoredBefore::Add(std::uint64_t record, const EventPlace& place, std::string_view text) {
+StoredBefore::Text StoredBefore::Held::TextAt(std::size_t index) const {
+  const std::size_t begin = index == 0 ? 0 : records[index - 1].end;
+  const Line& line = records[index];
+  const std::string_view json = std::string_view(lines).substr(begin, line.end - 1 - begin);
+  return {json, line.source.empty() ? json : line.source};
+}
+
+Status StoredBefore::Add(std::uint64_t record, const EventPlace& place, const Text& text) {
   RETURN_IF_ERROR(Look(place.epoch));
   return Pass(record, place, text);
 }
@@ -63,9 +79,13 @@ void StoredBefore::Learn(const SecondsPage& page) {
   }
 }
 
-Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, std::string_view text) {
-  if (known_.empty() && held_.empty()) return sink_({source_, record, events_}, place, text);
+Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, const Text& text) {
+  if (known_.empty() && held_.empty() && other_forms_.empty()) {
+    return sink_({source_, record, events_}, place, text);
+  }
   const Stream stream{place.epoch, HashOfName(place.type, place.subtype)};
+  ASSIGN_OR_RETURN(const bool is_stored, SkipOtherForm(stream, record, place, text));
+  if (is_stored) return OkStatus();
   auto held = held_.find(stream);
   if (held == held_.end()) {
     const auto [begin, end] = known_.equal_range({stream, PlaceInNumber(record)});
@@ -79,11 +99,12 @@ Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, std::st
   return Hold(held, record, text);
 }
 
-Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, std::string_view text) {
+Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, const Text& text) {
   Held& stream = held->second;
-  stream.lines.append(text).push_back('\n');
-  stream.records.push_back({record, stream.lines.size()});
-  held_bytes_ += text.size() + 1;
+  stream.lines.append(text.json).push_back('\n');
+  stream.records.push_back(
+      {record, stream.lines.size(), std::string(text.source == text.json ? "" : text.source)});
+  held_bytes_ += text.json.size() + 1;
   const std::size_t size = stream.lines.size();
   for (const Known& chunk : stream.chunks) {
     if (chunk.raw_bytes != size) continue;
@@ -95,6 +116,7 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, std:
       RETURN_IF_ERROR(restored);
     }
     events_ += chunk.events;
+    vain_reads_ = 0;
     Take(held);
     return OkStatus();
   }
@@ -110,20 +132,80 @@ StoredBefore::Held StoredBefore::Take(HeldStreams::iterator held) {
   return stream;
 }
 
-// No chunk holds all of these lines. One may begin behind the first.
+// No chunk holds all of these lines. One may have them in another form, or begin behind the first.
 Status StoredBefore::Release(HeldStreams::iterator held) {
-  const Epoch epoch = held->first.first;
+  const Stream key = held->first;
   const Held stream = Take(held);
-  const EventPlace place{epoch, stream.type, stream.subtype};
-  std::size_t begin = 0;
-  for (const Line& line : stream.records) {
-    const std::string_view text =
-        std::string_view(stream.lines).substr(begin, line.end - 1 - begin);
-    RETURN_IF_ERROR(begin == 0 ? sink_({source_, line.record, events_}, place, text)
-                               : Pass(line.record, place, text));
-    begin = line.end;
+  const EventPlace place{key.first, stream.type, stream.subtype};
+  ASSIGN_OR_RETURN(const bool is_stored, FindOtherForm(key, stream));
+  if (!is_stored) {
+    RETURN_IF_ERROR(sink_({source_, stream.records[0].record, events_}, place, stream.TextAt(0)));
+  }
+  for (std::size_t i = 1; i < stream.records.size(); ++i) {
+    RETURN_IF_ERROR(Pass(stream.records[i].record, place, stream.TextAt(i)));
   }
   return OkStatus();
+}
+
+// Whether a chunk of this input begins with the first held record. The chunk's further events are
+// then in `other_forms_`.
+StatusOr<bool> StoredBefore::FindOtherForm(const Stream& stream, const Held& held) {
+  const std::uint64_t record = held.records[0].record;
+  const EventPlace place{stream.first, held.type, held.subtype};
+  const auto [begin, end] = known_.equal_range({stream, PlaceInNumber(record)});
+  for (auto known = begin; known != end && read_ && vain_reads_ < kMaxVainReads; ++known) {
+    const Known& chunk = known->second;
+    ++vain_reads_;
+    ASSIGN_OR_RETURN(const Bytes lines, read_(place, chunk.number));
+    std::deque<std::string> events;
+    AppendEventsOf(lines, &events);
+    if (IsChunkNumberOf(chunk.number, {source_, record}, lines)) {
+      other_forms_[stream] = std::move(events);
+      ASSIGN_OR_RETURN(const bool is_stored, SkipOtherForm(stream, record, place, held.TextAt(0)));
+      if (is_stored) return true;
+      continue;
+    }
+    // The number of a deletion's remainder does not show its input. Only its events do.
+    for (std::size_t i = 0; lines.size() < chunk.raw_bytes && i < held.records.size(); ++i) {
+      const Text text = held.TextAt(i);
+      if (CountStoredForms(text.source, text.json, events) == 0) continue;
+      if (events.front() != text.json) {
+        return FailedPrecondition(
+            "an earlier load stored the lines of second {} as other JSON, and some were deleted "
+            "since, so they would be stored twice: put the new lines into a file of their own",
+            stream.first);
+      }
+      events.pop_front();
+    }
+  }
+  return false;
+}
+
+// Whether the record is the next one in `other_forms_`. If not, the file was edited here.
+StatusOr<bool> StoredBefore::SkipOtherForm(const Stream& stream, std::uint64_t record,
+                                           const EventPlace& place, const Text& text) {
+  const auto found = other_forms_.find(stream);
+  if (found == other_forms_.end()) return false;
+  std::deque<std::string>& events = found->second;
+  std::size_t count = CountStoredForms(text.source, text.json, events);
+  // A log entry that was stored line by line may continue in further chunks.
+  const auto more_lines = static_cast<std::size_t>(std::ranges::count(text.source, '\n'));
+  for (std::size_t had = 0; count == 0 && had < events.size() && events.size() <= more_lines;) {
+    had = events.size();
+    const auto [begin, end] = known_.equal_range({stream, PlaceInNumber(record + had)});
+    for (auto known = begin; known != end && events.size() == had; ++known) {
+      const std::uint64_t number = known->second.number;
+      ASSIGN_OR_RETURN(const Bytes lines, read_(place, number));
+      if (IsChunkNumberOf(number, {source_, record + had}, lines)) AppendEventsOf(lines, &events);
+    }
+    count = CountStoredForms(text.source, text.json, events);
+  }
+  events.erase(events.begin(), events.begin() + static_cast<std::ptrdiff_t>(count));
+  if (count == 0 || events.empty()) other_forms_.erase(found);
+  if (count == 0) return false;
+  ++events_;
+  vain_reads_ = 0;
+  return true;
 }
 
 }  // namespace carillon

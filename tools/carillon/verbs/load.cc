@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/json_writer.h"
 #include "base/units.h"
+#include "client/retry.h"
 #include "client/rewrite_store.h"
 #include "client/second_writer.h"
 #include "ring/bucket_change.h"
@@ -92,6 +93,7 @@ class LoadRun {
     RETURN_IF_ERROR(CheckOpen(bucket.name, bucket.properties));
     ASSIGN_OR_RETURN(client_, session_->client());
     bucket_ = bucket.name;
+    chunks_.emplace(client_, bucket_);
     SetRules(bucket.properties);
     ASSIGN_OR_RETURN(const LoadFiles files, ListLoadFiles(options_.files));
     for (const std::string& file : files.paths) {
@@ -203,15 +205,29 @@ class LoadRun {
       return failures_.Add(input->path(), locked);
     }
     bool is_first = true;
+    archive_records_ = 0;
     ForEachFile(*input, [&](const std::string& file, StatusOr<InputReader*> reader) {
       // The first file goes by the name of its archive, however that is packed.
       const bool is_named = !std::exchange(is_first, false) && !source.empty();
+      if (!archive_ && !source.empty() && !file.empty()) OpenArchive(Hash64(source));
       const std::string name = input->NameOf(file);
       failures_.Add(name, reader.ok() ? LoadFile(*input, name,
                                                  is_named ? source + ':' + file : source, *reader)
                                       : reader.status());
       return !MustEnd();
     });
+    if (archive_) stored_before_ += archive_->events();
+    archive_.reset();
+  }
+
+  void OpenArchive(std::uint64_t source) {
+    const DcAndCell cell{options_.dc, options_.cell};
+    const auto add = [this, cell](const EventOrigin& origin, const EventPlace& place,
+                                  const StoredBefore::Text& text) {
+      if (origin.source == source_) return Store(cell, origin, place, text.json);
+      return BeforeOf(cell).Add(origin.record - archive_records_, place, text);
+    };
+    archive_.emplace(MakeBefore(source, cell, /*reads=*/true, add));
   }
 
   // Prints a decision or a warning, or keeps it for the summary in JSON.
@@ -231,9 +247,12 @@ class LoadRun {
       Report(name, decision, &decisions_);
     }
     RETURN_IF_ERROR(reader->plan().refusal);
-    const std::uint64_t source = source_name.empty() ? 0 : Hash64(source_name);
+    source_ = source_name.empty() ? 0 : Hash64(source_name);
+    const bool is_table = reader->plan().format == InputFormat::kCsv;
+    has_other_forms_ = is_table || reader->plan().log.has_value();
+    if (is_table && archive_records_ > 0) ++archive_records_;  // 0.2.0 took its header for a row
     // The lists have what was loaded of it a moment ago.
-    if (source != 0 && !sources_.insert(source).second) {
+    if (source_ != 0 && !sources_.insert(source_).second) {
       RETURN_IF_ERROR(writer_status_ = writer_->Finish());
     }
     if (rejects_ == nullptr || options_.reject.empty()) {
@@ -244,12 +263,14 @@ class LoadRun {
     }
     befores_.clear();
     const LoadSinks sinks{
-        [&](const InputEvent& event) { return writer_status_ = Add(source, event); },
+        [&](const InputEvent& event) { return writer_status_ = Add(event); },
         [&](const InputEvent& event, const Status& why) { return Reject(name, event, why); },
         [&](const LoadCounts& counts, std::uint64_t position) { Draw(counts, position); }};
     counts_.line = 0;
     Status loaded = Load(reader, rules_, sinks, &counts_);
     for (const std::string& warning : reader->Warnings()) Report(name, warning, &warnings_);
+    if (archive_ && writer_status_.ok()) writer_status_ = archive_->Flush();
+    archive_records_ += reader->records();
     for (auto& [cell, before] : befores_) {
       if (writer_status_.ok()) writer_status_ = before.Flush();
       stored_before_ += before.events();
@@ -263,28 +284,51 @@ class LoadRun {
     return loaded;
   }
 
-  Status Add(std::uint64_t source, const InputEvent& event) {
+  Status Add(const InputEvent& event) {
     const EventPlace& place = event.place;
     cell_.first = place.dc.empty() ? std::string_view(options_.dc) : place.dc;
     cell_.second = place.cell.empty() ? std::string_view(options_.cell) : place.cell;
-    if (source != 0) return BeforeOf(source, cell_).Add(event.record, place, event.text);
+    const StoredBefore::Text text{event.text, has_other_forms_ ? event.source : event.text};
+    if (archive_ && cell_.first == options_.dc && cell_.second == options_.cell) {
+      return archive_->Add(archive_records_ + event.record, place, text);
+    }
+    if (source_ != 0) return BeforeOf(cell_).Add(event.record, place, text);
     ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell_));
     return writer->Add(place.epoch, place.type, place.subtype, event.text);
   }
 
-  StoredBefore& BeforeOf(std::uint64_t source, const DcAndCell& cell) {
+  Status Store(const DcAndCell& cell, const EventOrigin& origin, const EventPlace& place,
+               std::string_view json) {
+    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell));
+    return writer->AddFrom(origin, place.epoch, place.type, place.subtype, json);
+  }
+
+  StoredBefore& BeforeOf(const DcAndCell& cell) {
     if (const auto found = befores_.find(cell); found != befores_.end()) return found->second;
+    const auto add = [this, cell](EventOrigin origin, const EventPlace& place,
+                                  const StoredBefore::Text& text) {
+      if (archive_) origin.run += archive_->events();
+      return Store(cell, origin, place, text.json);
+    };
+    return befores_.emplace(cell, MakeBefore(source_, cell, has_other_forms_, add)).first->second;
+  }
+
+  StoredBefore MakeBefore(std::uint64_t source, const DcAndCell& cell, bool reads,
+                          StoredBefore::Sink sink) {
+    const auto key_of = [cell](const EventPlace& place, std::uint64_t number) {
+      return ChunkKey{
+          place.epoch, cell.first, cell.second, std::string(place.type), std::string(place.subtype),
+          number};
+    };
     const auto list = [this, cell](EpochRange range) { return List(cell, range); };
-    const auto restore = [this, cell](const EventPlace& place, std::uint64_t number,
-                                      ByteSpan lines) {
-      return Restore(cell, place, number, lines);
+    const StoredBefore::Read read = [this, key_of](const EventPlace& place, std::uint64_t number) {
+      return ReadLinesOf(key_of(place, number));
     };
-    const auto add = [this, cell](const EventOrigin& origin, const EventPlace& place,
-                                  std::string_view text) -> Status {
-      ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell));
-      return writer->AddFrom(origin, place.epoch, place.type, place.subtype, text);
+    const auto restore = [this, key_of](const EventPlace& place, std::uint64_t number,
+                                        ByteSpan lines) {
+      return RestoreChunk(&*chunks_, key_of(place, number), lines, rules_.max_chunk_bytes).status();
     };
-    return befores_.try_emplace(cell, source, list, restore, add).first->second;
+    return {source, list, reads ? read : nullptr, restore, std::move(sink)};
   }
 
   // Two loads of one file at once would both store what neither finds in the lists. An input stays
@@ -316,13 +360,18 @@ class LoadRun {
                     "stored without looking)");
   }
 
-  Status Restore(const DcAndCell& cell, const EventPlace& place, std::uint64_t number,
-                 ByteSpan lines) {
-    const ChunkKey key{
-        place.epoch, cell.first, cell.second, std::string(place.type), std::string(place.subtype),
-        number};
-    ClientRewriteStore store(client_, bucket_);
-    return RestoreChunk(&store, key, lines, rules_.max_chunk_bytes).status();
+  // Empty: the chunk is gone, or holds no events that this user can read.
+  StatusOr<Bytes> ReadLinesOf(const ChunkKey& key) {
+    StatusOr<Bytes> lines = client_->GetChunk(bucket_, key);
+    if (lines.ok()) lines = chunks_->Decode(key, *lines);
+    if (lines.ok() || IsRetryable(lines.status())) return lines;
+    if (lines.status().code() == StatusCode::kPermissionDenied && !std::exchange(is_blind_, true)) {
+      Report(bucket_,
+             "without the right read, lines that an earlier load stored as other JSON are stored "
+             "again",
+             &warnings_);
+    }
+    return Bytes();
   }
 
   Status Reject(const std::string& name, const InputEvent& event, const Status& why) {
@@ -405,10 +454,16 @@ class LoadRun {
   std::optional<StopSignal> stop_;  // while inputs are read
   Client* client_ = nullptr;
   std::string bucket_;
+  std::optional<ClientRewriteStore> chunks_;
   std::unique_ptr<CellWriters> writer_;
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input
-  std::set<std::uint64_t> sources_;            // that were begun
+  // Version 0.2.0 loaded the files of an archive as one input. This recognizes what it stored.
+  std::optional<StoredBefore> archive_;
+  std::uint64_t archive_records_ = 0;  // before the current file
+  std::uint64_t source_ = 0;           // of the current file; 0: it cannot be recognized
+  bool has_other_forms_ = false;       // of the current file: see stored_form.h
+  std::set<std::uint64_t> sources_;    // that were begun
   std::vector<LoadInput*> locked_;
   std::uint64_t stored_before_ = 0;
   Status writer_status_;
@@ -419,6 +474,7 @@ class LoadRun {
   std::string reject_path_;  // of the last input that has some
   std::uint64_t reject_files_ = 0;
   bool rejects_lost_ = false;
+  bool is_blind_ = false;  // the user may not read chunks, and has been warned
   LoadFailures failures_;
   std::string decision_;                // the last one
   std::vector<std::string> decisions_;  // for the summary in JSON

@@ -33,12 +33,13 @@ class StoredBeforeTest : public ::testing::Test {
     std::map<std::pair<std::uint64_t, std::string>, std::vector<std::pair<EventOrigin, Bytes>>>
         open;
     StoredBefore before(
-        kSource, [this](EpochRange range) { return List(range); },
+        kSource, [this](EpochRange range) { return List(range); }, /*read=*/nullptr,
         [&](const EventPlace& /*place*/, std::uint64_t number, ByteSpan lines) {
           restored += Restore(number, lines);
           return OkStatus();
         },
-        [&](const EventOrigin& origin, const EventPlace& place, std::string_view text) {
+        [&](const EventOrigin& origin, const EventPlace& place, const StoredBefore::Text& event) {
+          const std::string_view text = event.json;
           passed.push_back(fmt::format("{}:{}", place.epoch, text));
           open[{place.epoch.value(), std::string(place.type)}].emplace_back(origin,
                                                                             Bytes(text) + '\n');
@@ -46,7 +47,8 @@ class StoredBeforeTest : public ::testing::Test {
         });
     for (std::size_t i = 0; i < events.size(); ++i) {
       const Event& event = events[i];
-      EXPECT_TRUE(before.Add(i, {Epoch{event.epoch}, event.type, ""}, event.text).ok());
+      EXPECT_TRUE(
+          before.Add(i, {Epoch{event.epoch}, event.type, ""}, {event.text, event.text}).ok());
     }
     EXPECT_TRUE(before.Flush().ok());
     EXPECT_EQ(before.events() + restored + passed.size(), events.size());
