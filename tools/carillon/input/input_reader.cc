@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "tools/carillon/input/time_field.h"
 
 namespace carillon {
 namespace {
@@ -76,6 +77,11 @@ std::vector<std::string> InputReader::Warnings() const {
   for (const auto& more : {records_->Warnings(), parser_.times().Warnings()}) {
     all.insert(all.end(), more.begin(), more.end());
   }
+  if (may_have_days_) {
+    all.emplace_back(
+        "some times look like the days of a spreadsheet: give --time-format excel for days since "
+        "1900, or unix for seconds");
+  }
   return all;
 }
 
@@ -96,12 +102,26 @@ InputEvent InputReader::Understand(const Record& record) {
   StatusOr<EventPlace> place = parser_.Parse(event.text);
   if (place.ok()) {
     event.place = *place;
+    event.may_be_day = MayBeSpreadsheetDay(place->epoch);
     // The times of a W3C log are in UTC by definition.
     if (plan_.table.kind == TableKind::kW3c) event.place.has_local_time = false;
   } else {
     event.problem = std::move(place).status();
   }
   return event;
+}
+
+// Of the event that was parsed last.
+bool InputReader::MayBeSpreadsheetDay(Epoch epoch) {
+  constexpr Epoch kYear1971{31'536'000};
+  const bool is_guessed = !plan_.rules.time && plan_.rules.time_format.kind == TimeKind::kAuto;
+  if (epoch >= kYear1971 || !is_guessed || counts_from_1970_) return false;
+  if (IsSpreadsheetDay(parser_.TimeField().value_or(FieldText()).text)) {
+    may_have_days_ = true;
+    return true;
+  }
+  counts_from_1970_ = !may_have_days_;
+  return false;
 }
 
 // Exactly what EventLines writes: {"epoch":N,"key":"N:...","event":...}. False: another line.

@@ -21,7 +21,8 @@ struct InputEvent {
   std::uint64_t line = 0;
   std::uint64_t record = 0;  // its place in the input, from 0; bad ones count
   EventPlace place;
-  Status problem;  // not OK: `text` and `place` mean nothing
+  Status problem;           // not OK: `text` and `place` mean nothing
+  bool may_be_day = false;  // its time was taken as seconds, and looks like days since 1900
 };
 
 inline constexpr std::size_t kSampleBytes = 1 << 20;
@@ -55,6 +56,7 @@ class InputReader {
  private:
   InputReader(std::unique_ptr<RecordReader> records, InputPlan plan);
   InputEvent Understand(const Record& record);
+  bool MayBeSpreadsheetDay(Epoch epoch);
   bool ReadKeyedLine(InputEvent* event);
 
   const std::unique_ptr<RecordReader> records_;
@@ -64,6 +66,8 @@ class InputReader {
   ChunkKey key_;                             // of the last such line
   std::string key_text_;
   std::uint64_t records_read_ = 0;
+  bool counts_from_1970_ = false;  // a time has shown that the file has small numbers of seconds
+  bool may_have_days_ = false;
 };
 
 }  // namespace carillon

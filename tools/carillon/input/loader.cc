@@ -27,6 +27,9 @@ Status Admit(const LoadRules& rules, InputEvent* event) {
     return OutOfRange("{} is older than the bucket keeps ({}a longer ttl)", FormatTime(epoch),
                       rules.shift_seconds == 0 ? "--shift-to now, or " : "");
   }
+  if (event->may_be_day && rules.shift_seconds == 0) {
+    return InvalidArgument("the time {} is in 1970: give --time-format excel or unix", epoch);
+  }
   if (epoch > rules.newest) return OutOfRange("{} is too far in the future", FormatTime(epoch));
   return CheckEvent(event->text, rules.max_chunk_bytes);
 }
