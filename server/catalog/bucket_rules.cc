@@ -8,6 +8,7 @@
 
 #include "base/chunk/dictionary.h"
 #include "base/system_buckets.h"
+#include "feed/groups/group.h"
 #include "ring/bucket_change.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/groups.h"
@@ -63,6 +64,14 @@ Status CheckNoTenant(const TenantSection& tenants, const std::string& bucket) {
                             fmt::join(users, ", "));
 }
 
+// Whether a group is an export of ranges that has written all of them.
+bool IsFinishedExport(const Definitions& groups, const Definition& one) {
+  const StatusOr<Group> group = DecodeGroup(one.line);
+  const auto is_its_range = [&](const StoredLine& range) { return range.key.subtype == one.name; };
+  return group.ok() && group->files && group->since == Group::kNever &&
+         std::ranges::none_of(groups.requests, is_its_range);
+}
+
 // Empty: the change does no harm.
 std::string DamageOf(const std::string& bucket, BucketProperties after,
                      const BucketChange& change) {
@@ -109,6 +118,7 @@ Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
           ToString(key), bucket, kind->type, key.subtype);
     }
     for (const auto& [name, one] : all.by_name) {
+      if (kind == &kGroupKind && IsFinishedExport(all, one)) continue;
       if (one.Reads(bucket) || one.target == bucket) users.push_back(one.label);
     }
   }
@@ -116,6 +126,15 @@ Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
   if (users.empty()) return OkStatus();
   return FailedPrecondition("bucket {} is used by {}: remove that first", bucket,
                             fmt::join(users, ", "));
+}
+
+Status RemoveFinishedExports(BucketStore* store, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const Definitions groups, ReadDefinitions(store, kGroupKind));
+  for (const auto& [name, one] : groups.by_name) {
+    if (one.bucket != bucket || !IsFinishedExport(groups, one)) continue;
+    RETURN_IF_ERROR(RemoveChunks(store, kGroupKind.bucket, one.keys));
+  }
+  return OkStatus();
 }
 
 Status CheckBucketChange(BucketStore* store, const std::string& bucket,

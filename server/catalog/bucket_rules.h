@@ -16,10 +16,14 @@ enum class ViewRemoval : std::uint8_t { kNo, kYes };
 
 // Whether a bucket may be closed and removed. OK if it is closed already, or does not exist.
 // FAILED_PRECONDITION, with the reason: it is a system bucket or a view's own; a view, hook, group,
-// export, alert, or tenant uses it; or a definition that may use it is unreadable.
+// unfinished export, alert, or tenant uses it; or a definition that may use it is unreadable.
 // Cost: reads all definitions.
 Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
                          const std::string& bucket, ViewRemoval view = ViewRemoval::kNo);
+
+// Forgets the finished exports of a closed bucket. Their files stay: an export of a later bucket
+// with this name must not take the missing events for a deletion.
+Status RemoveFinishedExports(BucketStore* store, const std::string& bucket);
 
 // FAILED_PRECONDITION: the change would damage a system bucket. Waits only if the bucket's name is
 // reserved (IsSystemBucket).

@@ -130,6 +130,7 @@ StatusOr<Job> SubmitRemoval(CatalogHost* host, const std::string& bucket) {
   const Status closed = host->CloseBucket(bucket);
   if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
   RETURN_IF_ERROR(AwaitClosedBucket(host, bucket));
+  RETURN_IF_ERROR(RemoveFinishedExports(host->store(), bucket));
   if (!closed.ok()) {
     for (const auto& [name, job] : host->jobs()->LocalJobs()) {
       const bool is_same = job.kind == Job::Kind::kRemoveBucket && job.request.bucket == bucket;
