@@ -23,11 +23,11 @@ carillon_generate_protos(carillon_client)
 add_library(Carillon::client ALIAS carillon_client)
 target_compile_features(carillon_client PUBLIC cxx_std_20)
 set_target_properties(carillon_client PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF)
-target_include_directories(carillon_client PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
-  ${PROJECT_BINARY_DIR}/proto)
+target_include_directories(carillon_client PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/proto)
 target_include_directories(carillon_client SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/include)
 target_compile_options(carillon_client PRIVATE ${CARILLON_PROCESSOR_FLAGS} -w)
 target_link_libraries(carillon_client
   PUBLIC absl::status absl::statusor fmt::fmt
-  PRIVATE absl::synchronization spdlog::spdlog zstd::libzstd_shared simdjson::simdjson Boost::headers
-    gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf PkgConfig::carillon_hashes Threads::Threads)
+  PRIVATE absl::strings absl::synchronization spdlog::spdlog zstd::libzstd_shared simdjson::simdjson
+    Boost::headers gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf
+    PkgConfig::carillon_hashes Threads::Threads)

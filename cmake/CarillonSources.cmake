@@ -11,12 +11,24 @@ endif()
 # carillon_generate_protos(TARGET): adds the messages and services of the public API. The services
 # are one unit, as they share gRPC's templates. The local names of the messages clash.
 function(carillon_generate_protos target)
-  file(GLOB protos CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/carillon/v1/*.proto)
-  set(common PROTOS ${protos} IMPORT_DIRS ${PROJECT_SOURCE_DIR}/proto)
-  protobuf_generate(OUT_VAR messages LANGUAGE cpp ${common})
-  protobuf_generate(OUT_VAR services LANGUAGE grpc ${common}
-    GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
-    PLUGIN "protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>")
+  # protobuf_generate would name the protos by their path from the caller's directory, and their
+  # imports name them from proto/.
+  set(root ${PROJECT_SOURCE_DIR}/proto)
+  set(out ${PROJECT_BINARY_DIR}/proto)
+  file(GLOB protos CONFIGURE_DEPENDS ${root}/carillon/v1/*.proto)
+  file(MAKE_DIRECTORY ${out})
+  set(messages)
+  set(services)
+  foreach(proto ${protos})
+    cmake_path(GET proto STEM name)
+    set(stem ${out}/carillon/v1/${name})
+    add_custom_command(OUTPUT ${stem}.pb.h ${stem}.pb.cc ${stem}.grpc.pb.h ${stem}.grpc.pb.cc
+      COMMAND protobuf::protoc -I ${root} --cpp_out ${out} --grpc_out ${out}
+        --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> ${proto}
+      DEPENDS ${proto} protobuf::protoc VERBATIM)
+    list(APPEND messages ${stem}.pb.h ${stem}.pb.cc)
+    list(APPEND services ${stem}.grpc.pb.h ${stem}.grpc.pb.cc)
+  endforeach()
   target_sources(${target} PRIVATE ${messages} ${services})
   set_source_files_properties(${services} PROPERTIES UNITY_GROUP services)
 endfunction()
