@@ -40,7 +40,10 @@ constexpr bool SteersNodes(std::string_view bucket) {
 
 // Whether the name is reserved.
 constexpr bool IsSystemBucket(std::string_view name) {
-  return SteersNodes(name) || name == "dictionaries" || name.starts_with(kClaimsBucketPrefix);
+  const bool is_claims =
+      name.starts_with(kClaimsBucketPrefix) && name.ends_with('s') &&
+      name.find_first_not_of("0123456789", kClaimsBucketPrefix.size()) == name.size() - 1;
+  return SteersNodes(name) || name == "dictionaries" || is_claims;
 }
 
 // Whether the system would create the bucket `name` with this ttl.

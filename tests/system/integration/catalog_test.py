@@ -84,6 +84,7 @@ class CatalogTest(support.NodeTest):
         self.http(409, "PUT", "/v1/buckets/groups", {"ttl": "30d"})
         self.assert_done(self.node.cli("bucket", "set", "groups", "--ttl", "30d"), 1)
         self.assertIn("reserved", self.http(400, "PUT", "/v1/buckets/hooks", {})["detail"])
+        self.assert_done(self.node.cli("bucket", "create", "claims-data"))
         self.assertIn(b"billing", self.cli("group", "list").stdout)
 
     def test_a_short_ttl_warns_of_views(self):
