@@ -1,13 +1,11 @@
 // The box with the filter: it suggests fields and values, and shows where a filter is wrong. `/` leads into it
 // from anywhere on the page.
 
-import { completed, fieldsFor, typingAt } from './completion.js';
 import { h, patch } from './dom.js';
 import { errorOf, refusedIn } from './filter.js';
+import { suggestionsFor } from './suggestions.js';
 
 export const notUnderstood = 'The filter is not understood.';
-const maxSuggestions = 8;
-const pauseMs = 150;
 
 /**
  * @param {string} filter
@@ -27,71 +25,10 @@ export function filterForm(filter, { vocabulary, use, typing = false }) {
     autocomplete: 'off',
     autocapitalize: 'off',
     oninput: changed,
-    onkeydown: key,
-    onblur: () => offer([]),
   });
   input.value = filter;
-  const list = h('ul', { id: 'suggestions', role: 'listbox', 'aria-label': 'Suggestions' });
-  // The box keeps the focus.
-  list.addEventListener('mousedown', (event) => event.preventDefault());
+  const suggestions = suggestionsFor(input, vocabulary, changed);
   const wrong = h('p', { id: 'filter-error', class: 'wrong', role: 'alert' });
-  /** @type {string[]} */
-  let offered = [];
-  let active = -1;
-  let asking = new AbortController();
-  const typed = () => typingAt(input.value, input.selectionStart ?? 0);
-
-  /** @param {string[]} suggestions */
-  function offer(suggestions, chosen = -1) {
-    if (suggestions.length === 0) asking.abort();
-    [offered, active] = [suggestions, chosen];
-    list.hidden = offered.length === 0;
-    input.setAttribute('aria-expanded', String(!list.hidden));
-    if (active < 0) input.removeAttribute('aria-activedescendant');
-    else input.setAttribute('aria-activedescendant', `suggestion-${active}`);
-    patch(
-      list,
-      ...offered.map((one, at) =>
-        h(
-          'li',
-          {
-            id: `suggestion-${at}`,
-            role: 'option',
-            'aria-selected': String(at === active),
-            onclick: () => take(one),
-          },
-          one || '""',
-        ),
-      ),
-    );
-  }
-
-  function suggest() {
-    offer([]);
-    const { signal } = (asking = new AbortController());
-    const at = typed();
-    if (!at) return;
-    setTimeout(async () => {
-      if (signal.aborted) return;
-      const found =
-        at.field === null
-          ? fieldsFor(await vocabulary.fields(), at.prefix)
-          : await vocabulary.values(at.field, at.prefix, signal).catch(() => []); // one can type without them
-      const isComplete = at.field !== null && found.length === 1 && found[0] === at.prefix;
-      if (!signal.aborted && !isComplete) offer(found.slice(0, maxSuggestions));
-    }, pauseMs);
-  }
-
-  /** @param {string} suggestion */
-  function take(suggestion) {
-    const at = typed();
-    if (!at) return offer([]);
-    const { text, caret } = completed(input.value, at, suggestion);
-    input.value = text;
-    input.setSelectionRange(caret, caret);
-    changed();
-    if (at.field !== null) offer([]);
-  }
 
   function changed() {
     const text = input.value.trim();
@@ -99,45 +36,20 @@ export function filterForm(filter, { vocabulary, use, typing = false }) {
     // Where each key counts, the page would silently go on with the last valid filter.
     show(typing ? error : null);
     if (!error && (typing || (text === '' && filter))) use(text);
-    if (text) suggest();
-    else offer([]);
-  }
-
-  /** @param {KeyboardEvent} event */
-  function key(event) {
-    const move = Number(event.key === 'ArrowDown') - Number(event.key === 'ArrowUp');
-    if (move && offered.length)
-      offer(offered, (Math.max(active, move < 0 ? 0 : -1) + move + offered.length) % offered.length);
-    else if (move) suggest();
-    else if (active >= 0 && (event.key === 'Enter' || event.key === 'Tab')) take(offered[active]);
-    else if (event.key === 'Escape' && offered.length) offer([]);
-    else return;
-    event.preventDefault();
+    if (text) suggestions.suggest();
+    else suggestions.close();
   }
 
   /** @param {import('./filter.js').FilterError | null} error */
   function show(error) {
     input.setAttribute('aria-invalid', String(Boolean(error)));
-    if (!error) return patch(wrong);
-    const { from, to, message } = error;
-    const text = input.value;
-    patch(
-      wrong,
-      h(
-        'code',
-        {},
-        text.slice(Math.max(0, from - 40), from),
-        h('mark', {}, text.slice(from, to)),
-        text.slice(to, to + 40),
-      ),
-      ` At character ${[...text.slice(0, from)].length + 1}: ${message}`,
-    );
+    patch(wrong, error && errorText(input.value, error));
   }
 
   /** @param {Event} event */
   function submit(event) {
     event.preventDefault();
-    offer([]);
+    suggestions.close();
     const error = errorOf(input.value);
     show(error);
     if (error) input.setSelectionRange(error.from, error.to);
@@ -151,7 +63,21 @@ export function filterForm(filter, { vocabulary, use, typing = false }) {
     return Boolean(found);
   }
 
-  offer([]);
   show(errorOf(input.value));
-  return { element: h('form', { class: 'filter', onsubmit: submit }, input, list, wrong), isRefused };
+  return {
+    element: h('form', { class: 'filter', onsubmit: submit }, input, suggestions.list, wrong),
+    isRefused,
+  };
 }
+
+/** @param {string} text the filter @param {import('./filter.js').FilterError} error */
+const errorText = (text, { from, to, message }) => [
+  h(
+    'code',
+    {},
+    text.slice(Math.max(0, from - 40), from),
+    h('mark', {}, text.slice(from, to)),
+    text.slice(to, to + 40),
+  ),
+  ` At character ${[...text.slice(0, from)].length + 1}: ${message}`,
+];

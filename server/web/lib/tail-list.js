@@ -1,0 +1,210 @@
+// The list of Tail: the newest events by second. It scrolls to new events unless the user holds it.
+
+import { h, patch } from './dom.js';
+import { eventRow } from './event-list.js';
+import { readOf } from './events.js';
+import { of } from './numbers.js';
+import { epochOf } from './progress.js';
+import { now, second } from './time.js';
+import { link } from './view.js';
+
+/** What is older goes, so that a page that is left open stays small. */
+const mostBeats = 120;
+const mostRows = 1500;
+const mostOfSecond = 100;
+/** Events come in many small pieces: they are drawn together. */
+const drawMs = 100;
+/** How many seconds the state tells of, and how many may still grow. */
+const stateSeconds = 10;
+const openSeconds = 2;
+
+/** @typedef {import('./events.js').Line} Line */
+/** @typedef {import('./event-list.js').Make} Make */
+/** @typedef {{read: import('./events.js').Read, row: HTMLElement | null}} Entry `row`: once it is drawn */
+/**
+ * A second: `all` events came, and these are shown. Or a time that was left out. `order`: in which they came.
+ * @typedef {{time: number, order: number, all: number, entries: Entry[], leftOut?: number, section: HTMLElement | null}} Beat
+ */
+
+/** @param {string} bucket @param {() => void} changed called when the list is held or resumed */
+export function tailList(bucket, changed) {
+  let store = beatStore(bucket);
+  /** @type {Make} */
+  let make = {};
+  /** Events that are not in the store yet. @type {Line[]} */
+  let came = [];
+  /** How many events came while the list was held. */
+  let missed = 0;
+  let drawing = 0;
+  const { list, hold, follow, isHeld } = holdableList(() => {
+    if (!isHeld()) missed = 0;
+    draw();
+    changed();
+  });
+
+  function draw() {
+    if (!isHeld()) drawBeats(list, store.beats, make);
+  }
+
+  /** Empties and resumes the list. @param {Make} next how to show events */
+  function reset(next) {
+    [store, came, make] = [beatStore(bucket), [], next];
+    follow(true);
+  }
+
+  /** @param {Line[]} lines */
+  function add(lines) {
+    for (const line of lines) came.push(line);
+    drawing ||= setTimeout(() => {
+      drawing = 0;
+      if (isHeld()) missed += came.length;
+      store.add(came.splice(0));
+      draw();
+    }, drawMs);
+  }
+
+  /** @param {number} from @param {number} to @param {number} all the number of events that were skipped */
+  function addGap(from, to, all) {
+    // Just before the second itself.
+    Object.assign(store.beatAt(from - 0.5), { all, leftOut: to });
+    draw();
+  }
+
+  /** The status in words; empty before the first event. */
+  function status() {
+    if (isHeld()) return missed ? `Held. ${of(missed, 'new event')} since.` : 'Held.';
+    const end = Math.floor(now()) - openSeconds;
+    const found = store.beats
+      .filter(({ time, leftOut }) => !leftOut && time >= end - stateSeconds && time < end)
+      .reduce((sum, { all }) => sum + all, 0);
+    return store.beats.length ? `${of(found, 'event')} in the last ${stateSeconds} seconds` : '';
+  }
+  return { element: list, hold, reset, add, addGap, status, close: () => clearTimeout(drawing) };
+}
+
+/** A list that Space, its button, scrolling up, or opening an event holds. @param {() => void} changed */
+function holdableList(changed) {
+  let held = false;
+  /** Where the list stood when it was held, until the user scrolls. */
+  let heldAt = -1;
+  const hold = h('button', { onclick: () => follow(held), title: 'Space, in the list' });
+  const list = h('div', {
+    class: 'beats',
+    tabindex: 0,
+    role: 'region',
+    'aria-label': 'Events',
+    onkeydown: (/** @type {KeyboardEvent} */ event) => {
+      if (event.key !== ' ' || event.target !== list) return;
+      event.preventDefault();
+      follow(held);
+    },
+  });
+
+  /** @param {boolean} on */
+  function follow(on) {
+    held = !on;
+    heldAt = held ? list.scrollTop : -1;
+    patch(hold, held ? 'Resume' : 'Hold');
+    changed();
+  }
+  list.addEventListener('scroll', () => {
+    if (list.scrollTop === heldAt) return; // the last drawing scrolled, and its event comes late
+    heldAt = -1;
+    const end = list.scrollHeight - list.scrollTop - list.clientHeight < 40;
+    if (end === held && (end || list.matches(':hover, :focus-within'))) follow(end);
+  });
+  list.addEventListener(
+    'toggle',
+    (event) => {
+      if (/** @type {HTMLDetailsElement} */ (event.target).open) follow(false);
+    },
+    true,
+  );
+  return { list, hold, follow, isHeld: () => held };
+}
+
+/** Keeps a limited number of seconds and events. @param {string} bucket */
+function beatStore(bucket) {
+  /** By their time, the oldest first. @type {Beat[]} */
+  const beats = [];
+  let made = 0;
+
+  /** Sorts events into their seconds. @param {Line[]} came */
+  function add(came) {
+    /** @type {Map<number, Line[]>} */
+    const seconds = new Map();
+    for (const line of came) {
+      const time = epochOf(line.key);
+      const lines = seconds.get(time);
+      if (lines) lines.push(line);
+      else seconds.set(time, [line]);
+    }
+    for (const [time, lines] of seconds) {
+      const beat = beatAt(time);
+      const room = mostOfSecond - beat.entries.length;
+      // Some of all types: they come one type after the other.
+      const step = Math.max(1, lines.length / Math.max(1, room));
+      for (let at = 0; at < lines.length && beat.entries.length < mostOfSecond; at += step)
+        beat.entries.push({ read: readOf(bucket, lines[Math.floor(at)]), row: null });
+      beat.entries.sort((a, b) => a.read.time - b.read.time);
+      beat.all += lines.length;
+    }
+    let rows = beats.reduce((sum, { entries }) => sum + entries.length, 0);
+    // Not by their time: a late event would go before it is drawn.
+    while (beats.length > mostBeats || (rows > mostRows && beats.length > 1)) {
+      const oldest = beats.reduce((one, other) => (other.order < one.order ? other : one));
+      rows -= oldest.entries.length;
+      beats.splice(beats.indexOf(oldest), 1);
+    }
+  }
+
+  /** @param {number} time @returns {Beat} */
+  function beatAt(time) {
+    const after = beats.findLastIndex((one) => one.time <= time) + 1;
+    if (beats[after - 1]?.time === time) return beats[after - 1];
+    const beat = { time, order: ++made, all: 0, entries: [], section: null };
+    beats.splice(after, 0, beat);
+    return beat;
+  }
+  return { beats, add, beatAt };
+}
+
+/** @param {HTMLElement} list @param {Beat[]} beats @param {Make} make */
+function drawBeats(list, beats, make) {
+  const sections = new Set(beats.map(({ section }) => section));
+  for (const section of [...list.children])
+    if (!sections.has(/** @type {HTMLElement} */ (section))) section.remove();
+  beats.forEach((beat, at) => {
+    const section = (beat.section ??= h(
+      'section',
+      { class: 'beat' },
+      h('h2', {}, second(Math.ceil(beat.time))),
+      h('div', {}, h('div'), h('p')),
+    ));
+    if (list.children[at] !== section) list.insertBefore(section, list.children[at] ?? null);
+    const [rows, more] = section.children[1].children;
+    beat.entries.forEach((entry, place) => {
+      if (entry.row) return;
+      entry.row = eventRow(entry.read, make);
+      rows.insertBefore(entry.row, rows.children[place] ?? null);
+    });
+    patch(more, moreOf(beat));
+  });
+  list.scrollTop = list.scrollHeight;
+}
+
+/** What of a second is not shown. @param {Beat} beat */
+const moreOf = ({ time, all, entries, leftOut }) =>
+  leftOut
+    ? h(
+        'a',
+        { href: link('now', { from: Math.ceil(time), to: leftOut }) },
+        `${of(all, 'event')} until ${second(leftOut)} left out`,
+      )
+    : all > entries.length
+      ? h(
+          'a',
+          { href: link('time', { second: time }) },
+          `${of(all - entries.length, 'more event')} in this second`,
+        )
+      : null;
