@@ -9,12 +9,37 @@ import { parse, termsOf } from './filter.js';
 /** Of a longer text only the start is searched, and a regular expression gets less. */
 const maxCharacters = 20000;
 const maxForRegex = 500;
+const maxRegexSteps = 5e6;
 
 const escaped = (/** @type {string} */ text) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
-/** A browser backtracks, so an expression from a link could stop the page. @param {string} regex */
-const isCheap = (regex) =>
-  !/\)[*+{]/.test(regex) && (regex.match(/[*+?{]/g)?.length ?? 0) <= 2 && regex.split('(').length < 6;
+/**
+ * How many characters of a value a regular expression may search. A browser backtracks, so an expression from a
+ * link could stop the page: alternatives and repetitions multiply the ways to match.
+ * @param {string} regex a valid one
+ */
+function searchLength(regex) {
+  const shape = regex.replace(/\\[^c]|\[(?:\\.|[^\\\]])*\]/gs, 'x').replaceAll('(?', '(');
+  if (/\)[*+{]/.test(shape)) return 0;
+  const alternatives = [1];
+  let ways = 1;
+  let repetitions = 0;
+  for (const sign of shape) {
+    if (sign === '(') alternatives.push(1);
+    else if (sign === '|') ++alternatives[alternatives.length - 1];
+    else if (sign === ')') ways *= alternatives.pop() ?? 1;
+    else if (sign === '?') ways *= 2;
+    else if ('*+{'.includes(sign)) ++repetitions;
+  }
+  // The start and the end of each repetition are positions in order: there are "length + k choose k" such choices.
+  const positions = repetitions + 1;
+  let steps = shape.length * ways * alternatives[0];
+  for (let length = 1; length <= maxForRegex; ++length) {
+    steps *= (length + positions) / length;
+    if (steps > maxRegexSteps) return length - 1;
+  }
+  return maxForRegex;
+}
 
 /** @param {RegExp} regex @param {string} text @returns {Span[]} */
 const spansOf = (regex, text) =>
@@ -38,10 +63,10 @@ function inOrder(pieces, text) {
 
 /** @param {import('./filter.js').Pattern} pattern @param {boolean} anywhere @param {string} text @returns {Span[]} */
 function matchesOf(pattern, anywhere, text) {
-  if (pattern.kind === 'regex')
-    return isCheap(pattern.text)
-      ? spansOf(new RegExp(pattern.text, pattern.ignoresCase ? 'gsi' : 'gs'), text.slice(0, maxForRegex))
-      : [];
+  if (pattern.kind === 'regex') {
+    const start = text.slice(0, searchLength(pattern.text));
+    return start ? spansOf(new RegExp(pattern.text, pattern.ignoresCase ? 'gsi' : 'gs'), start) : [];
+  }
   if (pattern.kind === 'wildcard') return inOrder(pattern.text.split('*'), text);
   if (anywhere) return spansOf(new RegExp(escaped(pattern.text), 'gi'), text);
   return text === pattern.text ? [[0, text.length]] : [];

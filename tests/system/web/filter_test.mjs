@@ -367,3 +367,14 @@ test('matches are marked, unless the term is negated or could stop the page', ()
     [[], [], []],
   );
 });
+
+test('the more ways a regular expression has to match, the less of a value it searches', () => {
+  const reach = (regex) => markerOf(`m~/${regex}/`)('m', 'a'.repeat(1000)).at(-1)?.[1] ?? 0;
+  assert.deepEqual(['a.*', '(a|b|c)', '[(|*+a]', '\\(?a'].map(reach), [500, 500, 500, 500]);
+  const [plain, branching] = ['.*.*a', '(a|a)(a|a)(a|a)(a|a).*.*a'].map(reach);
+  assert.ok(branching > 0 && branching < 50 && plain > 100 && plain < 200, `${plain}, ${branching}`);
+  assert.deepEqual(
+    [`(${'a|'.repeat(50)}a)`.repeat(4), '(a|)'.repeat(30), 'a?'.repeat(30), '(a|a){9}'].map(reach),
+    [0, 0, 0, 0],
+  );
+});
