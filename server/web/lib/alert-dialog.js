@@ -9,6 +9,7 @@ import { judgedEvents } from './chart.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h, patch } from './dom.js';
 import { whereOf } from './filter-sql.js';
+import { exactNumber } from './json.js';
 import { of } from './numbers.js';
 import { nameOf } from './saved.js';
 import { isTime } from './series.js';
@@ -47,7 +48,7 @@ function offerOfQuery(params, answer) {
   const sql = params.get('sql') ?? '';
   const having = (/** @type {(value: any) => boolean} */ test) =>
     answer?.columns.filter((name, at) => name !== 'epoch' && answer.rows.some((row) => test(row[at]))) ?? [];
-  const labels = having((value) => typeof value === 'string' && !isTime(value));
+  const labels = having((value) => ['string', 'bigint'].includes(typeof value) && !isTime(value));
   const limits = having((value) => typeof value === 'number').flatMap(
     (column) =>
       /** @type {[string, string][]} */ ([
@@ -108,7 +109,7 @@ function openAlertDialog(offer) {
     rows.forEach((row, at) => (row.hidden = at === 0 ? !threshold.required : value === 'unusual'));
     const limit = {
       above: value[0] === '>',
-      threshold: Number(threshold.value),
+      threshold: exactNumber(threshold.value),
       minutes: Number(minutes.value),
     };
     query.value = lacksThreshold() ? '' : offer.sqlOf(threshold.required ? value.slice(1) : '', limit);

@@ -5,7 +5,7 @@ import { allOf, canHave, errorOf, having, literal, parse } from './filter.js';
 import { name, text, written, writtenName } from './sql.js';
 import { address, viewOf } from './view.js';
 
-/** @typedef {{above: boolean, threshold: number, minutes: number}} Limit */
+/** @typedef {{above: boolean, threshold: number | bigint, minutes: number}} Limit */
 
 /** The window of an alert ends this long ago: newer seconds may still grow. */
 const lagSeconds = 10;

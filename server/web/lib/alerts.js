@@ -2,6 +2,7 @@
 
 import { call } from './api.js';
 import { h } from './dom.js';
+import { isLargeInteger } from './json.js';
 import { told } from './news.js';
 import { digits, lasting } from './numbers.js';
 import { head, number, table } from './table.js';
@@ -54,7 +55,7 @@ export function instanceText(instance) {
   if (change) return told(change, 1).join('').replace(/\.$/, '');
   const values = Object.entries(instance.values).map(([name, value]) => [
     name,
-    value && Number.isFinite(Number(value)) ? digits(Number(value), 4) : value,
+    value && Number.isFinite(Number(value)) && !isLargeInteger(value) ? digits(Number(value), 4) : value,
   ]);
   return [...Object.entries(instance.labels), ...values].map((pair) => pair.join(' ')).join(', ');
 }

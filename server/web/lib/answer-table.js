@@ -2,6 +2,7 @@
 
 import { h } from './dom.js';
 import { tree } from './event-list.js';
+import { jsonText } from './json.js';
 import { longText } from './long-text.js';
 import { count, digits } from './numbers.js';
 import { isTime } from './series.js';
@@ -30,7 +31,7 @@ export function answerTable({ columns, rows }) {
       'td',
       {
         class: numeric[at] ? (most[at] > 0 ? 'number bar' : 'number') : null,
-        css: most[at] > 0 ? { '--share': Math.max(0, value / most[at]) } : {},
+        css: most[at] > 0 ? { '--share': Math.max(0, Number(value) / most[at]) } : {},
       },
       typeof value === 'number' && numeric[at] ? digits(value) : textOf(value),
     );
@@ -88,7 +89,7 @@ function textOf(value) {
 
 /** An event or a part of one: a line, and opened a tree. @param {any} value */
 function folded(value) {
-  const line = JSON.stringify(value);
+  const line = jsonText(value);
   if (line.length <= 60) return line;
   const element = h('details', { class: 'folded' }, h('summary', {}, line.slice(0, mostInLine)));
   element.addEventListener(
@@ -104,8 +105,7 @@ export const asCsv = ({ columns, rows }) =>
     .map((row) =>
       row
         .map((value) => {
-          const text =
-            value === null ? '' : typeof value === 'object' ? JSON.stringify(value) : String(value);
+          const text = value === null ? '' : typeof value === 'object' ? jsonText(value) : String(value);
           const safe = typeof value === 'string' && /^[=+\-@\t\r]/.test(text) ? `'${text}` : text;
           return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
         })

@@ -1,13 +1,32 @@
-// JSON whose large integers keep their digits. Pure.
+// JSON whose large integers keep their digits. As a number, an integer beyond 2^53 would show other digits.
 
-/**
- * An integer beyond 2^53, such as an id, becomes a string of its digits: as a number it would show other digits. A
- * browser that does not pass the source text to the reviver rounds it.
- * @param {string} text
- */
-export const parseJson = (text) =>
-  /[:,[]\s*-?\d{16}/.test(text)
-    ? JSON.parse(text, (_, value, /** @type {{source?: string}} */ { source = '' } = {}) =>
-        /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? source : value,
-      )
-    : JSON.parse(text);
+/** Precedes the digits while they pass through JSON as a string. It is random, so that no event contains it. */
+const tag = `integer${Math.random().toString(36).slice(2)}:`;
+const tagged = new RegExp(`"${tag}(-?\\d+)"`, 'g');
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/gs;
+
+/** @param {string} text */
+export const isLargeInteger = (text) => /^[+-]?\d+$/.test(text) && !Number.isSafeInteger(Number(text));
+
+/** The number that a text spells, with all digits if it is an integer. @param {string} text */
+export const exactNumber = (text) => (isLargeInteger(text) ? BigInt(text) : Number(text));
+
+/** @param {string} text @param {(digits: string) => unknown} [large] makes the value of a large integer */
+export function parseJson(text, large = BigInt) {
+  if (!/[:,[]\s*-?\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(
+    text.replace(stringOrNumber, (token) => (isLargeInteger(token) ? `"${tag}${token}"` : token)),
+    (_, value) =>
+      typeof value === 'string' && value.startsWith(tag) ? large(value.slice(tag.length)) : value,
+  );
+}
+
+/** JSON.stringify that writes a bigint as a number. @param {unknown} value @param {number} [indent] */
+export const jsonText = (value, indent) =>
+  JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? tag + one : one), indent).replace(
+    tagged,
+    '$1',
+  );
+
+/** @param {unknown} value */
+export const isNumber = (value) => typeof value === 'number' || typeof value === 'bigint';

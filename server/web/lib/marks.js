@@ -2,6 +2,7 @@
 // points at the places. Pure.
 
 import { parse, termsOf } from './filter.js';
+import { isNumber } from './json.js';
 
 /** @typedef {[from: number, to: number]} Span */
 /** @typedef {(field: string, value: unknown) => Span[]} Marker spans of `String(value)`, in order and apart */
@@ -74,7 +75,7 @@ function matchesOf(pattern, anywhere, text) {
 
 /** @param {import('./filter.js').Compare} term @param {any} value */
 const holds = ({ sign, value: bound }, value) =>
-  typeof value === typeof bound &&
+  (isNumber(bound) ? isNumber(value) : typeof value === 'string') &&
   { '<': value < bound, '<=': value <= bound, '>': value > bound, '>=': value >= bound }[sign];
 
 /** @param {string} filter a valid one @returns {Marker} */

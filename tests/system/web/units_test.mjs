@@ -11,10 +11,13 @@ import {
   leadOf,
   queryAlert,
 } from '../../../server/web/lib/alert-sql.js';
+import { instanceText } from '../../../server/web/lib/alerts.js';
+import { asCsv } from '../../../server/web/lib/answer-table.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { healthOf } from '../../../server/web/lib/health.js';
+import { jsonText, parseJson } from '../../../server/web/lib/json.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
 import { amountOf, calm, newsOf, recentRate, told, withoutLateRows } from '../../../server/web/lib/news.js';
 import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
@@ -430,4 +433,18 @@ test('the busiest are those who take most of anything between two looks', () => 
   ];
   assert.deepEqual(busiest(before, now), [use('bob', 1, 2000), use('ann', 10)]);
   assert.deepEqual(busiest([], now), []);
+});
+
+test('a large integer keeps its digits and stays a number', () => {
+  const id = '1234567890123456789';
+  const text = `{"a":${id},"b":["${id}","\\":${id}\\\\",-${id},0.12345678901234566,9007199254740991]}`;
+  const event = parseJson(text);
+  assert.deepEqual(event, {
+    a: BigInt(id),
+    b: [id, `":${id}\\`, -BigInt(id), 0.12345678901234566, 2 ** 53 - 1],
+  });
+  assert.equal(jsonText(event), text);
+  assert.equal(asCsv({ columns: ['a', 'b'], rows: [[-event.a, [event.a]]] }), `a,b\n-${id},[${id}]`);
+  assert.equal(instanceText({ labels: {}, values: { id } }), `id ${id}`);
+  assert.ok(writtenWhere(`a>${id}`).includes(`> ${id}`));
 });
