@@ -2,26 +2,36 @@
 
 import concurrent.futures
 import contextlib
+import inspect
+import io
 import itertools
 import json
 import logging
 import os
+import random
 import re
+import string
 import subprocess
 import time
 import tomllib
 import unittest
 import unittest.mock
-from datetime import datetime, timedelta, timezone
+import uuid
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
 
 from harness import debian_python, support  # noqa: F401
 
 import carillon
 import crc32c
 import grpc
+import hpack
+import numpy
+import pandas
 import xxhash
 import zstandard
-from carillon import _checksum, _keys, _messages, _outbox, _prefetch, _times, _writer
+from carillon import (_channel, _checksum, _hpack, _keys, _messages, _outbox, _prefetch, _sender,
+                      _times, _where)
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 
@@ -79,13 +89,74 @@ class WithoutNodesTest(unittest.TestCase):
             value = bytes(n * n % 251 for n in range(size))
             self.assertEqual(_checksum.crc_of_value(value), crc32c.crc32c(value))
 
+    def test_the_names_and_parameters_of_release_0_3_remain(self):
+        released = read_text("tests/data/python_api_0.3.txt").splitlines()
+        for name, *parameters in (line.split(" ") for line in released):
+            owner, _, member = name.partition(".")
+            self.assertIn(owner, carillon.__all__)
+            found = getattr(carillon, owner)
+            found = getattr(found, member) if member else found
+            if parameters:
+                current = ["*" * (one.kind == one.KEYWORD_ONLY)
+                           + str(one.replace(annotation=one.empty))
+                           for one in inspect.signature(found).parameters.values()]
+                self.assertEqual(current[:len(parameters)], parameters, name)
+                self.assertTrue(all("=" in added for added in current[len(parameters):]), name)
+
+    def test_its_headers_are_those_of_another_implementation(self):
+        draw = random.Random(support.SEED)
+        values = ["".join(draw.choices(string.printable[:95], k=size))
+                  for size in (*range(40), 126, 127, 128, 254, 255, 256, 3000)]
+        encoder, decoder = hpack.Encoder(), _hpack.HeaderDecoder()
+        for _ in range(300):
+            headers = {":status": draw.choice(["200", "404", "502"]),
+                       f"x-{draw.randrange(3)}": draw.choice(values)}
+            if draw.random() < 0.02:
+                encoder.header_table_size = draw.randrange(4097)
+            self.assertEqual(decoder.decode(encoder.encode(headers, draw.random() < 0.7)), headers)
+            self.assertEqual(dict(hpack.Decoder().decode(_hpack.encode_headers(headers.items()))),
+                             headers)
+
+    def test_a_channel_keeps_the_limits_of_a_server_and_its_deadline(self):
+        def echo(request, context):
+            if request == b"refuse":
+                context.abort(grpc.StatusCode.NOT_FOUND, "no caf\u00e9, 100%")
+            if request == b"hang":
+                released.result()
+            yield from [request] * 2
+
+        released = concurrent.futures.Future()
+        server = grpc.server(
+            self.enterContext(concurrent.futures.ThreadPoolExecutor(4)),
+            [grpc.method_handlers_generic_handler(
+                "test", {"Echo": grpc.unary_stream_rpc_method_handler(echo)})],
+            options=[("grpc.max_concurrent_streams", 2), ("grpc.http2.bdp_probe", 0)])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        self.addCleanup(lambda: server.stop(0).wait())
+        self.addCleanup(released.set_result, None)
+        self.enterContext(unittest.mock.patch.object(_channel, "_RECEIVE_WINDOW", 70_000))
+        channel = _channel.Channel(f"127.0.0.1:{port}", None, 60)
+        self.addCleanup(channel.close)
+        requests = [b"refuse", *(os.urandom(size) for size in (0, 1, 16_379, 65_531, 3 << 20) * 2)]
+        refused, *calls = [channel.start("/test/Echo", one, [], 60) for one in requests]
+        channel.wait()
+        self.assertTrue([one.responses() for one in calls] == [[one] * 2 for one in requests[1:]])
+        self.assertRaisesRegex(carillon.Error, "^NOT_FOUND: no caf\u00e9, 100%$", refused.responses)
+        self.assertTrue(channel.is_usable())
+        self.enterContext(unittest.mock.patch.object(_channel, "_SILENT_SECONDS", 0.05))
+        with self.assertRaises((TimeoutError, carillon.Error)):
+            call = channel.start("/test/Echo", b"hang", [], 0.1)
+            channel.wait()
+            call.responses()
+
     def test_times(self):
         noon = datetime(2026, 1, 2, 12, tzinfo=timezone.utc)
         now = noon.timestamp()
         for given, offset in (("now", 0), ("-1h30m", -5400), ("now+1.5s", 1.5), (noon, 0), (now, 0),
                               (timedelta(days=-1), -86400), ("2026-01-02 12:01", 60)):
             self.assertEqual(_times.seconds_of(given, now), now + offset, given)
-        for given in ("5m", "-5", noon.replace(tzinfo=None), now * 1000, float("nan")):
+        for given in ("5m", "-5", now * 1000, float("nan")):
             self.assertRaises(ValueError, _times.seconds_of, given, now)
         self.assertRaisesRegex(TypeError, "not a time", _times.seconds_of, noon.date(), now)
 
@@ -220,14 +291,14 @@ class ClientTest(support.NodeTest):
         def slowly(name, calls):
             sizes.append(len(calls))
             clock.monotonic.return_value += cluster.timeout * 0.4
-            with writer._changed:
-                writer._changed.notify_all()
+            with writer._sender.get()._changed:
+                writer._sender.get()._changed.notify_all()
             return try_all(name, calls)
 
-        for module in (_outbox, _writer):
+        for module in (_outbox, _sender):
             self.enterContext(unittest.mock.patch.object(module, "time", clock))
         self.enterContext(unittest.mock.patch.object(cluster, "try_all", slowly))
-        with self.client.writer(seals=False) as writer, writer._changed:
+        with self.client.writer(seals=False) as writer, writer._sender.get()._changed:
             for n in range(400):
                 writer.write({"n": n, "timestamp": self.now - 10 - 4 * n})
         self.assertGreater(clock.monotonic(), 3 * cluster.timeout)
@@ -258,6 +329,126 @@ class ClientTest(support.NodeTest):
                                  "message": "order 7", "ratio": "inf", "when": "0:00:00",
                                  "extra_type": "refund", "extra_timestamp": 5})
         self.assertEqual(second["exception"], "ZeroDivisionError: by zero")
+
+    def test_the_handler_raises_nothing_and_keeps_values(self):
+        class Unprintable:
+            def __str__(self):
+                raise RuntimeError
+
+        log = logging.Logger("shop")
+        log.addHandler(handler := carillon.Handler(self.client.writer()))
+        with contextlib.redirect_stderr(io.StringIO()) as printed:
+            log.info("%(id)s", {"number": 1})
+            log.info("%s", Unprintable())
+            handler.close()
+        self.assertEqual((printed.getvalue().count("Logging error"), handler.dropped), (2, 2))
+        loop = []
+        loop.append(loop)
+        log.info("on", extra={"subtype": [1], "all": {
+            (1, 2): [numpy.int64(3), Decimal("12.50"), float("nan"), Unprintable(), loop]}})
+        self.client.close()
+        (event,) = self.enterContext(carillon.Client(self.node.grpc)).read()
+        self.assertEqual((event["extra_subtype"], event["all"]), ([1], {
+            "(1, 2)": [3, 12.5, "nan", "<unprintable Unprintable>", ["[[...]]"]]}))
+
+    def test_the_handler_starts_without_a_cluster_and_reports_drops_once(self):
+        self.node.kill()
+        self.client._cluster.timeout = 1000  # a wait would outlast the test
+        log = logging.Logger("shop")
+        log.addHandler(handler := carillon.Handler(self.client.writer(max_buffered_bytes=1)))
+        with contextlib.redirect_stderr(io.StringIO()) as printed:
+            for n in range(50):
+                log.info("", extra={"n": n})
+            handler.close()
+            handler.close()
+        self.assertRegex(printed.getvalue(),
+                         r"\A.*buffer is full.*\ncarillon: 49 log records were dropped\n\Z")
+        self.node = self.start()
+        self.assertEqual(self.wait_until(lambda: numbers(self.client.read()), "the record"), [0])
+
+    def test_an_unchecked_writer_keeps_its_events_until_the_bucket_exists(self):
+        with self.client.writer("later", check=False) as writer:
+            writer.write({"n": 0})
+            self.assert_fails("NOT_FOUND", writer.flush)
+            self.node.output("bucket", "create", "later")
+            self.wait_until(lambda: unless_failed(lambda: writer.flush() is None), "a flush")
+        self.assertEqual(numbers(self.client.read(bucket="later")), [0])
+
+    def test_it_avoids_a_members_address_that_leads_to_another_cluster(self):
+        far = self.start(f"{self.root}/far", arguments=["--advertise", self.node.grpc])
+        self.write([{"n": 0}])
+        with carillon.Client(far.grpc) as client:
+            with client.writer() as writer:
+                writer.write({"n": 1})
+            self.assertEqual(numbers(client.read()), [1])
+            far.kill()
+            client._cluster.timeout = 0.5
+            self.assertRaises(carillon.Error, list, client.read())
+        self.assertEqual(numbers(self.client.read()), [0])
+
+    def test_errors_explain_ports_and_use_the_names_of_python(self):
+        self.assertRaisesRegex(ValueError, "gRPC port", carillon.Client, f"http://{self.node.http}")
+        with carillon.Client(self.node.http, timeout=2) as client:
+            self.assertRaisesRegex(carillon.Error, "speaks HTTP.*gRPC port", list, client.read())
+        self.assertRaisesRegex(carillon.Error, r"\(all_time=True\)", self.client.query,
+                               "SELECT n FROM events")
+        self.assertRaisesRegex(TypeError, "must be a dict", self.write, ["text"])
+
+    def test_values_keep_their_meaning_in_events_and_parameters(self):
+        pairs = [(Decimal("12.50"), "12.50"), (Decimal("1E+3"), "1E+3"), (numpy.bool_(1), "true"),
+                 (Decimal("0.12345678901234567890123"), "0.12345678901234567890123"),
+                 (uuid.UUID(int=0), '"00000000-0000-0000-0000-000000000000"'),
+                 (date(2026, 1, 2), '"2026-01-02"'), (numpy.float32(0.1), "0.1"),
+                 (numpy.int64(2 ** 62 + 1), str(2 ** 62 + 1)), (pandas.NaT, "null"),
+                 (numpy.array([[1], [2]]), "[[1],[2]]"),
+                 (numpy.datetime64(1, "ns"), '"1970-01-01T00:00:00.000000001Z"')]
+        self.write({"type": f"T{n}", "n": n, "timestamp": numpy.int64(self.now), "v": value}
+                   for n, (value, _) in enumerate(pairs))
+        for n, (value, text) in enumerate(pairs):
+            (line,) = self.client.lines(*self.client.chunks(type=f"T{n}"))
+            self.assertEqual(line.decode().partition('"v":')[2], text + "}")
+            found = self.client.read(type=f"T{n}", where="v = $1 OR v IS NULL", parameters=[value])
+            self.assertEqual(numbers(found), [n])
+        frame = self.client.query("SELECT v FROM events WHERE time > now() - $2 AND n = ANY ($1) "
+                                  "ORDER BY n", [7, 8], timedelta(days=1)).dataframe()
+        self.assertEqual(list(frame["v"]), [2 ** 62 + 1, None])
+        self.assertRaises(ValueError, self.write, [{"v": Decimal("NaN")}])
+
+    def test_times_without_a_zone_cause_a_warning_outside_utc(self):
+        self.addCleanup(time.tzset)
+        self.enterContext(unittest.mock.patch.dict(os.environ, TZ="EST5"))
+        time.tzset()
+        local = datetime.fromtimestamp(self.now)
+        with self.assertWarnsRegex(UserWarning, "read as local time"):
+            self.write([{"n": 0, "timestamp": local}])
+            (event,) = self.client.read(local)
+        self.assertEqual(event["timestamp"], local.isoformat() + "-05:00")
+        with self.assertWarnsRegex(UserWarning, "read as UTC"):
+            self.write([{"n": 1, "timestamp": local.isoformat()}])
+        self.assertEqual(numbers(self.client.read("-6h", "-4h")), [1])
+
+    def test_a_field_time_that_is_no_time_is_an_ordinary_field(self):
+        values = [125, 0.25, 0, -5, "125", "20260102", 99_999_999, 5e10, 1e30, "12:30", True, None,
+                  "0001-01-01T00:00:00Z", [1]]
+        for field in ("time", "@timestamp"):
+            self.write({"type": field, field: value} for value in values)
+            self.assertCountEqual([one[field] for one in self.client.read(type=field)], values)
+            self.assertRaisesRegex(ValueError, "ttl", self.write, [{field: 100_000_000}])
+
+    def test_read_takes_a_condition_and_a_limit(self):
+        for dc in "12":
+            self.write(({"n": n, "timestamp": self.now - 100 + n // 4, "type": ["A", "é"][n % 2],
+                         "subtype": ["", "s", "t"][n % 3], "event": "x"} for n in range(40)), dc=dc)
+        self.enterContext(unittest.mock.patch.object(_where, "_QUERY_BYTES", 2000))
+        for options in ({}, {"type": "é"}, {"subtype": ""}, {"subtype": "s", "dc": "2"},
+                        {"start": self.now - 99, "end": self.now - 92}):
+            self.assertCountEqual(
+                self.client.read(where="n < 9 OR n > 20 -- not between", **options),
+                [one for one in self.client.read(**options) if not 9 <= one["n"] <= 20])
+        self.assertEqual(numbers(self.client.read(where="n % 8 = 0", limit=5)), [0, 0, 8, 8, 16])
+        self.assertEqual([len(list(self.client.read(limit=n))) for n in (0, 3, 99)], [0, 3, 80])
+        for bad in ("n >", "true) OR (true"):
+            self.assert_fails("INVALID_ARGUMENT", list, self.client.read("now", where=bad))
 
     def test_reads_decode_dictionaries_and_cross_pages(self):
         events = [{"timestamp": self.now - 4000 + n // 3, "type": "API", "n": n,
@@ -409,6 +600,8 @@ class LoginTest(support.NodeTest):
         os.mkdir(authority := os.path.join(self.root, "authority"))
         os.link(f"{certs}/ca.crt", f"{authority}/ca.crt")
 
+        with carillon.Client(node.grpc, timeout=2) as client:
+            self.assertRaisesRegex(carillon.Error, "TLS", list, client.read())
         with carillon.Client(node.grpc, certs=authority, token=tokens["write"]) as client:
             client.writer().write({"n": 0})
         with carillon.Client(node.grpc, certs=admin["CARILLON_CERTS"]) as client:

@@ -1,0 +1,226 @@
+"""The Python client in programs that fork, reconfigure logging, and end in many ways."""
+
+import contextlib
+import http.client
+import os
+import signal
+import subprocess
+import textwrap
+
+from harness import debian_python, support
+
+import carillon
+
+# The start of each program.
+LOGGING = """
+import logging, os, sys, carillon
+client = carillon.Client()
+writer = client.writer()
+logging.basicConfig(level=logging.INFO, handlers=[carillon.Handler(writer)])
+def log(n):
+    logging.getLogger("shop").info("", extra={"n": n})
+"""
+DJANGO = """
+log(0)
+from django import conf, http, urls
+from django.core import asgi, wsgi
+conf.settings.configure(ROOT_URLCONF="app", SECRET_KEY="test", ALLOWED_HOSTS=["*"])
+urlpatterns = [urls.path("<int:n>", lambda request, n: log(n) or http.HttpResponse())]
+by_wsgi, by_asgi = wsgi.get_wsgi_application(), asgi.get_asgi_application()
+"""
+
+
+class ProgramsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.client = self.enterContext(carillon.Client(self.node.grpc))
+
+    def start_program(self, text, *arguments, start=LOGGING):
+        def kill_workers():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(child.pid, signal.SIGKILL)
+
+        with open(f"{self.root}/app.py", "w", encoding="utf-8") as file:
+            file.write(start + textwrap.dedent(text))
+        child = self.spawn(
+            debian_python.PYTHON, *(arguments or ["app.py"]), cwd=self.root, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
+            environment={"PYTHONPATH": debian_python.CLIENT, "CARILLON_ENDPOINT": self.node.grpc})
+        self.addCleanup(kill_workers)
+        return child
+
+    def expect(self, child, numbers):
+        """The program ends quietly, its records are stored once, and all its writers have left."""
+        def is_complete():
+            with self.node.client() as http:
+                return all(one["complete"] for one in http.get("/v1/seconds").json()["seconds"])
+
+        printed, _ = child.communicate(timeout=120)
+        self.assertEqual(child.returncode, 0, printed)
+        self.assertNotRegex(printed, "carillon:|Traceback")
+        self.assertEqual(sorted(one["n"] for one in self.client.read() if "n" in one), [*numbers])
+        self.wait_until(is_complete, "complete seconds")
+
+    def serve(self, *arguments, start=LOGGING):
+        def get(n):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
+                with contextlib.suppress(ConnectionRefusedError):
+                    connection.request("GET", f"/{n}")
+                    return connection.getresponse().status
+
+        port = support.free_port()
+        child = self.start_program(DJANGO, *(one.format(port) for one in arguments), start=start)
+        for n in range(1, 10):
+            self.assertEqual(self.wait_until(lambda: get(n), "a response"), 200)
+        child.terminate()
+        self.expect(child, range(10))
+
+    def test_django_under_gunicorn(self):
+        self.serve("-m", "gunicorn", "-b", "127.0.0.1:{}", "app:by_wsgi")
+
+    def test_django_under_gunicorn_with_preload(self):
+        self.serve("-m", "gunicorn", "-b", "127.0.0.1:{}", "--preload", "--max-requests", "5",
+                   "app:by_wsgi")
+
+    def test_django_under_gunicorn_with_preload_and_gevent(self):
+        self.serve("-m", "gunicorn", "-b", "127.0.0.1:{}", "--preload", "-k", "gevent",
+                   "app:by_wsgi", start="from gevent import monkey; monkey.patch_all()" + LOGGING)
+
+    def test_django_under_uvicorn(self):
+        self.serve("-c", "import app, uvicorn; uvicorn.run(app.by_asgi, host='127.0.0.1', port={})")
+
+    def test_celery_with_forked_workers(self):
+        child = self.start_program("""
+            import celery
+            os.mkdir("queue")
+            app = celery.Celery(broker="filesystem://")
+            app.conf.update(worker_hijack_root_logger=False, worker_enable_remote_control=False,
+                            broker_transport_options={"data_folder_in": "queue",
+                                                      "data_folder_out": "queue"})
+            @app.task
+            def work(n):
+                log(n)
+                os.mkdir(f"done{n}")
+            log(0)
+            for n in range(1, 6):
+                work.delay(n)
+            app.worker_main(["worker", "-Pprefork", "-c2", "-lINFO", "--max-tasks-per-child=3"])
+            """)
+        self.wait_until(lambda: all(os.path.exists(f"{self.root}/done{n}") for n in range(1, 6)),
+                        "the tasks")
+        child.terminate()
+        self.expect(child, range(6))
+
+    def test_the_workers_of_multiprocessing(self):
+        self.expect(self.start_program("""
+            import concurrent.futures, multiprocessing
+            if __name__ == "__main__":
+                for n, method in ((0, "fork"), (10, "spawn"), (20, "forkserver")):
+                    context = multiprocessing.get_context(method)
+                    log(n)
+                    (worker := context.Process(target=log, args=[n + 1])).start()
+                    worker.join()
+                    with context.Pool(1) as pool:
+                        pool.map(log, range(n + 2, n + 6))
+                    with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
+                        pool.map(log, range(n + 6, n + 10))
+            """), range(30))
+
+    def test_a_worker_with_its_own_client_is_terminated_in_c_code(self):
+        self.expect(self.start_program("""
+            import hashlib, multiprocessing
+            def work():
+                import carillon
+                carillon.Client().writer().write({"n": 0})
+                written.release()
+                hashlib.pbkdf2_hmac("sha512", b"", b"", 2 ** 31 - 1)
+            written = multiprocessing.Semaphore(0)
+            (worker := multiprocessing.Process(target=work)).start()
+            written.acquire()
+            worker.terminate()
+            worker.join()
+            assert worker.exitcode == -15
+            """, start=""), [0])
+
+    def test_forks_while_other_threads_use_the_client(self):
+        self.expect(self.start_program("""
+            import threading
+            def keep_busy():
+                while not done.is_set():
+                    writer.write({"type": "busy"})
+                    writer.flush()
+            done = threading.Event()
+            threading.Thread(target=keep_busy).start()
+            for n in range(0, 45, 3):
+                log(n)
+                if not os.fork():
+                    log(n + 1)
+                    if os.fork():
+                        os.wait()
+                        os._exit(7)
+                    list(client.read(type="log"))
+                    log(n + client.query("SELECT 2").rows[0][0])
+                    client.close()
+                    sys.exit()
+                assert os.wait()[1] == 7 << 8
+            done.set()
+            """), range(45))
+
+    def test_a_thread_of_gevent_that_survives_a_fork_stores_nothing_twice(self):
+        self.expect(self.start_program("""
+            import gevent
+            for n in range(0, 10, 2):
+                with carillon.Client().writer(check=False) as early:
+                    early.write({"n": n})
+                    for _ in range(n):
+                        gevent.idle()
+                    if not os.fork():
+                        early.write({"n": n + 1})
+                        os._exit(0)
+                    early.write({})
+                    os.waitpid(-1, 0)
+            """, start="from gevent import monkey; monkey.patch_all()" + LOGGING), range(10))
+
+    def test_a_child_leaves_the_read_and_the_batch_of_its_parent_alone(self):
+        self.expect(self.start_program("""
+            import time
+            for n in range(20):
+                writer.write({"n": n, "timestamp": time.time() - 200 + n})
+            writer.flush()
+            next(events := client.read())
+            batch = next(iter(consumer := client.consumer("g", start="-5m")))
+            child = os.fork()
+            assert [event["n"] for event in events] == [*range(1, 20)]
+            if child:
+                os.wait()
+                assert consumer.finish(batch)
+            client.close()
+            """), range(20))
+
+    def test_records_of_the_writers_own_thread_and_of_atexit(self):
+        self.expect(self.start_program("""
+            import gc, threading
+            main, numbers = threading.get_ident(), [*range(2, 100)]
+            def on_collection(*_):
+                if numbers and threading.get_ident() != main:
+                    log(numbers.pop())
+                    logging.root.handlers[0].flush()
+            gc.callbacks.append(on_collection)
+            gc.set_threshold(1)
+            while numbers:
+                logging.info("")
+                logging.shutdown()
+            log(1)
+            """, start="import atexit; atexit.register(lambda: log(0))" + LOGGING), range(100))
+
+    def test_a_program_ends_without_a_cluster_and_reports_the_loss_once(self):
+        self.node.kill()
+        child = self.start_program(DJANGO, start=LOGGING.replace("Client()", "Client(timeout=999)"))
+        self.assertRegex(child.communicate(timeout=120)[0],
+                         r"\Acarillon: .*dropped 1 of 1 events.*refused\n\Z")
+        self.assertEqual(child.returncode, 0)
+
+
+if __name__ == "__main__":
+    support.main()
