@@ -172,12 +172,11 @@ StatusOr<AwsCredentials> AskInstance(const AwsEnvironment& around, std::string e
     ASSIGN_OR_RETURN(std::string text, Fetch(around, provider, call));
     return OneLine(std::move(text), "the answer of " + call.url);
   };
-  ASSIGN_OR_RETURN(
-      const std::string token,
-      fetch_line({.method = "PUT",
-                  .url = endpoint + "/latest/api/token",
-                  .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60", "Content-Length: 0"},
-                  .is_local = true}));
+  ASSIGN_OR_RETURN(const std::string token,
+                   fetch_line({.method = "PUT",
+                               .url = endpoint + "/latest/api/token",
+                               .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
+                               .is_local = true}));
   AwsCall call{.url = endpoint + "/latest/meta-data/iam/security-credentials/",
                .headers = {"X-aws-ec2-metadata-token: " + token},
                .is_local = true};

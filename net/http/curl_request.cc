@@ -38,7 +38,9 @@ void SetCurlRequest(CURL* easy, const CurlRequest& request) {
   // Not a null pointer, which would mean a callback.
   const char* const body = request.body.empty() ? "" : request.body.data();
   curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body);
-  const bool has_body = !request.body.empty() || request.method == "POST";
+  // An empty PUT needs its Content-Length too (RFC 9110, 8.6): Amazon S3 answers 411 without it.
+  const bool has_body =
+      !request.body.empty() || request.method == "POST" || request.method == "PUT";
   if (!has_body) curl_easy_setopt(easy, CURLOPT_HTTPGET, 1L);  // no Content-Length
   curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, request.headers);

@@ -10,5 +10,5 @@ Base classes of tests:
 Faults:
     http2, namespaces, network, relay, shim
 Other servers:
-    peers, s3_server, hook_program
+    peers, s3_server, s3_proxy, s3_rules, hook_program
 """

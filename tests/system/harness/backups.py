@@ -2,16 +2,12 @@
 
 import collections
 import hashlib
-import http.client
-import http.server
 import json
 import os
 import pathlib
-import threading
 import time
-import urllib.parse
 
-from harness import peers, support
+from harness import peers, s3_proxy, support
 
 HOUR = 3600
 START = int(time.time())
@@ -44,7 +40,7 @@ class S3Prefix:
 
     def __init__(self, test, server, prefix):
         self.server, self.prefix, self.scratch = server, prefix + "/", test.root + "/upload"
-        self.proxy = S3Proxy(server.url)
+        self.proxy = s3_proxy.S3Proxy(server.url)
         test.addCleanup(self.proxy.stop)
         self.text = f"s3://logs/{prefix}"
         self.environment = {**server.environment, "AWS_ENDPOINT_URL": self.proxy.url}
@@ -69,79 +65,6 @@ class S3Prefix:
 
     def remove(self, name):
         self.ask(name, "-X", "DELETE")
-
-
-class S3Proxy:
-    """Passes requests on to an S3 server on loopback, and counts them.
-
-    `on_request(method, is_done)` is called before and after the server gets a request. If it
-    returns true, the client gets no answer. `refused` are methods that get 403. If
-    `false_success(method, path)` returns a body, the client gets it with 200, and the server gets
-    nothing."""
-
-    def __init__(self, url):
-        self.methods = collections.Counter()
-        self.stored = []  # the path of each PUT that the server has accepted
-        self.on_request = lambda method, is_done: False
-        self.refused = set()
-        self.false_success = lambda method, path: None
-        proxy = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-            disable_nagle_algorithm = True
-
-            def relay(self):
-                size = int(self.headers.get("Content-Length", 0))
-                body = self.rfile.read(size)
-                proxy.methods[self.command] += 1
-                self.close_connection = True
-                if len(body) < size or proxy.on_request(self.command, False):
-                    return
-                status, headers, answer = 403, [], b"<Error><Code>AccessDenied</Code></Error>"
-                if false_body := proxy.false_success(self.command, self.path):
-                    status, answer = 200, false_body
-                elif self.command not in proxy.refused:
-                    status, headers, answer = self.forward(body)
-                    if self.command == "PUT" and status == 200:
-                        proxy.stored.append(self.path)
-                if proxy.on_request(self.command, True):
-                    return
-                self.send_response_only(status)
-                for name, value in headers:
-                    if name.lower() not in ("content-length", "transfer-encoding", "connection"):
-                        self.send_header(name, value)
-                self.send_header("Content-Length", str(len(answer)))
-                self.end_headers()
-                self.wfile.write(answer)
-                self.close_connection = False
-
-            def forward(self, body):
-                server = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc,
-                                                    timeout=support.HTTP_SECONDS)
-                try:
-                    server.request(self.command, self.path, body, {
-                        name: value for name, value in self.headers.items() if name != "Expect"})
-                    answer = server.getresponse()
-                    return answer.status, answer.getheaders(), answer.read()
-                finally:
-                    server.close()
-
-            do_GET = do_PUT = do_DELETE = relay  # noqa: N815 (named by http.server)
-
-        class Server(http.server.ThreadingHTTPServer):
-            request_queue_size = 64
-
-            def handle_error(self, request, client_address):
-                pass  # clients are killed while they send
-
-        self.server = Server(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
-
-    def stop(self):
-        self.server.shutdown()
-        self.server.server_close()
 
 
 def past_hour(hours_ago):

@@ -5,6 +5,7 @@ server. PostgreSQL, which judges answers to SQL, comes from `tools/setup test`.
 """
 
 import glob
+import hashlib
 import html
 import json
 import os
@@ -14,7 +15,7 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from harness import s3_server, support
+from harness import s3_proxy, s3_server, support
 
 PATH = support.PEERS + os.pathsep + os.environ["PATH"]
 DUCKDB, WEED = (shutil.which(name, path=PATH) for name in ("duckdb", "weed"))
@@ -40,7 +41,9 @@ def ask_duckdb(sql):
 
 
 class SeaweedFs:
-    """A real S3 with the bucket "logs", which ends with its test. `environment` leads to it."""
+    """A real S3 with the bucket "logs", which ends with its test.
+
+    `environment` leads to it through a proxy that refuses what Amazon refuses."""
 
     PARTS = ("master", "volume", "filer", "s3")
 
@@ -66,9 +69,11 @@ class SeaweedFs:
             *(f"-{name}={port}" for name, port in ports.items()),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=test.root)
         self.url = f"http://127.0.0.1:{ports['s3.port']}"
+        proxy = s3_proxy.S3Proxy(self.url)
+        test.addCleanup(proxy.stop)
         self.environment = {"AWS_ACCESS_KEY_ID": s3_server.KEY_ID, "no_proxy": "127.0.0.1",
                             "AWS_SECRET_ACCESS_KEY": s3_server.SECRET,
-                            "AWS_ENDPOINT_URL": self.url}
+                            "AWS_ENDPOINT_URL": proxy.url}
         test.wait_until(lambda: self.ask("-X", "PUT", f"{self.url}/logs").returncode == 0,
                         "SeaweedFS answers", 120)
 
@@ -78,6 +83,13 @@ class SeaweedFs:
             ["curl", "--silent", "--fail", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
              "--user", f"{s3_server.KEY_ID}:{s3_server.SECRET}", *arguments],
             stdout=subprocess.PIPE, check=False)
+
+    def enable_versioning(self):
+        body = ('<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">'
+                "<Status>Enabled</Status></VersioningConfiguration>")
+        self.ask("-X", "PUT", "--data-binary", body, "-H", "Content-Type: application/xml",
+                 "-H", "x-amz-content-sha256: " + hashlib.sha256(body.encode()).hexdigest(),
+                 f"{self.url}/logs?versioning=").check_returncode()
 
     def files(self):
         """What the bucket has, by name."""

@@ -7,6 +7,8 @@ import random
 import threading
 import urllib.parse
 
+from harness import s3_rules
+
 KEY_ID = "AKIAIOSFODNN7EXAMPLE"
 SECRET = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
 
@@ -67,7 +69,7 @@ class S3Server:
             protocol_version = "HTTP/1.1"
 
             def do_PUT(self):  # noqa: N802 (named by http.server)
-                body = self.rfile.read(int(self.headers["Content-Length"]))
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 self.answer(body, lambda: self.store(body))
 
             def do_GET(self):  # noqa: N802
@@ -91,6 +93,8 @@ class S3Server:
                 body = server.objects.get(self.path)
                 if body is None or not server.returns_objects:
                     return 404, "NoSuchKey"
+                if self.headers["Range"] and not body:
+                    return 416, "InvalidRange"
                 if self.headers["Range"] == "bytes=0-0":
                     return 206, "", "", body[:1], {"Content-Range": f"bytes 0-0/{len(body)}"}
                 return 200, "", "", body
@@ -108,9 +112,11 @@ class S3Server:
                     return self.break_off()
                 if fault == "slow":
                     server.pause.wait(1)
+                if error := s3_rules.refusal(self.command, self.path, self.headers, body):
+                    server.refused += 1
+                    return self.say(*error)
                 payload_hash = hashlib.sha256(body).hexdigest()
-                if (not signer(self, payload_hash, "s3", server.keys) or
-                        self.headers["x-amz-content-sha256"] != payload_hash):
+                if not signer(self, payload_hash, "s3", server.keys):
                     server.refused += 1
                     if self.key_id() not in server.keys:
                         return self.say(403, "AccessDenied")  # as Ceph says of an expired key
