@@ -6,6 +6,7 @@
 
 #include "base/json_writer.h"
 #include "base/units.h"
+#include "feed/exports/parquet_writer.h"
 
 namespace carillon {
 namespace {
@@ -150,14 +151,19 @@ bool ExportFiles::TakeWritten(const std::string& path) {
   return written_.erase(path) > 0;
 }
 
-// False also if it cannot be read.
-StatusOr<bool> ExportFiles::HasAlready(const std::string& path, const FileContent& content) {
+// Accepts a stored file that has the same events. False: there is none, or it cannot be read.
+StatusOr<bool> ExportFiles::AdoptFile(const std::string& path, const FileContent& content,
+                                      const Destination::IsWanted& is_wanted) {
   const StatusOr<std::optional<Bytes>> found = destination_->Read(path, content.bytes().size() + 1);
   if (IsUnreadable(found.status())) return false;
   RETURN_IF_ERROR(found.status());
   if (!found->has_value()) return false;
   if (**found == content.bytes()) return true;
-  return Refusal(path);
+  if (ParquetPagesOf(**found) != ParquetPagesOf(content.bytes())) return Refusal(path);
+  // 0.3.0 wrote the same rows with fewer statistics. The manifest will have the new file's hash.
+  RETURN_IF_ERROR(Claim());
+  RETURN_IF_ERROR(destination_->Put(path, content, is_wanted));
+  return true;
 }
 
 Status ExportFiles::CreateFile(const std::string& path, const FileContent& content,
@@ -165,7 +171,7 @@ Status ExportFiles::CreateFile(const std::string& path, const FileContent& conte
   const bool is_first = NoteAttempt(path);
   Status status = destination_->Create(path, content, is_wanted);
   if (status.code() == StatusCode::kAlreadyExists) {
-    ASSIGN_OR_RETURN(const bool is_same, HasAlready(path, content));
+    ASSIGN_OR_RETURN(const bool is_same, AdoptFile(path, content, is_wanted));
     if (is_same) {
       status = OkStatus();
     } else if (options_.is_new && is_first) {
@@ -195,7 +201,7 @@ Status ExportFiles::PutFile(const WindowFiles& window, Version version, const Fi
   }
   // If an earlier attempt left a file with the deleted events, the next revision removes it.
   if (content == nullptr) return OkStatus();
-  ASSIGN_OR_RETURN(const bool is_there, HasAlready(path, *content));
+  ASSIGN_OR_RETURN(const bool is_there, AdoptFile(path, *content, is_wanted));
   if (version.number == 1 && !is_there) {
     // The window's first file: files with another compression can only be another export's.
     ASSIGN_OR_RETURN(const std::vector<std::string> listed, UnknownFiles(window, {}));

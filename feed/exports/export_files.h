@@ -30,7 +30,7 @@ StatusOr<ExportOwner> DecodeExportOwner(std::string_view text);
 // * A destination has one owner for each bucket and list of types, named in an owner file that is
 //   written before the first file of events. Any other export is refused. When the owner has been
 //   removed, only an export with the same schema, or with `overwrite`, takes its place.
-// * The first version of a file never replaces other bytes, and a manifest never replaces one that
+// * The first version of a file never replaces other rows, and a manifest never replaces one that
 //   lists unknown files. This also protects files without an owner file, such as those of 0.2.0.
 //
 // If the destination cannot be read, only its conditional writes keep the rules.
@@ -83,7 +83,8 @@ class ExportFiles {
   Status Claim();
   StatusOr<std::optional<Bytes>> Read(const std::string& path);
   StatusOr<bool> IsMissing(const std::string& path, const ExportedFile& file);
-  StatusOr<bool> HasAlready(const std::string& path, const FileContent& content);
+  StatusOr<bool> AdoptFile(const std::string& path, const FileContent& content,
+                           const Destination::IsWanted& is_wanted);
   Status CreateFile(const std::string& path, const FileContent& content,
                     const Destination::IsWanted& is_wanted);
   StatusOr<std::vector<std::string>> UnknownFiles(const WindowFiles& window,

@@ -65,6 +65,11 @@ ParquetRows RowsAsParquet(const std::vector<std::string>& names,
       result.warnings.push_back(fmt::format(
           "{} has values of several types, and is written as strings; cast it to choose a type",
           name));
+    } else if (type == ParquetType::kNull) {
+      result.warnings.push_back(fmt::format(
+          "{} has no values and gets Parquet's null type, which readers may refuse beside other "
+          "files; cast it to choose a type",
+          name));
     }
     columns.push_back({.name = std::move(name), .type = type.value_or(ParquetType::kString)});
   }

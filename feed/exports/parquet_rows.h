@@ -10,7 +10,8 @@ namespace carillon {
 
 struct ParquetRows {
   Bytes file;
-  std::vector<std::string> warnings;  // a sentence for each column that had to change
+  std::vector<std::string>
+      warnings;  // a sentence for each column that had to change, or has no type
 };
 
 // The result of a query as one Parquet file. Each column gets the type that holds all its values

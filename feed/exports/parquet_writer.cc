@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <optional>
 #include <utility>
 
@@ -19,6 +20,7 @@ namespace {
 
 constexpr std::string_view kParquetMagic = "PAR1";
 constexpr std::size_t kMaxPageRows = 1 << 16;
+constexpr std::size_t kMaxBoundBytes = 256;
 constexpr int kPageLevel = 1;
 
 enum PhysicalType : std::uint8_t { kBit = 0, kInt32 = 1, kInt64 = 2, kFloat64 = 5, kByteArray = 6 };
@@ -59,9 +61,21 @@ void AppendBit(bool bit, std::size_t count, Bytes* bits) {
   bits->back() = static_cast<char>(bits->back() | (bit ? 1 : 0) << (count % 8));
 }
 
-Bytes FixedBytes(std::int64_t value) {
+// The least and the greatest value.
+template <typename T>
+using Bounds = std::optional<std::pair<T, T>>;
+
+template <typename T, typename View>
+void WidenBounds(View value, Bounds<T>* bounds) {
+  if (!*bounds) bounds->emplace(value, value);
+  if (value < (*bounds)->first) (*bounds)->first = value;
+  if (value > (*bounds)->second) (*bounds)->second = value;
+}
+
+template <typename Number>
+Bytes FixedBytes(Number value) {
   Bytes bytes;
-  PutFixed(&bytes, static_cast<std::uint64_t>(value));
+  PutFixed(&bytes, std::bit_cast<std::uint64_t>(value));
   return bytes;
 }
 
@@ -95,6 +109,14 @@ bool Fits(const sql::Value& value, ParquetType type) {
   return true;
 }
 
+ByteSpan ParquetPagesOf(ByteSpan file) {
+  constexpr std::size_t kTail = sizeof(std::uint32_t) + kParquetMagic.size();
+  if (file.size() < kTail || !file.ends_with(kParquetMagic)) return file;
+  const std::size_t footer =
+      Decoder(file.substr(file.size() - kTail)).Fixed<std::uint32_t>() + kTail;
+  return footer < file.size() ? file.substr(0, file.size() - footer) : file;
+}
+
 // The values of one column in the current row group.
 class ParquetWriter::Column {
  public:
@@ -123,9 +145,8 @@ class ParquetWriter::Column {
     const Chunk chunk = std::exchange(chunk_, {});
     ThriftStruct statistics;
     statistics.Int64(3, chunk.nulls);
-    if (chunk.range) {
-      statistics.Binary(5, FixedBytes(chunk.range->second));
-      statistics.Binary(6, FixedBytes(chunk.range->first));
+    if (const Bounds<Bytes> bounds = chunk.EncodeBounds()) {
+      statistics.Binary(5, bounds->second).Binary(6, bounds->first);
     }
     ThriftStruct meta;
     meta.Int32(1, PhysicalTypeOf(column_.type));
@@ -150,7 +171,22 @@ class ParquetWriter::Column {
     Bytes pages;
     std::uint64_t raw_bytes = 0;
     std::uint64_t nulls = 0;
-    std::optional<std::pair<std::int64_t, std::int64_t>> range;  // the least and the greatest
+    Bounds<std::int64_t> integers;
+    Bounds<double> doubles;
+    Bounds<std::string> strings;  // cut off one byte after kMaxBoundBytes
+    bool has_nan = false;         // readers disagree on its order
+
+    Bounds<Bytes> EncodeBounds() const {
+      if (integers) return std::pair(FixedBytes(integers->first), FixedBytes(integers->second));
+      if (doubles && !has_nan) {
+        // The format wants bounds that include both zeros.
+        return std::pair(FixedBytes(doubles->first == 0 ? -0.0 : doubles->first),
+                         FixedBytes(doubles->second == 0 ? 0.0 : doubles->second));
+      }
+      const bool is_exact =
+          strings && std::max(strings->first.size(), strings->second.size()) <= kMaxBoundBytes;
+      return is_exact ? strings : std::nullopt;
+    }
   };
 
   void AppendValue(const sql::Value& value) {
@@ -162,7 +198,7 @@ class ParquetWriter::Column {
       case ParquetType::kTimestamp:
         return AppendInteger(value.integer);
       case ParquetType::kDouble:
-        return PutFixed(&page_.values, std::bit_cast<std::uint64_t>(*sql::ToDouble(value)));
+        return AppendDouble(*sql::ToDouble(value));
       case ParquetType::kString:
         return AppendString(value);
       case ParquetType::kNull:
@@ -172,8 +208,13 @@ class ParquetWriter::Column {
 
   void AppendInteger(std::int64_t integer) {
     PutFixed(&page_.values, static_cast<std::uint64_t>(integer));
-    const auto [least, greatest] = chunk_.range.value_or(std::pair(integer, integer));
-    chunk_.range = {std::min(least, integer), std::max(greatest, integer)};
+    WidenBounds(integer, &chunk_.integers);
+  }
+
+  void AppendDouble(double number) {
+    PutFixed(&page_.values, std::bit_cast<std::uint64_t>(number));
+    WidenBounds(number, &chunk_.doubles);
+    if (std::isnan(number)) chunk_.has_nan = true;
   }
 
   void AppendString(const sql::Value& value) {
@@ -187,6 +228,7 @@ class ParquetWriter::Column {
     }
     PutFixed(&page_.values, static_cast<std::uint32_t>(text.size()));
     page_.values += text;
+    WidenBounds(text.substr(0, kMaxBoundBytes + 1), &chunk_.strings);
   }
 
   // The definition levels are one bit-packed run, behind their length.

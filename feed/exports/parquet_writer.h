@@ -23,9 +23,12 @@ struct ParquetColumn {
 // integer holds whole doubles, and a string holds the text of any value.
 bool Fits(const sql::Value& value, ParquetType type);
 
+// A Parquet file without its footer. Any other file is returned unchanged.
+ByteSpan ParquetPagesOf(ByteSpan file);
+
 // Makes a Parquet file in memory: flat optional columns, PLAIN pages compressed with zstd, and the
-// least and greatest value of each timestamp and integer column. The same rows make the same bytes.
-// Pure. One caller at a time.
+// least and greatest value of each column of times, numbers, or strings, unless it is NaN or longer
+// than 256 bytes. The same rows make the same bytes. Pure. One caller at a time.
 class ParquetWriter {
  public:
   // Both before compression. A page or a row group ends with the row that reaches its limit.

@@ -40,6 +40,12 @@ print(json.dumps({"types": {one.name: str(one.type) for one in t.schema},
                   "rows": [list(row.values()) for row in t.to_pylist()],
                   "ranges": [[one.min, one.max] for one in groups]}, default=str))
 """
+BOUNDS = """
+import json, sys, pyarrow.parquet as p
+group = p.ParquetFile(sys.argv[1]).metadata.row_group(0)
+columns = [group.column(i).statistics for i in range(group.num_columns)]
+print(json.dumps([f"{one.min} {one.max}" if one.has_min_max else None for one in columns]))
+"""
 
 
 def manual_block(language, containing):
@@ -183,6 +189,19 @@ class ParquetTest(support.NodeTest):
                                              "PATH": support.BINARIES + os.pathsep + peers.PATH})
         self.assertEqual(self.assert_done(done).stdout.count(b"448500"), 2, done.stdout)
 
+    def test_strings_and_doubles_have_bounds_by_which_readers_skip_no_match(self):
+        self.load({"timestamp": self.first, "s": s, "d": d, "long": s * 300}
+                  for s, d in (("z", -1.5), ("é", 2.5), ("A", -7.25)))
+        path = os.path.join(self.root, "result.parquet")
+        with open(path, "wb") as file:
+            file.write(self.node.output("sql", "--as", "parquet", "--all",
+                                        "SELECT s, d, 0::float, long FROM events"))
+        self.assertEqual(self.python("pyarrow", BOUNDS, path),
+                         ["A é", "-7.25 2.5", "-0.0 0.0", None])
+        for condition in ("s = 'é'", "s = 'z'", "d < -7", "d >= 2.5", "long > 'é'"):
+            self.assertEqual(peers.ask_duckdb(f"SELECT count(*) FROM '{path}' WHERE {condition}"),
+                             "1\n", condition)
+
     def test_the_result_of_a_query(self):
         self.load([{"timestamp": self.first, "n": 1, "ms": 2, "ok": True, "id": 7, "at": {"x": 1}},
                    {"timestamp": self.first + 1, "n": -2 ** 63, "ms": 2.5, "id": "é"}])
@@ -207,6 +226,10 @@ class ParquetTest(support.NodeTest):
         self.assertEqual(empty["rows"], [])
         self.assertEqual(empty["types"], {"time": "timestamp[us, tz=UTC]", "epoch": "int64",
                                           "type": "string", "count": "int64", "n": "null"})
+        empty, said = ask("SELECT id, id::text AS text, avg(ms), avg(DISTINCT ms) AS once "
+                          "FROM events WHERE n = 5 GROUP BY 1, 2")
+        self.assertEqual(list(empty["types"].values()), ["null", "string", "double", "double"])
+        self.assertEqual(re.findall(r"(\w+) has no values and", said), ["id"])
         nulls, _ = ask("SELECT max(time), sum(n), sum(n::float) AS cast FROM events WHERE n = 5")
         self.assertEqual(nulls["rows"], [[None, None, None]])
         self.assertEqual(nulls["types"], {"max": "timestamp[us, tz=UTC]", "sum": "null",

@@ -160,12 +160,12 @@ sql::Kind KindOfOutput(const sql::Query& query, const sql::Expression& value) {
     return value.kind;
   }
   const sql::Aggregate& aggregate = query.aggregates[value.slot - query.keys.size()];
-  const bool adds =
-      aggregate.kind == sql::AggregateKind::kSum || aggregate.kind == sql::AggregateKind::kAverage;
-  if (!adds) return value.kind;
+  const bool is_average = aggregate.kind == sql::AggregateKind::kAverage ||
+                          aggregate.kind == sql::AggregateKind::kDistinctAverage;
+  if (is_average && value.kind == sql::Kind::kNull) return sql::Kind::kDouble;
+  if (aggregate.kind != sql::AggregateKind::kSum) return value.kind;
   const sql::Kind kind = aggregate.argument->kind;
-  if (kind != sql::Kind::kInteger && kind != sql::Kind::kDouble) return value.kind;
-  return aggregate.kind == sql::AggregateKind::kSum ? kind : sql::Kind::kDouble;
+  return kind == sql::Kind::kInteger || kind == sql::Kind::kDouble ? kind : value.kind;
 }
 
 // The types that the SQL fixes for its columns; an answer has only those of its values. Empty: the

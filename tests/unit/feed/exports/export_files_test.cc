@@ -110,6 +110,17 @@ TEST_F(ExportFilesTest, KeepsFilesWithoutAnOwnerAndDoesNotClaimThem) {
   EXPECT_EQ(stored_, before);
 }
 
+TEST_F(ExportFilesTest, ReplacesAParquetFileThatDiffersOnlyInItsFooter) {
+  const auto parquet = [](const Bytes& pages, const Bytes& footer) {
+    return "PAR1" + pages + footer + static_cast<char>(footer.size()) + Bytes(3, '\0') + "PAR1";
+  };
+  window_.ending = "parquet";
+  ASSERT_TRUE(Write(Open("a"), {parquet("rows", "footer")}).ok());
+  EXPECT_FALSE(Write(Open("a"), {parquet("more", "footer with bounds")}).ok());
+  EXPECT_TRUE(Write(Open("a"), {parquet("rows", "footer with bounds")}).ok());
+  EXPECT_EQ(stored_[window_.FileName(1)], parquet("rows", "footer with bounds"));
+}
+
 TEST_F(ExportFilesTest, KeepsAManifestThatListsUnknownFiles) {
   ASSERT_TRUE(Write(Open("a"), {"one", "two"}).ok());
   const auto before = stored_;
