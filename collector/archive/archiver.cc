@@ -1,6 +1,7 @@
 #include "collector/archive/archiver.h"
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "base/backoff.h"
@@ -8,6 +9,7 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "feed/exports/export_directory.h"
 
 namespace carillon {
 namespace {
@@ -16,6 +18,7 @@ constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;
 constexpr Duration kLookEvery = std::chrono::seconds(1);
 constexpr Duration kFirstPause = std::chrono::milliseconds(250);
 constexpr Duration kLongestPause = std::chrono::minutes(1);
+constexpr char kDestinationFile[] = "DESTINATION";
 constexpr char kNameFile[] = "NAME";
 constexpr std::string_view kNameMagic = "CRLNARN1";
 
@@ -83,13 +86,31 @@ Status Archiver::OpenFiles() {
                                           options_.spare_bytes));
   ASSIGN_OR_RETURN(std::string name, KeepName(files, directory, options_.host));
   records_ = std::make_unique<WindowRecords>(files, windows);
-  writer_ = std::make_unique<WindowWriter>(WindowWriterOptions{.log = log_.get(),
-                                                               .records = records_.get(),
-                                                               .destination = destination_.get(),
-                                                               .window = options_.window,
-                                                               .source = std::move(name),
-                                                               .decode = options_.decode});
+  writer_ = std::make_unique<WindowWriter>(
+      WindowWriterOptions{.log = log_.get(),
+                          .records = records_.get(),
+                          .destination = destination_.get(),
+                          .window = options_.window,
+                          .source = std::move(name),
+                          .decode = options_.decode,
+                          .check_destination = [this] { return CheckDirectory(); }});
   return OkStatus();
+}
+
+// The spool remembers the destination in which it has seen files, so that events wait in the spool
+// while the destination's disk is not mounted.
+Status Archiver::CheckDirectory() {
+  const std::string path = options_.directory + "/" + kDestinationFile;
+  const bool is_known = ReadWholeFile(options_.files, path, PATH_MAX).value_or("") == place();
+  ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_.get()));
+  if (is_known && is_blank) {
+    return FailedPrecondition(
+        "the archived files have gone from {}: mount its disk, or bring them back. To begin anew "
+        "there, remove {}",
+        place(), path);
+  }
+  if (is_known || is_blank) return OkStatus();
+  return ReplaceFile(options_.files, options_.directory, kDestinationFile, place());
 }
 
 Archiver::~Archiver() {
@@ -158,6 +179,7 @@ bool Archiver::Write(bool is_draining) {
 Status Archiver::TryToWrite(bool is_draining) {
   const WallTime now = options_.clock->WallNow();
   const Epoch until(WallSeconds(is_draining ? now : now - options_.settle));
+  if (!is_draining) RETURN_IF_ERROR(CheckDirectory());
   RETURN_IF_ERROR(writer_->Write(until, is_draining));
   if (has_checked_ || is_draining || writer_->files() > 0) return OkStatus();
   RETURN_IF_ERROR(destination_->Check());

@@ -41,6 +41,7 @@ class Pruner {
       pruned_.refusal = status;
     }
     RETURN_IF_ERROR(status);
+    pruned_.keeps_versions = repository_->KeepsVersions();
     pruned_.removed_files += 1;
     pruned_.removed_bytes += bytes;
     return OkStatus();

@@ -27,6 +27,7 @@ struct Pruned {
   std::uint64_t removed_bytes = 0;  // of packs
   std::uint64_t written_bytes = 0;  // likewise
   std::vector<Damage> damage;       // that it has met
+  bool keeps_versions = false;      // the destination still has the removed files
   Status refusal;                   // the destination allows no removal, so the prune ended there
 };
 

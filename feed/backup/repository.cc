@@ -35,6 +35,13 @@ Status CheckHasNoOtherFiles(const std::string& place, const FilePage& top) {
   return OkStatus();
 }
 
+Status BackupIsGone(const KnownBackup& backup) {
+  return DataLoss(
+      "the backup in {} is gone: mount its disk, or bring its files back. To begin a new backup "
+      "there, run carillon backup forget{} with that destination, and start the backup again",
+      backup.place, backup.bucket.empty() ? "" : " --bucket " + backup.bucket);
+}
+
 }  // namespace
 
 std::string ToString(const Damage& damage) {
@@ -132,9 +139,12 @@ StatusOr<Uuid> Repository::ReadIdentity() {
   return DamageOf(fmt::format("{}/{}", place(), kIdentityName), cluster.status());
 }
 
-Status Repository::Claim(const Uuid& cluster) {
+Status Repository::Claim(const Uuid& cluster, const std::vector<KnownBackup>& known) {
   StatusOr<Uuid> owner = ReadIdentity();
   if (owner.status().code() == StatusCode::kNotFound) {
+    for (const KnownBackup& one : known) {
+      if (destination_->IsAlso(one.place)) return BackupIsGone(one);
+    }
     const FileQuery top{.is_shallow = true};
     ASSIGN_OR_RETURN(const FilePage page, Repeat([&] { return destination_->ListAll(top); }));
     RETURN_IF_ERROR(CheckHasNoOtherFiles(place(), page));
@@ -145,6 +155,13 @@ Status Repository::Claim(const Uuid& cluster) {
   return FailedPrecondition(
       "{} has the backup of another cluster ({}), and this is cluster {}: use a new destination",
       place(), *owner, cluster);
+}
+
+Status Repository::CheckClaim(const Uuid& cluster) {
+  const StatusOr<Uuid> owner = ReadIdentity();
+  const bool is_gone =
+      owner.ok() ? *owner != cluster : owner.status().code() == StatusCode::kNotFound;
+  return is_gone ? BackupIsGone({.place = place(), .bucket = ""}) : owner.status();
 }
 
 // Receipts are listed first, so that a writer never makes a file look missing. A prune can, but

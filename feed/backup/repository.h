@@ -44,6 +44,12 @@ struct LoadedHour {
   std::vector<Damage> damage;
 };
 
+// A backup that has reported to its cluster.
+struct KnownBackup {
+  std::string place;   // Destination::place
+  std::string bucket;  // empty: all
+};
+
 // The files of a backup in a destination. It never replaces a file. Any number of processes may
 // write, read, and prune at once.
 //
@@ -56,6 +62,7 @@ class Repository {
       : destination_(destination), clock_(clock), patience_(patience) {}
 
   const std::string& place() const { return destination_->place(); }
+  bool KeepsVersions() const { return destination_->KeepsVersions(); }
   std::uint64_t Now() const { return WallSeconds(clock_->WallNow()); }
   FileId NewId(const FileId& after) const;
 
@@ -63,8 +70,11 @@ class Repository {
   // or lost. FAILED_PRECONDITION: its format is newer.
   StatusOr<Uuid> ReadIdentity();
   // Makes it a backup of `cluster`, unless it is one. FAILED_PRECONDITION: it is another cluster's,
-  // or has other files.
-  Status Claim(const Uuid& cluster);
+  // or has other files. DATA_LOSS: it has no backup, although one of `known` went to it. Read
+  // `known` before the call, so that a backup that another process begins is not taken for lost.
+  Status Claim(const Uuid& cluster, const std::vector<KnownBackup>& known = {});
+  // DATA_LOSS: the claimed backup has gone, as when its disk is unmounted.
+  Status CheckClaim(const Uuid& cluster);
 
   StatusOr<FileSet> ListStates();
   // DATA_LOSS names a damaged or missing file.

@@ -13,6 +13,7 @@
 
 #include <simdjson.h>
 
+#include "base/ascii.h"
 #include "base/random.h"
 #include "feed/destination/s3.h"
 #include "feed/destination/sha256.h"
@@ -35,9 +36,12 @@ Status ErrnoStatus(const std::string& what, const std::string& path) {
 Status SyncFolder(const std::string& path) {
   const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (folder < 0) return ErrnoStatus("cannot open", path);
-  const int result = ::fsync(folder);
+  const int error = ::fsync(folder) == 0 ? 0 : errno;
   ::close(folder);
-  return result == 0 ? OkStatus() : ErrnoStatus("cannot sync", path);
+  // CIFS and some FUSE file systems cannot sync a directory. Their server keeps the names.
+  const bool is_unsupported =
+      error == EINVAL || error == ENOTSUP || error == ENOSYS || error == EBADF;
+  return error == 0 || is_unsupported ? OkStatus() : FailureOf("cannot sync", path, error);
 }
 
 bool WriteWhole(int file, ByteSpan bytes) {
@@ -269,6 +273,17 @@ class Folder final : public Destination {
   const std::string path_;
 };
 
+// Whether a path looks like another tool's address, or like text that a shell should have expanded.
+bool LooksLikeNoDirectory(std::string text) {
+  std::ranges::transform(text, text.begin(), AsciiLower);
+  for (const char* start : {"~", "$", " ", "\"", "'", "\\\\", "s3//",
+                            "s3:", "gs:", "b2:", "azure:", "sftp:", "rclone:", "file:", "arn:"}) {
+    if (text.starts_with(start)) return true;
+  }
+  const std::string first = text.substr(0, text.find('/'));
+  return first.ends_with(':') || first.find(':', first.find('@')) != std::string::npos;
+}
+
 }  // namespace
 
 const std::string& FileContent::sha256() const {
@@ -309,6 +324,13 @@ StatusOr<std::unique_ptr<Destination>> Destination::OpenWithoutCredentials(
   if (text.empty() || text.find("://") != std::string::npos) {
     return InvalidArgument("the destination '{}' is neither s3://BUCKET/PREFIX nor a directory",
                            text);
+  }
+  std::error_code error;
+  if (LooksLikeNoDirectory(text) && !std::filesystem::is_directory(text, error)) {
+    return InvalidArgument(
+        "the destination '{0}' is neither s3://BUCKET/PREFIX nor an existing directory; to create "
+        "a directory with this very name, write './{0}'",
+        text);
   }
   std::string path = std::filesystem::absolute(text).lexically_normal();
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();

@@ -60,12 +60,18 @@ struct FilePage {
   std::string next;                      // empty: this page is the last
 };
 
+// The warning for a user who erases events in a destination that KeepsVersions.
+inline constexpr char kKeptVersionsWarning[] =
+    "the S3 bucket has versioning, so the removed events are not erased: they stay in noncurrent "
+    "versions until a lifecycle rule expires those";
+
 // Stores files: exports, archives, and backups. A name is a path below the destination:
 // "2026/12/24/10/x.ndjson.zst". Threads: any, at once. Connections to S3 are kept and reused.
 class Destination {
  public:
-  // "s3://BUCKET/PREFIX" or a folder, which need not be there. Looks at neither. INVALID_ARGUMENT:
-  // it is neither. FAILED_PRECONDITION: no credentials. They are renewed before they expire.
+  // "s3://BUCKET/PREFIX" or a directory, which need not exist. Writes nothing. INVALID_ARGUMENT: it
+  // is neither, or a new directory would have a name such as "gs:/x", "host:/x", or "~/x".
+  // FAILED_PRECONDITION: no credentials. They are renewed before they expire.
   static StatusOr<std::unique_ptr<Destination>> Open(const std::string& text);
   // The same, but the first request looks for credentials, and is UNAVAILABLE without them.
   static StatusOr<std::unique_ptr<Destination>> OpenWithoutCredentials(const std::string& text);
@@ -111,6 +117,8 @@ class Destination {
 
   // OK as well if there is none.
   virtual Status Remove(const std::string& name) = 0;
+  // Whether an answer has shown that the server keeps removed and replaced files as old versions.
+  virtual bool KeepsVersions() const { return false; }
   // Removes the unlisted files that killed writers have left, if they were last written before
   // `time`. Cost: may visit every file.
   virtual Status RemoveLeftovers(WallTime /*time*/) { return OkStatus(); }

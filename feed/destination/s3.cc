@@ -44,6 +44,12 @@ long CodeOf(CURL* easy) {
   return code;
 }
 
+// An object that was written without versioning has the version "null".
+bool ShowsVersioning(CURL* easy) {
+  const std::string version = HeaderOf(easy, "x-amz-version-id");
+  return HeaderOf(easy, "x-amz-delete-marker") == "true" || (!version.empty() && version != "null");
+}
+
 class S3 final : public Destination {
  public:
   S3(std::string bucket, std::string prefix, const std::string& endpoint)
@@ -119,6 +125,8 @@ class S3 final : public Destination {
   Status Remove(const std::string& name) override {
     return Ask({.method = "DELETE", .name = name}).status();
   }
+
+  bool KeepsVersions() const override { return keeps_versions_; }
 
   void Stop() override { is_stopping_ = true; }
 
@@ -239,6 +247,7 @@ class S3 final : public Destination {
     if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
     if (code / 100 == 2) {
       RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
+      if (ShowsVersioning(easy)) keeps_versions_ = true;
       return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
     }
     if (code == 416) return Object();  // an empty object has no first byte
@@ -360,6 +369,7 @@ class S3 final : public Destination {
   const std::string place_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> lacks_conditions_{false};  // the server refuses kIfAbsent
+  std::atomic<bool> keeps_versions_{false};
   AwsSession session_;
   std::mutex mutex_;  // guards what follows
   Instant rest_until_{};

@@ -45,4 +45,18 @@ StatusOr<ExportDirectory> ReadExportDirectory(const std::string& path) {
   return found;
 }
 
+StatusOr<bool> IsBlankDirectory(Destination* destination) {
+  if (!destination->place().starts_with('/')) return false;
+  const StatusOr<FilePage> top = destination->ListAll({.is_shallow = true});
+  // A writer need not be allowed to list.
+  if (top.status().code() == StatusCode::kFailedPrecondition) return false;
+  RETURN_IF_ERROR(top.status());
+  const auto is_year = [](const std::string& name) {
+    return name.size() == 5 && name.find_first_not_of("0123456789") == 4;  // "2026/"
+  };
+  const auto is_marker = [](const ListedFile& file) { return file.name.starts_with('_'); };
+  return std::ranges::none_of(top->directories, is_year) &&
+         std::ranges::none_of(top->files, is_marker);
+}
+
 }  // namespace carillon

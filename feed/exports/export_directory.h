@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "feed/destination/destination.h"
 
 namespace carillon {
 
@@ -18,5 +19,11 @@ struct ExportDirectory {
 // Hidden files, which are still being written, are left out. FAILED_PRECONDITION: a directory
 // cannot be read.
 StatusOr<ExportDirectory> ReadExportDirectory(const std::string& path);
+
+// Whether the destination is a directory without a trace of an export or an archive, as when its
+// disk is not mounted. A trace is the directory of a year, even an empty one, or a file whose name
+// begins with '_'. False for S3, where a lifecycle rule may empty the right destination.
+// Cost: lists the top directory.
+StatusOr<bool> IsBlankDirectory(Destination* destination);
 
 }  // namespace carillon

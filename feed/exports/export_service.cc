@@ -34,7 +34,7 @@ ExportService::ExportService(const ExportSettings& settings, Options options, Ex
       exporter_(settings, source, destination, options_.warn) {}
 
 Status ExportService::Run() {
-  RETURN_IF_ERROR(Retry([this] { return exporter_.CheckOwner(); }));
+  RETURN_IF_ERROR(Retry([this] { return exporter_.CheckStart(options_.range); }));
   if (is_stopped_) return OkStatus();
   return options_.range ? RunRange(*options_.range) : RunService();
 }
@@ -63,6 +63,7 @@ Status ExportService::RunRange(const EpochRange& range) {
 
 Status ExportService::RunService() {
   bool has_checked = settings_.is_new;
+  bool is_failing = false;
   Instant check_at{};
   Instant report_at{};
   std::string reported;
@@ -74,6 +75,7 @@ Status ExportService::RunService() {
       if (status.ok() && !has_checked) status = exporter_.CheckLastWindow();
       has_checked = has_checked || status.ok();
       if (!status.ok()) Report(status);
+      if (std::exchange(is_failing, !status.ok()) && status.ok()) source_->SetTrouble("");
     }
     if (now < report_at) return false;
     if (const std::string missing = exporter_.MissingFiles(); missing != reported) {

@@ -51,6 +51,9 @@ class ExportSource {
   virtual StatusOr<bool> AreRangesDone() = 0;
   // A service has written every window before this second.
   virtual StatusOr<Epoch> WrittenUntil() = 0;
+  // Whether the group remembers a finished file of a window that begins in `starts`.
+  // PERMISSION_DENIED: the user may not read the records of groups.
+  virtual StatusOr<bool> HasWritten(const EpochRange& starts) = 0;
   virtual StatusOr<bool> HasGroup(const std::string& name) = 0;
   // Calls `visit` with each second of `range` that has events of the group's types, by time.
   virtual Status ForEachEpoch(const EpochRange& range, const std::function<void(Epoch)>& visit) = 0;

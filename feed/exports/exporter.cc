@@ -7,6 +7,7 @@
 
 #include "base/epoch_set.h"
 #include "base/units.h"
+#include "feed/exports/export_directory.h"
 #include "feed/exports/key_fields.h"
 #include "feed/exports/store_events.h"
 #include "feed/groups/window.h"
@@ -31,6 +32,7 @@ Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* d
                    Warn warn)
     : settings_(std::move(settings)),
       source_(source),
+      destination_(destination),
       warn_(std::move(warn)),
       files_(destination,
              {.owner = {.cluster = settings_.cluster,
@@ -42,6 +44,48 @@ Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* d
               .overwrite = settings_.overwrite,
               .has_group = [source](const std::string& name) { return source->HasGroup(name); },
               .warn = warn_}) {}
+
+StatusOr<bool> Exporter::ExpectsFiles(const std::optional<EpochRange>& range) {
+  const Group& group = settings_.group;
+  const bool is_service = group.since != Group::kNever;
+  const StatusOr<bool> has_written = source_->HasWritten(EpochsFrom(0, kMaxEpoch));
+  if (has_written.status().code() == StatusCode::kPermissionDenied) {
+    warn_(fmt::format("warning: {} has no files of this export's earlier runs",
+                      destination_->place()));
+    if (!is_service) return false;
+    ASSIGN_OR_RETURN(const std::optional<EpochRange> last, FindLastWindow());
+    return last.has_value();
+  }
+  if (!has_written.value_or(false) || is_service || !range) return has_written;
+  ASSIGN_OR_RETURN(
+      const bool is_repeated,
+      source_->HasWritten(EpochsFrom(group.WindowOf(range->first.value()), range->limit.value())));
+  return !is_repeated;
+}
+
+Status Exporter::CheckStart(const std::optional<EpochRange>& range) {
+  ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_));
+  if (is_blank && !settings_.is_new) {
+    ASSIGN_OR_RETURN(expects_files_, ExpectsFiles(range));
+  }
+  return CheckOwner();
+}
+
+Status Exporter::CheckOwner() {
+  RETURN_IF_ERROR(CheckDirectory());
+  return files_.CheckOwner().status();
+}
+
+Status Exporter::CheckDirectory() {
+  const bool expects_files = expects_files_;  // before the list: other threads write meanwhile
+  ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_));
+  if (!is_blank) expects_files_ = true;
+  if (!is_blank || !expects_files) return OkStatus();
+  return FailedPrecondition(
+      "the files of this export have gone from {}: mount its disk, or bring them back. To begin "
+      "anew there, run carillon group remove {}, and start the export again",
+      destination_->place(), settings_.group.name);
+}
 
 StatusOr<bool> Exporter::ExportOne() {
   ASSIGN_OR_RETURN(const std::optional<ExportBatch> batch, source_->Next());
@@ -163,8 +207,12 @@ StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
       FinishFile(std::move(counted), names.FileName(id.number), std::move(bytes));
+  RETURN_IF_ERROR(CheckDirectory());
   RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
                                  finished.content.get(), is_wanted));
+  if (id.revision > 0 && destination_->KeepsVersions() && !told_of_versions_.exchange(true)) {
+    warn_(fmt::format("warning: {}", kKeptVersionsWarning));
+  }
   const ExportedFile& file = finished.file;
   if (file.events > 0) CountColumns(columns, names.FileName(id.number));
   counts_.files += file.events > 0 ? 1 : 0;
@@ -180,6 +228,7 @@ StatusOr<std::string> Exporter::MakeManifest(const ExportBatch& batch) {
     ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));
     files.push_back(std::move(file));
   }
+  RETURN_IF_ERROR(CheckDirectory());
   ASSIGN_OR_RETURN(const std::vector<std::string> missing,
                    files_.PutManifest(NamesOf(batch.window.first.value()), std::move(files),
                                       [&] { return !source_->IsLost(batch); }));
@@ -209,6 +258,13 @@ Status Exporter::CheckWindows(std::set<std::uint64_t>* windows, const EpochRange
 }
 
 Status Exporter::CheckLastWindow() {
+  ASSIGN_OR_RETURN(const std::optional<EpochRange> last, FindLastWindow());
+  if (!last) return OkStatus();
+  std::set<std::uint64_t> windows = {settings_.group.WindowOf(last->first.value())};
+  return CheckWindows(&windows, *last);
+}
+
+StatusOr<std::optional<EpochRange>> Exporter::FindLastWindow() {
   ASSIGN_OR_RETURN(const Epoch until, source_->WrittenUntil());
   const Group& group = settings_.group;
   std::uint64_t limit = group.WindowOf(until.value());
@@ -217,12 +273,12 @@ Status Exporter::CheckLastWindow() {
     const EpochRange range = EpochsFrom(limit - std::min(back, limit - group.since), limit);
     ASSIGN_OR_RETURN(const std::set<std::uint64_t> windows, WindowsOf(range));
     if (!windows.empty()) {
-      std::set<std::uint64_t> last = {*windows.rbegin()};
-      return CheckWindows(&last, range);
+      const std::uint64_t last = *windows.rbegin();
+      return EpochsFrom(std::max(last, group.since), last + group.window);
     }
     limit = range.first.value();
   }
-  return OkStatus();
+  return std::nullopt;
 }
 
 void Exporter::NoteMissing(const std::vector<std::string>& paths) {

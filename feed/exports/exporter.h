@@ -48,8 +48,11 @@ class Exporter {
   // `source` and `destination` outlive it. `warn` prints a line for the user.
   Exporter(ExportSettings settings, ExportSource* source, Destination* destination, Warn warn);
 
-  // As ExportFiles::CheckOwner.
-  Status CheckOwner() { return files_.CheckOwner().status(); }
+  // Call it first. Refuses a blank directory (IsBlankDirectory) to which the group has written,
+  // unless `range` asks for written windows again and the export has never been a service.
+  Status CheckStart(const std::optional<EpochRange>& range);
+  // As ExportFiles::CheckOwner. Like each write, it refuses a directory that has become blank.
+  Status CheckOwner();
   // Waits a moment for a batch, and makes its file. False: there was none.
   StatusOr<bool> ExportOne();
 
@@ -69,6 +72,10 @@ class Exporter {
   std::vector<std::string> ColumnWarnings() const;
 
  private:
+  StatusOr<bool> ExpectsFiles(const std::optional<EpochRange>& range);
+  Status CheckDirectory();
+  // The part from `since` on of the last window with events that a service has written.
+  StatusOr<std::optional<EpochRange>> FindLastWindow();
   WindowFiles NamesOf(std::uint64_t window) const;
   StatusOr<std::string> MakeFile(const ExportBatch& batch);
   // These two count in `file`, and return its bytes.
@@ -82,11 +89,14 @@ class Exporter {
 
   const ExportSettings settings_;
   ExportSource* const source_;
+  Destination* const destination_;
   const Warn warn_;
   ExportFiles files_;
   ExportCounts counts_;
   std::atomic<bool> told_of_keys_{false};
-  mutable std::mutex mutex_;  // guards what follows
+  std::atomic<bool> told_of_versions_{false};
+  std::atomic<bool> expects_files_{false};  // a blank directory is an error
+  mutable std::mutex mutex_;                // guards what follows
   std::set<std::string> missing_;
   std::vector<ColumnCounts> column_counts_;  // of settings_.parquet; empty before the first file
 };

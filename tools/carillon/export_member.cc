@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/system_buckets.h"
 #include "client/catalog.h"
+#include "client/chunk_decoder.h"
 #include "feed/groups/group_message.h"
+#include "feed/groups/window.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/session.h"
 
@@ -78,6 +81,29 @@ StatusOr<Epoch> ExportMember::WrittenUntil() {
   const GroupStatus& status = answer.status;
   return status.oldest_open == Epoch(0) ? status.position
                                         : std::min(status.position, status.oldest_open);
+}
+
+StatusOr<bool> ExportMember::HasWritten(const EpochRange& starts) {
+  ChunkDecoder decoder(client_, kGroupsBucket);
+  bool has_written = false;
+  const auto read_record = [&](const Second& second) -> Status {
+    if (has_written || second.chunks.empty()) return OkStatus();
+    const ChunkKey& key = second.chunks.back().key;
+    const StatusOr<Bytes> value = client_->GetChunk(kGroupsBucket, key);
+    if (value.status().code() == StatusCode::kNotFound) return OkStatus();  // replaced just now
+    RETURN_IF_ERROR(value.status());
+    ASSIGN_OR_RETURN(const Bytes lines, decoder.Decode(key, *value));
+    ASSIGN_OR_RETURN(const GroupWindow window, GroupWindow::Decode(lines));
+    has_written = std::ranges::any_of(window.batches(), &GroupBatch::done);
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachSecond(
+      client_,
+      {.bucket = kGroupsBucket,
+       .range = starts,
+       .filter = {.cell = group_.RecordCell(), .type = kGroupWindowType, .subtype = group_.name}},
+      read_record));
+  return has_written;
 }
 
 StatusOr<bool> ExportMember::HasGroup(const std::string& name) {

@@ -29,6 +29,7 @@ class ExportMember final : public ExportSource {
   Status RequestRange(const EpochRange& range) override;
   StatusOr<bool> AreRangesDone() override;
   StatusOr<Epoch> WrittenUntil() override;
+  StatusOr<bool> HasWritten(const EpochRange& starts) override;
   StatusOr<bool> HasGroup(const std::string& name) override;
   Status ForEachEpoch(const EpochRange& range, const std::function<void(Epoch)>& visit) override;
 

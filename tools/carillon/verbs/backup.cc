@@ -99,14 +99,16 @@ class BackupReporter {
     copy_.set_max_lag_seconds(max_lag_seconds);
   }
 
-  // A restart must not hide how old the last whole pass is.
-  void Begin() {
+  // A restart must not hide how old the last whole pass is. A start that has failed with `trouble`
+  // is reported only if the cluster knows the backup.
+  void Begin(const std::string& trouble) {
     const StatusOr<Catalog*> catalog = session_->catalog();
     if (copy_.max_lag_seconds() == 0 || !catalog.ok()) return;
-    for (const v1::Copy& one : (*catalog)->ListCopies().value_or(std::vector<v1::Copy>())) {
-      if (one.name() == copy_.name()) copy_.set_current_at(one.current_at());
-    }
-    Send();
+    const auto copies = (*catalog)->ListCopies().value_or(std::vector<v1::Copy>());
+    const auto last = std::ranges::find(copies, copy_.name(), &v1::Copy::name);
+    if (last != copies.end()) copy_.set_current_at(last->current_at());
+    copy_.set_trouble(trouble);
+    if (last != copies.end() || trouble.empty()) Send();
   }
 
   void HandleBatch(std::uint64_t bytes) {
@@ -152,8 +154,7 @@ class BackupRun {
         passes_(session, repository, WithProgress(std::move(options))) {}
 
   Outcome RunOnce() {
-    RETURN_IF_ERROR(passes_.Begin());
-    reporter_.Begin();
+    RETURN_IF_ERROR(Begin());
     const BackupPassResult pass = RunPass();
     if (pass.failure.code() == StatusCode::kCancelled) {
       PrintError("stopped before all events were saved; run the same command to continue");
@@ -169,12 +170,11 @@ class BackupRun {
 
   // Once it has begun, no error ends it.
   Outcome Serve() {
-    for (Status begun = passes_.Begin(); !begun.ok(); begun = passes_.Begin()) {
+    for (Status begun = Begin(); !begun.ok(); begun = Begin()) {
       if (!IsAway(begun)) return begun;
       PrintWarning(session_->ExplainFailure(begun));
       if (stop_.WaitUntil(SystemClock().Now() + std::chrono::seconds(1))) return ExitCode::kDone;
     }
-    reporter_.Begin();
     std::string last_trouble;
     for (Instant next = SystemClock().Now(); !stop_.WaitUntil(next);) {
       next = SystemClock().Now() + times_.every;
@@ -193,6 +193,14 @@ class BackupRun {
   }
 
  private:
+  Status Begin() {
+    const Status begun = passes_.Begin();
+    if (begun.ok() || begun.code() == StatusCode::kDataLoss) {
+      reporter_.Begin(std::string(Message(begun)));
+    }
+    return begun;
+  }
+
   BackupPasses::Options WithProgress(BackupPasses::Options options) {
     options.progress = [this](std::uint64_t bytes) {
       if (stop_.IsRaised()) return Cancelled("stopped");

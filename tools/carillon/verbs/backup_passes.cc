@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/accounts.h"
+#include "client/catalog.h"
 #include "feed/backup/backup_side.h"
 #include "feed/copy/copier.h"
 #include "ring/bucket_change.h"
@@ -74,23 +75,36 @@ Status BackupPasses::Begin() {
       return InvalidArgument("a backup does not save the system bucket '{}'", *name);
     }
   }
-  const bool is_new = repository_->ReadIdentity().status().code() == StatusCode::kNotFound;
-  RETURN_IF_ERROR(repository_->Claim(seen_->cluster));
-  // The directory may be a mount point whose disk is missing.
+  const Status found = repository_->ReadIdentity().status();
+  const bool is_new = found.code() == StatusCode::kNotFound;
+  if (!is_new) RETURN_IF_ERROR(found);
+  std::vector<backup::KnownBackup> known;
+  if (is_new) {
+    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
+    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies());
+    for (const v1::Copy& copy : copies) {
+      if (copy.kind() == "backup") known.push_back({.place = copy.peer(), .bucket = copy.bucket()});
+    }
+  }
+  RETURN_IF_ERROR(repository_->Claim(seen_->cluster, known));
+  // The cluster does not know a backup that never reports, and its disk may be missing too.
   if (is_new && !session_->json()) PrintError("began a new backup in " + repository_->place());
   return OkStatus();
 }
 
+// The files that this process remembers may have gone below the mount point of a missing disk.
+Status BackupPasses::CheckDestination() {
+  const Status status = repository_->CheckClaim(seen_->cluster);
+  if (status.code() == StatusCode::kDataLoss) {
+    buckets_.clear();
+    saved_version_.reset();
+  }
+  return status;
+}
+
 Status BackupPasses::SaveState(BackupPassResult* result) {
   RETURN_IF_ERROR(ReadCluster());
-  // A directory may have been unmounted or emptied. What this process remembers would then be
-  // wrong.
-  const StatusOr<Uuid> owner = repository_->ReadIdentity();
-  if (owner.status().code() == StatusCode::kNotFound || (owner.ok() && *owner != seen_->cluster)) {
-    return DataLoss("the backup in {} is gone: bring it back, or restart to begin a new one",
-                    repository_->place());
-  }
-  RETURN_IF_ERROR(owner.status());
+  RETURN_IF_ERROR(CheckDestination());
   if (saved_version_ == seen_->version && SystemClock().Now() < check_state_at_) return OkStatus();
   // Another process may have saved a state since, or a prune removed a damaged one.
   ASSIGN_OR_RETURN(auto found, repository_->FindState());
@@ -171,6 +185,9 @@ BackupPassResult BackupPasses::RunPass() {
     if (status.code() == StatusCode::kCancelled) break;
   }
   packs_.FreeMemory();
+  if (result.has_saved_state || result.chunks + result.removals > 0) {
+    result.failure.Update(CheckDestination());
+  }
   return result;
 }
 

@@ -44,7 +44,7 @@ class BackupPasses {
   ~BackupPasses();
 
   // Checks the cluster and the rights, and only then makes the destination a backup of it.
-  // FAILED_PRECONDITION: it is the backup of another cluster.
+  // Errors: as Repository::Claim.
   Status Begin();
   // Requires: Begin was OK.
   BackupPassResult RunPass();
@@ -53,6 +53,7 @@ class BackupPasses {
   struct BucketCopy;
 
   Status ReadCluster();
+  Status CheckDestination();
   Status SaveState(BackupPassResult* result);
   Status SaveBucket(const backup::SavedBucket& bucket, BackupPassResult* result);
 

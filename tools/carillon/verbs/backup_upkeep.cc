@@ -48,7 +48,8 @@ const VerbText kBackupForgetText = {
     .group = "",
     .description = "Make the cluster stop watching a backup that has ended",
     .examples =
-        "The files stay. Give the same --bucket as the backup had.\n\n"
+        "The files stay. If they are gone, the next backup may begin anew in the destination.\n"
+        "Give the same --bucket as the backup had.\n\n"
         "  carillon backup forget s3://safe/cluster1",
 };
 
@@ -261,6 +262,7 @@ Outcome RunBackupPrune(Session* session, backup::Repository* repository,
   meter.reset();
   RETURN_IF_ERROR(session->out().Write(SummaryOfPrune(*session, pruned, options.dry_run)));
   PrintDamage(pruned.damage);
+  if (pruned.keeps_versions) PrintWarning(kKeptVersionsWarning);
   if (!pruned.refusal.ok()) {
     PrintWarning("the destination refuses to remove files: " + Explain(pruned.refusal));
     return ExitCode::kPartial;

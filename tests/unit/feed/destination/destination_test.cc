@@ -59,6 +59,18 @@ TEST(DestinationTest, RefusesOtherSchemes) {
   }
 }
 
+TEST(DestinationTest, RefusesToCreateADirectoryThatLooksLikeAnAddress) {
+  for (const std::string text :
+       {"S3:/a/x", "s3//a/x", "gs:/a", "b2:a", "nas:/x", "me@nas:x", "file:/x", "arn:aws:s3:::a",
+        "~/x", "$DEST/x", " /mnt/x", "'/mnt/x'", R"(\\nas\x)"}) {
+    EXPECT_EQ(Destination::Open(text).status().code(), StatusCode::kInvalidArgument) << text;
+    EXPECT_TRUE(Destination::Open("./" + text).ok()) << text;
+  }
+  for (const char* text : {"s3", "s3/x", "backup-12:30", "me@home/12:30", "/mnt/nas:/x", "x~"}) {
+    EXPECT_TRUE(Destination::Open(text).ok()) << text;
+  }
+}
+
 // What every destination does. It is a directory here; destination_test.py runs the same tests on a
 // real S3 server, which it names in CARILLON_TEST_DESTINATION.
 class AnyDestinationTest : public FolderTest {
