@@ -38,7 +38,13 @@ StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::strin
   }
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} created", name));
   next.buckets[name] = wanted;
+  if (state.level >= kLevel4) next.bucket_generations[name] = next.version;
   return next;
+}
+
+StateVersion GenerationOfBucket(const ClusterState& state, const std::string& name) {
+  const auto found = state.bucket_generations.find(name);
+  return found == state.bucket_generations.end() ? StateVersion(0) : found->second;
 }
 
 StatusOr<ClusterState> WithBucketChanged(const ClusterState& state, const std::string& name,
@@ -90,6 +96,7 @@ StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::strin
   }
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} removed", name));
   next.buckets.erase(name);
+  next.bucket_generations.erase(name);
   for (auto& [user_name, user] : next.users.users) {
     if (user.grants.erase(name) > 0) next.users.changed = next.version;
   }

@@ -13,6 +13,10 @@ namespace carillon {
 StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::string& name,
                                      const BucketChange& properties);
 
+// Changes when the bucket is removed and created again. 0: the bucket is as old as the cluster, was
+// created before kLevel4, or does not exist.
+StateVersion GenerationOfBucket(const ClusterState& state, const std::string& name);
+
 // The version after `state`, with a bucket changed. Of another n_val or w: what was there before
 // goes on to count until all homes have settled (settling.h). NOT_FOUND; INVALID_ARGUMENT: a
 // property.

@@ -142,6 +142,9 @@ struct ClusterState {
   std::vector<Member> members;            // by node id
   std::vector<PartitionHomes> placement;  // of each of the 2^partition_bits partitions
   std::map<std::string, BucketProperties> buckets;
+  // The version that created a bucket, which tells it from earlier buckets of its name. Only of
+  // buckets that were added from kLevel4 on; see GenerationOfBucket.
+  std::map<std::string, StateVersion> bucket_generations = {};
   std::vector<StagedChange> staged;
   std::optional<SavedPlan> plan;
   bool paused = false;  // moves go on no further

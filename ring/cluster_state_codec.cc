@@ -1,5 +1,6 @@
 // The canonical bytes of a cluster state (docs/FORMATS.md, "Cluster state").
 #include "base/coding.h"
+#include "ring/bucket_change.h"
 #include "ring/cluster_state.h"
 
 namespace carillon {
@@ -244,7 +245,10 @@ Bytes EncodeClusterState(const ClusterState& state) {
   for (const Member& member : state.members) PutMember(&bytes, member);
   for (const PartitionHomes& partition : state.placement) PutPartition(&bytes, partition);
   PutVarint(&bytes, state.buckets.size());
-  for (const auto& [name, properties] : state.buckets) PutBucket(&bytes, name, properties);
+  for (const auto& [name, properties] : state.buckets) {
+    PutBucket(&bytes, name, properties);
+    if (state.level >= kLevel4) PutVarint(&bytes, GenerationOfBucket(state, name).value());
+  }
   PutVarint(&bytes, state.staged.size());
   for (const StagedChange& change : state.staged) PutStaged(&bytes, change);
   PutVarint(&bytes, state.plan ? 1 : 0);
@@ -283,6 +287,8 @@ StatusOr<ClusterState> DecodeClusterState(ByteSpan bytes) {
   for (std::uint64_t i = 0; i < buckets && !reader.failed(); ++i) {
     const std::string name = reader.Text();
     state.buckets[name] = TakeBucket(&reader);
+    const std::uint64_t generation = state.level >= kLevel4 ? reader.Number(kAny64) : 0;
+    if (generation != 0) state.bucket_generations[name] = StateVersion(generation);
   }
   const std::uint64_t staged = reader.Number(kMaxStagedChanges);
   for (std::uint64_t i = 0; i < staged && !reader.failed(); ++i) {

@@ -38,6 +38,20 @@ TEST_F(BucketRemovalTest, ABucketIsClosedAndThenTakenOut) {
   EXPECT_TRUE(CheckOpen("events", *state_.FindBucket("events")).ok());
 }
 
+TEST_F(BucketRemovalTest, ABucketKeepsItsGenerationUntilItIsCreatedAgain) {
+  Step(WithNewBucket(state_, "shop", {}));
+  Step(WithLevel(state_, kLevel4));
+  EXPECT_EQ(GenerationOfBucket(state_, "shop"), StateVersion(0));
+  for (int i = 0; i < 2; ++i) {
+    Step(WithBucketClosed(state_, "shop"));
+    Step(WithoutBucket(state_, "shop"));
+    Step(WithNewBucket(state_, "shop", {}));
+    const StateVersion created = state_.version;
+    Step(WithBucketChanged(state_, "shop", {.ttl_seconds = 0}));
+    EXPECT_EQ(GenerationOfBucket(state_, "shop"), created);
+  }
+}
+
 TEST_F(BucketRemovalTest, NoBucketIsClosedBeforeTheUpgradeIsFinished) {
   EXPECT_EQ(WithBucketClosed(RingOf(3), "events").status().code(), StatusCode::kFailedPrecondition);
   ClusterState closed = RingOf(3);
