@@ -16,19 +16,6 @@ constexpr std::size_t kMaxSubject = 300;                // bytes of a key or SQL
 
 }  // namespace
 
-std::optional<std::uint64_t> LogPace::Take(Instant now) {
-  if (lines_ == 0 || now - began_ >= kSpan) {
-    began_ = now;
-    lines_ = 0;
-  }
-  if (lines_ == kMostLines) {
-    ++left_out_;
-    return std::nullopt;
-  }
-  ++lines_;
-  return std::exchange(left_out_, 0);
-}
-
 void RequestLog::SetWaitsOf(WaitsOf waits_of) {
   const std::lock_guard lock(mutex_);
   waits_of_ = std::move(waits_of);

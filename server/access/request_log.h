@@ -10,26 +10,11 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/log_pace.h"
 #include "server/access/request_trace.h"
 #include "server/access/request_uses.h"
 
 namespace carillon {
-
-// Lets through a few lines of a kind, and counts the others. Pure.
-class LogPace {
- public:
-  static constexpr int kMostLines = 10;  // within kSpan
-  static constexpr Duration kSpan = std::chrono::seconds(10);
-
-  // How many were left out since the last line; nullopt: this one is left out, too.
-  std::optional<std::uint64_t> Take(Instant now);
-
- private:
-  Instant began_{};
-  int lines_ = 0;
-  std::uint64_t left_out_ = 0;
-};
-
 // The requests of clients that a node answers: who asks what now, and what it came to since the
 // start. Writes a line to the node's log for each that took long, with what it waited for.
 // Threads: any.
