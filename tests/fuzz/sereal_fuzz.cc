@@ -24,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!events.ok()) return 0;
   const riak::Content back = riak::ContentOfEvents(events->lines, false);
   if (events->why_wrapped.empty()) {
-    CHECK(riak::EventsOfContent(back, false)->lines == events->lines);
+    CHECK(riak::IsRepeatedPut(events->lines, back, riak::EventsOfContent(back, false)->lines));
   } else {
     CHECK(back == content);
   }

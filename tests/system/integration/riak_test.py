@@ -10,6 +10,7 @@ import socket
 import struct
 import subprocess
 import time
+import zlib
 
 from harness import collector, hook_program, process, riak, support
 
@@ -175,7 +176,7 @@ class ClientsTest(RiakTest):
                          [60 * len(keys), sum(range(60)) * len(keys)])
         self.assertEqual(perl_values(client.get("data", key) for key in keys), [events] * len(keys))
         self.assertEqual(self.client.get("data", keys[0]).decode(), json.dumps(
-            events, sort_keys=True, ensure_ascii=False, separators=(",", ":")))
+            events, sort_keys=True, separators=(",", ":")))
         client.put("data", keys[0], documents[5])  # the same events in other bytes
 
         objects, *others = perl_documents("special")
@@ -230,8 +231,8 @@ class RulesTest(RiakTest):
         self.assertEqual(self.client.get("metadata", second).decode(), f"{key}|{other}")
         self.assertEqual(self.sql("count(*)"), [3])
 
-        with self.refused("lists 2 keys; delete those"):
-            self.client.delete("metadata", second)
+        with self.refused("lists 2 keys; delete those"), riak.Client(self.gateway.protobuf) as one:
+            one.delete("metadata", second)
         self.client.delete("data", key)
         with self.node.client() as http:
             page = http.get("/v1/seconds", chunks=1, to=self.now + 1, **{"from": self.now}).json()
@@ -246,6 +247,64 @@ class RulesTest(RiakTest):
         self.client.delete("metadata", second)
         self.assertIsNone(self.client.get("metadata", second))
         self.assertEqual(self.client.keys("metadata"), [])
+
+    def test_a_put_is_repeated_in_another_order_or_as_it_was_read(self):
+        key, events = chunk(self.now), [{"page": "café 日 😀", "ms": 12}]
+        self.client.put("data", key, json.dumps(events, ensure_ascii=False))
+        self.client.put("data", key, json.dumps(events, sort_keys=True))
+        value = self.client.get("data", key)
+        self.assertEqual(json.loads(value.decode("latin-1")), events)
+        self.store(self.now, [value])
+        self.assertEqual(self.sql("count(*), min(page)"), [1, "café 日 😀"])
+
+    def test_a_list_in_a_json_string_has_events_and_comes_back_as_a_string(self):
+        text = '[{"page":"café","n":1},{"page":"café","n":2}]'
+        texts = [text, text.encode().decode("latin-1")]  # Perl's to_json and encode_json
+        keys = self.store(self.now, [json.dumps(one) for one in texts])
+        self.assertEqual(self.sql("sum(n), min(page), max(page)"), [6, "café", "café"])
+        self.assertEqual(list(collector.read_events(self.node)), 2 * json.loads(text))
+        for client in (self.client, self.start_gateway("--sereal")[1]):
+            self.assertEqual([json.loads(client.get("data", key)) for key in keys], texts)
+
+    def test_sereal_that_exceeds_the_memory_budget_is_stored_in_its_turn(self):
+        event = b"\x51\x61a\x26" + riak.varint(1 << 20) + b"x" * (1 << 20)
+        body = b"\x28\x2b\x20" + event * 32
+        packed = zlib.compress(body, 1)
+        value = b"=\xf3rl\x33\0" + riak.varint(len(body)) + riak.varint(len(packed)) + packed
+        self.store(self.now, [value], self.start_gateway("--sereal")[1])
+        self.assertEqual(self.sql("count(*)"), [32])
+
+    def test_properties_can_be_set_to_the_values_that_they_have(self):
+        reported = self.client.call(riak.PROPERTIES, {1: "data"})[1][0]
+        for bucket in ("data", "metadata"):
+            for properties in ({}, {1: 3, 2: 0, 5: 0}, reported):
+                self.assertEqual(self.client.call(21, {1: bucket, 2: properties}), {})
+        with self.gateway.http_client() as http:
+            for properties, status in (({}, 204), (http.get("/riak/data").json()["props"], 204),
+                                       ({"n_val": 2}, 400), ({"allow_mult": True}, 400),
+                                       ({"backend": "memory"}, 400)):
+                for path in ("/riak/data", "/buckets/data/props"):
+                    answer = http.request("PUT", path, json.dumps({"props": properties}))
+                    self.assertEqual(answer.status, status, properties)
+
+    def test_a_client_that_reads_an_error_to_the_end_of_the_connection_gets_that_end(self):
+        with self.refused("use data and metadata"):
+            self.client.get("users", "bob")
+        requests = [(21, {1: "data", 2: change}) for change in ({1: 2}, {2: 1}, {4: {2: "hook"}})]
+        requests += [(29, {1: "data"}), (riak.DELETE, {1: "users", 2: "bob"})]
+        clients = [self.enterContext(riak.Client(self.gateway.protobuf)) for _ in requests]
+        for client, request in zip(clients, requests):
+            with self.refused("use carillon bucket set|use data and metadata"):
+                client.call(*request)
+        self.assertEqual({client.input.read() for client in clients}, {b""})
+        self.assertEqual(self.client.call(riak.PING), {})
+
+    def test_a_key_of_an_earlier_bucket_with_the_same_name_is_refused(self):
+        self.store(self.now, [numbered(1)])
+        self.node.output("bucket", "remove", "events", "--yes")
+        self.node.output("bucket", "create", "events")
+        with self.refused("with its bucket"):
+            self.client.put("data", chunk(self.now), numbered(1))
 
     def test_a_list_with_a_wrong_key_commits_nothing(self):
         key, second = chunk(self.now), f"{self.now}-1"
@@ -332,7 +391,7 @@ class RulesTest(RiakTest):
                 (25, {}, "indexes; use carillon sql"), (23, {}, "MapReduce; use carillon sql"),
                 (27, {}, "search; use carillon sql"), (56, {}, "search; use"),
                 *((code, {}, "use carillon view") for code in (50, 52, 80, 82)),
-                *((code, {}, "bucket set, and carillon hook") for code in (21, 29, 32)),
+                (32, {}, "bucket set, and carillon hook"),
                 (253, {}, "carillon login"), (255, {}, "TLS"), (200, {}, "unknown message code")):
             with self.refused(advice):
                 self.client.call(code, fields)
@@ -454,6 +513,7 @@ class RulesTest(RiakTest):
         key, = self.store(self.now, [numbered(1)], client)
         with self.refused("admin"):
             client.delete("data", key)
+        client = self.enterContext(riak.Client(gateway.protobuf))
         self.assertEqual(client.get("data", key), numbered(1))
         with gateway.http_client() as http:
             self.assertEqual(http.get(f"/buckets/data/keys/{key}/preflist").status, 200)

@@ -20,7 +20,6 @@
 namespace carillon::riak {
 namespace {
 
-constexpr Duration kWrappedWarningInterval = std::chrono::minutes(10);
 // A node that hangs delays each get of a missing key. After one such get, lists decide for a while.
 constexpr Duration kFirstGetTimeout = std::chrono::seconds(2);
 constexpr Duration kPauseAfterSlowGet = std::chrono::seconds(30);
@@ -111,8 +110,12 @@ StatusOr<Response> Gateway::Dispatch(const Request& request) {
     case Kind::kListBuckets:
       response.keys = {std::string(NameOf(Bucket::kData)), std::string(NameOf(Bucket::kMetadata))};
       break;
-    case Kind::kProperties: {
+    case Kind::kProperties:
+    case Kind::kSetProperties: {
       ASSIGN_OR_RETURN(response.n_val, ReplicaCount());
+      if (request.n_val && *request.n_val != response.n_val) {
+        return Unsupported(Feature::kSettingProperties);
+      }
       break;
     }
     case Kind::kListKeys:
@@ -226,32 +229,45 @@ StatusOr<std::optional<Bytes>> Gateway::FindValue(const ChunkKey& key) {
 }
 
 Status Gateway::PutData(const Request& request) {
-  const ChunkKey& key = request.key;
   if (request.if_none_match) {
-    ASSIGN_OR_RETURN(const std::optional<Bytes> stored, FindValue(key));
+    ASSIGN_OR_RETURN(const std::optional<Bytes> stored, FindValue(request.key));
     if (stored) return AlreadyExists("{}", kMatchFound);
   }
-  ASSIGN_OR_RETURN(const Events events, EventsOfContent(request.content, options_.sereal));
-  SharedBytes value(EncodeChunkValue(events.lines));
+  Lease memory(sereal_memory_);
+  std::unique_lock turn(large_put_mutex_, std::defer_lock);
+  StatusOr<Events> events = EventsOfContent(request.content, options_.sereal, &memory);
+  if (events.status().code() == StatusCode::kResourceExhausted) {
+    memory = Lease();
+    turn.lock();
+    events = EventsOfContent(request.content, options_.sereal);
+  }
+  return events.ok() ? StoreEvents(request, *events) : events.status();
+}
+
+Status Gateway::StoreEvents(const Request& request, const Events& events) {
+  const ChunkKey& key = request.key;
+  const SharedBytes value(EncodeChunkValue(events.lines));
   const Status put = client_->PutChunk(options_.bucket, key, value).status();
   const KeyConflict conflict = KeyConflictOf(put);
   if (conflict == KeyConflict::kRemoved) {
-    return AlreadyExists("{} was deleted, and a deleted key stays unused; use another chunk number",
-                         ToString(key));
+    return AlreadyExists(
+        "{} was deleted, alone or with its bucket, and a deleted key stays unused; use another "
+        "chunk number",
+        ToString(key));
   }
   if (conflict == KeyConflict::kOtherBytes) {
     if (request.if_none_match) return AlreadyExists("{}", kMatchFound);
     // Another version of zstd, or a dictionary, makes other bytes of the same events.
-    ASSIGN_OR_RETURN(Bytes stored, client_->GetChunk(options_.bucket, key));
+    ASSIGN_OR_RETURN(const Bytes stored, client_->GetChunk(options_.bucket, key));
     ASSIGN_OR_RETURN(const Bytes lines, decoder_.Decode(key, stored));
-    if (lines != events.lines) {
+    if (!IsRepeatedPut(lines, request.content, events.lines)) {
       return AlreadyExists("{} has other events, which cannot be changed; use another chunk number",
                            ToString(key));
     }
-    value = SharedBytes(std::move(stored));
-  } else if (!put.ok()) {
-    return Annotate(put, ToString(key));
+    NoteStored(InfoOfChunk(key, stored, lines), events.why_wrapped);
+    return OkStatus();
   }
+  if (!put.ok()) return Annotate(put, ToString(key));
   NoteStored(InfoOfChunk(key, value.view(), events.lines), events.why_wrapped);
   return OkStatus();
 }
@@ -363,8 +379,7 @@ void Gateway::NoteStored(const ChunkInfo& chunk, const std::string& why_wrapped)
   recent_.Add(chunk, now);
   if (why_wrapped.empty()) return;
   const std::uint64_t wrapped = ++wrapped_;
-  if (now < next_warning_) return;
-  next_warning_ = now + kWrappedWarningInterval;
+  if (!wrapped_warnings_.Take(now)) return;
   lock.unlock();
   options_.warn(fmt::format("SQL cannot look into {}: {} ({} wrapped so far)", ToString(chunk.key),
                             why_wrapped, Counted(wrapped, "value")));

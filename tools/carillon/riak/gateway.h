@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/budget.h"
+#include "base/log_pace.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
 #include "tools/carillon/riak/recent_puts.h"
@@ -27,6 +29,8 @@ class Gateway {
  public:
   // With less, the events of a value of 500 KB may not fit into one chunk.
   static constexpr std::uint32_t kWantedChunkBytes = 2 << 20;
+  // For the puts of Sereal in progress. Those that do not fit take turns.
+  static constexpr std::size_t kSerealMemoryBytes = 256 << 20;
 
   struct Options {
     ClientOptions client;
@@ -58,6 +62,7 @@ class Gateway {
   StatusOr<Bytes> GetOnce(const ChunkKey& key);
   StatusOr<std::optional<Bytes>> FindValue(const ChunkKey& key);
   Status PutData(const Request& request);
+  Status StoreEvents(const Request& request, const Events& events);
   Status DeleteData(const ChunkKey& key);
 
   // `second`: a key with an epoch and a dc.
@@ -76,10 +81,13 @@ class Gateway {
   const std::unique_ptr<Client> single_attempts_;
   const std::unique_ptr<AdminCalls> admin_;
   ChunkDecoder decoder_;
+  const std::shared_ptr<Budget> sereal_memory_ =
+      std::make_shared<Budget>(Budget::Options{.limit = kSerealMemoryBytes});
+  std::mutex large_put_mutex_;  // held by the one put that exceeds sereal_memory_
+  LogPace wrapped_warnings_{1, std::chrono::minutes(10)};
   std::mutex mutex_;  // guards what follows
   RecentPuts recent_;
   std::uint64_t wrapped_ = 0;
-  Instant next_warning_{};
   Instant lists_decide_until_{};
 };
 

@@ -8,9 +8,11 @@
 #include <curl/curl.h>
 
 #include "base/base64.h"
+#include "base/bucket.h"
 #include "base/http_date.h"
 #include "base/json_writer.h"
 #include "base/loopback.h"
+#include "tools/carillon/riak/json_forms.h"
 #include "tools/carillon/riak/properties.h"
 
 namespace carillon::riak {
@@ -49,6 +51,48 @@ Status CheckNotFromPage(const IncomingRequest& http) {
   return MakeStatus(StatusCode::kPermissionDenied,
                     "the gateway refuses what a web page could have sent; use 127.0.0.1 or "
                     "localhost as the host, and send no Origin header");
+}
+
+// The member "props" of an object.
+std::string PropertiesMember(Bucket bucket, std::uint32_t n_val) {
+  JsonWriter json;
+  json.BeginObject().Field("name", NameOf(bucket)).Field("n_val", n_val);
+  for (const char* name : {"allow_mult", "last_write_wins", "basic_quorum", "search"}) {
+    json.Key(name).Bool(false);
+  }
+  json.Key("notfound_ok").Bool(true);
+  for (const char* name : {"precommit", "postcommit"}) json.Key(name).BeginArray().EndArray();
+  for (const auto& [name, function] :
+       {std::pair("chash_keyfun", kKeyFunction), std::pair("linkfun", kLinkFunction)}) {
+    json.Key(name).BeginObject().Field("mod", function.module);
+    json.Field("fun", function.name).EndObject();
+  }
+  json.Field("old_vclock", kOldVectorClock).Field("young_vclock", kYoungVectorClock);
+  json.Field("big_vclock", kVectorClockSize).Field("small_vclock", kVectorClockSize);
+  for (const char* name : {"pr", "pw"}) json.Key(name).Number(0);
+  for (const char* name : {"r", "w", "dw", "rw"}) json.Field(name, "quorum");
+  return "\"props\":" + json.EndObject().Take();
+}
+
+StatusOr<Request> ParsePropertiesBody(std::string_view bucket, std::string_view body) {
+  ASSIGN_OR_RETURN(Request request, RequestAt(Request::Kind::kSetProperties, {"", bucket, ""}));
+  JsonDocument sent;
+  RETURN_IF_ERROR(sent.Parse(body));
+  const JsonValue wanted = sent.root()["props"];
+  if (!wanted.IsObject()) return Unsupported(Feature::kSettingProperties);
+  if (wanted["n_val"].exists()) {
+    ASSIGN_OR_RETURN(request.n_val, ParseDecimal("n_val", wanted["n_val"].raw(), kMaxReplicas));
+  }
+  const std::string text =
+      fmt::format("{{{}}}", PropertiesMember(request.bucket, request.n_val.value_or(0)));
+  JsonDocument reported;
+  RETURN_IF_ERROR(reported.Parse(text));
+  for (const JsonMember member : wanted.members()) {
+    if (!SameJson(member.value, reported.root()["props"][member.name.Text()])) {
+      return Unsupported(Feature::kSettingProperties);
+    }
+  }
+  return request;
 }
 
 class HttpParser {
@@ -125,6 +169,7 @@ class HttpParser {
   }
 
   StatusOr<Request> ParseProperties(std::string_view bucket) const {
+    if (http_.method() == "PUT") return ParsePropertiesBody(bucket, http_.body());
     if (!Reads()) return Unsupported(Feature::kSettingProperties);
     return RequestAt(Request::Kind::kProperties, {"", bucket, ""});
   }
@@ -170,27 +215,6 @@ class HttpParser {
   std::vector<std::string> path_;
   std::vector<std::string> parameters_;  // "NAME=VALUE" each
 };
-
-// The member "props" of an object.
-std::string PropertiesMember(Bucket bucket, std::uint32_t n_val) {
-  JsonWriter json;
-  json.BeginObject().Field("name", NameOf(bucket)).Field("n_val", n_val);
-  for (const char* name : {"allow_mult", "last_write_wins", "basic_quorum", "search"}) {
-    json.Key(name).Bool(false);
-  }
-  json.Key("notfound_ok").Bool(true);
-  for (const char* name : {"precommit", "postcommit"}) json.Key(name).BeginArray().EndArray();
-  for (const auto& [name, function] :
-       {std::pair("chash_keyfun", kKeyFunction), std::pair("linkfun", kLinkFunction)}) {
-    json.Key(name).BeginObject().Field("mod", function.module);
-    json.Field("fun", function.name).EndObject();
-  }
-  json.Field("old_vclock", kOldVectorClock).Field("young_vclock", kYoungVectorClock);
-  json.Field("big_vclock", kVectorClockSize).Field("small_vclock", kVectorClockSize);
-  for (const char* name : {"pr", "pw"}) json.Key(name).Number(0);
-  for (const char* name : {"r", "w", "dw", "rw"}) json.Field(name, "quorum");
-  return "\"props\":" + json.EndObject().Take();
-}
 
 HttpReply JsonReply(std::string body) {
   return {.headers = {{"Content-Type", "application/json"}}, .body = std::move(body)};
@@ -274,6 +298,7 @@ HttpReply ReplyTo(const Request& request, Response response) {
     case Kind::kGet:
       if (!response.content) return TextReply(404, "not found\n");
       return ObjectReply(request, *std::move(response.content));
+    case Kind::kSetProperties:
     case Kind::kPut:
     case Kind::kDelete:
       if (!response.content) return {.status = 204};

@@ -24,6 +24,8 @@ enum Code : std::uint8_t {
   kCodeListBuckets = 15,
   kCodeListKeys = 17,
   kCodeProperties = 19,
+  kCodeSetProperties = 21,
+  kCodeResetProperties = 29,
   kCodeTypeProperties = 31,  // its response is that of kCodeProperties
   kCodePreflist = 33,
 };
@@ -33,8 +35,7 @@ struct RefusedCodes {
   std::uint8_t last;
   Feature feature;
 };
-constexpr RefusedCodes kRefusedCodes[] = {{21, 21, Feature::kSettingProperties},
-                                          {23, 23, Feature::kMapReduce},
+constexpr RefusedCodes kRefusedCodes[] = {{23, 23, Feature::kMapReduce},
                                           {25, 25, Feature::kIndexes},
                                           {27, 27, Feature::kSearch},
                                           {29, 29, Feature::kSettingProperties},
@@ -114,7 +115,7 @@ Bytes ListFrame(Code code, std::vector<std::string> names, bool is_last) {
   return FrameOf(code + 1, &list);
 }
 
-Bytes PropertiesFrame(std::uint32_t n_val) {
+pb::PropertiesResponse PropertiesOf(std::uint32_t n_val) {
   constexpr std::uint32_t kQuorum = std::numeric_limits<std::uint32_t>::max() - 2;
   pb::PropertiesResponse response;
   pb::Properties& properties = *response.mutable_properties();
@@ -140,7 +141,22 @@ Bytes PropertiesFrame(std::uint32_t n_val) {
   properties.set_basic_quorum(false);
   properties.set_notfound_ok(true);
   properties.set_search(false);
-  return FrameOf(kCodeProperties + 1, &response);
+  return response;
+}
+
+StatusOr<Request> ParseSetProperties(ByteSpan message) {
+  ASSIGN_OR_RETURN(auto set, FieldsOf<pb::SetPropertiesRequest>(message));
+  ASSIGN_OR_RETURN(Request request,
+                   RequestAt(Request::Kind::kSetProperties, {set.bucket_type(), set.bucket(), ""}));
+  pb::Properties& wanted = *set.mutable_properties();
+  if (wanted.has_n_val()) request.n_val = wanted.n_val();
+  wanted.clear_has_precommit();
+  wanted.clear_has_postcommit();
+  const pb::Properties before = PropertiesOf(wanted.n_val()).properties();
+  pb::Properties after = before;
+  after.MergeFrom(wanted);  // with the unknown fields, such as hooks
+  if (after.SerializeAsString() == before.SerializeAsString()) return request;
+  return Unsupported(Feature::kSettingProperties);
 }
 
 Bytes PreflistFrame(const Response& response) {
@@ -188,6 +204,8 @@ StatusOr<Request> ParseMessage(ByteSpan message) {
       ASSIGN_OR_RETURN(const auto asked, FieldsOf<pb::PropertiesRequest>(message));
       return RequestAt(Kind::kProperties, {asked.bucket_type(), asked.bucket(), ""});
     }
+    case kCodeSetProperties:
+      return ParseSetProperties(message);
     case kCodeTypeProperties: {
       ASSIGN_OR_RETURN(const auto asked, FieldsOf<pb::TypePropertiesRequest>(message));
       return RequestAt(Kind::kProperties, {asked.bucket_type(), NameOf(Bucket::kData), ""});
@@ -202,6 +220,11 @@ StatusOr<Request> ParseMessage(ByteSpan message) {
       }
       return Unimplemented("unknown message code {}", code);
   }
+}
+
+bool HasBareResponse(ByteSpan message) {
+  const auto code = Decoder(message).Fixed<std::uint8_t>();
+  return code == kCodeDelete || code == kCodeSetProperties || code == kCodeResetProperties;
 }
 
 Bytes ResponseFrame(const Request& request, Response response) {
@@ -225,8 +248,12 @@ Bytes ResponseFrame(const Request& request, Response response) {
       return FrameOf(kCodeSetClientId + 1);
     case Kind::kListBuckets:
       return ListFrame(kCodeListBuckets, std::move(response.keys), true);
-    case Kind::kProperties:
-      return PropertiesFrame(response.n_val);
+    case Kind::kProperties: {
+      const pb::PropertiesResponse properties = PropertiesOf(response.n_val);
+      return FrameOf(kCodeProperties + 1, &properties);
+    }
+    case Kind::kSetProperties:
+      return FrameOf(kCodeSetProperties + 1);
     case Kind::kListKeys:
       return ListFrame(kCodeListKeys, std::move(response.keys), !response.next_from);
     case Kind::kGet:

@@ -17,6 +17,10 @@ inline constexpr std::size_t kLengthBytes = 4;
 // RequestAt and Unsupported.
 StatusOr<Request> ParseMessage(ByteSpan message);
 
+// Whether the success of `message` is a bare code. Riak's Java client 1.4 reads the error of such a
+// request until the connection closes.
+bool HasBareResponse(ByteSpan message);
+
 // A whole frame. A list of keys has one for each page.
 Bytes ResponseFrame(const Request& request, Response response);
 Bytes ErrorFrame(const Status& status);

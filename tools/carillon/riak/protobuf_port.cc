@@ -14,15 +14,18 @@ namespace {
 // The first bytes of HTTP and of TLS are greater lengths. Such a connection is closed, so that a
 // web page cannot hide a frame in the body of its request.
 constexpr std::size_t kMaxPlausibleFrameBytes = std::size_t{256} << 20;
+// After an error, a client that is silent for so long may wait for the end (HasBareResponse).
+constexpr Duration kSilenceAfterError = std::chrono::seconds(1);
 
 struct FrameReply {
   Bytes frame;
   std::optional<Request> next = {};  // for the next page of a list
+  bool is_error = false;
 };
 
 FrameReply AnswerWithFrame(Gateway* gateway, StatusOr<Request> request) {
   StatusOr<Response> response = request.ok() ? gateway->Answer(*request) : request.status();
-  if (!response.ok()) return {.frame = ErrorFrame(response.status())};
+  if (!response.ok()) return {.frame = ErrorFrame(response.status()), .is_error = true};
   const std::optional<Epoch> next_from = response->next_from;
   FrameReply reply{.frame = ResponseFrame(*request, *std::move(response))};
   if (next_from) {
@@ -62,6 +65,7 @@ class ProtobufConnection final : public Connection,
   void Tick(Instant now) override {
     const bool waits_for_client = state_ != State::kAnswering && !IsIdle();
     if (waits_for_client && now - active_ > port_.host->limits().body_timeout) Close();
+    if (IsIdle() && may_wait_for_end_ && now - active_ > kSilenceAfterError) Close();
   }
 
   void Drain() override {
@@ -104,6 +108,7 @@ class ProtobufConnection final : public Connection,
     if (missing_ > 0) return true;
     if (state_ == State::kSkipping) Send({.frame = ErrorFrame(refusal_)});
     if (state_ == State::kMessage) {
+      may_wait_for_end_ = HasBareResponse(in_);
       Answer([message = std::exchange(in_, {})] { return ParseMessage(message); });
     }
     return false;
@@ -142,6 +147,7 @@ class ProtobufConnection final : public Connection,
   }
 
   void Send(FrameReply reply) {
+    if (!reply.is_error) may_wait_for_end_ = false;
     reply_ = std::move(reply);
     written_ = 0;
     Write();
@@ -172,6 +178,7 @@ class ProtobufConnection final : public Connection,
   Status refusal_;                                  // of the message that is skipped
   FrameReply reply_;
   std::size_t written_ = 0;
+  bool may_wait_for_end_ = false;  // see kSilenceAfterError
 };
 
 class ProtobufService final : public LoopService {

@@ -69,7 +69,7 @@ Status Unsupported(Feature feature) {
     case Feature::kDataTypes:
       return refuse("counters, sets, and maps", "carillon view to keep counts and sums of events");
     case Feature::kSettingProperties:
-      return refuse("setting properties through Riak's protocols",
+      return refuse("changing properties through Riak's protocols",
                     "carillon bucket set, and carillon hook for commit hooks");
     case Feature::kSecurity:
       return refuse("Riak's TLS and logins",

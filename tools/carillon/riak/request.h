@@ -35,6 +35,7 @@ struct Request {
     kListBuckets,
     // These have a bucket.
     kProperties,
+    kSetProperties,  // to the values that they have
     kListKeys,
     // These also have a key.
     kGet,
@@ -53,6 +54,8 @@ struct Request {
   Epoch from = {};               // where this page begins
   bool is_paged = false;         // each page is a JSON object of its own
   bool with_properties = false;  // the one object also has the bucket's properties
+  // Of kSetProperties. The other properties are constants, which the codec has compared.
+  std::optional<std::uint32_t> n_val = {};
 
   // The key as the client wrote it.
   std::string KeyText() const;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string>
 
+#include "base/budget.h"
 #include "base/bytes.h"
 #include "base/status.h"
 
@@ -24,7 +25,10 @@ bool LooksLikeSereal(ByteSpan bytes);
 // INVALID_ARGUMENT: the document is malformed, exceeds a limit, or has something that JSON cannot
 // hold: a cycle, a regular expression, a frozen object, NaN, infinity, a float of more than 64
 // bits, or user data in its header. The JSON may be at most 1 MiB plus 1,024 times the body.
-StatusOr<std::string> SerealToJson(ByteSpan document);
+//
+// `memory`, if given, grows by the body, the JSON, and what it takes to split the JSON into events.
+// RESOURCE_EXHAUSTED: it cannot.
+StatusOr<std::string> SerealToJson(ByteSpan document, Lease* memory = nullptr);
 
 // A document of version 2 with a reference to an array that has one element for each line of
 // `events`. A line that is not JSON becomes a string, and so does an integer beyond 64 bits.

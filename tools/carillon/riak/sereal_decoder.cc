@@ -8,6 +8,7 @@
 #include <simdjson.h>
 #include <snappy.h>
 #include <zlib.h>
+#include <zstd.h>
 
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
@@ -25,17 +26,25 @@ constexpr std::size_t kJsonBytesForAnyBody = std::size_t{1} << 20;
 constexpr std::size_t kJsonBytesPerBodyByte = 1024;
 // Work is a tag that is read, or a byte that is moved to sort a hash.
 constexpr std::size_t kWorkPerJsonByte = 8;
+// For the JSON while it grows, its parsed form, and its lines.
+constexpr std::size_t kMemoryPerJsonByte = 8;
+constexpr std::size_t kJsonBytesPerCharge = 16 << 10;
+
+Status ChargeMore(std::size_t bytes, Lease* memory) {
+  return memory == nullptr ? OkStatus() : memory->Resize(memory->size() + bytes);
+}
 
 Status TooLargeBody() {
   return InvalidArgument("its body has more than {} bytes", kMaxSerealBytes);
 }
 
-StatusOr<Bytes> FromSnappy(ByteSpan packed) {
+StatusOr<Bytes> FromSnappy(ByteSpan packed, Lease* memory) {
   std::size_t size = 0;
   if (!snappy::GetUncompressedLength(packed.data(), packed.size(), &size) ||
       size > kMaxSerealBytes) {
     return TooLargeBody();
   }
+  RETURN_IF_ERROR(ChargeMore(size, memory));
   Bytes body;
   if (!snappy::IsValidCompressedBuffer(packed.data(), packed.size()) ||
       !snappy::Uncompress(packed.data(), packed.size(), &body)) {
@@ -44,9 +53,10 @@ StatusOr<Bytes> FromSnappy(ByteSpan packed) {
   return body;
 }
 
-StatusOr<Bytes> FromZlib(ByteSpan packed, std::uint64_t size) {
+StatusOr<Bytes> FromZlib(ByteSpan packed, std::uint64_t size, Lease* memory) {
   constexpr std::size_t kBestRatio = 1032;  // of deflate
   if (size > kMaxSerealBytes) return TooLargeBody();
+  RETURN_IF_ERROR(ChargeMore(size, memory));
   Bytes body(std::min<std::size_t>(size, packed.size() * kBestRatio), '\0');
   uLongf written = body.size();
   const int result = uncompress(reinterpret_cast<Bytef*>(body.data()), &written,
@@ -55,7 +65,9 @@ StatusOr<Bytes> FromZlib(ByteSpan packed, std::uint64_t size) {
   return body;
 }
 
-StatusOr<Bytes> FromZstd(ByteSpan packed) {
+StatusOr<Bytes> FromZstd(ByteSpan packed, Lease* memory) {
+  const std::size_t size = ZSTD_getFrameContentSize(packed.data(), packed.size());  // unknown: huge
+  RETURN_IF_ERROR(ChargeMore(std::min(size, kMaxRawChunkBytes), memory));
   StatusOr<Bytes> body = DecodeChunkValue(packed);  // one frame, as in a chunk
   if (!body.ok()) return InvalidArgument("its zstd data is malformed or too large");
   if (body->size() > kMaxSerealBytes) return TooLargeBody();
@@ -63,19 +75,20 @@ StatusOr<Bytes> FromZstd(ByteSpan packed) {
 }
 
 // `rest`: what follows the header.
-StatusOr<Bytes> BodyOf(unsigned compression, ByteSpan rest) {
+StatusOr<Bytes> BodyOf(unsigned compression, ByteSpan rest, Lease* memory) {
   if (compression == sereal::kPlain) {
     if (rest.size() > kMaxSerealBytes) return TooLargeBody();
+    RETURN_IF_ERROR(ChargeMore(rest.size(), memory));
     return Bytes(rest);
   }
-  if (compression == sereal::kSnappyToEnd) return FromSnappy(rest);
+  if (compression == sereal::kSnappyToEnd) return FromSnappy(rest, memory);
   Decoder input(rest);
   const std::uint64_t size = compression == sereal::kZlib ? input.Varint() : 0;
   const ByteSpan packed = input.String();
   if (!input.Done()) return InvalidArgument("its compressed body has another length than stated");
-  if (compression == sereal::kSnappy) return FromSnappy(packed);
-  if (compression == sereal::kZlib) return FromZlib(packed, size);
-  if (compression == sereal::kZstd) return FromZstd(packed);
+  if (compression == sereal::kSnappy) return FromSnappy(packed, memory);
+  if (compression == sereal::kZlib) return FromZlib(packed, size, memory);
+  if (compression == sereal::kZstd) return FromZstd(packed, memory);
   return InvalidArgument("its compression {} is unknown", compression);
 }
 
@@ -83,11 +96,12 @@ StatusOr<Bytes> BodyOf(unsigned compression, ByteSpan rest) {
 class SerealReader {
  public:
   // `first_offset`: the offset by which tags refer to the first byte of `body`.
-  SerealReader(ByteSpan body, std::size_t first_offset)
+  SerealReader(ByteSpan body, std::size_t first_offset, Lease* memory)
       : body_(body),
         first_offset_(first_offset),
-        max_bytes_(std::min(kMaxSerealBytes,
-                            kJsonBytesForAnyBody + kJsonBytesPerBodyByte * body.size())) {}
+        max_bytes_(
+            std::min(kMaxSerealBytes, kJsonBytesForAnyBody + kJsonBytesPerBodyByte * body.size())),
+        memory_(memory) {}
 
   StatusOr<std::string> Read() {
     Decoder input(body_);
@@ -179,7 +193,9 @@ class SerealReader {
     if (json_.size() > max_bytes_ || work_ > kWorkPerJsonByte * max_bytes_) {
       return InvalidArgument("it stands for more than {} bytes of JSON", max_bytes_);
     }
-    return OkStatus();
+    if (json_.size() <= charged_bytes_) return OkStatus();
+    const std::size_t before = std::exchange(charged_bytes_, json_.size() + kJsonBytesPerCharge);
+    return ChargeMore(kMemoryPerJsonByte * (charged_bytes_ - before), memory_);
   }
 
   Status ReadTagged(std::uint8_t tag, Decoder* input, int depth) {
@@ -289,6 +305,8 @@ class SerealReader {
   const ByteSpan body_;
   const std::size_t first_offset_;
   const std::size_t max_bytes_;
+  Lease* const memory_;
+  std::size_t charged_bytes_ = 0;  // of json_
   std::size_t work_ = 0;
   std::string json_;
   std::vector<Member> members_;  // of the hashes that are being read, the outermost first
@@ -301,7 +319,7 @@ bool LooksLikeSereal(ByteSpan bytes) {
   return bytes.starts_with(sereal::kOldMagic) || bytes.starts_with(sereal::kNewMagic);
 }
 
-StatusOr<std::string> SerealToJson(ByteSpan document) {
+StatusOr<std::string> SerealToJson(ByteSpan document, Lease* memory) {
   if (!LooksLikeSereal(document)) return InvalidArgument("it is not Sereal");
   Decoder input(document.substr(sereal::kOldMagic.size()));
   const unsigned version_and_compression = input.Fixed<std::uint8_t>();
@@ -316,8 +334,8 @@ StatusOr<std::string> SerealToJson(ByteSpan document) {
   }
   const std::size_t header_bytes = document.size() - input.remaining();
   ASSIGN_OR_RETURN(const Bytes body,
-                   BodyOf(version_and_compression >> 4, document.substr(header_bytes)));
-  return SerealReader(body, version == 1 ? header_bytes : 1).Read();
+                   BodyOf(version_and_compression >> 4, document.substr(header_bytes), memory));
+  return SerealReader(body, version == 1 ? header_bytes : 1, memory).Read();
 }
 
 }  // namespace carillon::riak

@@ -8,7 +8,9 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/json_document.h"
 #include "base/json_writer.h"
+#include "base/utf8.h"
 #include "query/json_scanner.h"
+#include "tools/carillon/riak/json_forms.h"
 #include "tools/carillon/riak/sereal.h"
 
 namespace carillon::riak {
@@ -16,14 +18,18 @@ namespace {
 
 constexpr std::string_view kWhiteSpace = " \t\r\n";
 constexpr std::string_view kWrapperStart = R"({"riak_content_type":)";
+// A program that puts its array as a JSON string expects a string back. The white space at the end
+// of each line records that, and whether the string held characters or the bytes of UTF-8.
+constexpr std::string_view kEndOfQuotedText = "\t \t }\n";
+constexpr std::string_view kEndOfQuotedBytes = "\t \t\t}\n";
 
 std::string_view Trimmed(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
   return text.substr(0, text.find_last_not_of(kWhiteSpace) + 1);
 }
 
-StatusOr<Events> SplitArray(std::string_view json) {
-  thread_local JsonDocument document;
+StatusOr<Events> SplitArray(std::string_view json, std::string_view line_end = "}\n") {
+  JsonDocument document;
   RETURN_IF_ERROR(document.Parse(json));
   if (!document.root().IsArray()) return InvalidArgument("it is not a list");
   Events events;
@@ -34,7 +40,8 @@ StatusOr<Events> SplitArray(std::string_view json) {
       return InvalidArgument("element {} of the list is not an object", events.count);
     }
     item.AppendLine(&events.lines);
-    events.lines += '\n';
+    events.lines.pop_back();  // the closing brace
+    events.lines += line_end;
   }
   return events;
 }
@@ -53,32 +60,45 @@ std::optional<std::string> TextOfJsonString(std::string_view json) {
 }
 
 // A Perl client that puts bytes as JSON writes each of them as a character of Latin-1.
-std::optional<Bytes> SerealInJsonString(std::string_view json) {
-  if (!json.starts_with("\"=")) return std::nullopt;
-  const std::optional<std::string> text = TextOfJsonString(json);
-  if (!text) return std::nullopt;
+std::optional<Bytes> BytesOfLatin1(std::string_view text) {
   Bytes bytes;
-  for (std::size_t at = 0; at < text->size(); ++at) {
-    unsigned code = static_cast<unsigned char>((*text)[at]);
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    unsigned code = static_cast<unsigned char>(text[at]);
     if (code >= 0x80) {
-      if ((code != 0xc2 && code != 0xc3) || ++at == text->size()) return std::nullopt;
-      code = (code & 0x3) << 6 | (static_cast<unsigned char>((*text)[at]) & 0x3f);
+      if ((code != 0xc2 && code != 0xc3) || ++at == text.size()) return std::nullopt;
+      code = (code & 0x3) << 6 | (static_cast<unsigned char>(text[at]) & 0x3f);
     }
     bytes.push_back(static_cast<char>(code));
   }
-  return LooksLikeSereal(bytes) ? std::optional(std::move(bytes)) : std::nullopt;
+  return bytes;
+}
+
+std::string Latin1OfBytes(ByteSpan bytes) {
+  std::string text;
+  for (const char c : bytes) AppendUtf8(static_cast<unsigned char>(c), &text);
+  return text;
+}
+
+StatusOr<Events> SplitQuotedArray(std::string_view text) {
+  StatusOr<Events> events = SplitArray(BytesOfLatin1(text).value_or(""), kEndOfQuotedBytes);
+  if (!events.ok()) events = SplitArray(text, kEndOfQuotedText);
+  if (events.ok() && events->count == 0) return InvalidArgument("it is an empty list in a string");
+  return events;
 }
 
 // The error says why the value has no events of its own.
-StatusOr<Events> OwnEvents(ByteSpan value, bool reads_sereal) {
+StatusOr<Events> OwnEvents(ByteSpan value, bool reads_sereal, Lease* memory) {
   const std::string_view text = Trimmed(value);
   if (text.starts_with('[')) return SplitArray(text);
-  const std::optional<Bytes> quoted = SerealInJsonString(text);
-  if (!quoted && !LooksLikeSereal(value)) {
+  const std::optional<std::string> quoted = TextOfJsonString(text);
+  if (quoted && Trimmed(*quoted).starts_with('[')) return SplitQuotedArray(*quoted);
+  const std::optional<Bytes> unquoted = quoted ? BytesOfLatin1(*quoted) : std::nullopt;
+  if (unquoted) value = *unquoted;
+  if (!LooksLikeSereal(value)) {
     return InvalidArgument("it is neither a JSON array nor Sereal");
   }
   if (!reads_sereal) return InvalidArgument("it is Sereal, which needs --sereal");
-  const StatusOr<std::string> json = SerealToJson(quoted ? ByteSpan(*quoted) : value);
+  const StatusOr<std::string> json = SerealToJson(value, memory);
   if (!json.ok()) return Annotate(json.status(), "it is Sereal that cannot become JSON");
   return SplitArray(*json);
 }
@@ -124,8 +144,9 @@ std::optional<Content> Unwrap(ByteSpan lines) {
 
 }  // namespace
 
-StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal) {
-  StatusOr<Events> events = OwnEvents(content.value, reads_sereal);
+StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal, Lease* memory) {
+  StatusOr<Events> events = OwnEvents(content.value, reads_sereal, memory);
+  if (events.status().code() == StatusCode::kResourceExhausted) return events;
   if (events.ok() && Unwrap(events->lines)) {
     events = InvalidArgument("its only event looks like a wrapped value");
   }
@@ -145,22 +166,36 @@ StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal) {
                          kMaxEventBytes);
 }
 
+bool IsRepeatedPut(ByteSpan stored, const Content& content, ByteSpan lines) {
+  // A gateway without --sereal, or of version 0.3, wraps more values.
+  if (stored == lines || Unwrap(stored) == content) return true;
+  JsonDocument before;
+  JsonDocument now;
+  return before.ParseSequence(stored).ok() && now.ParseSequence(lines).ok() &&
+         SameJson(before.root(), now.root());
+}
+
 Content ContentOfEvents(ByteSpan lines, bool writes_sereal) {
   if (std::optional<Content> wrapped = Unwrap(lines)) return *std::move(wrapped);
-  if (writes_sereal) return {.value = EventsToSereal(lines), .type = "application/sereal"};
+  const bool is_quoted = lines.ends_with(kEndOfQuotedText) || lines.ends_with(kEndOfQuotedBytes);
+  if (writes_sereal && !is_quoted)
+    return {.value = EventsToSereal(lines), .type = "application/sereal"};
   Content content{.value = "[", .type = "application/json"};
   content.value.reserve(lines.size() + 2);
   ForEachEvent(lines, [&content](std::string_view event) {
     if (content.value.size() > 1) content.value += ',';
     const std::string_view object = Trimmed(event);
     if (object.starts_with('{') && object.ends_with('}')) {
-      content.value += object;
+      content.value.append(Trimmed(object.substr(0, object.size() - 1))).push_back('}');
     } else {
       AppendJsonString(event, &content.value);
     }
     return true;
   });
   content.value += ']';
+  if (lines.ends_with(kEndOfQuotedBytes)) content.value = Latin1OfBytes(content.value);
+  if (is_quoted) content.value = JsonString(content.value);
+  content.value = AsciiJson(std::move(content.value));
   return content;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/budget.h"
 #include "base/bytes.h"
 #include "base/chunk_key.h"
 #include "base/status.h"
@@ -21,19 +22,25 @@ struct Content {
 };
 
 struct Events {
-  Bytes lines;  // NDJSON, valid and without white space
+  Bytes lines;  // valid NDJSON
   std::uint64_t count = 0;
   std::string why_wrapped = {};  // empty: the lines are the value's own events
 };
 
 // A JSON array of objects gives an event for each object. With `reads_sereal`, so does a Sereal
-// list of hashes, bare or in a JSON string. Any other value is wrapped in one event, with the
-// fields riak_content_type and riak_value, which is base64.
-// INVALID_ARGUMENT: an event would be larger than kMaxEventBytes.
-StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal);
+// list of hashes. Both may be inside a JSON string. Any other value is wrapped in one event, with
+// the fields riak_content_type and riak_value, which is base64.
+// INVALID_ARGUMENT: an event would be larger than kMaxEventBytes. `memory`: as of SerealToJson.
+StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal,
+                                 Lease* memory = nullptr);
 
-// What a get returns for the events of a chunk: the value that was wrapped, or else all events as
-// one JSON array or Sereal list.
+// Whether a put of `content`, which has the events `lines`, repeats the put that made `stored`.
+bool IsRepeatedPut(ByteSpan stored, const Content& content, ByteSpan lines);
+
+// What a get returns for the events of a chunk: the value that was wrapped, a JSON array in a
+// string if it was put so, or else all events as one JSON array or Sereal list. The JSON is ASCII,
+// because Java's client reads Latin-1 unless the type has a charset, and Perl's takes no such type
+// for JSON.
 Content ContentOfEvents(ByteSpan lines, bool writes_sereal);
 
 // "1428415043-1" as a key that has only its epoch and its dc. INVALID_ARGUMENT: anything else.

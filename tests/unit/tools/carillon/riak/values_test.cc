@@ -35,7 +35,7 @@ TEST(RiakValuesTest, AnEmptyArrayHasNoEvents) {
 
 TEST(RiakValuesTest, EveryOtherValueComesBackExactly) {
   for (const char* value : {"", "x", "{\"a\":1}", "[1]", "[{},2]", "[{}", "[{}]x", "[{\"a\":tru}]",
-                            "[{\"a\":\"\xff\"}]", "=srl", "\"=srl\"",
+                            "[{\"a\":\"\xff\"}]", "=srl", "\"=srl\"", "\"[]\"", "\"[1]\"",
                             R"([{"riak_content_type":"a","riak_value":"AA=="}])"}) {
     for (const bool sereal : {false, true}) {
       const Content content{.value = value, .type = "a/\"b\"", .encoding = sereal ? "gzip" : ""};
@@ -57,6 +57,46 @@ TEST(RiakValuesTest, SerealIsReadBareOrInAJsonStringAndOnlyOnRequest) {
     EXPECT_THAT(EventsOfContent({.value = value}, false)->why_wrapped, HasSubstr("--sereal"));
   }
   EXPECT_EQ(ContentOfEvents(lines, true), (Content{.value = bare, .type = "application/sereal"}));
+}
+
+TEST(RiakValuesTest, ReturnedJsonIsAscii) {
+  EXPECT_EQ(ContentOfEvents("{\"é\":\"\\\\日😀.\"}\n", false).value,
+            "[{\"\\u00e9\":\"\\\\\\u65e5\\ud83d\\ude00.\"}]");
+}
+
+TEST(RiakValuesTest, ARepeatMayDifferInTheOrderOfMembersAndInEscapes) {
+  const auto repeats = [](const char* value) {
+    const Content content{.value = value};
+    return IsRepeatedPut("{\"a\":[1,{\"x\":null,\"y\":{}}],\"b\":\"/\"}\n{}\n", content,
+                         EventsOfContent(content, false)->lines);
+  };
+  EXPECT_TRUE(repeats(R"([{"b":"\/","a":[1,{"y":{},"x":null}]},{}])"));
+  for (const char* other :
+       {R"([{},{"b":"/","a":[1,{"y":{},"x":null}]}])", R"([{"b":"/","a":[1,{"y":{},"x":null}]}])",
+        R"([{"b":"/","a":[{"y":{},"x":null},1]},{}])",
+        R"([{"b":"/","a":[2,{"y":{},"x":null}]},{}])",
+        R"([{"b":"/","a":["1",{"y":{},"x":null}]},{}])",
+        R"([{"b":"/","a":[1,{"y":[],"x":null}]},{}])",
+        R"([{"c":"/","a":[1,{"y":{},"x":null}]},{}])"}) {
+    EXPECT_FALSE(repeats(other)) << other;
+  }
+}
+
+TEST(RiakValuesTest, AValueThatAnotherGatewayWrappedCanBePutAgain) {
+  const Content content{.value = EventsToSereal("{}\n")};
+  EXPECT_TRUE(IsRepeatedPut(EventsOfContent(content, false)->lines, content, "{}\n"));
+}
+
+TEST(RiakValuesTest, ExpandedSerealIsChargedAndNeverWrappedForLackOfMemory) {
+  Bytes lines;
+  for (int i = 0; i < 20'000; ++i) lines += "{}\n";
+  const Content content{.value = EventsToSereal(lines)};
+  Lease enough;
+  EXPECT_EQ(EventsOfContent(content, true, &enough)->lines, lines);
+  EXPECT_GT(enough.size(), 8 * lines.size());
+  Lease little(std::make_shared<Budget>(Budget::Options{.limit = enough.size() - 1}));
+  EXPECT_EQ(EventsOfContent(content, true, &little).status().code(),
+            StatusCode::kResourceExhausted);
 }
 
 TEST(RiakValuesTest, ALineThatIsNoObjectIsReturnedAsAString) {
