@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <re2/re2.h>
+
 #include "base/hash.h"
 #include "query/value.h"
 
@@ -14,6 +16,13 @@ std::string Rfc3339(std::uint64_t second) {
   std::string text;
   sql::AppendText(sql::Value::Time(static_cast<std::int64_t>(second * kMicros)), &text);
   return text;
+}
+
+// Alertmanager refuses all alerts of a request if it cannot parse one generatorURL.
+bool IsPlainUrl(const std::string& link) {
+  static const RE2 kUrl(
+      R"(https?://([\w.-]+|\[[[:xdigit:]:]+\])(:\d+)?([/?]([^%[:cntrl:]]|%[[:xdigit:]]{2})*)?)");
+  return RE2::FullMatch(link, kUrl);
 }
 
 void WriteForAlertmanager(const Alert& alert, const AlertInstance& instance, std::uint64_t ends_at,
@@ -32,6 +41,7 @@ void WriteForAlertmanager(const Alert& alert, const AlertInstance& instance, std
   json->EndObject().Key("annotations").BeginObject();
   for (const auto& [name, value] : annotations) json->Field(name, value);
   json->EndObject().Field("startsAt", Rfc3339(instance.fired_at));
+  if (IsPlainUrl(alert.link)) json->Field("generatorURL", alert.link);
   json->Field("endsAt", Rfc3339(ends_at)).EndObject();
 }
 

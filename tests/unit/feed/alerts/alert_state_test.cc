@@ -93,6 +93,20 @@ TEST_F(AlertStateTest, AlertmanagerGetsWhatFiresInEachRound) {
   EXPECT_FALSE(NotificationOf(alert_, state_));
 }
 
+TEST_F(AlertStateTest, ALinkThatAlertmanagerCanParseIsTheSource) {
+  alert_.format = AlertFormat::kAlertmanager;
+  alert_.for_seconds = 0;
+  Round("x");
+  for (const char* link : {"https://a.test", "http://[::1]:7481/#/boards/a%20b"}) {
+    alert_.link = link;
+    EXPECT_THAT(*NotificationOf(alert_, state_), HasSubstr(R"("generatorURL":")" + alert_.link));
+  }
+  for (const char* link : {"#/boards/a", "http://a b/", "http://a/100%", "http://a:port/"}) {
+    alert_.link = link;
+    EXPECT_THAT(*NotificationOf(alert_, state_), testing::Not(HasSubstr("generatorURL")));
+  }
+}
+
 TEST_F(AlertStateTest, TextOfEventsStaysTextInAChat) {
   alert_.for_seconds = 0;
   Advance(alert_, {.rows = {{.labels = {{"k", "`<!channel>\n\"&"}}}}}, now_, &state_);
