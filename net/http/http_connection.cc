@@ -124,7 +124,12 @@ void HttpConnection::Feed(std::string_view bytes) {
 std::size_t HttpConnection::Consume(std::string_view bytes) {
   std::size_t at = 0;
   while (at < bytes.size() && !last_ && HasRoom()) {
-    if (current_ == nullptr) Begin();
+    if (current_ == nullptr) {
+      // Some clients send an empty line after a body (RFC 9112, 2.2). It begins no request.
+      at = bytes.find_first_not_of("\r\n", at);
+      if (at == std::string_view::npos) return bytes.size();
+      Begin();
+    }
     std::size_t taken = 0;
     const auto progress = reader_.Feed(bytes.substr(at), &taken);
     at += taken;

@@ -1,6 +1,7 @@
 #include "server/http/chunks_route.h"
 
 #include "base/checksum.h"
+#include "server/http/accept_header.h"
 #include "server/http/event_stream.h"
 #include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
@@ -56,7 +57,7 @@ StatusOr<PutChunkInput> ParsePutChunk(HttpRequest request) {
 }
 
 bool WantsEvents(std::string_view accept) {
-  return accept.find(kNdjsonType) != std::string_view::npos;
+  return PrefersType(accept, kNdjsonType, "application/octet-stream");
 }
 
 void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply reply) {

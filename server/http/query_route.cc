@@ -5,8 +5,10 @@
 
 #include <fmt/ranges.h>
 
+#include "base/ingest/body_unpacker.h"
 #include "base/json_writer.h"
 #include "query/render.h"
+#include "server/http/accept_header.h"
 #include "server/http/http_status.h"
 #include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
@@ -68,9 +70,9 @@ HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept) {
   if (const Status room = memory.Resize(sql::MaxRenderedBytes(answer.result) * 3 / 2); !room.ok()) {
     return Problem(room);
   }
-  const auto wants = [&](std::string_view type) { return accept.find(type) != std::string::npos; };
+  const auto wants = [&](std::string_view type) { return PrefersType(accept, type, kJsonType); };
   HttpResponse response;
-  if (wants("text/csv")) {
+  if (wants("text/csv") && AcceptWeight(accept, "text/csv") >= AcceptWeight(accept, kNdjsonType)) {
     response = TextResponse("text/csv; charset=utf-8", sql::RowsCsv(answer.result));
   } else if (wants(kNdjsonType)) {
     response = TextResponse(kNdjsonType, sql::RowsNdjson(answer.result));
@@ -131,6 +133,13 @@ void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) 
   if (context.queries == nullptr)
     return reply(Problem(Unimplemented("SQL is not available on this node")));
   auto order = ParseQueryRequest(request.body);
+  // A plain body passes with any Content-Encoding, as some clients name their charset there.
+  const StatusOr<ContentCoding> coding = ParseContentCoding(request.content_encoding);
+  if (!order.ok() && coding.ok() && *coding != ContentCoding::kIdentity) {
+    HttpResponse refusal = Problem(415, Unimplemented("send a query without Content-Encoding"));
+    refusal.headers.emplace_back("Accept-Encoding", "identity");
+    return reply(std::move(refusal));
+  }
   if (!order.ok()) return reply(Problem(order.status()));
   const std::string sql = order->sql;
   if (request.visit.trace != nullptr) request.visit.trace->SetSubject(sql);

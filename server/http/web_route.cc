@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/http/accept_header.h"
 #include "server/http/problem_json.h"
 
 namespace carillon {
@@ -15,12 +16,6 @@ std::string PolicyOf(const WebFile& file) {
       "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
       "require-trusted-types-for 'script'",
       file.scripts, file.styles);
-}
-
-std::string_view Trimmed(std::string_view text) {
-  while (text.starts_with(' ') || text.starts_with('\t')) text.remove_prefix(1);
-  while (text.ends_with(' ') || text.ends_with('\t')) text.remove_suffix(1);
-  return text;
 }
 
 const WebFile* FindWebFile(std::string_view path) {
@@ -47,15 +42,7 @@ std::string IndexText(std::string_view name, const Uuid& cluster) {
 }  // namespace
 
 bool TakesGzip(std::string_view accept_encoding) {
-  while (!accept_encoding.empty()) {
-    const std::string_view one = accept_encoding.substr(0, accept_encoding.find(','));
-    accept_encoding.remove_prefix(std::min(accept_encoding.size(), one.size() + 1));
-    const std::size_t semicolon = std::min(one.find(';'), one.size());
-    if (Trimmed(one.substr(0, semicolon)) != "gzip") continue;
-    const std::string_view quality = Trimmed(one.substr(std::min(semicolon + 1, one.size())));
-    return !quality.starts_with("q=0") || quality.find_first_of("123456789") < quality.size();
-  }
-  return false;
+  return AcceptWeight(accept_encoding, "gzip").value_or(0) > 0;
 }
 
 HttpResponse WebFileResponse(const WebFile& file, const HttpRequest& request) {
@@ -78,7 +65,7 @@ HttpResponse WebFileResponse(const WebFile& file, const HttpRequest& request) {
 
 void HandleIndex(const RouteContext& context, HttpRequest request, Reply reply) {
   const WebFile* page = FindWebFile(kIndexPath);
-  if (page != nullptr && request.accept.find("text/html") != std::string::npos) {
+  if (page != nullptr && PrefersType(request.accept, "text/html", "text/plain")) {
     return reply(WebFileResponse(*page, request));
   }
   const SharedState state = context.core->node()->state();
