@@ -12,10 +12,15 @@ namespace {
 // The years 1900 to 2999.
 constexpr std::int64_t kLeastTimeUs = -2'208'988'800 * kSecondUs;
 constexpr std::int64_t kMostTimeUs = 32'503'680'000 * kSecondUs;
+// In `@timestamp` and `time`, a number below 100,000,000 (March 1973) is a duration, a counter, or
+// a time of day. That holds for a number in a string too.
+constexpr std::int64_t kLeastPlausibleNumberUs = 100'000'000 * kSecondUs;
 
-std::optional<std::int64_t> TimeOfEvent(JsonValue time) {
+std::optional<std::int64_t> TimeOfEvent(JsonValue time, SmallNumbers small) {
   if (!time.exists()) return std::nullopt;
   std::optional<std::int64_t> time_us = TimeOfAnyUnit(time.Written());
+  const bool is_small = time_us.has_value() && *time_us < kLeastPlausibleNumberUs;
+  if (is_small && small == SmallNumbers::kAreNoTimes) return std::nullopt;
   if (!time_us.has_value() && time.IsString()) time_us = TimeOfText(time.Text());
   const bool sane = time_us.has_value() && *time_us >= kLeastTimeUs && *time_us <= kMostTimeUs;
   return sane ? time_us : std::nullopt;
@@ -40,20 +45,20 @@ NativeFields NativeFieldsOf(JsonValue event) {
   return fields;
 }
 
-StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event,
-                                                       const NativeFields& fields) {
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event, const NativeFields& fields,
+                                                       SmallNumbers small) {
   if (!event.IsObject()) return InvalidArgument("no JSON object");
   if (event.height() > kMaxEventDepth) {
     return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
   }
-  std::optional<std::int64_t> time_us = TimeOfEvent(fields.timestamp);
+  std::optional<std::int64_t> time_us = TimeOfEvent(fields.timestamp, SmallNumbers::kAreTimes);
   if (fields.timestamp.exists() && !time_us.has_value()) {
     return InvalidArgument(
         "timestamp is neither a number since 1970 nor RFC 3339 (2015-04-07T13:57:23Z)");
   }
   // Other programs use these names. A value that is no time means something else there.
-  if (!time_us.has_value()) time_us = TimeOfEvent(fields.at_timestamp);
-  if (!time_us.has_value()) time_us = TimeOfEvent(fields.time);
+  if (!time_us.has_value()) time_us = TimeOfEvent(fields.at_timestamp, small);
+  if (!time_us.has_value()) time_us = TimeOfEvent(fields.time, small);
   if (fields.type.IsObject() || fields.type.IsArray()) return InvalidArgument("type is no text");
   if (fields.subtype.IsObject() || fields.subtype.IsArray()) {
     return InvalidArgument("subtype is no text");

@@ -26,10 +26,14 @@ struct NativeFields {
 // Cost: one pass over the members.
 NativeFields NativeFieldsOf(JsonValue event);
 
+// How a number below 100,000,000 in `@timestamp` or `time` is read. Version 0.3 reads it as a time.
+enum class SmallNumbers : std::uint8_t { kAreNoTimes, kAreTimes };
+
 // Checks an event, and returns its own time in microseconds since 1970; nullopt: it has none.
 // INVALID_ARGUMENT: it is no object or nested too deeply, `timestamp` is no time, or `type` or
 // `subtype` is an object or an array.
-StatusOr<std::optional<std::int64_t>> CheckNativeEvent(JsonValue event, const NativeFields& fields);
+StatusOr<std::optional<std::int64_t>> CheckNativeEvent(
+    JsonValue event, const NativeFields& fields, SmallNumbers small = SmallNumbers::kAreNoTimes);
 
 // What an event is filed under. The names are those of a chunk key.
 struct EventFiling {

@@ -15,6 +15,14 @@ void Add(std::atomic<std::uint64_t>* counter, std::uint64_t amount) {
   if (amount > 0) counter->fetch_add(amount, std::memory_order_relaxed);
 }
 
+// Requires: an event is rejected.
+void LogRejection(const Tenant& tenant, const SentEvents& events) {
+  std::size_t first = 0;
+  while (events.rejection(first) == nullptr) ++first;
+  LogWarning("rejected {} of {} events of tenant {}; index {}: {}", events.rejected(),
+             events.size(), tenant.name, first, events.rejection(first)->text);
+}
+
 // nullopt: it fits, and is taken.
 std::optional<EdgeOutcome> TakeQuota(const Tenant& tenant, TenantState* state, const QuotaUse& use,
                                      const TenantKey* key, const Clock& clock) {
@@ -114,6 +122,7 @@ void Reception::Keep(const Admission& admission, const EventSource& source, Sent
       return done(*std::move(refused));
     }
   }
+  if (events->rejected() > 0 && rejections_.Take(clock_->Now())) LogRejection(tenant, *events);
   const auto count = [counters, rejected = events->rejected(),
                       dropped = scratch->shaper.dropped()] {
     Add(&counters->events_rejected, rejected);

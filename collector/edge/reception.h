@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/log_pace.h"
 #include "collector/dialects/dialect.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/pipeline/intake.h"
@@ -120,6 +121,7 @@ class Reception {
   bool looks_at_ids_ = true;
   std::atomic<const UserAgentParser*> user_agents_{nullptr};
   mutable KeyWatch watch_;
+  mutable LogPace rejections_{1, std::chrono::minutes(1)};
 };
 
 }  // namespace carillon

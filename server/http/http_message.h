@@ -24,7 +24,8 @@ struct HttpRequest {
   std::string if_none_match;
   std::optional<std::string> crc32c;  // the header X-Carillon-Crc32c
   std::string content_encoding;
-  std::optional<std::string> idempotency_key;
+  std::optional<std::string> idempotency_key;  // the first one
+  bool has_more_idempotency_keys = false;
   Bytes body;
   Visit visit;  // as the gate has let it in
   // Has `gone` called if the client closes its end before it is answered. To be called only by the

@@ -6,6 +6,7 @@
 #include "base/json_writer.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
+#include "server/http/warning_header.h"
 #include "server/ingest/ingest_service.h"
 
 namespace carillon {
@@ -53,10 +54,11 @@ HttpResponse PostProblem(const Status& status) {
   return Problem(status);
 }
 
-// The body is a collector's, with `line` added.
+// The body is a collector's, with `line` and `deleted` added.
 HttpResponse PostResponse(const PostCounts& counts) {
   JsonWriter json;
   json.Field("accepted", counts.accepted).Field("rejected", counts.rejected);
+  if (counts.deleted > 0) json.Field("deleted", counts.deleted);
   json.Key("errors").BeginArray();
   for (const PostError& error : counts.errors) {
     json.BeginObject().Field("index", error.index).Field("line", error.line);
@@ -75,6 +77,12 @@ HttpResponse PostResponse(const PostCounts& counts) {
 }  // namespace
 
 void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply reply) {
+  if (request.has_more_idempotency_keys) {
+    reply = [next = std::move(reply)](HttpResponse response) {
+      response.headers.push_back(WarningHeader("only the first Idempotency-Key header counts"));
+      next(std::move(response));
+    };
+  }
   StatusOr<PostRequest> post = ParsePost(std::move(request));
   if (!post.ok()) return reply(PostProblem(post.status()));
   context.ingest->Post(*std::move(post),

@@ -140,6 +140,7 @@ void RouteService::Receive(HttpExchange* received) {
   if (incoming.Count(kCrcHeader) > 0) request.crc32c = incoming.Header(kCrcHeader);
   if (incoming.Count(kIdempotencyHeader) > 0) {
     request.idempotency_key = incoming.Header(kIdempotencyHeader);
+    request.has_more_idempotency_keys = incoming.Count(kIdempotencyHeader) > 1;
   }
   request.when_client_goes = [exchange](std::function<void()> gone) {
     exchange->gone = std::move(gone);

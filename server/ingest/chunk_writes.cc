@@ -107,11 +107,21 @@ StatusOr<Duration> ChunkWrites::Handle(const std::vector<Result>& results, bool 
   return pause;
 }
 
+std::size_t ChunkWrites::deleted_events() const {
+  std::size_t events = 0;
+  for (const Item& item : items_) {
+    if (item.state == State::kRemoved) events += item.chunk.info.events;
+  }
+  return events;
+}
+
 Status ChunkWrites::HandlePut(const Status& status, Item* item) {
   const KeyConflict conflict = KeyConflictOf(status);
   if (status.ok()) {
     item->state = State::kToCommit;
-  } else if (conflict == KeyConflict::kRemoved || HasJustExpired(status)) {
+  } else if (conflict == KeyConflict::kRemoved) {
+    item->state = State::kRemoved;
+  } else if (HasJustExpired(status)) {
     item->state = State::kDone;
   } else if (conflict != KeyConflict::kOtherBytes) {
     return status;
@@ -126,7 +136,7 @@ Status ChunkWrites::HandlePut(const Status& status, Item* item) {
 
 Status ChunkWrites::HandleGet(const Result& result, Item* item) {
   if (SaysRemoved(result.status)) {
-    item->state = State::kDone;
+    item->state = State::kRemoved;
     return OkStatus();
   }
   ChunkInfo& info = item->chunk.info;
@@ -159,7 +169,7 @@ Status ChunkWrites::HandleCommit(const Status& status, const Items& items) const
     return MakeStatus(StatusCode::kUnavailable, Message(status));
   }
   for (Item* item : items) {
-    if (item->chunk.info.key == removed->key) item->state = State::kDone;
+    if (item->chunk.info.key == removed->key) item->state = State::kRemoved;
   }
   return OkStatus();
 }

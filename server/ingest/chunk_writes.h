@@ -47,8 +47,12 @@ class ChunkWrites {
   // node or a quota, once a chunk is stored; and an unavailable replica of a manifest.
   StatusOr<Duration> Handle(const std::vector<Result>& results, bool may_wait);
 
+  // The events in chunks that an earlier attempt stored, and that a deletion has removed or
+  // replaced since.
+  std::size_t deleted_events() const;
+
  private:
-  enum class State : std::uint8_t { kToPut, kToCompare, kToCommit, kDone };
+  enum class State : std::uint8_t { kToPut, kToCompare, kToCommit, kDone, kRemoved };
   struct Item {
     PostedChunk chunk;
     State state = State::kToPut;

@@ -81,7 +81,8 @@ class EventCutter {
   // Sets `key_` and `line_`.
   Status Shape(JsonValue event) {
     const NativeFields fields = NativeFieldsOf(event);
-    ASSIGN_OR_RETURN(const std::optional<std::int64_t> own_time, CheckNativeEvent(event, fields));
+    ASSIGN_OR_RETURN(const std::optional<std::int64_t> own_time,
+                     CheckNativeEvent(event, fields, rules_->terms.small_numbers));
     const std::int64_t time_us =
         own_time.value_or(static_cast<std::int64_t>(rules_->terms.arrival_ms) * 1000);
     ASSIGN_OR_RETURN(key_.epoch, SecondOf(time_us));

@@ -32,6 +32,7 @@ struct PostError {
 struct PostCounts {
   std::size_t accepted = 0;
   std::size_t rejected = 0;
+  std::size_t deleted = 0;        // of the accepted ones: ChunkWrites::deleted_events
   std::vector<PostError> errors;  // the first kMaxPostErrors
 };
 

@@ -11,6 +11,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
+#include "base/log.h"
+#include "base/log_pace.h"
 #include "base/random.h"
 #include "base/retry_hint.h"
 #include "base/system_buckets.h"
@@ -86,6 +88,7 @@ struct IngestService::Workers {
   explicit Workers(std::size_t threads) : pool(threads) {}
   boost::asio::thread_pool pool;
   std::atomic<bool> stopping = false;
+  LogPace rejections{1, std::chrono::minutes(1)};
 };
 
 // One request: Begin, Claim if it has a key, Cut, and rounds of writes. Its steps run on the
@@ -116,7 +119,9 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
 
   Status Begin() {
     if (workers_->stopping) return Unavailable("the node is shutting down");
-    ASSIGN_OR_RETURN(bucket_, BucketForPost(*core_->node()->state(), rules_.target.bucket));
+    const SharedState state = core_->node()->state();
+    ASSIGN_OR_RETURN(bucket_, BucketForPost(*state, rules_.target.bucket));
+    generation_ = GenerationOfBucket(*state, rules_.target.bucket);
     if (request_.coding != ContentCoding::kIdentity) {
       thread_local BodyUnpacker unpacker;
       const Bytes packed = std::exchange(request_.body, {});
@@ -125,11 +130,15 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
       RETURN_IF_ERROR(memory_.Cover(request_.body.size()));
     }
     rules_.terms.max_chunk_bytes = bucket_.max_chunk_bytes;
+    // Below kLevel4, a node of 0.3 may get the repeat, and must make the same chunks.
+    if (request_.idempotency_key.empty() || state->level >= kLevel4) {
+      rules_.terms.small_numbers = SmallNumbers::kAreNoTimes;
+    }
     if (request_.idempotency_key.empty()) {
       rules_.idempotency_key = ToString(RandomUuid());
       return Cut();
     }
-    rules_.idempotency_key = request_.idempotency_key;
+    rules_.idempotency_key = KeyInGeneration(request_.idempotency_key, generation_);
     rules_.terms.fingerprint = FingerprintOf(rules_.target, request_.body);
     return Claim();
   }
@@ -226,8 +235,14 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   }
 
   Status SendRound() {
+    const SharedState state = core_->node()->state();
+    if (GenerationOfBucket(*state, rules_.target.bucket) != generation_) {
+      return Unavailable("bucket {} was removed during the request", rules_.target.bucket);
+    }
     std::vector<ChunkWrites::Call> calls = writes_->NextRound();
     if (calls.empty()) {
+      counts_.deleted = writes_->deleted_events();
+      ReportCounts();
       Finish(std::move(counts_));
       return OkStatus();
     }
@@ -275,6 +290,16 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return OkStatus();
   }
 
+  // Many senders look only at the status, which is 200 if any event is accepted.
+  void ReportCounts() const {
+    core_->metrics()->CountAcceptedEvents(counts_.accepted);
+    core_->metrics()->CountRejectedEvents(counts_.rejected);
+    if (counts_.rejected == 0 || !workers_->rejections.Take(SystemClock().Now())) return;
+    const PostError& first = counts_.errors.front();
+    LogWarning("rejected {} of {} events posted to bucket {}; line {}: {}", counts_.rejected,
+               counts_.accepted + counts_.rejected, rules_.target.bucket, first.line, first.text);
+  }
+
   void Finish(StatusOr<PostCounts> result) {
     memory_ = Lease();  // before the client can send its next request
     std::exchange(done_, nullptr)(std::move(result));
@@ -289,6 +314,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   Done done_;
   const Instant wait_until_;
   BucketProperties bucket_;
+  StateVersion generation_;
   std::uint32_t ballot_ = 0;
   CutRules rules_;
   PostCounts counts_;

@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t kArrivalBytes = 6;
 constexpr std::size_t kChunkLimitBytes = 3;
 constexpr std::size_t kFingerprintBytes = 7;
+constexpr std::uint64_t kNoSmallTimesBit = std::uint64_t{1} << 47;  // beside the time of arrival
 
 void StoreLittleEndian(std::uint64_t number, std::span<std::uint8_t> bytes) {
   for (std::uint8_t& byte : bytes) {
@@ -26,6 +27,11 @@ std::uint64_t LoadLittleEndian(std::span<const std::uint8_t> bytes) {
 }
 
 }  // namespace
+
+std::string KeyInGeneration(std::string_view idempotency_key, StateVersion generation) {
+  if (generation.value() == 0) return std::string(idempotency_key);
+  return fmt::format("{}\n{}", idempotency_key, generation.value());  // no header has a line feed
+}
 
 std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body) {
   const std::string text = fmt::format("{}:{}:{}:{}:{}", target.dc, target.cell, target.type,
@@ -46,7 +52,8 @@ ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
 ClaimOwner OwnerOfTerms(const PostTerms& terms) {
   Uuid owner;
   const std::span bytes(owner.bytes);
-  StoreLittleEndian(terms.arrival_ms, bytes.first(kArrivalBytes));
+  const std::uint64_t flag = terms.small_numbers == SmallNumbers::kAreTimes ? 0 : kNoSmallTimesBit;
+  StoreLittleEndian(terms.arrival_ms | flag, bytes.first(kArrivalBytes));
   StoreLittleEndian(terms.max_chunk_bytes, bytes.subspan(kArrivalBytes, kChunkLimitBytes));
   StoreLittleEndian(terms.fingerprint, bytes.last(kFingerprintBytes));
   return ClaimOwner(owner);
@@ -55,10 +62,13 @@ ClaimOwner OwnerOfTerms(const PostTerms& terms) {
 PostTerms TermsOfOwner(const ClaimOwner& owner) {
   const Uuid value = owner.value();
   const std::span bytes(value.bytes);
-  return {.arrival_ms = LoadLittleEndian(bytes.first(kArrivalBytes)),
+  const std::uint64_t arrival = LoadLittleEndian(bytes.first(kArrivalBytes));
+  const bool has_flag = (arrival & kNoSmallTimesBit) != 0;
+  return {.arrival_ms = arrival & ~kNoSmallTimesBit,
           .max_chunk_bytes = static_cast<std::uint32_t>(
               LoadLittleEndian(bytes.subspan(kArrivalBytes, kChunkLimitBytes))),
-          .fingerprint = LoadLittleEndian(bytes.last(kFingerprintBytes))};
+          .fingerprint = LoadLittleEndian(bytes.last(kFingerprintBytes)),
+          .small_numbers = has_flag ? SmallNumbers::kAreNoTimes : SmallNumbers::kAreTimes};
 }
 
 std::uint64_t PostedChunkNumber(std::string_view idempotency_key, std::uint64_t fingerprint,

@@ -5,6 +5,8 @@
 #include <string_view>
 
 #include "base/claim.h"
+#include "base/ids.h"
+#include "base/ingest/native_event.h"
 
 // What makes a repeated POST /v1/events yield the same chunks on any node
 // (docs/design/0026-posted-events.md). Pure. Threads: any.
@@ -26,11 +28,16 @@ struct PostTarget {
 // All that the chunks depend on besides the request. The first attempt fixes the terms: they are
 // the owner of the key's claim.
 struct PostTerms {
-  std::uint64_t arrival_ms = 0;       // since 1970; 48 bits
-  std::uint32_t max_chunk_bytes = 0;  // 24 bits
-  std::uint64_t fingerprint = 0;      // 56 bits
+  std::uint64_t arrival_ms = 0;                          // since 1970; 47 bits
+  std::uint32_t max_chunk_bytes = 0;                     // 24 bits
+  std::uint64_t fingerprint = 0;                         // 56 bits
+  SmallNumbers small_numbers = SmallNumbers::kAreTimes;  // 1 bit; 0.3 knows only this value
   friend bool operator==(const PostTerms&, const PostTerms&) = default;
 };
+
+// The key from which a request's claim and chunk numbers follow. The claims and the removed chunks
+// of an earlier bucket with the same name have another one. `generation`: GenerationOfBucket.
+std::string KeyInGeneration(std::string_view idempotency_key, StateVersion generation);
 
 // Tells requests apart that have the same key. `body` is decompressed. Cost: a hash of the body.
 std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body);

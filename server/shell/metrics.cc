@@ -103,6 +103,13 @@ struct Metrics::Families {
                                                                 .Register(registry);
   prometheus::Counter& bytes_in = value_bytes.Add({{"direction", "in"}});
   prometheus::Counter& bytes_out = value_bytes.Add({{"direction", "out"}});
+  prometheus::Family<prometheus::Counter>& posted_events =
+      prometheus::BuildCounter()
+          .Name("carillon_posted_events_total")
+          .Help("Events of POST /v1/events, by result: accepted or rejected.")
+          .Register(registry);
+  prometheus::Counter& accepted_events = posted_events.Add({{"result", "accepted"}});
+  prometheus::Counter& rejected_events = posted_events.Add({{"result", "rejected"}});
 
   // A request's metrics are looked up once and kept: Family::Add locks and hashes labels.
   struct OfMethod {
@@ -150,6 +157,14 @@ void Metrics::CountValueBytesIn(std::uint64_t bytes) {
 
 void Metrics::CountValueBytesOut(std::uint64_t bytes) {
   families_->bytes_out.Increment(static_cast<double>(bytes));
+}
+
+void Metrics::CountAcceptedEvents(std::uint64_t events) {
+  families_->accepted_events.Increment(static_cast<double>(events));
+}
+
+void Metrics::CountRejectedEvents(std::uint64_t events) {
+  families_->rejected_events.Increment(static_cast<double>(events));
 }
 
 void Metrics::CountConnection(std::string_view api, bool accepted) {

@@ -29,6 +29,9 @@ class Metrics {
   // Bytes of chunk values taken from and given to clients.
   void CountValueBytesIn(std::uint64_t bytes);
   void CountValueBytesOut(std::uint64_t bytes);
+  // Events of POST /v1/events.
+  void CountAcceptedEvents(std::uint64_t events);
+  void CountRejectedEvents(std::uint64_t events);
   void CountConnection(std::string_view api, bool accepted);
   void SetConnections(std::string_view api, std::size_t open);
 

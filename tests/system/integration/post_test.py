@@ -6,12 +6,13 @@ import http.client
 import itertools
 import json
 import os
+import socket
 import subprocess
 import threading
 import time
 import zlib
 
-from harness import cluster, support
+from harness import cluster, collector, support
 
 
 def ndjson(events):
@@ -96,12 +97,75 @@ class PostTest(support.NodeTest):
 
         node.output("delete", "--from", "-1h", "--to", "now+1m", "--yes", "--type", "A")
         node.output("delete", "--from", "-1h", "--to", "now+1m", "--yes", "--where", "n > 3")
-        self.assertEqual((post(node, body, "k").json(), numbers(node)), (first, [1, 3]))
+        self.assertEqual((post(node, body, "k").json(), numbers(node)),
+                         ({**first, "deleted": 40}, [1, 3]))
 
         for key in ("other", None, None):
             post(node, b'{"n":9}', key)
         self.assertEqual(numbers(node), [1, 3, 9, 9, 9])
         self.assert_refused(post(node, b"{}", bucket="claims-86400s"), 400, "system bucket")
+
+    def test_keys_end_with_their_bucket(self):
+        node = self.start()
+        body = ndjson([{"n": 0, "timestamp": time.time() - 1000}, {"n": 1}])
+        for sent in (body, body, body + b"\n"):
+            node.output("bucket", "create", "shop")
+            for ttl in ("30d", "40d"):
+                self.assertEqual(post(node, sent, "k", bucket="shop").json(),
+                                 {"accepted": 2, "rejected": 0, "errors": []})
+                node.output("bucket", "set", "shop", "--ttl", ttl)
+            self.assertEqual(numbers(node, bucket="shop"), [0, 1])
+            node.output("bucket", "remove", "shop", "--yes")
+
+    def test_a_time_that_is_no_time_is_an_ordinary_field_and_rejections_are_reported(self):
+        node = self.start()
+        taker = collector.Collector(os.path.join(self.root, "spool"), node.grpc, "--open", "shop")
+        self.addCleanup(taker.kill)
+        began = int(time.time())
+        events = [{name: value} for name in ("time", "@timestamp")
+                  for value in (125, 0.25, 0, -1, "0.25", 99_999_999, "12:30", None, 1e30)]
+        sent = [*events, {"timestamp": "soon"}]
+        for key in ("k", None):
+            self.assertEqual(post(node, ndjson(sent), key).json()["accepted"], len(events))
+            self.assertEqual(taker.post(sent).status, 200)
+        taker.await_metric("events_committed_total", 2 * len(events))
+        found = stored(node)
+        self.assertCountEqual([{name: one[name] for name in ("time", "@timestamp") if name in one}
+                               for one in found], 4 * events)
+        self.assertGreaterEqual(min(one["timestamp"] for one in found), began)
+        self.assert_refused(post(node, b'{"timestamp":125}\n{"time":100000000}'), 400, "ttl")
+        with node.client() as client:
+            metrics = client.get("/metrics").body.decode()
+        self.assertIn('carillon_posted_events_total{result="accepted"} 36\n', metrics)
+        self.assertIn('carillon_posted_events_total{result="rejected"} 4\n', metrics)
+        for program in (node, taker):
+            self.assertEqual(program.log().count("rejected 1 of 19 events"), 1)
+
+    def test_empty_lines_between_requests_and_a_second_key_are_ignored(self):
+        node = self.start()
+        with socket.create_connection(("127.0.0.1", int(node.http.rpartition(":")[2])), 60) as peer:
+            peer.sendall("".join(
+                "\r\nPOST /v1/events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 7\r\n"
+                f'Idempotency-Key: a\r\n{header}\r\n\r\n{{"n":1}}'
+                for header in ("Idempotency-Key: b", "Connection: close")).encode())
+            answers = b"".join(iter(lambda: peer.recv(4096), b""))
+        self.assertEqual(answers.count(b"HTTP/1.1 200"), 2)
+        self.assertEqual(answers.count(b"Warning: only the first Idempotency-Key"), 1)
+        self.assertEqual(numbers(node), [1])
+
+    def test_the_media_type_and_the_encoding_of_a_query(self):
+        body = b'{"sql":"SELECT count(*) FROM events","all":true}'
+        with self.start().client() as client:
+            for accept, wanted in (("text/csv;q=0, application/json", "/json"), ("TEXT/CSV", "csv"),
+                                   ("*/*", "/json"), ("application/json, text/csv", "csv"),
+                                   ("text/csv; charset=utf-8; Q=0.5, */*;q=0.1", "csv"),
+                                   ("text/csv;q=0.5, application/*", "/json"),
+                                   ("text/csv;q=0.5,application/x-ndjson", "ndjson")):
+                answer = client.request("POST", "/v1/query", body, {"Accept": accept})
+                self.assertIn(wanted, answer.headers["Content-Type"], accept)
+            for sent, coding, status in ((gzip.compress(body), "gzip", 415), (body, "UTF-8", 200)):
+                answer = client.request("POST", "/v1/query", sent, {"Content-Encoding": coding})
+                self.assertEqual(answer.status, status)
 
     def test_a_quota_delays_a_request_or_refuses_all_of_it(self):
         node = self.start()

@@ -199,6 +199,18 @@ TEST(EventCutterTest, ChargesWhatSmallEventsGrowTo) {
             StatusCode::kResourceExhausted);
 }
 
+TEST(EventCutterTest, ReadsSmallNumbersAsTheFirstAttemptDid) {
+  CutRules rules = UsualRules();
+  for (const SmallNumbers small : {SmallNumbers::kAreTimes, SmallNumbers::kAreNoTimes}) {
+    PostTerms first = UsualRules().terms;
+    first.small_numbers = small;
+    rules.terms = TermsOfOwner(OwnerOfTerms(first));
+    EXPECT_EQ(rules.terms, first);
+    EXPECT_EQ(CutOf(R"({"time":125})", rules)->counts.rejected,
+              small == SmallNumbers::kAreTimes ? 1U : 0U);
+  }
+}
+
 // A repeat may reach a node of another version.
 TEST(PostTermsTest, StayAsTheyAre) {
   const PostTerms terms{.arrival_ms = 1'700'000'000'250,
@@ -208,6 +220,8 @@ TEST(PostTermsTest, StayAsTheyAre) {
   EXPECT_EQ(ToString(OwnerOfTerms(terms).value()), "fa68e5cf-8b01-0000-80bd-41c1b0b4d99f");
   EXPECT_EQ(ToString(ClaimIdOfPost("events", "key", 0).value()),
             "3c88bbc3-b70e-1bd4-f0ab-0148df107b68");
+  EXPECT_EQ(KeyInGeneration("key", StateVersion(0)), "key");
+  EXPECT_EQ(KeyInGeneration("key", StateVersion(12)), "key\n12");
   EXPECT_EQ(PostedChunkNumber("key", terms.fingerprint, 1, "{}\n"), 3806234419951347181U);
 }
 
