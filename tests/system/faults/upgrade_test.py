@@ -152,6 +152,29 @@ class UpgradeTest(cluster.ClusterTest):
         self.send_and_read(self.released["carillond"], collector.COLLECTOR, support.CLI)
 
 
+class RepeatedPostTest(support.NodeTest):
+    def test_a_post_that_is_repeated_across_the_upgrade_from_0_3_is_stored_once(self):
+        old = os.path.join(support.REPOSITORY, "build", "released", "6e0b6e2e", "bin", "carillond")
+
+        def accepted(node, key):
+            with node.client() as client:
+                return client.request("POST", "/v1/events", '{}\n{"time":125}',
+                                      {"Idempotency-Key": key}, bucket=key).json()["accepted"]
+
+        keys = []
+        for key, program in (("old", old), ("mixed", support.DAEMON), ("back", old)):
+            node = self.start(program=program)
+            node.output("bucket", "create", key)
+            keys.append(key)
+            self.assertEqual({accepted(node, one) for one in keys}, {1})
+            self.stop(node)
+        node = self.start()
+        node.output("ring", "upgrade", "--finish")
+        for key, count in (*((key, 1) for key in keys), ("events", 2)):
+            self.assertEqual(accepted(node, key), count)
+            self.assertEqual(node.output("read", "--bucket", key).count(b"\n"), count)
+
+
 if __name__ == "__main__":
     print(f"CARILLON_UPGRADE_FROM={RELEASED}", flush=True)
     cluster.main()
