@@ -1,8 +1,49 @@
 #include "query/compound.h"
 
+#include <map>
+#include <utility>
+
+#include <simdjson.h>
+
 #include "query/event_reader.h"
 
 namespace carillon::sql {
+namespace {
+
+void AppendCanonical(const Value& value, int depth, std::string* out);
+
+void AppendSortedObject(std::span<const Value> pairs, int depth, std::string* out) {
+  std::map<std::pair<std::size_t, std::string_view>, Value> members;  // shorter keys first
+  for (std::size_t i = 0; i + 1 < pairs.size(); i += 2) {
+    members.try_emplace({pairs[i].text.size(), pairs[i].text}, pairs[i + 1]);
+  }
+  out->push_back('{');
+  std::string_view between;
+  for (const auto& [key, value] : members) {
+    out->append(std::exchange(between, ", "));
+    AppendJson(Value::Text(key.second), out);
+    out->append(": ");
+    AppendCanonical(value, depth + 1, out);
+  }
+  out->push_back('}');
+}
+
+void AppendCanonical(const Value& value, int depth, std::string* out) {
+  constexpr int kMaxDepth = 64;  // below it the text stays
+  if (value.kind != Kind::kJson || depth >= kMaxDepth) return AppendJson(value, out);
+  Scratch texts;
+  std::vector<Value> members;
+  AppendMembers(value, &texts, &members);
+  if (IsObject(value)) return AppendSortedObject(members, depth, out);
+  out->push_back('[');
+  for (const Value& element : members) {
+    if (&element != members.data()) out->append(", ");
+    AppendCanonical(element, depth + 1, out);
+  }
+  out->push_back(']');
+}
+
+}  // namespace
 
 Members::Members(const Value& of, Scratch* scratch)
     : json_(of.text, of.text.size()), scratch_(scratch), is_object_(IsObject(of)) {
@@ -47,6 +88,44 @@ Value PackRow(std::span<const Value> values, Scratch* scratch) {
     if (bytes->size() <= scratch->room()) Encode(value, bytes);
   }
   return Value::Text(*bytes);
+}
+
+void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out) {
+  for (Members members(of, scratch); members.Next();) {
+    if (IsObject(of)) out->push_back(Value::Text(members.key()));
+    out->push_back(members.value());
+  }
+}
+
+std::string CanonicalJson(std::string_view json) {
+  simdjson::dom::parser parser;
+  if (parser.parse(json.data(), json.size()).error() != simdjson::SUCCESS) return std::string(json);
+  std::string canonical;
+  AppendCanonical(Value::Json(json), 0, &canonical);
+  return canonical;
+}
+
+Value ObjectOf(std::span<const Value> pairs, Scratch* scratch) {
+  std::string* json = scratch->New();
+  AppendSortedObject(pairs, 0, json);
+  return Value::Json(*json);
+}
+
+Value MergeJson(const Value& a, const Value& b, Scratch* scratch) {
+  std::vector<Value> members;
+  if (IsObject(a) && IsObject(b)) {
+    AppendMembers(b, scratch, &members);
+    AppendMembers(a, scratch, &members);
+    return ObjectOf(members, scratch);
+  }
+  for (const Value& side : {a, b}) {
+    if (IsArray(side)) {
+      AppendMembers(side, scratch, &members);
+    } else {
+      members.push_back(side);
+    }
+  }
+  return ArrayOf(members, scratch);
 }
 
 int CompareBy(char flag, const Value& a, const Value& b) {

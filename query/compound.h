@@ -2,7 +2,9 @@
 
 #include <cstddef>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "query/json_scanner.h"
 #include "query/value.h"
@@ -44,6 +46,20 @@ class Members {
 // Both return a text of `scratch`, which is not admitted yet.
 Value ArrayOf(std::span<const Value> elements, Scratch* scratch);
 Value PackRow(std::span<const Value> values, Scratch* scratch);
+
+// An array or object as PostgreSQL prints jsonb: the same for all spaces, escapes, and orders of
+// keys. Of a repeated key the first counts. Text that is no JSON stays as it is.
+std::string CanonicalJson(std::string_view json);
+// The operator || of jsonb: of two objects the members, where those of `b` win; else an array of
+// the elements of both. Returns a text of `scratch`, which is not admitted yet.
+Value MergeJson(const Value& a, const Value& b, Scratch* scratch);
+// Likewise, an object of keys and values by turns. Of a repeated key the first counts.
+Value ObjectOf(std::span<const Value> pairs, Scratch* scratch);
+// Appends the elements of an array, or the keys and values of an object by turns.
+void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out);
+
+inline constexpr std::string_view kOrderOfJson =
+    "objects and arrays are ordered by their JSON text";
 
 // How a sort key orders its values.
 constexpr char SortFlag(bool descending, bool nulls_first) {

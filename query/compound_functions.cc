@@ -268,6 +268,30 @@ Value KeysOfObject(Arguments a, Scratch* scratch) {
   return ArrayOf(keys, scratch);
 }
 
+// The operator -: an object without a key, or an array without a string.
+Value WithoutKey(Arguments a, Scratch* scratch) {
+  if (!IsObject(a[0])) return ArrayRemove(a, scratch);
+  std::vector<Value> pairs;
+  for (Members members(a[0], scratch); members.Next();) {
+    if (members.key() == a[1].text) continue;
+    pairs.push_back(Value::Text(members.key()));
+    pairs.push_back(members.value());
+  }
+  return ObjectOf(pairs, scratch);
+}
+
+// From an array of keys and values by turns. Of a repeated key the last counts.
+Value BuildObject(Arguments a, Scratch* scratch) {
+  std::vector<Value> pairs;
+  AppendMembers(a[0], scratch, &pairs);
+  std::ranges::reverse(pairs);
+  for (std::size_t i = 0; i + 1 < pairs.size(); i += 2) {
+    std::swap(pairs[i], pairs[i + 1]);
+    if (pairs[i].kind != Kind::kText) return Value::Null();
+  }
+  return ObjectOf(pairs, scratch);
+}
+
 // generate_series with arguments that depend on a row.
 Value SeriesAsArray(Arguments a, Scratch* scratch) {
   Limits limits;
@@ -303,6 +327,8 @@ constexpr Function kCompoundFunctions[] = {
     {"a function over an object", 1, 1, "j", Kind::kJson, Only<IsObject>},
     {"jsonb_object_keys of an object", 1, 1, "j", Kind::kJson, KeysOfObject},
     {"generate_series of values", 3, 3, "m", Kind::kJson, SeriesAsArray},
+    {"- of a key", 2, 2, "js", Kind::kJson, WithoutKey},
+    {"jsonb_build_object of pairs", 1, 1, "j", Kind::kJson, BuildObject},
     {"?", 2, 2, "as", Kind::kBool, Exists},
     {"?|", 2, 2, "aj", Kind::kBool, ExistSome<false>},
     {"?&", 2, 2, "aj", Kind::kBool, ExistSome<true>},

@@ -4,6 +4,7 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include "base/ascii.h"
 #include "base/event_time.h"
 #include "query/compound.h"
 #include "query/functions.h"
@@ -14,6 +15,8 @@
 
 namespace carillon::sql {
 namespace {
+
+constexpr std::size_t kDateBytes = 10;  // "2026-11-01"
 
 // A value and the expression that it comes from.
 struct Operand {
@@ -33,6 +36,11 @@ struct Operand {
     if (value.kind == Kind::kTime) return value.integer;
     if (value.kind != Kind::kText) return std::nullopt;
     return of.is_constant() ? of.as_time : TimeOfText(value.text);
+  }
+  // Whether a field may have made it a date. Requires: it has a time().
+  bool may_be_date() const {
+    return of.kind == Kind::kNull && (value.kind == Kind::kTime ? value.integer % kDayUs == 0
+                                                                : value.text.size() <= kDateBytes);
   }
 };
 
@@ -54,16 +62,13 @@ void CountMismatch(Warnings* warnings, Mismatch mismatch) {
 std::optional<Value> SpelledAs(Kind kind, std::string_view text) {
   if (kind == Kind::kInteger || kind == Kind::kDouble) return NumberOf(text);
   if (kind == Kind::kInterval) return ParseInterval(text);
-  if (kind != Kind::kBool || (text != "true" && text != "false")) return std::nullopt;
-  return Value::Bool(text == "true");
+  if (kind != Kind::kBool || text.empty()) return std::nullopt;
+  const char first = AsciiLower(text[0]);
+  return first == 't' || first == 'f' ? ParseBool(text) : std::nullopt;
 }
 
 // A string in a query has no type of its own: beside a number it is the number that it spells.
 std::optional<int> CompareWithLiteral(const Value& value, std::string_view literal) {
-  if (value.kind == Kind::kJson) {
-    const bool is_json = literal.starts_with('{') || literal.starts_with('[');
-    return is_json ? std::optional(value.text.compare(literal)) : std::nullopt;
-  }
   const std::optional<Value> spelled = SpelledAs(value.kind, literal);
   return spelled && !HasLeadingZero(literal) ? Compare(value, *spelled) : std::nullopt;
 }
@@ -75,8 +80,37 @@ bool MayBeMeantEqual(const Value& a, const Value& b) {
     return true;
   }
   if (a.kind != Kind::kText) return b.kind != Kind::kText || MayBeMeantEqual(b, a);
-  const std::optional<Value> spelled = SpelledAs(b.kind, a.text);
+  const std::optional<Value> spelled =
+      b.kind == Kind::kBool ? ParseBool(a.text) : SpelledAs(b.kind, a.text);
   return spelled && Compare(*spelled, b) == 0;
+}
+
+// The time of `other` as `side` sees it: beside a date, a literal is a date. Only a bare field is
+// known to be a date, since an expression may have times of day in other rows.
+std::int64_t TimeBeside(const Operand& side, const Operand& other, std::int64_t time,
+                        Warnings* warnings) {
+  if (!side.may_be_date() || !other.is_date_literal() || other.of.kind != Kind::kText) return time;
+  const std::int64_t date = TimeOfText(other.value.text.substr(0, kDateBytes)).value_or(time);
+  if (side.of.op == Op::kSlot && side.value.kind == Kind::kText) return date;
+  if (warnings != nullptr && (*side.time() <=> date) != (*side.time() <=> time)) {
+    warnings->Add(
+        "a date from a field is compared with a time of day, which PostgreSQL ignores "
+        "beside a date; write ::date or ::timestamptz",
+        1);
+  }
+  return time;
+}
+
+bool IsJsonOperand(const Operand& one) {
+  return one.value.kind == Kind::kJson ||
+         (one.is_literal() && (one.value.text.starts_with('{') || one.value.text.starts_with('[')));
+}
+
+int CompareJson(const Operand& a, const Operand& b, bool for_equality, Warnings* warnings) {
+  const int order = a.value.text.compare(b.value.text);
+  if (order == 0 || CanonicalJson(a.value.text) == CanonicalJson(b.value.text)) return 0;
+  if (!for_equality && warnings != nullptr && !a.of.element) warnings->Add(kOrderOfJson, 1);
+  return order;
 }
 
 // As Compare, by the rules for fields and literals.
@@ -87,7 +121,10 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
   if (has_time || (are_texts && a.may_be_time() && b.may_be_time())) {
     const std::optional<std::int64_t> first = a.time();
     const std::optional<std::int64_t> second = first ? b.time() : std::nullopt;
-    if (second) return Compare(Value::Time(*first), Value::Time(*second));
+    if (second) {
+      return Compare(Value::Time(TimeBeside(b, a, *first, warnings)),
+                     Value::Time(TimeBeside(a, b, *second, warnings)));
+    }
     if (!for_equality && are_texts && (a.is_date_literal() || b.is_date_literal())) {
       CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
                                .operand = a.is_literal() ? &b.of : &a.of,
@@ -96,6 +133,9 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
                                .wants = Kind::kTime});
       return std::nullopt;
     }
+  }
+  if (!are_texts && IsJsonOperand(a) && IsJsonOperand(b)) {
+    return CompareJson(a, b, for_equality, warnings);
   }
   std::optional<int> order = Compare(a.value, b.value);
   if (order || a.value.is_null() || b.value.is_null()) return order;
@@ -175,10 +215,20 @@ Value EvaluateComparison(const Expression& expression, std::span<const Value> ro
   return Value::Bool(expression.op == Op::kLess ? *order < 0 : *order <= 0);
 }
 
+// PostgreSQL prints a time by its type, which a field does not declare.
+void WarnOfPrintedTime(const Operand& printed, const Scratch& scratch) {
+  if (printed.value.kind != Kind::kTime || printed.of.kind != Kind::kNull) return;
+  scratch.Warn(
+      "a time that is computed from a field becomes a string of ISO 8601, unlike in "
+      "PostgreSQL; write ::date or ::timestamptz first",
+      1);
+}
+
 // A value of any type is matched as its text.
 Value EvaluateMatch(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   Value value = Evaluate(expression.arguments[0], row, scratch);
   if (value.is_null()) return value;
+  WarnOfPrintedTime({expression.arguments[0], value}, *scratch);
   if (value.kind != Kind::kText && value.kind != Kind::kJson) {
     std::string* text = scratch->New();
     AppendText(value, text);
@@ -242,12 +292,27 @@ Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scr
   alignas(Value) std::byte room[kMaxArguments * sizeof(Value)];
   auto* const values = reinterpret_cast<Value*>(room);
   const std::size_t count = std::min(expression.arguments.size(), kMaxArguments);
+  bool has_date = false;
+  std::size_t midnights = 0;
   for (std::size_t i = 0; i < count; ++i) {
     Value& value = *new (values + i) Value(Evaluate(expression.arguments[i], row, scratch));
     if (value.is_null() && function.nulls != Function::Nulls::kTaken) return Value::Null();
-    if (value.kind != Kind::kText || (function.Takes(i) != 't' && function.Takes(i) != 'm'))
-      continue;
-    if (const auto time = TimeOfText(value.text)) value = Value::Time(*time);
+    if (value.kind != Kind::kText && value.kind != Kind::kTime) continue;
+    const Operand argument{expression.arguments[i], value};
+    const char takes = function.Takes(i);
+    if (takes == 'a' && function.kind == Kind::kText) WarnOfPrintedTime(argument, *scratch);
+    if (takes != 't' && takes != 'm') continue;
+    const auto time = value.kind == Kind::kTime ? value.integer : TimeOfText(value.text);
+    if (!time) continue;
+    has_date = has_date || argument.may_be_date();
+    midnights += *time % kDayUs == 0 ? 1 : 0;
+    value = Value::Time(*time);
+  }
+  if (has_date && midnights == 2 && function.name == "-") {
+    scratch->Warn(
+        "the difference of dates from fields is an interval, where PostgreSQL counts "
+        "days; write ::date or ::timestamptz on both sides",
+        1);
   }
   return CallWith(expression, {values, count}, scratch);
 }
@@ -342,6 +407,7 @@ ValueSet::ValueSet(const std::vector<Expression>& constants) {
   for (const Expression& one : constants) {
     const Value& value = one.constant;
     values_.insert(EncodedValue(value));
+    has_spelled_times_ = has_spelled_times_ || one.as_time;
     has_times_ = has_times_ || one.as_time || value.kind == Kind::kTime;
     if (value.kind != Kind::kText) {
       std::string text;
@@ -358,8 +424,8 @@ std::optional<bool> ValueSet::Has(const Value& value) const {
   bytes.clear();
   Encode(value, &bytes);
   if (values_.contains(bytes)) return true;
-  const bool is_plain =
-      value.is_number() || value.kind == Kind::kTime || (value.kind == Kind::kText && !has_times_);
+  const bool is_plain = value.is_number() || (value.kind == Kind::kTime && !has_spelled_times_) ||
+                        (value.kind == Kind::kText && !has_times_);
   return is_plain && !lookalikes_.contains(bytes) ? std::optional(false) : std::nullopt;
 }
 
@@ -399,8 +465,16 @@ Expression Expression::ConstantLike(const Value& value, const Expression& like) 
   // The string of a field still counts as the time that it spells.
   if (value.kind == Kind::kText && like.kind == Kind::kNull) {
     expression.as_time = TimeOfText(value.text);
+    if (expression.as_time) expression.kind = Kind::kNull;  // unlike a literal
   }
   return expression;
+}
+
+Expression Opaque(Expression expression, std::uint32_t identity) {
+  Expression opaque = Expression::SlotLike(identity, expression);
+  opaque.op = Op::kCoalesce;
+  opaque.arguments.push_back(std::move(expression));
+  return opaque;
 }
 
 bool HasOp(const Expression& expression, Op op) {
@@ -422,6 +496,8 @@ bool operator==(const Expression& a, const Expression& b) {
       a.pattern == b.pattern || (a.pattern && b.pattern && *a.pattern == *b.pattern);
   const bool same_table =
       a.table == b.table || (a.table && b.table && a.table->digest() == b.table->digest());
+  // Aggregates that differ only in an ignored time of day have separate states in stored views.
+  if (a.constant.kind == Kind::kTime && a.as_time != b.as_time) return false;
   return a.op == b.op && a.slot == b.slot && a.function == b.function && same_pattern &&
          same_table && a.constant.kind == b.constant.kind && Order(a.constant, b.constant) == 0 &&
          a.constant.months == b.constant.months && a.arguments == b.arguments;

@@ -52,8 +52,8 @@ constexpr Ordering OrderingOf(int order) {
 }
 
 // PostgreSQL's timestamptz, timestamp, and date. All have values of Kind::kTime; a local time is
-// kept as if it were UTC.
-enum class TimeType : std::uint8_t { kInstant, kLocal, kDate };
+// kept as if it were UTC. kClock is a time of day, whose value is the interval since midnight.
+enum class TimeType : std::uint8_t { kInstant, kLocal, kDate, kClock };
 
 struct Expression;
 
@@ -68,6 +68,7 @@ class ValueSet {
   absl::flat_hash_set<std::string> values_;      // encoded
   absl::flat_hash_set<std::string> lookalikes_;  // the same spelling in another type
   bool has_times_ = false;
+  bool has_spelled_times_ = false;  // strings for times
 };
 
 // A tree. `arguments` are as `op` wants them; the rest is of some kinds only.
@@ -75,12 +76,14 @@ struct Expression {
   Op op = Op::kConstant;
   Kind kind = Kind::kNull;  // what it yields, if that is known; kNull: whatever an event holds
   TimeType time_type = TimeType::kInstant;  // if `kind` or `element` is kTime
-  std::optional<Kind> element;  // of an array of SQL, which counts from 1, unlike one of JSON
-  std::uint32_t slot = 0;       // kSlot, kAggregate
-  Value constant;               // its text is that of `text`
+  bool may_compute_time = false;  // of Kind::kNull: it may be a time, not only a string for one
+  std::optional<Kind> element;    // of an array of SQL, which counts from 1, unlike one of JSON
+  std::uint32_t slot = 0;         // kSlot, kAggregate
+  Value constant;                 // its text is that of `text`
   // kSlot: its name, for warnings. Of a constant that was written as a string: that string.
   std::shared_ptr<const std::string> text;
-  // Of a string constant beside a field: the time that it spells.
+  // Of a string constant beside a field: the time that it spells. Of a string that was read as a
+  // date: the same, if it has a time of day.
   std::optional<std::int64_t> as_time;
   const Function* function = nullptr;        // kCall
   std::shared_ptr<const Pattern> pattern;    // kMatches
@@ -100,6 +103,7 @@ struct Expression {
   void TakeTypeOf(const Expression& other) {
     kind = other.kind;
     time_type = other.time_type;
+    may_compute_time = other.may_compute_time;
     element = other.element;
   }
   bool is_constant() const { return op == Op::kConstant; }
@@ -118,6 +122,10 @@ void ForEachSlot(const Expression& expression, const Visit& visit) {
   if (expression.op == Op::kSlot) visit(expression.slot);
   for (const Expression& argument : expression.arguments) ForEachSlot(argument, visit);
 }
+
+// The value of `expression`, which is not computed early, and equals only those with its
+// `identity`.
+Expression Opaque(Expression expression, std::uint32_t identity);
 
 // Whether it, or a part of it, is an `op`.
 bool HasOp(const Expression& expression, Op op);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <functional>
 #include <string>
 
 #include <absl/container/flat_hash_map.h>
 
 #include "base/event_time.h"
+#include "query/compound.h"
 #include "query/letters.h"
 #include "query/time_text.h"
 
@@ -208,6 +210,28 @@ Value Power(Arguments a, Scratch* /*scratch*/) {
   return base && exponent ? Value::Double(std::pow(*base, *exponent)) : Value::Null();
 }
 
+// log(x) has the base 10.
+Value Logarithm(Arguments a, Scratch* scratch) {
+  if (a.size() == 1) return Map<std::log10>(a, scratch);
+  // With more digits than a double has, log(10, 1000) is exactly 3.
+  const long double base = ToDouble(a[0]).value_or(0);
+  const long double number = ToDouble(a[1]).value_or(0);
+  if (base <= 0 || base == 1 || number <= 0) return Value::Null();
+  return Value::Double(static_cast<double>(std::log(number) / std::log(base)));
+}
+
+Value SignOfNumber(Arguments a, Scratch* /*scratch*/) {
+  const std::optional<int> order = Compare(a[0], Value::Integer(0));
+  return order ? Value::Integer(*order) : Value::Null();
+}
+
+template <typename Operation>
+Value Bitwise(Arguments a, Scratch* /*scratch*/) {
+  const std::optional<std::int64_t> left = ToInteger(a[0]);
+  const std::optional<std::int64_t> right = ToInteger(a[1]);
+  return left && right ? Value::Integer(Operation()(*left, *right)) : Value::Null();
+}
+
 template <int Sign>
 Value Extreme(Arguments a, Scratch* scratch) {
   Value best;
@@ -216,7 +240,8 @@ Value Extreme(Arguments a, Scratch* scratch) {
     if (!best.is_null() && !Compare(value, best)) {
       scratch->Warn("greatest or least orders values of different types by their type", 1);
     }
-    if (best.is_null() || Order(value, best) * Sign > 0) best = value;
+    if (best.kind == Kind::kJson) scratch->Warn(kOrderOfJson, 1);
+    if (best.is_null() || OrderAsTimes(value, best) * Sign > 0) best = value;
   }
   return best;
 }
@@ -266,14 +291,7 @@ Value AsBool(Arguments a, Scratch* /*scratch*/) {
   if (a[0].kind == Kind::kBool) return a[0];
   if (a[0].kind == Kind::kInteger) return Value::Bool(a[0].integer != 0);
   if (a[0].kind != Kind::kText) return Value::Null();
-  const std::string word = AsciiLowered(a[0].text);
-  for (const std::string_view yes : {"true", "t", "yes", "y", "on", "1"}) {
-    if (word == yes) return Value::Bool(true);
-  }
-  for (const std::string_view no : {"false", "f", "no", "n", "off", "0"}) {
-    if (word == no) return Value::Bool(false);
-  }
-  return Value::Null();
+  return ParseBool(a[0].text).value_or(Value::Null());
 }
 
 // A field that stands where a boolean is needed.
@@ -313,7 +331,11 @@ constexpr Function kFunctions[] = {
     {"sqrt", 1, 1, "n", Kind::kDouble, Map<std::sqrt>},
     {"exp", 1, 1, "n", Kind::kDouble, Map<std::exp>},
     {"ln", 1, 1, "n", Kind::kDouble, Map<std::log>},
-    {"log", 1, 1, "n", Kind::kDouble, Map<std::log10>},
+    {"log", 1, 2, "n", Kind::kDouble, Logarithm},
+    {"sign", 1, 1, "n", Kind::kDouble, SignOfNumber},
+    {"&", 2, 2, "n", Kind::kInteger, Bitwise<std::bit_and<>>},
+    {"|", 2, 2, "n", Kind::kInteger, Bitwise<std::bit_or<>>},
+    {"#", 2, 2, "n", Kind::kInteger, Bitwise<std::bit_xor<>>},
     {"log10", 1, 1, "n", Kind::kDouble, Map<std::log10>},
     {"power", 2, 2, "n", Kind::kDouble, Power},
     {"pow", 2, 2, "n", Kind::kDouble, Power},
@@ -340,6 +362,18 @@ absl::flat_hash_map<std::string_view, const Function*> AllFunctions() {
 }
 
 }  // namespace
+
+std::optional<Value> ParseBool(std::string_view text) {
+  if (text.size() > std::string_view("false").size()) return std::nullopt;
+  const std::string word = AsciiLowered(text);
+  for (const std::string_view yes : {"true", "t", "yes", "y", "on", "1"}) {
+    if (word == yes) return Value::Bool(true);
+  }
+  for (const std::string_view no : {"false", "f", "no", "n", "off", "0"}) {
+    if (word == no) return Value::Bool(false);
+  }
+  return std::nullopt;
+}
 
 Kind KindTaken(char letter) {
   switch (letter) {

@@ -49,6 +49,9 @@ std::span<const Function> TimeFunctions();      // query/time_functions.cc
 std::span<const Function> TextFunctions();      // query/text_functions.cc
 std::span<const Function> CompoundFunctions();  // query/compound_functions.cc
 
+// "true", "F", "yes", "off", "1", and the like. nullopt: no boolean.
+std::optional<Value> ParseBool(std::string_view text);
+
 // How long all bins of `interval` are, in microseconds; nullopt: it has months, or is not above 0.
 std::optional<std::int64_t> BinOf(const Value& interval);
 

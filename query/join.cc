@@ -29,6 +29,7 @@ class JoinRun {
 
   StatusOr<Warnings> Run() {
     for (std::uint32_t table = 0; table < levels_.size(); ++table) RETURN_IF_ERROR(Prepare(table));
+    RETURN_IF_ERROR(CheckSize());
     RETURN_IF_ERROR(Extend(0, 1));
     for (std::size_t table = 0; table < levels_.size(); ++table) {
       const Level& level = levels_[table];
@@ -56,6 +57,8 @@ class JoinRun {
     // A row of the index that has no Next. Keys that the index lacks are compared with it, for the
     // warning if they have a wrong type.
     std::uint32_t example = KeyIndex::kEnd;
+    std::vector<std::uint32_t> candidates =
+        {};                            // of each row: itself and those that follow by Next
     std::vector<bool> has_match = {};  // of each row, if rows without a match are kept
   };
 
@@ -82,16 +85,44 @@ class JoinRun {
       }
     }
     if (level.own_keys.empty()) return OkStatus();
-    memory_ += rows * KeyIndex::kBytesPerRow;
+    memory_ += rows * (KeyIndex::kBytesPerRow + sizeof(std::uint32_t));
     RETURN_IF_ERROR(CoverMemory(memory_, &lease_));
+    level.candidates.resize(rows);
     for (auto row = static_cast<std::uint32_t>(rows); row-- > 0;) {
-      RETURN_IF_ERROR(CountPair());
+      RETURN_IF_ERROR(CountPairs(1));
       Fill(level, row);
       const std::optional<std::uint64_t> hash = HashOf(level.own_keys);
       if (!hash) continue;
       level.index.Add(*hash, row);
+      level.candidates[row] = 1 + CandidatesFrom(level, level.index.Next(row));
       if (level.example == KeyIndex::kEnd) level.example = row;
     }
+    return OkStatus();
+  }
+
+  static std::uint32_t CandidatesFrom(const Level& level, std::uint32_t row) {
+    if (level.own_keys.empty()) return static_cast<std::uint32_t>(level.step->rows->rows.size());
+    return row == KeyIndex::kEnd ? 0 : level.candidates[row];
+  }
+
+  // Where the largest groups of keys allow too many pairs, joins the tables before, and adds up the
+  // sizes of the groups that their rows meet.
+  Status CheckSize() {
+    const std::uint64_t pairs = pairs_;
+    const Warnings warnings = warnings_;
+    double most = 1;
+    for (std::size_t table = 0; table < levels_.size(); ++table) {
+      const Level& level = levels_[table];
+      if (level.step->rows == nullptr || level.step->rows->rows.empty()) continue;
+      most *=
+          level.own_keys.empty() ? CandidatesFrom(level, 0) : std::ranges::max(level.candidates);
+      if (most + static_cast<double>(pairs) < kMaxPairs) continue;
+      counted_table_ = table;
+      RETURN_IF_ERROR(Extend(0, 1));
+      pairs_ = pairs;
+    }
+    counted_table_ = SIZE_MAX;
+    warnings_ = warnings;
     return OkStatus();
   }
 
@@ -115,18 +146,19 @@ class JoinRun {
     return level.step->is_counted ? static_cast<std::uint64_t>(values.back().integer) : 1;
   }
 
-  Status CountPair() {
-    if (++pairs_ > kMaxPairs) {
+  Status CountPairs(std::uint64_t pairs) {
+    pairs_ += pairs;
+    if (pairs_ > kMaxPairs) {
       return InvalidArgument(
           "{}", WithPsqlHint(fmt::format("the join compares more than {} million pairs of rows",
                                          kMaxPairs / 1'000'000)));
     }
-    return pairs_ % kPairsPerPoll == 0 && limits_.poll ? limits_.poll() : OkStatus();
+    return pairs_ % kPairsPerPoll < pairs && limits_.poll ? limits_.poll() : OkStatus();
   }
 
   // Goes on with the next table if the row meets the conditions of this one, and returns that.
   StatusOr<bool> TryRow(std::size_t table, std::uint64_t count) {
-    RETURN_IF_ERROR(CountPair());
+    RETURN_IF_ERROR(CountPairs(1));
     scratch_.Clear();
     for (const Expression& condition : levels_[table].step->on) {
       if (!Evaluate(condition, row_, &scratch_).is_true()) return false;
@@ -144,6 +176,10 @@ class JoinRun {
       const std::optional<std::uint64_t> hash = HashOf(level.left_keys);
       row = hash ? level.index.First(*hash) : KeyIndex::kEnd;
       if (hash && row == KeyIndex::kEnd) row = level.example;
+    }
+    if (table == counted_table_) {
+      RETURN_IF_ERROR(CountPairs(CandidatesFrom(level, row)));
+      return true;
     }
     bool has_match = false;
     for (; row < level.step->rows->rows.size();
@@ -201,6 +237,7 @@ class JoinRun {
   std::vector<Value> keys_;
   Place place_;
   std::uint64_t pairs_ = 0;
+  std::size_t counted_table_ = SIZE_MAX;  // within CheckSize: its pairs are counted, not compared
   Warnings warnings_;
   Scratch scratch_{&warnings_};
 };

@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/event_time.h"
+#include "query/compound.h"
 
 namespace carillon::sql {
 namespace {
@@ -28,7 +29,13 @@ Value SpelledKey(const Value& key) {
 std::uint64_t HashOfKeys(std::span<const Value> keys) {
   thread_local Bytes bytes;
   bytes.clear();
-  for (const Value& key : keys) Encode(SpelledKey(key), &bytes);
+  for (const Value& key : keys) {
+    if (key.kind == Kind::kJson) {
+      bytes += CanonicalJson(key.text);
+    } else {
+      Encode(SpelledKey(key), &bytes);
+    }
+  }
   return Hash64(bytes);
 }
 

@@ -5,6 +5,7 @@
 
 #include "query/group_reader.h"
 #include "query/group_table.h"
+#include "query/key_check.h"
 #include "query/partial.h"
 #include "query/result_memory.h"
 #include "query/scan.h"
@@ -28,9 +29,35 @@ bool KeepsAllGroupsUnordered(const Query& query) {
   return query.groups && query.order.empty() && query.limit == Query::kNoLimit && query.offset == 0;
 }
 
+void CheckSortKeys(const Query& query, const TopRows& rows, std::span<const std::uint32_t> sorted,
+                   Warnings* warnings) {
+  for (std::size_t key = 0; key < query.order.size(); ++key) {
+    if (!NeedsKeyCheck(query.order[key].value)) continue;
+    std::vector<Value> values;
+    for (const std::uint32_t row : sorted.first(std::min(sorted.size(), kMaxCheckedKeys))) {
+      values.push_back(rows.row(row)[key]);
+    }
+    CheckSortKey(query.order[key].value, values, warnings);
+  }
+}
+
+// Checks all groups or none, so that the warnings do not depend on the order of their arrival.
+void CheckGroupKeys(const Query& query, const GroupTable& groups, Warnings* warnings) {
+  if (groups.size() > kMaxCheckedKeys || std::ranges::none_of(query.keys, NeedsKeyCheck)) return;
+  std::vector<std::vector<Value>> columns(query.keys.size());
+  for (std::size_t group = 0; group < groups.size(); ++group) {
+    Decoder decoder(groups.key(group));
+    for (std::vector<Value>& column : columns) column.push_back(Decode(&decoder));
+  }
+  for (std::size_t key = 0; key < columns.size(); ++key) {
+    if (NeedsKeyCheck(query.keys[key])) CheckGroupKey(query.keys[key], columns[key], warnings);
+  }
+}
+
 // The groups of the result, in its order. Groups that sort alike come in the order of their keys.
 StatusOr<std::vector<std::uint32_t>> ChooseGroups(const Query& query, const Partial& partial,
-                                                  const Limits& limits, GroupReader* reader) {
+                                                  const Limits& limits, GroupReader* reader,
+                                                  Warnings* warnings) {
   if (KeepsAllGroupsUnordered(query) && query.having.empty()) return reader->SortedByKey();
   // A place has the prefix of a key, and its group.
   TopRows top(
@@ -49,6 +76,7 @@ StatusOr<std::vector<std::uint32_t>> ChooseGroups(const Query& query, const Part
     top.Add(keys, place);
   }
   std::vector<std::uint32_t> sorted = top.Sorted(query.offset);
+  CheckSortKeys(query, top, sorted, warnings);
   for (std::uint32_t& number : sorted) number = static_cast<std::uint32_t>(top.place(number).line);
   return sorted;
 }
@@ -91,15 +119,16 @@ Status Partial::AddResultOf(const Partial& inner, const std::vector<bool>& wante
     RETURN_IF_ERROR(CountWork(reader.text_bytes()));
     return Add(row, place);
   };
+  Result marks;
   if (query_->groups && KeepsAllGroupsUnordered(*inner.query_)) {
     for (std::size_t group = 0; group < reader.size(); ++group) {
       RETURN_IF_ERROR(reader.Passes(group) ? add(group) : CountWork(reader.text_bytes()));
     }
   } else {
-    ASSIGN_OR_RETURN(const auto chosen, ChooseGroups(*inner.query_, inner, inner.limits_, &reader));
+    ASSIGN_OR_RETURN(const auto chosen,
+                     ChooseGroups(*inner.query_, inner, inner.limits_, &reader, &marks.warnings));
     for (const std::uint32_t group : chosen) RETURN_IF_ERROR(add(group));
   }
-  Result marks;
   marks.warnings.Merge(reader.warnings());
   inner.AddMarks(wanted, &marks);
   Inherit(marks.warnings, marks.estimated);
@@ -124,6 +153,7 @@ std::vector<bool> Partial::EstimatedSlots() const {
 void Partial::AddMarks(const std::vector<bool>& wanted, Result* result) const {
   result->warnings.Merge(warnings_);
   for (const std::string& warning : query_->warnings) result->warnings.Add(warning);
+  if (query_->groups) CheckGroupKeys(*query_, *groups_, &result->warnings);
   const std::vector<bool> slots = EstimatedSlots();
   for (std::uint32_t i = 0; i < query_->outputs.size(); ++i) {
     const bool is_wanted = wanted.empty() || wanted[i];
@@ -145,6 +175,7 @@ StatusOr<Result> Partial::FinishRows() const {
   const std::vector<std::uint32_t> sorted = rows_.Sorted(query_->offset);
   Result result = EmptyResult(*query_);
   ResultMemory memory(limits_);
+  CheckSortKeys(*query_, rows_, sorted, &result.warnings);
   result.rows.reserve(sorted.size());
   for (const std::uint32_t number : sorted) {
     RETURN_IF_ERROR(CountWork(0));
@@ -156,12 +187,13 @@ StatusOr<Result> Partial::FinishRows() const {
 
 StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   GroupReader reader(query_, groups_.get(), wanted);
-  ASSIGN_OR_RETURN(const auto chosen, ChooseGroups(*query_, *this, limits_, &reader));
+  Result result = EmptyResult(*query_);
+  ASSIGN_OR_RETURN(const auto chosen,
+                   ChooseGroups(*query_, *this, limits_, &reader, &result.warnings));
   if (wanted.empty() && chosen.size() > limits_.rows) {
     return InvalidArgument("the result has {} rows; the limit is {}: add LIMIT or HAVING",
                            chosen.size(), limits_.rows);
   }
-  Result result = EmptyResult(*query_);
   ResultMemory memory(limits_);
   result.rows.reserve(chosen.size());
   for (const std::uint32_t group : chosen) {

@@ -86,6 +86,7 @@ struct Query {
   std::vector<std::string> warnings;  // about the SQL itself
   // Something it uses whose results version 0.3 corrected, such as "lower"; empty: nothing.
   std::string_view corrected;
+  bool needs_version_4 = false;  // version 0.3 refuses its SQL
 
   // So many rows of the ordered result can be asked for.
   std::uint64_t wanted_rows() const {

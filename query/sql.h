@@ -25,6 +25,9 @@ struct SqlOptions {
   Explain explain = Explain::kNo;         // what EXPLAIN before the SELECT sets
   const Views* views = nullptr;           // FROM may name them, too
   const TypeTable* type_table = nullptr;  // likewise, unless a view has the name
+  // Some release has accepted the SQL, as that of a stored view. An expression that this release
+  // refuses is then null, with a warning, so that the stored groups stay readable.
+  bool was_accepted = false;
 };
 
 // Makes a query of one SELECT, or EXPLAIN [ANALYZE] SELECT, in PostgreSQL's words. `FROM` names a

@@ -214,6 +214,42 @@ StatusOr<Expression> ExpressionReader::OrSameContents(Expression equality) {
   return Expression::Of(Op::kOr, Kind::kBool, {std::move(equality), std::move(same)});
 }
 
+// Beside an array or object a constant is JSON. Only the events show whether a field is one.
+StatusOr<Expression> ExpressionReader::MakeConcatenation(Expression left, Expression right,
+                                                         int location) {
+  Expression json = IsStringConstant(left) || !right.is_constant() ? left : right;
+  const bool is_json = json.is_constant() && json.kind != Kind::kJson &&
+                       (json.kind != Kind::kText || Coerce(&json, Kind::kJson).ok()) &&
+                       json.kind != Kind::kTime && !json.constant.is_null();
+  std::vector<Expression> arguments = {std::move(left), std::move(right)};
+  if (is_json) arguments.push_back(std::move(json));
+  return Call("||", std::move(arguments), location);
+}
+
+StatusOr<Expression> ExpressionReader::MakeJsonCall(std::string_view name,
+                                                    std::vector<Expression> arguments,
+                                                    int location) {
+  query_->needs_version_4 = true;
+  Expression list = Expression::Of(Op::kArray, Kind::kJson, std::move(arguments));
+  std::vector<Expression>& items = list.arguments;
+  if (name.starts_with("extract_path")) {
+    if (items.size() < 2) return Refuse(location, "expected a value and the parts of a path");
+    Expression value = std::move(items.front());
+    items.erase(items.begin());
+    return ReadPath(name.ends_with("_text") ? "#>>" : "#>", std::move(value), list, location);
+  }
+  const bool is_object = name == "build_object";
+  if (is_object && items.size() % 2 != 0)
+    return Refuse(location, "expected pairs of a key and a value");
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const bool is_date = items[i].kind == Kind::kTime && items[i].time_type == TimeType::kDate;
+    if (!is_date && (!is_object || i % 2 == 1)) continue;
+    ASSIGN_OR_RETURN(items[i], Call("::text", {items[i]}, location));
+  }
+  if (!is_object) return list;
+  return Call("jsonb_build_object of pairs", {std::move(list)}, location);
+}
+
 // A string is an array beside an array of SQL, or if it is no JSON.
 StatusOr<Expression> ExpressionReader::ReadContainment(std::string_view sign, Expression left,
                                                        Expression right, int location) {

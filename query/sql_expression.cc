@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "base/event_time.h"
 #include "query/functions.h"
 #include "query/pattern.h"
 #include "query/sql_select.h"
@@ -17,11 +18,34 @@ bool Calls(const Expression& expression, std::string_view function) {
   return expression.op == Op::kCall && expression.function->name == function;
 }
 
+bool IsDate(const Expression& expression) {
+  return expression.kind == Kind::kTime && expression.time_type == TimeType::kDate;
+}
+
+// Whether it is an integer in PostgreSQL if its fields are. A sum or an average is not.
+bool MayBeInteger(const Expression& expression) {
+  if (Calls(expression, "-") && std::ranges::any_of(expression.arguments, IsDate)) return true;
+  if (expression.kind != Kind::kNull) return expression.kind == Kind::kInteger;
+  if (expression.op == Op::kAggregate || expression.op == Op::kWindow) {
+    return expression.text != nullptr && *expression.text != "sum(...)" &&
+           *expression.text != "avg(...)";
+  }
+  return std::ranges::none_of(expression.arguments, [](const Expression& one) {
+    return one.kind != Kind::kBool && one.kind != Kind::kText && one.kind != Kind::kJson &&
+           !MayBeInteger(one);
+  });
+}
+
 // PostgreSQL drops the fraction of `status / 100` if the column has integers.
 bool DividesField(const Expression& expression) {
-  return Calls(expression, "/") && expression.arguments[0].op == Op::kSlot &&
-         expression.arguments[0].kind == Kind::kNull && expression.arguments[1].is_constant() &&
-         expression.arguments[1].kind == Kind::kInteger;
+  return Calls(expression, "/") && std::ranges::all_of(expression.arguments, MayBeInteger);
+}
+
+std::string NameOfOperand(const Expression& operand) {
+  if (!operand.is_constant()) return operand.text != nullptr ? *operand.text : "(...)";
+  std::string digits;
+  AppendText(operand.constant, &digits);
+  return digits;
 }
 
 }  // namespace
@@ -52,13 +76,14 @@ std::string WithPsqlHint(std::string_view why) {
 }
 
 void ExpressionReader::WarnOfDivision(const Expression& expression) {
-  if (DividesField(expression) && expression.arguments[0].text != nullptr) {
-    std::string divisor;
-    AppendText(expression.arguments[1].constant, &divisor);
+  if (expression.kind == Kind::kBool) return;  // a comparison has warned
+  if (DividesField(expression)) {
+    const Expression& divisor = expression.arguments[1];
     query_->warnings.push_back(fmt::format(
         "{0} / {1} keeps its fraction, which PostgreSQL drops for integers; write floor({0} / {1}) "
-        "or {0} / {1}.0",
-        *expression.arguments[0].text, divisor));
+        "or {0} / {1}{2}",
+        NameOfOperand(expression.arguments[0]), NameOfOperand(divisor),
+        divisor.is_constant() ? ".0" : "::float"));
   }
   for (const std::string_view rounds : {"floor", "ceil", "ceiling", "round", "trunc"}) {
     if (Calls(expression, rounds)) return;
@@ -103,6 +128,12 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   StatusOr<Expression> expression = ReadKind(node);
   null_is_false_ = before;
   --depth_;
+  if (!expression.ok() && options_.was_accepted && !NeedsStages(expression.status())) {
+    query_->warnings.push_back(fmt::format(
+        "a part of the view's definition is null in the rows that this version computes: {}",
+        Message(expression.status())));
+    expression = Opaque(Expression::Constant(Value::Null()), node.Hash());
+  }
   if (!expression.ok()) return expression;
   if (expression->location < 0) expression->location = node.location();
   RETURN_IF_ERROR(
@@ -233,8 +264,8 @@ StatusOr<Expression> ExpressionReader::ReadComparison(std::string_view sign, Exp
   const bool for_equality = sign == "=" || sign == "<>" || sign == "!=";
   RETURN_IF_ERROR(Align(&left, &right, for_equality));
   RETURN_IF_ERROR(Align(&right, &left, for_equality));
-  if (DividesField(left)) WarnOfDivision(left);
-  if (DividesField(right)) WarnOfDivision(right);
+  WarnOfDivision(left);
+  WarnOfDivision(right);
   if (!for_equality) WarnOfArrayOrder(left);
   const bool is_swapped = sign.starts_with('>');
   if (is_swapped) std::swap(left, right);
@@ -252,6 +283,7 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   const std::vector<std::string> names = NamesOf(node, "name");
   const std::string sign = names.empty() ? "" : names.back();
   const int location = node.location();
+  if (node.Get("lexpr").type == "RowExpr") return ReadRowOperator(node, sign);
   if (kind == "AEXPR_IN") {
     ASSIGN_OR_RETURN(Expression value, Read(node.Get("lexpr")));
     ASSIGN_OR_RETURN(std::vector<Expression> items, ReadAll(node.Get("rexpr").List("items")));
@@ -282,6 +314,8 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   if (kind == "AEXPR_DISTINCT" || kind == "AEXPR_NOT_DISTINCT" || kind == "AEXPR_NULLIF") {
     RETURN_IF_ERROR(Align(&left, &right, true));
     RETURN_IF_ERROR(Align(&right, &left, true));
+    WarnOfDivision(left);
+    WarnOfDivision(right);
     Expression test =
         Expression::Of(Op::kDistinct, Kind::kBool, {std::move(left), std::move(right)});
     if (kind == "AEXPR_NULLIF") {
@@ -294,6 +328,55 @@ StatusOr<Expression> ExpressionReader::ReadOperator(const Node& node) {
   }
   if (kind != "AEXPR_OP") return ReferToPsql(location, "this operator is not supported");
   return MakeOperator(sign, std::move(left), std::move(right), location);
+}
+
+// The first pair of values that are not equal decides.
+StatusOr<Expression> ExpressionReader::CompareRows(std::string_view sign, const Node& left,
+                                                   const Node& right) {
+  const std::vector<Node> firsts = left.List("args");
+  const std::vector<Node> seconds = right.List("args");
+  if (right.type != "RowExpr" || firsts.empty() || firsts.size() != seconds.size()) {
+    return Refuse(left.location(), "a row can be compared only with a row of the same length");
+  }
+  const auto compare = [&](std::string_view by, std::size_t i) -> StatusOr<Expression> {
+    ASSIGN_OR_RETURN(std::vector<Expression> pair, ReadAll({firsts[i], seconds[i]}));
+    return ReadComparison(by, std::move(pair[0]), std::move(pair[1]));
+  };
+  std::vector<Expression> parts;
+  if (sign == "=" || sign == "<>") {
+    for (std::size_t i = 0; i < firsts.size(); ++i) {
+      ASSIGN_OR_RETURN(parts.emplace_back(), compare(sign, i));
+    }
+    return Expression::Of(sign == "=" ? Op::kAnd : Op::kOr, Kind::kBool, std::move(parts));
+  }
+  for (std::size_t i = 0; i < firsts.size(); ++i) {
+    if (i + 1 < firsts.size()) {
+      ASSIGN_OR_RETURN(Expression equal, compare("=", i));
+      parts.push_back(Expression::Of(
+          Op::kNot, Kind::kBool, {Expression::Of(Op::kIsTrue, Kind::kBool, {std::move(equal)})}));
+    }
+    ASSIGN_OR_RETURN(parts.emplace_back(), compare(sign, i));
+  }
+  // This follows from the rest, and gives `(time, id) > (...)` its range of time.
+  ASSIGN_OR_RETURN(Expression bound, compare(sign[0] == '<' ? "<=" : ">=", 0));
+  return Expression::Of(
+      Op::kAnd, Kind::kBool,
+      {std::move(bound), Expression::Of(Op::kCase, Kind::kBool, std::move(parts))});
+}
+
+StatusOr<Expression> ExpressionReader::ReadRowOperator(const Node& node, std::string_view sign) {
+  query_->needs_version_4 = true;
+  if (node.Text("kind") == "AEXPR_OP" && OrderingsOf(sign) != 0) {
+    return CompareRows(sign, node.Get("lexpr"), node.Get("rexpr"));
+  }
+  if (node.Text("kind") != "AEXPR_IN") {
+    return ReferToPsql(node.location(), "this operator is not supported for rows");
+  }
+  std::vector<Expression> tests;
+  for (const Node& item : node.Get("rexpr").List("items")) {
+    ASSIGN_OR_RETURN(tests.emplace_back(), CompareRows(sign, node.Get("lexpr"), item));
+  }
+  return Expression::Of(sign == "=" ? Op::kOr : Op::kAnd, Kind::kBool, std::move(tests));
 }
 
 // `address::inet << '10.0.0.0/8'`. Addresses have no type of their own: they stay strings.
@@ -332,21 +415,44 @@ StatusOr<Expression> ExpressionReader::MakeOperator(const std::string& sign, Exp
   if (sign[0] == '?' || sign == "@>" || sign == "<@" || sign == "&&") {
     return ReadContainment(sign, std::move(left), std::move(right), location);
   }
+  if (sign == "||") return MakeConcatenation(std::move(left), std::move(right), location);
+  return MakeArithmetic(sign, std::move(left), std::move(right), location);
+}
+
+StatusOr<Expression> ExpressionReader::MakeArithmetic(const std::string& sign, Expression left,
+                                                      Expression right, int location) {
   if (sign == "*" && DividesField(left) && left.arguments[1] == right) WarnOfDivision(left);
-  if (sign != "||") {
-    RETURN_IF_ERROR(CoerceOperand(sign, &right, left.kind));
-    RETURN_IF_ERROR(CoerceOperand(sign, &left, right.kind));
-  }
-  const auto is_date = [](const Expression& one) {
-    return one.kind == Kind::kTime && one.time_type == TimeType::kDate;
+  const auto is_clock = [](const Expression& one) {
+    return one.kind == Kind::kInterval && one.time_type == TimeType::kClock;
   };
-  if (sign == "-" && is_date(left) && is_date(right)) {
-    return Call("days between", {std::move(left), std::move(right)}, location);
+  const auto spells_time = [](const Expression& one) {
+    return one.kind == Kind::kText && TimeOfText(one.constant.text);
+  };
+  if (sign == "-" &&
+      ((IsDate(left) && spells_time(right)) || (spells_time(left) && IsDate(right)))) {
+    query_->warnings.emplace_back(
+        "the difference of a date and a string is an interval, where "
+        "PostgreSQL counts days; write ::date after the string");
   }
-  if (sign == "/" && left.kind == Kind::kInteger && right.kind == Kind::kInteger) {
-    return Call("/ of integers", {std::move(left), std::move(right)}, location);
+  const bool subtracts_string = sign == "-" && right.kind == Kind::kText;
+  const bool is_json = subtracts_string && left.kind == Kind::kJson;
+  const Status coerced = is_json ? OkStatus() : CoerceOperand(sign, &right, left.kind);
+  if (subtracts_string &&
+      (is_json || ((left.kind == Kind::kNull || Calls(left, "||")) && !coerced.ok()))) {
+    return Call("- of a key", {std::move(left), std::move(right)}, location);
   }
-  return Call(sign, {std::move(left), std::move(right)}, location);
+  RETURN_IF_ERROR(coerced);
+  RETURN_IF_ERROR(CoerceOperand(sign, &left, right.kind));
+  std::string_view name = sign;
+  if (sign == "-" && IsDate(left) && IsDate(right)) name = "days between";
+  if (sign == "/" && left.kind == Kind::kInteger && right.kind == Kind::kInteger)
+    name = "/ of integers";
+  // A time of day that is shifted begins again at midnight.
+  const bool wraps = left.kind == right.kind && is_clock(left) != is_clock(right) &&
+                     (sign == "+" || (sign == "-" && is_clock(left) && !subtracts_string));
+  ASSIGN_OR_RETURN(Expression result, Call(name, {std::move(left), std::move(right)}, location));
+  if (!wraps) return result;
+  return Call("::clock", {std::move(result)}, location);
 }
 
 StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negated) {
@@ -363,8 +469,11 @@ StatusOr<Expression> ExpressionReader::ReadBetween(const Node& node, bool negate
 
 StatusOr<Expression> ExpressionReader::MakeIn(Expression value, std::vector<Expression> items,
                                               bool negated) {
-  if (DividesField(value)) WarnOfDivision(value);
-  for (Expression& item : items) RETURN_IF_ERROR(Align(&value, &item, true));
+  WarnOfDivision(value);
+  for (Expression& item : items) {
+    WarnOfDivision(item);
+    RETURN_IF_ERROR(Align(&value, &item, true));
+  }
   constexpr std::size_t kMany = 8;
   const bool has_set =
       items.size() > kMany && std::all_of(items.begin(), items.end(), [](const Expression& item) {

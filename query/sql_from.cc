@@ -6,6 +6,7 @@
 #include "query/result_memory.h"
 #include "query/set_operations.h"
 #include "query/sql_select.h"
+#include "query/versions.h"
 
 namespace carillon::sql {
 
@@ -143,6 +144,7 @@ Status SelectReader::PullUp(const Query& inner) {
   input.times = inner.times;
   input.filters = std::move(copy.conditions);
   query_.warnings.insert(query_.warnings.end(), inner.warnings.begin(), inner.warnings.end());
+  if (inner.needs_version_4) query_.needs_version_4 = true;
   if (!inner.corrected.empty()) query_.corrected = inner.corrected;
   return OkStatus();
 }
@@ -271,9 +273,16 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
     const View& view = options.views->at(name);
     SqlOptions of_view = options;
     of_view.views = nullptr;
+    of_view.was_accepted = true;
     ASSIGN_OR_RETURN(const auto query, ParseSql(view.sql, of_view));
     const auto inner = std::make_shared<Query>(*query);
     inner->view = name;
+    const std::string_view corrected = view.is_of_version_4 ? "" : CorrectedInVersion4(*inner);
+    if (!corrected.empty()) {
+      inner->warnings.push_back(fmt::format(
+          "view {} may have rows from before version 0.4, which corrected the results for {}", name,
+          corrected));
+    }
     inner->times.first = static_cast<std::int64_t>(view.since) * kSecondUs;
     return AddRelation(std::make_shared<Relation>(Relation{.query = inner}), is_nullable);
   }

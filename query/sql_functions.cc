@@ -5,8 +5,10 @@
 
 #include "base/event_time.h"
 #include "query/functions.h"
+#include "query/letters.h"
 #include "query/pattern.h"
 #include "query/sql_select.h"
+#include "query/versions.h"
 
 namespace carillon::sql {
 namespace {
@@ -21,7 +23,7 @@ std::string_view CastOf(std::string_view type) {
       {"float4", "::number"},     {"float8", "::number"},  {"numeric", "::number"},
       {"text", "::text"},         {"varchar", "::text"},   {"bpchar", "::text"},
       {"bool", "::boolean"},      {"timestamp", "::time"}, {"timestamptz", "::time"},
-      {"interval", "::interval"}, {"date", "::date"},
+      {"interval", "::interval"}, {"date", "::date"},      {"time", "::clock"},
   };
   for (const Cast& cast : kCasts) {
     if (cast.type == type) return cast.function;
@@ -95,6 +97,8 @@ std::string WhyRefused(const Expression& call) {
 
 // Whether PostgreSQL's interval would also have fewer than 24 hours beside its days.
 bool IsDifferenceOfTimes(const Expression& interval) {
+  if (interval.time_type == TimeType::kClock || interval.function == FindFunction("age"))
+    return true;
   return interval.op == Op::kCall && interval.function->name == "-" &&
          interval.arguments[0].kind != Kind::kInterval;
 }
@@ -178,6 +182,11 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
     return Refuse(location, fmt::format("{} does not take {} arguments", name, arguments.size()));
   }
   RETURN_IF_ERROR(CoerceArguments(*function, &arguments));
+  if (IsNewInVersion4(name, arguments.size())) query_->needs_version_4 = true;
+  if (name == "to_char" && arguments[0].time_type == TimeType::kLocal &&
+      AsciiLowered(arguments[1].constant.text).find("tz") != std::string::npos) {
+    query_->warnings.emplace_back("to_char prints the zone UTC for a local time, which has none");
+  }
   if (name == "::text" || name == "||" || name.starts_with("concat")) {
     for (Expression& argument : arguments) {
       ASSIGN_OR_RETURN(argument, AsPrinted(std::move(argument)));
@@ -280,8 +289,8 @@ StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string&
   const std::vector<std::int64_t> sizes = SizesOf(node.Part("typeName"));
   const Kind wanted = FindFunction(function)->kind;
   const bool is_literal = value.is_constant() && value.constant.kind == Kind::kText;
-  if (wanted == Kind::kInterval && sizes.size() == 1 && is_literal &&
-      !UnitOfInterval(sizes[0]).empty() &&
+  if (type == "time" && sizes.empty()) return Call(function, {std::move(value)}, location);
+  if (type == "interval" && sizes.size() == 1 && is_literal && !UnitOfInterval(sizes[0]).empty() &&
       NumberOf(value.constant.text).value_or(Value()).kind == Kind::kInteger) {
     value = Expression::Constant(
         Value::Text(fmt::format("{} {}", value.constant.text, UnitOfInterval(sizes[0]))));
@@ -333,6 +342,18 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
     return Call("::date", std::move(arguments), location);
   if (name == "substring" && arguments.size() == 3) {
     return Call("substr", std::move(arguments), location);
+  }
+  if (name == "to_timestamp" && arguments.size() == 2) {
+    return Call("to_timestamp of a string", std::move(arguments), location);
+  }
+  if (name == "age" && arguments.size() == 1) {
+    arguments.insert(arguments.begin(),
+                     Expression::Constant(Value::Time(options_.now_us / kDayUs * kDayUs)));
+  }
+  for (const std::string json :
+       {"build_object", "build_array", "extract_path", "extract_path_text"}) {
+    if (name != "json_" + json && name != "jsonb_" + json) continue;
+    return MakeJsonCall(json, std::move(arguments), location);
   }
   if (name == "date_part") return Call("extract", std::move(arguments), location);
   // floor(extract(epoch from time) / 300), as Grafana groups, needs no fraction of the second.

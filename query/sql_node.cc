@@ -1,4 +1,7 @@
 // Nodes of the parse tree.
+#include <re2/re2.h>
+
+#include "base/hash.h"
 #include "query/sql_reader.h"
 
 namespace carillon::sql {
@@ -69,6 +72,15 @@ std::int64_t Node::Number(const char* member, std::int64_t otherwise) const {
 bool Node::Flag(const char* member) const {
   bool flag = false;
   return body[member].get(flag) == simdjson::SUCCESS && flag;
+}
+
+std::uint32_t Node::Hash() const {
+  static const auto* const location = new re2::RE2(R"("location":-?\d+)");
+  simdjson::dom::element element;
+  if (Element(body).get(element) != simdjson::SUCCESS) return 0;
+  std::string json = simdjson::minify(element);
+  re2::RE2::GlobalReplace(&json, *location, "");
+  return static_cast<std::uint32_t>(Hash64(json));
 }
 
 int Node::FirstLocation() const {

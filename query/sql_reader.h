@@ -33,6 +33,8 @@ struct Node {
   int location() const { return static_cast<int>(Number("location", -1)); }
   // The least location within it; -1: there is none.
   int FirstLocation() const;
+  // The same for nodes that say the same, wherever they stand.
+  std::uint32_t Hash() const;
 };
 
 // INVALID_ARGUMENT with the position of `location` in `sql`.
@@ -146,6 +148,10 @@ class ExpressionReader {
   StatusOr<Expression> ReadNetworkTest(const Node& node, std::string_view sign);
   StatusOr<Expression> MakeOperator(const std::string& sign, Expression left, Expression right,
                                     int location);
+  StatusOr<Expression> MakeArithmetic(const std::string& sign, Expression left, Expression right,
+                                      int location);
+  StatusOr<Expression> CompareRows(std::string_view sign, const Node& left, const Node& right);
+  StatusOr<Expression> ReadRowOperator(const Node& node, std::string_view sign);
   StatusOr<Expression> ReadBetween(const Node& node, bool negated);
   StatusOr<Expression> MakeIn(Expression value, std::vector<Expression> items, bool negated);
   StatusOr<Expression> MakeMatch(std::string_view sign, Expression value,
@@ -176,6 +182,10 @@ class ExpressionReader {
   // INVALID_ARGUMENT unless HasKnownElements.
   StatusOr<std::vector<Expression>> ElementsOf(const Expression& array);
   StatusOr<Expression> OrSameContents(Expression equality);
+  StatusOr<Expression> MakeConcatenation(Expression left, Expression right, int location);
+  // `name`: without its json_ or jsonb_.
+  StatusOr<Expression> MakeJsonCall(std::string_view name, std::vector<Expression> arguments,
+                                    int location);
   StatusOr<Expression> ReadSubscript(const Node& node);
   StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);
   StatusOr<Expression> ReadPath(std::string_view sign, Expression value, const Expression& path,

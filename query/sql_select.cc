@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "query/field_survey.h"
+#include "query/functions.h"
 #include "query/query_edits.h"
 
 namespace carillon::sql {
@@ -31,6 +32,23 @@ bool ReadsColumnNamed(const Expression& expression, const std::string& name) {
   }
   return std::ranges::any_of(expression.arguments,
                              [&](const Expression& one) { return ReadsColumnNamed(one, name); });
+}
+
+bool HasGroupingSets(const Node& select) {
+  return std::ranges::count(select.List("groupClause"), "GroupingSet", &Node::type) > 0;
+}
+
+// A grouping set makes each column of a subquery null by itself, also a constant or a repeated one.
+void SeparateColumns(std::vector<Table>* tables) {
+  std::uint32_t identity = 0;
+  for (Table& table : *tables) {
+    for (Output& column : table.columns) {
+      const bool repeats =
+          &*std::ranges::find(table.columns, column.value, &Output::value) != &column;
+      if (repeats || !HasOp(column.value, Op::kSlot))
+        column.value = Opaque(column.value, ++identity);
+    }
+  }
 }
 
 }  // namespace
@@ -115,6 +133,7 @@ Status SelectReader::ReadClauses(const Node& select, Use use) {
                         ? ReadLinkedWhere(where)
                         : ReadCondition(where, "WHERE", &query_.conditions));
   }
+  if (HasGroupingSets(select)) SeparateColumns(&scope_.tables());
   is_in_list_ = true;
   RETURN_IF_ERROR(ReadTargets(select));
   return ReadGroups(select);
@@ -222,7 +241,7 @@ StatusOr<SelectReader::GroupingSets> SelectReader::ReadGroupingSets(const Node& 
 Status SelectReader::ReadGroups(const Node& select) {
   const std::vector<Node> items = select.List("groupClause");
   // A repeated key stays in an ordinary GROUP BY: stored partial results have it.
-  const bool may_repeat = std::ranges::find(items, "GroupingSet", &Node::type) == items.end();
+  const bool may_repeat = !HasGroupingSets(select);
   GroupingSets sets(1);
   for (const Node& item : items) {
     ASSIGN_OR_RETURN(const GroupingSets more, ReadGroupingSets(item, may_repeat));
@@ -238,8 +257,12 @@ Status SelectReader::ReadGroups(const Node& select) {
 }
 
 Status SelectReader::ReadOrder(const Node& select) {
-  for (const Node& sort : select.List("sortClause")) {
+  const std::vector<Node> sorts = select.List("sortClause");
+  for (const Node& sort : sorts) {
     ASSIGN_OR_RETURN(Expression value, ReadOutputOr(sort.Get("node"), false));
+    // In the last key, the fraction of a quotient only breaks ties.
+    if (&sort != &sorts.back() || value.function != FindFunction("/"))
+      reader_.WarnOfDivision(value);
     ASSIGN_OR_RETURN(query_.order.emplace_back(), reader_.SortKeyOf(sort, std::move(value)));
   }
   return OkStatus();

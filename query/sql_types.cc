@@ -19,6 +19,11 @@ bool IsNumberKind(Kind kind) {
   return kind == Kind::kInteger || kind == Kind::kDouble;
 }
 
+bool MayComputeTime(const Expression* expression) {
+  return expression->kind == Kind::kTime ||
+         (expression->kind == Kind::kNull && expression->may_compute_time);
+}
+
 void SetConstant(const Value& value, Expression* expression) {
   Expression constant = Expression::Constant(value);
   constant.location = expression->location;
@@ -71,6 +76,20 @@ void InferArithmetic(Expression* call) {
     const bool may_shift = left.kind != right.kind && call->function->name != "*";
     call->kind = may_shift ? Kind::kNull : Kind::kInterval;
   }
+  call->may_compute_time =
+      call->kind == Kind::kNull && (call->function->name == "+" || call->function->name == "-");
+}
+
+// Where a field meets a time in one column, its strings become the times that they spell.
+void ReadStringsAsTimes(Expression* value) {
+  const bool may_spell = value->is_constant() ? TimeOfText(value->constant.text).has_value()
+                                              : value->kind == Kind::kNull;
+  if (!may_spell) return;
+  Expression call = Expression::Of(Op::kCall, Kind::kNull, {});
+  call.function = FindFunction("a time");
+  call.may_compute_time = true;
+  call.arguments.push_back(std::move(*value));
+  *value = std::move(call);
 }
 
 }  // namespace
@@ -93,7 +112,8 @@ void InferType(Expression* call) {
     call->time_type = type.time_type;
   }
   if (name == "/" && arguments[0].kind == Kind::kInterval) call->kind = Kind::kInterval;
-  if (name == "::date") call->time_type = TimeType::kDate;
+  if (name == "::clock") call->time_type = TimeType::kClock;
+  if (name == "::date" || name == "to_date") call->time_type = TimeType::kDate;
   if (name == "timezone") call->time_type = TimeType::kLocal;
   const bool keeps_type = name == "date_bin" || (name == "date_trunc" && arguments.size() == 2);
   if (keeps_type && arguments[1].time_type == TimeType::kLocal) call->time_type = TimeType::kLocal;
@@ -146,16 +166,21 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
   if (!IsLiteral(*text) && !is_second) return OkStatus();
   const std::string_view said = text->constant.text;
   std::optional<Value> value;
+  std::optional<std::int64_t> with_clock;
   std::string_view wanted;
   Scratch scratch;
   switch (kind) {
     case Kind::kTime: {
-      const bool ignores_zone = !is_second && time_type != TimeType::kInstant;
+      const bool ignores_zone = text->kind == Kind::kText && time_type != TimeType::kInstant;
       const StatusOr<Value> time =
           TimeOfConstant(ignores_zone ? Value::Text(WithoutZone(said)) : text->constant);
       if (!time.ok()) return Refuse(text->location, Message(time.status()));
       if (is_second) SpellNumber(text);
       value = *time;
+      if (ignores_zone && time_type == TimeType::kDate && TimeOfText(said)) {
+        value = FindFunction("::date")->call({&*time, 1}, &scratch);
+        if (value->integer != time->integer) with_clock = time->integer;
+      }
       break;
     }
     case Kind::kInterval:
@@ -164,8 +189,7 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
       break;
     case Kind::kBool:
       wanted = "boolean";
-      value = FindFunction("::boolean")->call({&text->constant, 1}, &scratch);
-      if (value->is_null()) value.reset();
+      value = ParseBool(said);
       break;
     case Kind::kInteger:
     case Kind::kDouble:
@@ -182,6 +206,7 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
   }
   if (!value) return Refuse(text->location, fmt::format("'{}' is not a valid {}", said, wanted));
   SetConstant(*value, text);
+  text->as_time = with_clock;
   return OkStatus();
 }
 
@@ -247,7 +272,7 @@ Status ExpressionReader::CoerceArguments(const Function& function,
     if (kind == Kind::kText && argument->is_constant() && argument->constant.is_number()) {
       SpellNumber(argument);
     }
-    RETURN_IF_ERROR(Coerce(argument, kind));
+    if (function.name != "::clock") RETURN_IF_ERROR(Coerce(argument, kind));
   }
   Expression* const first = arguments->data();
   if ((function.name == "date_trunc" || function.name == "extract") && IsLiteral(*first)) {
@@ -260,10 +285,11 @@ Status ExpressionReader::CoerceArguments(const Function& function,
 
 void SetCommonType(std::span<const Expression* const> values, Expression* choice) {
   std::optional<Kind> common;
-  choice->time_type = TimeType::kDate;
+  choice->time_type = TimeType::kClock;  // the greatest
   for (const Expression* value : values) {
     if (value->is_constant() && value->constant.is_null() && value->kind == Kind::kNull) continue;
     choice->time_type = std::min(choice->time_type, value->time_type);
+    choice->may_compute_time = choice->may_compute_time || MayComputeTime(value);
     if (!choice->element) choice->element = value->element;
     if (common && *common != value->kind) {
       common = IsNumberKind(*common) && IsNumberKind(value->kind) ? Kind::kDouble : Kind::kNull;
@@ -276,17 +302,31 @@ void SetCommonType(std::span<const Expression* const> values, Expression* choice
 
 void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression* choice) {
   const auto typed = std::ranges::find_if(values, [&](const Expression* value) {
-    const bool compares = choice->op == Op::kCall && IsNumberKind(value->kind);
+    const bool compares =
+        choice->op == Op::kCall && (IsNumberKind(value->kind) || value->kind == Kind::kBool);
     return compares || value->kind == Kind::kTime || value->kind == Kind::kInterval ||
            value->element;
   });
+  // A literal is a date only if all other values are.
+  TimeType time_type = TimeType::kClock;
+  for (const Expression* value : values) {
+    const bool has_type =
+        !value->is_constant() || !(IsLiteral(*value) || value->constant.is_null());
+    if (has_type) time_type = std::min(time_type, value->time_type);
+  }
   for (Expression* value : values) {
     if (typed == values.end() || !IsLiteral(*value)) continue;
     // A string that spells no such value stays a string: coalesce(max(time), 'never').
     const Expression& like = **typed;
-    const Status coerced = like.element ? CoerceToArray(value, *like.element)
-                                        : Coerce(value, like.kind, like.time_type);
+    const Status coerced = like.element
+                               ? CoerceToArray(value, *like.element)
+                               : Coerce(value, like.kind, std::min(time_type, like.time_type));
     if (coerced.ok()) value->time_type = like.time_type;
+  }
+  if (std::ranges::any_of(values, MayComputeTime)) {
+    for (Expression* value : values) {
+      if (!MayComputeTime(value)) ReadStringsAsTimes(value);
+    }
   }
   SetCommonType(std::vector<const Expression*>(values.begin(), values.end()), choice);
 }

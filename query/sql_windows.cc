@@ -59,6 +59,7 @@ StatusOr<std::vector<SortKey>> ExpressionReader::ReadSortKeys(const std::vector<
   std::vector<SortKey> keys;
   for (const Node& sort : sorts) {
     ASSIGN_OR_RETURN(Expression value, Read(sort.Get("node")));
+    WarnOfDivision(value);
     ASSIGN_OR_RETURN(keys.emplace_back(), SortKeyOf(sort, std::move(value)));
   }
   return keys;

@@ -7,6 +7,9 @@
 #include <string>
 
 #include <absl/container/flat_hash_map.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <openssl/evp.h>
 
 #include "query/compound.h"
 #include "query/functions.h"
@@ -102,12 +105,25 @@ Value Trim(Arguments a, Scratch* /*scratch*/) {
   return Value::Text(text);
 }
 
-// Two arrays or objects are not strings: PostgreSQL would merge them.
+// Merges two arrays or objects, and joins other values as strings. a[2], if there is one, is what
+// the constant among the two means beside an array or object.
 Value Join(Arguments a, Scratch* scratch) {
-  if (a[0].kind == Kind::kJson && a[1].kind == Kind::kJson) return Value::Null();
+  const Value& left = a[0].kind == Kind::kJson ? a[0] : a.back();
+  const Value& right = a[1].kind == Kind::kJson ? a[1] : a.back();
+  const auto compounds = std::ranges::count(a.first(2), Kind::kJson, &Value::kind);
+  if (compounds == 2 || (compounds == 1 && a.size() > 2)) return MergeJson(left, right, scratch);
   std::string* text = scratch->New();
-  for (const Value& value : a) AppendText(value, text);
+  for (const Value& value : a.first(2)) AppendText(value, text);
   return Value::Text(*text);
+}
+
+Value Md5(Arguments a, Scratch* scratch) {
+  std::array<unsigned char, 16> digest = {};
+  if (!AreTexts(a) || ::EVP_Digest(a[0].text.data(), a[0].text.size(), digest.data(), nullptr,
+                                   ::EVP_md5(), nullptr) != 1) {
+    return Value::Null();
+  }
+  return Value::Text(scratch->New()->assign(fmt::format("{:02x}", fmt::join(digest, ""))));
 }
 
 // Skips nulls. Unlike a cast, PostgreSQL's concat prints a boolean as one letter.
@@ -222,6 +238,27 @@ const Pattern* ExpressionOf(std::string_view pattern, bool ignores_case, Scratch
   return expression;
 }
 
+// The pattern a[1] with PostgreSQL's flags, of which later ones win. Null: also an unknown flag.
+const Pattern* ExpressionWithFlags(Arguments a, std::string_view flags, Scratch* scratch) {
+  if (flags.find_first_not_of("gicmnpwst") != std::string_view::npos) {
+    scratch->Warn("a regular expression has a flag that is not supported", 1);
+    return nullptr;
+  }
+  const auto last_of = [flags](std::string_view letters) {
+    const std::size_t at = flags.find_last_of(letters);
+    return at == std::string_view::npos ? letters[0] : flags[at];
+  };
+  const bool ignores_case = last_of("ci") == 'i';
+  const char lines = last_of("smnpw");
+  if (lines == 's') return ExpressionOf(a[1].text, ignores_case, scratch);
+  if (lines != 'w' && a[1].text.find("[^") != std::string_view::npos &&
+      a[0].text.find('\n') != std::string_view::npos) {
+    scratch->Warn("[^...] matches a newline with the flags m, n, and p, unlike in PostgreSQL", 1);
+  }
+  std::string pattern = lines == 'w' ? "(?m)" : lines == 'p' ? "(?-s)" : "(?m-s)";
+  return ExpressionOf(pattern.append(a[1].text), ignores_case, scratch);
+}
+
 // The first match, or what stands in its first parentheses.
 Value Match(Arguments a, Scratch* scratch) {
   const Pattern* const expression = ExpressionOf(a[1].text, false, scratch);
@@ -235,12 +272,12 @@ Value Match(Arguments a, Scratch* scratch) {
 Value MatchGroups(Arguments a, Scratch* scratch) {
   if (!AreTexts(a)) return Value::Null();
   const std::string_view flags = a.size() > 2 ? a[2].text : "";
-  const Pattern* const expression = ExpressionOf(a[1].text, flags == "i", scratch);
+  const Pattern* const expression = ExpressionWithFlags(a, flags, scratch);
   if (expression == nullptr) return Value::Null();
   const auto groups = static_cast<std::size_t>(expression->groups());
   std::array<std::string_view, Pattern::kMaxGroups> found;
-  if ((!flags.empty() && flags != "i") || groups >= found.size()) {
-    scratch->Warn("regexp_match takes only the flag i, and at most 9 groups", 1);
+  if (flags.find('g') != std::string_view::npos || groups >= found.size()) {
+    scratch->Warn("regexp_match takes at most 9 groups, and no flag g", 1);
     return Value::Null();
   }
   if (!expression->Find(a[0].text.empty() ? "" : a[0].text, 0, found)) return Value::Null();
@@ -278,9 +315,7 @@ void AppendReplacement(std::string_view with, std::span<const std::string_view> 
 // The first match; all with the flag g.
 Value ReplaceMatches(Arguments a, Scratch* scratch) {
   const std::string_view flags = a.size() > 3 ? a[3].text : "";
-  if (!AreTexts(a) || flags.find_first_not_of("gi") != std::string_view::npos) return Value::Null();
-  const Pattern* const expression =
-      ExpressionOf(a[1].text, flags.find('i') != std::string_view::npos, scratch);
+  const Pattern* const expression = AreTexts(a) ? ExpressionWithFlags(a, flags, scratch) : nullptr;
   if (expression == nullptr) return Value::Null();
   const std::string_view source = a[0].text.empty() ? "" : a[0].text;  // not a null pointer
   std::string* text = scratch->New();
@@ -398,7 +433,8 @@ Value InNetwork(Arguments a, Scratch* /*scratch*/) {
 
 constexpr int kNoSubject = Function::kNoSubject;
 constexpr Function kTextFunctions[] = {
-    {"||", 2, 2, "a", Kind::kText, Join},
+    {"||", 2, 3, "a", Kind::kText, Join},
+    {"md5", 1, 1, "s", Kind::kText, Md5},
     {"concat", 1, 8, "a", Kind::kText, Concatenate, kNoSubject, Function::Nulls::kTaken},
     {"concat_ws", 2, 8, "sa", Kind::kText, ConcatenateWith, kNoSubject, Function::Nulls::kTaken},
     {"lower", 1, 1, "s", Kind::kText, InCase<LetterCase::kLower>},

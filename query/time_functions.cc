@@ -1,6 +1,7 @@
 // Functions over times and intervals. Days are of UTC unless a zone is named.
 #include <absl/time/time.h>
 
+#include <algorithm>
 #include <cmath>
 
 #include "base/event_time.h"
@@ -132,6 +133,46 @@ Value AsInterval(Arguments a, Scratch* /*scratch*/) {
   return ParseInterval(a[0].text).value_or(Value::Null());
 }
 
+Value AsClock(Arguments a, Scratch* /*scratch*/) {
+  const bool is_clock = a[0].kind == Kind::kText && a[0].text.find(':') != std::string_view::npos;
+  const Value value = is_clock ? ParseInterval(a[0].text).value_or(Value()) : a[0];
+  if (value.kind != Kind::kTime && value.kind != Kind::kInterval) return Value::Null();
+  if (is_clock) return value.integer >= 0 && value.integer <= kDayUs ? value : Value::Null();
+  return Value::Interval(0, (value.integer % kDayUs + kDayUs) % kDayUs);
+}
+
+// A string that spells a time arrives as that time. Other values stay.
+Value TimeIfSpelled(Arguments a, Scratch* /*scratch*/) {
+  return a[0];
+}
+
+Value TimeByTemplate(Arguments a, Scratch* /*scratch*/) {
+  if (a[0].kind != Kind::kText || a[1].kind != Kind::kText) return Value::Null();
+  return ParseByTemplate(a[0].text, a[1].text);
+}
+
+Value DateByTemplate(Arguments a, Scratch* scratch) {
+  const Value time = TimeByTemplate(a, scratch);
+  return AsDate({&time, 1}, scratch);
+}
+
+// Whole months and the rest. As in PostgreSQL, missing days are those of the earlier time's month.
+Value AgeBetween(Arguments a, Scratch* /*scratch*/) {
+  if (a[0].kind != Kind::kTime || a[1].kind != Kind::kTime) return Value::Null();
+  const auto [early, late] = std::minmax(a[0].integer, a[1].integer);
+  const TimeUnitName& month = *FindUnit("month");
+  const std::int64_t start = Truncate(month, early);
+  std::int64_t months = (YearOf(late) - YearOf(early)) * 12 + FieldOfTime("month", late).integer -
+                        FieldOfTime("month", early).integer;
+  std::int64_t rest = (late - Truncate(month, late)) - (early - start);
+  if (rest < 0) {
+    --months;
+    rest += Truncate(month, start + 31 * kDayUs) - start;
+  }
+  const int sign = a[0].integer < a[1].integer ? -1 : 1;
+  return Value::Interval(static_cast<std::int32_t>(sign * months), sign * rest);
+}
+
 constexpr Function kTimeFunctions[] = {
     {"date_trunc", 2, 3, "sts", Kind::kTime, DateTrunc, 1},
     {"date_bin", 2, 3, "vt", Kind::kTime, DateBin, 1},
@@ -140,6 +181,11 @@ constexpr Function kTimeFunctions[] = {
     {"extract", 2, 2, "st", Kind::kDouble, Extract, 1},
     {"to_char", 2, 2, "ts", Kind::kText, ToChar, 0},
     {"to_timestamp", 1, 1, "n", Kind::kTime, ToTimestamp},
+    {"to_timestamp of a string", 2, 2, "s", Kind::kTime, TimeByTemplate},
+    {"to_date", 2, 2, "s", Kind::kTime, DateByTemplate},
+    {"age", 2, 2, "t", Kind::kInterval, AgeBetween},
+    {"a time", 1, 1, "t", Kind::kNull, TimeIfSpelled},
+    {"::clock", 1, 1, "t", Kind::kInterval, AsClock},
     {"::text of a time", 2, 2, "a", Kind::kText, TextOfTimeValue, Function::kNoSubject,
      Function::Nulls::kTaken},
     {"::time", 1, 1, "t", Kind::kTime, AsTime},

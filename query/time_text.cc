@@ -34,6 +34,10 @@ constexpr auto kTimeUnits = std::to_array<TimeUnitName>({
     {"century", " century centuries ", 0, 1200},
 });
 
+constexpr auto kMonthNames =
+    std::to_array<std::string_view>({"January", "February", "March", "April", "May", "June", "July",
+                                     "August", "September", "October", "November", "December"});
+
 bool IsAsciiLetter(char c) {
   return AsciiLower(c) != AsciiUpper(c);
 }
@@ -145,12 +149,11 @@ constexpr auto kNumberPatterns = std::to_array<NumberPattern>({
     {"FF", ""},
     {"FX", ""},
     {"J", ""},
-    {"OF", ""},
     {"P.M.", ""},
     {"RM", ""},
     {"TM", ""},
-    {"TZ", ""},
-    {"W", ""},
+    {"WW", "doy", 2, 100, 7, 1},
+    {"W", "day", 1, 10, 7, 1},
 });
 
 // Patterns are all in upper case, or all in lower case.
@@ -161,9 +164,6 @@ bool BeginsWithPattern(std::string_view text, std::string_view upper) {
 
 // Takes a pattern for the name of a month or a day, or for AM and PM. False: there is none.
 bool TakeNamePattern(std::int64_t time, bool pads, std::string_view* pattern, std::string* out) {
-  static constexpr auto kMonthNames = std::to_array<std::string_view>(
-      {"January", "February", "March", "April", "May", "June", "July", "August", "September",
-       "October", "November", "December"});
   static constexpr auto kDayNames = std::to_array<std::string_view>(
       {"Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"});
   const auto of = [&](std::string_view field) {
@@ -191,6 +191,46 @@ bool TakeNamePattern(std::int64_t time, bool pads, std::string_view* pattern, st
     return true;
   }
   return false;
+}
+
+// Takes a pattern for the time zone, which is UTC. False: there is none.
+bool TakeZonePattern(bool pads, std::string_view* pattern, std::string* out) {
+  const auto zones = std::to_array<std::pair<std::string_view, std::string_view>>(
+      {{"TZH", "+00"},
+       {"TZM", "00"},
+       {"TZ", pattern->starts_with('t') ? "utc" : "UTC"},
+       {"OF", pads ? "+00" : "+0"}});
+  for (const auto& [form, zone] : zones) {
+    if (!BeginsWithPattern(*pattern, form)) continue;
+    out->append(zone);
+    pattern->remove_prefix(form.size());
+    return true;
+  }
+  return false;
+}
+
+std::string_view OrdinalSuffix(std::int64_t number) {
+  const std::int64_t last = number % 100 / 10 == 1 ? 0 : number % 10;
+  return last == 1 ? "ST" : last == 2 ? "ND" : last == 3 ? "RD" : "TH";
+}
+
+// Both return -1 if `text` begins with something else.
+int TakeMonthName(bool is_short, std::string_view* text) {
+  for (std::size_t i = 0; i < kMonthNames.size(); ++i) {
+    const std::string name = AsciiLowered(is_short ? kMonthNames[i].substr(0, 3) : kMonthNames[i]);
+    if (AsciiLowered(text->substr(0, name.size())) != name) continue;
+    text->remove_prefix(name.size());
+    return static_cast<int>(i) + 1;
+  }
+  return -1;
+}
+int TakeTemplateNumber(std::size_t max_digits, std::string_view* text) {
+  int number = -1;
+  for (; max_digits > 0 && !text->empty() && IsDigit(text->front()); --max_digits) {
+    number = std::max(number, 0) * 10 + (text->front() - '0');
+    text->remove_prefix(1);
+  }
+  return number;
 }
 
 // Takes text in double quotes, or one character.
@@ -278,6 +318,49 @@ std::string_view WithoutZone(std::string_view time) {
   return time.substr(0, time.find_first_not_of("0123456789:.,", kClockBegins));
 }
 
+int OrderAsTimes(const Value& a, const Value& b) {
+  const auto first = a.kind == Kind::kText ? TimeOfText(a.text) : std::nullopt;
+  const auto second = first && b.kind == Kind::kText ? TimeOfText(b.text) : std::nullopt;
+  return second ? Order(Value::Time(*first), Value::Time(*second)) : Order(a, b);
+}
+
+Value ParseByTemplate(std::string_view text, std::string_view pattern) {
+  constexpr auto kForms = std::to_array<std::pair<std::string_view, std::size_t>>({{"yyyy", 0},
+                                                                                   {"yy", 0},
+                                                                                   {"month", 1},
+                                                                                   {"mon", 1},
+                                                                                   {"mm", 1},
+                                                                                   {"dd", 2},
+                                                                                   {"hh24", 3},
+                                                                                   {"mi", 4},
+                                                                                   {"ss", 5}});
+  std::array parts = {-1, 1, 1, 0, 0, 0};  // from the year to the second
+  const std::string lowered = AsciiLowered(pattern);
+  for (pattern = lowered; !pattern.empty() && !text.empty();) {
+    const auto* const form = std::ranges::find_if(
+        kForms, [&](const auto& one) { return pattern.starts_with(one.first); });
+    if (form == kForms.end()) {
+      const bool is_separator = !IsDigit(text[0]) && !IsAsciiLetter(text[0]);
+      if (IsAsciiLetter(pattern[0]) || (!is_separator && pattern[0] != '"')) return Value::Null();
+      std::string skipped;
+      TakeLiteral(&pattern, &skipped);
+      text.remove_prefix(std::min(skipped.size(), text.size()));
+      continue;
+    }
+    const auto& [name, part] = *form;
+    SkipSpaces(&text);
+    parts[part] = name.starts_with("mon") ? TakeMonthName(name == "mon", &text)
+                                          : TakeTemplateNumber(name == "yyyy" ? 4 : 2, &text);
+    if (parts[part] < 0) return Value::Null();
+    if (name == "yy") parts[part] += parts[part] < 70 ? 2000 : 1900;
+    pattern.remove_prefix(name.size());
+  }
+  const std::optional<std::int64_t> time =
+      TimeOfText(fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}", parts[0], parts[1], parts[2],
+                             parts[3], parts[4], parts[5]));
+  return time && (text.empty() || !IsDigit(text[0])) ? Value::Time(*time) : Value::Null();
+}
+
 Value FieldOfTime(std::string_view field, std::int64_t time) {
   using std::chrono::days;
   using std::chrono::sys_days;
@@ -319,7 +402,8 @@ bool AppendByTemplate(std::int64_t time, std::string_view pattern, std::string* 
   while (!pattern.empty()) {
     const bool pads = !BeginsWithPattern(pattern, "FM");
     if (!pads) pattern.remove_prefix(2);
-    if (!TakeNamePattern(time, pads, &pattern, out)) {
+    std::string_view suffix;
+    if (!TakeNamePattern(time, pads, &pattern, out) && !TakeZonePattern(pads, &pattern, out)) {
       const auto* const found = std::ranges::find_if(
           kNumberPatterns,
           [&](const NumberPattern& one) { return BeginsWithPattern(pattern, one.text); });
@@ -328,15 +412,20 @@ bool AppendByTemplate(std::int64_t time, std::string_view pattern, std::string* 
         continue;
       }
       if (found->field.empty()) return false;
-      std::int64_t number =
-          FieldOfTime(found->field, time).integer / found->divisor % found->modulus + found->offset;
+      std::int64_t number = FieldOfTime(found->field, time).integer;
+      if (found->text.starts_with('W')) --number;  // days count from 1
+      number = number / found->divisor % found->modulus + found->offset;
       if (found->modulus == 12 && number == 0) number = 12;
       const bool is_fraction = found->text == "MS" || found->text == "US";
       fmt::format_to(std::back_inserter(*out), "{:0{}}", number,
                      pads || is_fraction ? found->digits : 1);
       pattern.remove_prefix(found->text.size());
+      suffix = OrdinalSuffix(number);
     }
-    if (BeginsWithPattern(pattern, "TH") || pattern.starts_with("SP")) return false;  // suffixes
+    if (pattern.starts_with("SP")) return false;
+    if (!BeginsWithPattern(pattern, "TH")) continue;
+    *out += pattern[0] == 'T' ? std::string(suffix) : AsciiLowered(suffix);
+    pattern.remove_prefix(2);
   }
   return true;
 }

@@ -30,6 +30,13 @@ std::optional<Value> ParseTime(std::string_view text);
 // "2026-12-24 10:00+02" without its zone, which a local time and a date ignore.
 std::string_view WithoutZone(std::string_view time);
 
+// As Order, but two strings that spell times are in the order of these.
+int OrderAsTimes(const Value& a, const Value& b);
+
+// Reads a time by a template of PostgreSQL's to_date. Null: the text does not fit, or the template
+// has other patterns than YYYY, YY, MM, Mon, Month, DD, HH24, MI, and SS.
+Value ParseByTemplate(std::string_view text, std::string_view pattern);
+
 // A field of extract, such as "year" or "isodow", with units in the singular. Null: no such field.
 Value FieldOfTime(std::string_view field, std::int64_t time);
 Value FieldOfInterval(std::string_view field, const Value& interval);

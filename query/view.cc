@@ -99,6 +99,7 @@ Status CheckView(const Query& query) {
 std::string EncodeView(const std::string& name, const View& view) {
   JsonWriter json;
   json.BeginObject().Field("name", name).Field("sql", view.sql).Field("since", view.since);
+  if (view.is_of_version_4) json.Field("version", std::uint64_t{4});
   return json.EndObject().Take() + "\n";
 }
 
@@ -113,7 +114,10 @@ StatusOr<std::pair<std::string, View>> DecodeView(std::string_view line) {
       object["since"].get(since) != simdjson::SUCCESS) {
     return DataLoss("malformed view definition: {}", line.substr(0, 100));
   }
-  return std::pair(std::string(name), View{.sql = std::string(sql), .since = since});
+  return std::pair(std::string(name),
+                   View{.sql = std::string(sql),
+                        .since = since,
+                        .is_of_version_4 = object["version"].error() == simdjson::SUCCESS});
 }
 
 namespace {

@@ -27,7 +27,8 @@ namespace carillon::sql {
 
 struct View {
   std::string sql;
-  std::uint64_t since = 0;  // the first second that counts
+  std::uint64_t since = 0;       // the first second that counts
+  bool is_of_version_4 = false;  // no earlier version has computed any of its groups
   friend bool operator==(const View&, const View&) = default;
 };
 using Views = std::map<std::string, View, std::less<>>;  // by name

@@ -48,7 +48,7 @@ bool IsTotal(const sql::Query& query, const sql::Expression& value) {
 
 StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
                           const std::string& paths) {
-  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(select, {}));
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(select, {.was_accepted = true}));
   Series series{.bucket = query->bucket, .paths = GraphiteName(view)};
   for (const sql::Output& output : query->outputs) {
     const std::size_t column = series.names.size();

@@ -18,20 +18,24 @@ constexpr std::size_t kMaxViewSqlBytes = std::size_t{64} << 10;
 
 StatusOr<DefinitionSummary> SummarizeView(std::string_view line) {
   ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(line));
-  const auto query = sql::ParseSql(decoded.second.sql, {});
+  const auto query = sql::ParseSql(decoded.second.sql, {.was_accepted = true});
   return DefinitionSummary{.name = decoded.first,
                            .bucket = query.ok() ? (*query)->bucket : "",
                            .label = "view " + decoded.first};
 }
 
 // Returns the bucket that the view reads.
-StatusOr<std::string> CheckViewSql(const std::string& text) {
+StatusOr<std::string> CheckViewSql(const std::string& text, bool is_upgraded) {
   if (text.size() > kMaxViewSqlBytes) {
     return InvalidArgument("a view's SELECT has {} bytes; the limit is {}", text.size(),
                            kMaxViewSqlBytes);
   }
   ASSIGN_OR_RETURN(const auto query, sql::ParseSql(text, {}));
   RETURN_IF_ERROR(sql::CheckView(*query));
+  if (query->needs_version_4 && !is_upgraded) {
+    return FailedPrecondition(
+        "the view uses SQL that version 0.3 lacks: run carillon ring upgrade --finish first");
+  }
   constexpr std::int64_t kLaterUs = 1'234'567'890'123'456;  // any other day and time of day
   ASSIGN_OR_RETURN(const auto later, sql::ParseSql(text, {.now_us = kLaterUs}));
   if (sql::FingerprintOf(*later) != sql::FingerprintOf(*query)) {
@@ -67,7 +71,7 @@ Status DescribeView(const BucketStore& store, std::string_view line, v1::View* v
   const std::optional<BucketProperties> own = store.FindBucket(view->name());
   view->set_partly_removed(!own || IsClosed(*own));
   if (own) view->set_ttl_seconds(own->ttl_seconds);
-  const auto query = sql::ParseSql(view->sql(), {});
+  const auto query = sql::ParseSql(view->sql(), {.was_accepted = true});
   if (!query.ok()) {
     view->add_warnings(
         fmt::format("view {} cannot be computed: {}", view->name(), Message(query.status())));
@@ -142,13 +146,15 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   }
   RETURN_IF_ERROR(Validate(BucketProperties{.ttl_seconds = ttl}));
   RETURN_IF_ERROR(CheckSecond("since", request.since()));
-  ASSIGN_OR_RETURN(const std::string source, CheckViewSql(request.sql()));
+  const bool is_upgraded = call.host->state()->level >= kLevel4;
+  ASSIGN_OR_RETURN(const std::string source, CheckViewSql(request.sql(), is_upgraded));
   if (!call.May(Right::kAdmin, name) || !call.May(Right::kAdmin, kViewsBucket)) {
     RETURN_IF_ERROR(call.require(Right::kAdmin, source));
   }
   RETURN_IF_ERROR(CheckCanDefine(call, kViewKind));
   RETURN_IF_ERROR(CheckBucketOpen(call, source));
-  const std::string line = sql::EncodeView(name, {.sql = request.sql(), .since = request.since()});
+  const std::string line = sql::EncodeView(
+      name, {.sql = request.sql(), .since = request.since(), .is_of_version_4 = is_upgraded});
   bool has_bucket = false;  // this call has created it
   const auto decide = [&](const Definitions& all,
                           std::uint64_t) -> StatusOr<std::optional<std::string>> {

@@ -102,7 +102,7 @@ std::optional<Followers::Definition> Followers::ParseOne(const StoredLine& line)
   }
   const auto decoded = sql::DecodeView(line.line);
   if (!decoded.ok()) return std::nullopt;
-  const auto query = sql::ParseSql(decoded->second.sql, {});
+  const auto query = sql::ParseSql(decoded->second.sql, {.was_accepted = true});
   if (!query.ok()) return std::nullopt;
   const MaintainedView view{.name = decoded->first,
                             .sql = decoded->second.sql,

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -14,6 +15,11 @@
 // What a node asks another one to compute over chunks that it holds: bodies of a call by frames
 // (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
 namespace carillon {
+
+// Below kLevel4 it precedes the SQL of a query that version 0.3 may compute differently. That
+// version refuses a request with it, and this one refuses such a query without it. The node that
+// asks then reads the chunks itself, so one version computes the whole answer.
+inline constexpr std::string_view kVersion4Mark("\0\4", 2);
 
 // The SQL goes as it came, with what now() was: both ends make the same plan of it.
 struct ComputeRequest {

@@ -110,14 +110,16 @@ Status QueryRun::Plan() {
     ASSIGN_OR_RETURN(query_, sql::ParseSql(order_.sql, {.now_us = now_us_,
                                                         .parameters = order_.parameters,
                                                         .views = &views_,
-                                                        .type_table = order_.type_table.get()}));
+                                                        .type_table = order_.type_table.get(),
+                                                        .was_accepted = maintains_view_}));
     const std::string& view = sql::SourceOf(*query_).view;
     shared_sql_ = view.empty() ? order_.sql : views_.at(view).sql;
   }
   source_ = &sql::SourceOf(*query_);
   shared_query_ = query_;
   if (!source_->view.empty()) {
-    ASSIGN_OR_RETURN(shared_query_, sql::ParseSql(shared_sql_, {.now_us = now_us_}));
+    ASSIGN_OR_RETURN(shared_query_,
+                     sql::ParseSql(shared_sql_, {.now_us = now_us_, .was_accepted = true}));
   }
   partial_ = std::make_unique<sql::Partial>(source_, parts_.limits);
   newest_first_ =
@@ -382,6 +384,7 @@ auto QueryRun::UntilNothingIsRemoved(const Attempt& attempt) {
 }
 
 StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
+  maintains_view_ = true;
   return UntilNothingIsRemoved([&]() -> StatusOr<Part> {
     RETURN_IF_ERROR(Plan());
     RETURN_IF_ERROR(Read(range));
@@ -394,6 +397,7 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
 }
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<ChunkInfo>& kept) {
+  maintains_view_ = true;
   RETURN_IF_ERROR(Plan());
   RETURN_IF_ERROR(StoredGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
   return partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall));

@@ -80,6 +80,7 @@ class QueryRun {
   const QueryRequest order_;
   const CancelFlag cancelled_;
   const QueryService::Progress progress_;
+  bool maintains_view_ = false;  // the SQL is that of a stored view
   sql::Views views_;
   std::shared_ptr<const sql::Query> query_;
   // What members compute: the same, or the SELECT of the view that is asked.

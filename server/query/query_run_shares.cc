@@ -5,6 +5,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "net/frames/call.h"
+#include "query/versions.h"
 #include "server/query/query_run.h"
 
 namespace carillon {
@@ -27,6 +28,7 @@ struct QueryRun::Share {
   Bytes id;                            // at another node: ComputeIdOf
   CancelFlag cancelled = std::make_shared<std::atomic<bool>>(false);  // on this node
   bool is_taken = false;                                              // its reply has come
+  bool may_be_older = false;  // its member may refuse valid SQL
   Instant ended;
 
   void End(const Clock& clock, StatusOr<ComputeReply> result) {
@@ -59,13 +61,16 @@ void QueryRun::StartShare(const std::shared_ptr<Share>& share) {
                                                             .hours = std::move(computed->hours)});
                                   });
   }
-  const Bytes order = Encode(ComputeRequest{.sql = shared_sql_,
-                                            .now_us = now_us_,
-                                            .parameters = order_.parameters,
-                                            .bucket = source_->bucket,
-                                            .chunks = share->chunks,
-                                            .hours = share->hours,
-                                            .share = share->partitions});
+  share->may_be_older = parts_.node->state()->level < kLevel4;
+  const bool is_marked = share->may_be_older && !sql::IsSameInVersion3(*source_);
+  const Bytes order =
+      Encode(ComputeRequest{.sql = std::string(is_marked ? kVersion4Mark : "") + shared_sql_,
+                            .now_us = now_us_,
+                            .parameters = order_.parameters,
+                            .bucket = source_->bucket,
+                            .chunks = share->chunks,
+                            .hours = share->hours,
+                            .share = share->partitions});
   share->id = ComputeIdOf(order);
   share->memory = Lease(node_budget_);
   const Member& member = places_->MemberOf(share->member);
@@ -107,7 +112,8 @@ Status QueryRun::TakeShare(Share* share, Instant began, Chunks* left) {
   if (!reply.ok()) {
     RETURN_IF_ERROR(CheckCancelled());
     const StatusCode code = reply.status().code();
-    if (code == StatusCode::kInvalidArgument || code == StatusCode::kResourceExhausted) {
+    if ((code == StatusCode::kInvalidArgument && !share->may_be_older) ||
+        code == StatusCode::kResourceExhausted) {
       return reply.status();
     }
     // Away, or of a version that computes nothing: whoever has the chunks gives them.

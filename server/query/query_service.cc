@@ -7,6 +7,7 @@
 #include "base/event_time.h"
 #include "feed/documents.h"
 #include "query/source_codec.h"
+#include "query/versions.h"
 #include "server/query/column_keeper.h"
 #include "server/query/count_keeper.h"
 #include "server/query/query_run.h"
@@ -200,8 +201,17 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
                            std::function<void(StatusOr<Rope>)> done) {
   const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(order.view());
   if (!decoded.ok()) return done(decoded.status());
-  auto query = sql::ReadSharedSource(decoded->sql, {decoded->now_us, decoded->parameters});
+  const std::string_view text = decoded->sql;
+  const bool is_marked = text.starts_with(kVersion4Mark);
+  auto query = sql::ReadSharedSource(
+      text.substr(is_marked ? kVersion4Mark.size() : 0),
+      {.now_us = decoded->now_us, .parameters = decoded->parameters, .was_accepted = true});
   if (!query.ok()) return done(query.status());
+  if (const SharedState state = parts_.node->state();
+      !is_marked && state && state->level < kLevel4 &&
+      !sql::IsSameInVersion3(sql::SourceOf(**query))) {
+    return done(FailedPrecondition("version 0.3 may compute this query differently"));
+  }
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
   const auto share = shares_.emplace(ComputeIdOf(order.view()), cancelled);

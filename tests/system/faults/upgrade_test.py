@@ -74,6 +74,23 @@ class UpgradeTest(cluster.ClusterTest):
         self.finish()
         self.check_disks()
 
+    def test_one_version_computes_a_query_in_a_mixed_ring(self):
+        new, old, _ = self.make_cluster(3)
+        first = int(time.time()) - 2 * 3600
+        events = (json.dumps({"type": "T", "timestamp": first + 60 * number, "ok": True})
+                  for number in range(EVENTS))
+        self.assert_done(old.cli("load", "-", stdin="\n".join(events).encode()))
+
+        def count(member, condition):
+            sql = f"SELECT count(*) FROM events WHERE time > '-3h' AND {condition}"
+            return int(self.assert_done(member.cli("sql", "--as", "csv", sql)).stdout.split()[-1])
+
+        before = count(old, "ok = 't'")
+        self.restart_as(new, support.DAEMON)
+        self.assertEqual(count(old, "ok = 't'"), before)
+        for condition in ("ok", "ok = 't'", "ok AND sign(epoch) = 1"):
+            self.assertEqual(count(new, condition), EVENTS, condition)
+
     def check_finish_waits_for(self, old_member, level):
         """If this build has a newer level than the release; otherwise nothing is left to finish."""
         printed = self.members[0].cli("--format", "json", "ring", "upgrade").stdout

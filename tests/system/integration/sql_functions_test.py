@@ -48,7 +48,7 @@ CONSTANTS = {
     "template": ["'YYYY-MM-DD HH24:MI:SS.MS'", "'yyyy-mm-dd hh24:mi'", "'IYYY-IW-ID'", "'FMMonth'",
                  "'Month MON mon|Day DY'", "'FMDD.FMMM.YY'", "'HH12:MI am PM'", "'DDD D Q US'",
                  "'DDth'", "'YYYY-MM-DD\"T\"HH24'", "'YYYY-MM-DDTHH24'", "'WW J TZ'", "'at HH'",
-                 "'week IW'", "'FMMS FMSS FMYYYY'", "'SSSS'", "''"],
+                 "'week IW'", "'FMMS FMSS FMYYYY'", "'SSSS'", "'WW W TZ OF Dyth'", "''"],
     "word": ["'7'", "' 7'", "'-2.5'", "'1e3'", "'abc'", "'TRUE'", "'off'", "'2026-12-24'",
              "'2026-02-30'", "'2026-12-24 23:00-05'", "'epoch'"],
 }
@@ -72,7 +72,10 @@ T::timestamptz::text; concat(date(T), T::timestamp); ({local} + interval '1 h') 
 to_timestamp(N); to_char(N, '990.0'); interval {span}; interval {span} * {n}; interval {span} / {n}
 extract({part} FROM interval {span}); interval '1.5' day; interval '3' hour; now() > {local}
 {word}::int; {word}::float; {word}::bool; {word}::date; {word}::timestamp; {word}::jsonb IS NULL
-jsonb_typeof(J); jsonb_array_length(J); random() < 1
+jsonb_typeof(J); jsonb_array_length(J); random() < 1; jsonb_extract_path(J, '1', '0')
+jsonb_extract_path_text(J, 'a'); J - 'a'; jsonb_build_array(J, {s})
+md5(S); sign(N); log({n}, N); {i} & {i}; {i} # {i}; age(T, {local}); T::time + interval {span}
+to_date({word}, 'YYYY-MM-DD'); to_date(to_char(T, 'FMMonth DD, YY'), 'Month DD, YY')
 """
 AGGREGATES = """
 count(N); sum(N); avg(N); min(N); max(N); stddev(N); variance(N); stddev_pop(N); var_pop(N)
