@@ -10,10 +10,6 @@
 // What people type that is not there, and what they probably meant. Pure.
 namespace carillon {
 
-// The one of `known` that is `typed` but for upper case and a few letters. nullopt: none is.
-std::optional<std::string> NearestSpelling(std::string_view typed,
-                                           const std::vector<std::string>& known);
-
 // What is wrong with the first word of `arguments` that `root` has no place for, or with what is
 // missing at their end, and what to type instead: other programs' words ("ls" for "list"), the
 // beginning of a word, and spelling mistakes are known. nullopt: every word has its place; values

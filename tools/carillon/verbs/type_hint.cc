@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/event_name.h"
-#include "tools/carillon/output/typing_advice.h"
+#include "base/spelling.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

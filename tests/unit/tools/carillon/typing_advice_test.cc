@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/spelling.h"
+
 namespace carillon {
 namespace {
 

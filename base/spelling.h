@@ -1,0 +1,14 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace carillon {
+
+// The one of `known` that is `typed` but for upper case and a few letters. nullopt: none is.
+std::optional<std::string> NearestSpelling(std::string_view typed,
+                                           const std::vector<std::string>& known);
+
+}  // namespace carillon
