@@ -5,6 +5,7 @@
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "query/expression_shapes.h"
+#include "query/field_check.h"
 #include "query/scan.h"
 
 namespace carillon::sql {
@@ -36,6 +37,15 @@ bool BlockColumns::Has(const Expression& expression) const {
     has_all = has_all && has_it;
   });
   return has_all;
+}
+
+std::vector<std::uint32_t> BlockColumns::MissingFields() const {
+  std::vector<std::uint32_t> missing;
+  for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].place.kind != FieldPlace::Kind::kNowhere) continue;
+    missing.push_back(FieldIdOf(query_->columns[slot].path));
+  }
+  return missing;
 }
 
 BlockColumns::Inputs BlockColumns::InputsOf(const Expression& expression) const {

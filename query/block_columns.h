@@ -41,6 +41,8 @@ class BlockColumns {
   // take a slot require that; FieldOf does not.
   bool Has(const Expression& expression) const;
   Inputs InputsOf(const Expression& expression) const;
+  // The FieldIdOf each field of the query that no event of the block has.
+  std::vector<std::uint32_t> MissingFields() const;
 
   // The column of a field, of which only the head is read. Null: the block has none for this slot.
   StatusOr<ColumnValues*> FieldOf(std::uint32_t slot);

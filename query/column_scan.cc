@@ -76,6 +76,7 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
                                                     std::uint64_t* events) {
   ASSIGN_OR_RETURN(const std::vector<std::uint32_t> chunks, SelectChunks(asked));
   RETURN_IF_ERROR(SelectTimes(chunks));
+  const bool has_events = !rows_.empty();
   const auto conditions =
       std::span(query_.conditions).first(query_.conditions.size() - query_.chunk_conditions);
   for (const Expression& condition : conditions) {
@@ -98,6 +99,7 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
     RETURN_IF_ERROR(query_.groups ? AddToGroups() : AddEachRow());
   }
   RETURN_IF_ERROR(evaluator_.ReportWarnings(left));
+  if (has_events) partial_->warnings()->NoteMissingFields(columns_.MissingFields());
   for (const std::uint32_t chunk : chunks) *events += block_.chunks[chunk].events;
   for (const std::uint32_t chunk : left) *events -= block_.chunks[chunk].events;
   return left;

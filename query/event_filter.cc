@@ -24,6 +24,7 @@ StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const 
   sql::Scan scan(query_.get(), &partial);
   RETURN_IF_ERROR(scan.Add(key, events));
   ASSIGN_OR_RETURN(const sql::Result result, partial.Finish());
+  fields_.Add(events, result.warnings.missing_fields().value_or(std::vector<std::uint32_t>()));
   if (warn_) {
     const std::vector<std::string> warnings = sql::WarningsOf(result);
     for (const std::string& one : warnings) warn_(fmt::format("in {}: {}", ToString(key), one));
@@ -35,6 +36,10 @@ StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const 
     chosen += '\n';
   }
   return chosen;
+}
+
+std::vector<std::string> EventFilter::UnknownFields(bool is_filtered) const {
+  return fields_.has_events() ? fields_.Texts(is_filtered) : std::vector<std::string>();
 }
 
 }  // namespace carillon

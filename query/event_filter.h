@@ -3,11 +3,13 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/chunk_key.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "query/field_check.h"
 #include "query/query.h"
 
 namespace carillon {
@@ -24,12 +26,18 @@ class EventFilter {
 
   // The lines of a chunk that meet it, in their order. INVALID_ARGUMENT: a name means two fields.
   StatusOr<Bytes> Choose(const ChunkKey& key, ByteSpan events) const;
+  // For the end of a range: warnings of the fields that no event so far had. Requires: a `warn`.
+  // `is_filtered`: the range has left out chunks for their keys.
+  std::vector<std::string> UnknownFields(bool is_filtered) const;
 
  private:
   EventFilter(std::shared_ptr<const sql::Query> query, Warn warn)
-      : query_(std::move(query)), warn_(std::move(warn)) {}
+      : query_(std::move(query)),
+        warn_(std::move(warn)),
+        fields_(query_.get(), warn_ ? sql::FieldsOf(*query_) : std::vector<sql::FieldPath>()) {}
   const std::shared_ptr<const sql::Query> query_;
   mutable Warn warn_;  // null once it has been called
+  mutable sql::FieldCheck fields_;
 };
 
 inline constexpr char kWhereHelp[] =

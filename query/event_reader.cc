@@ -136,6 +136,7 @@ struct EventReader::State {
   Wanted root;
   Scratch scratch;
   std::string ambiguity;
+  std::vector<std::uint32_t> met;  // by path: 1 once an event had it
   std::uint64_t events = 0;
   const char* end = nullptr;  // of the event
   const char* readable_end = nullptr;
@@ -145,9 +146,13 @@ struct EventReader::State {
   }
 
   void Set(const Wanted& wanted, const Value& value, std::span<Value> values) {
-    for (const std::size_t i : wanted.values) values[i] = value;
+    for (const std::size_t i : wanted.values) {
+      values[i] = value;
+      met[i] = 1;
+    }
     for (const std::size_t i : wanted.spares) {
       if (values[i].is_null()) values[i] = value;
+      met[i] = 1;
     }
   }
   bool ReadObject(const char* begin, Wanted* wanted, std::span<Value> values);
@@ -167,9 +172,14 @@ EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique
   }
   ShareSpellings(&state_->root);
   Prepare(&state_->root);
+  state_->met.resize(paths.size());
 }
 EventReader::~EventReader() = default;
 EventReader::EventReader(EventReader&&) noexcept = default;
+
+bool EventReader::HasMet(std::size_t path) const {
+  return state_->met[path] != 0;
+}
 
 Status EventReader::Ambiguity() const {
   return state_->ambiguity.empty() ? OkStatus() : InvalidArgument("{}", state_->ambiguity);

@@ -47,6 +47,9 @@ class EventReader {
   // passed over is not checked.
   bool Read(std::string_view event, std::size_t readable, std::span<Value> values);
 
+  // Whether an event that was read had the path with this index, even with the value null.
+  bool HasMet(std::size_t path) const;
+
   // Two spellings of a name that was written without quotes stand in the events that were read: it
   // is not known which is meant. INVALID_ARGUMENT names both.
   Status Ambiguity() const;

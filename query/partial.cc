@@ -260,6 +260,7 @@ Status Partial::Merge(ByteSpan encoded) {
         "version 0.2 may have computed a part of this result, and had other results for {}",
         query_->corrected));
   }
+  if (format == 1) warnings_.NoteMissingFields({});
   RETURN_IF_ERROR(MergeGroups(format == 1 ? Encoding::kVersion1 : Encoding::kFull, &decoder));
   RETURN_IF_ERROR(MergeRows(&decoder));
   return decoder.Done() ? OkStatus() : MalformedPartial();

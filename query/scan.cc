@@ -7,16 +7,14 @@
 #include "base/event_name.h"
 #include "base/event_time.h"
 #include "base/hash.h"
+#include "query/field_check.h"
 #include "query/json_number.h"
 
 namespace carillon::sql {
 namespace {
 
 std::vector<FieldPath> PathsOf(const Query& query, bool with_time) {
-  std::vector<FieldPath> paths;
-  for (const Column& column : query.columns) {
-    if (column.source == Column::Source::kField) paths.push_back(column.path);
-  }
+  std::vector<FieldPath> paths = FieldsOf(query);
   if (!with_time) return paths;
   for (const char* name : kTimeNames) paths.push_back({.parts = {name}, .folds = false});
   return paths;
@@ -98,6 +96,7 @@ Status Scan::Add(const ChunkKey& key, ByteSpan ndjson) {
   Place place{.epoch = key.epoch.value(), .chunk = Hash64(ToString(key)), .line = 0};
   const char* at = ndjson.data();
   const char* const end = at + ndjson.size();
+  bool has_events = false;  // in the time range
   while (at < end) {
     const auto* found =
         static_cast<const char*>(std::memchr(at, '\n', static_cast<std::size_t>(end - at)));
@@ -126,9 +125,19 @@ Status Scan::Add(const ChunkKey& key, ByteSpan ndjson) {
       if (time < query_->times.first || time >= query_->times.limit) continue;
       for (const std::size_t i : times_) row_[i] = Value::Time(time);
     }
+    has_events = true;
     RETURN_IF_ERROR(partial_->Add(row_, place));
   }
+  if (has_events && !partial_->warnings()->has_all_fields()) NoteMissingFields(*reader);
   return reader->Ambiguity();
+}
+
+void Scan::NoteMissingFields(const EventReader& reader) {
+  std::vector<std::uint32_t> missing;
+  for (std::size_t i = 0; i < fields_.size(); ++i) {
+    if (!reader.HasMet(i)) missing.push_back(FieldIdOf(query_->columns[fields_[i]].path));
+  }
+  partial_->warnings()->NoteMissingFields(missing);
 }
 
 Status AddRows(const Query& query, const Result& inner, Partial* partial, std::uint64_t part) {

@@ -42,6 +42,8 @@ class Scan {
   const Counts& counts() const { return counts_; }
 
  private:
+  void NoteMissingFields(const EventReader& reader);
+
   const Query* const query_;
   Partial* const partial_;
   EventReader reader_;               // of the fields

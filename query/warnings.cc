@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/contains.h"
 #include "query/expression.h"
 
 namespace carillon::sql {
@@ -127,6 +128,12 @@ Warnings::Counts Warnings::All() const {
 
 void Warnings::Merge(const Warnings& other) {
   for (const auto& [text, count] : other.All()) Add(text, count);
+  if (other.missing_) NoteMissingFields(*other.missing_);
+}
+
+void Warnings::NoteMissingFields(const std::vector<std::uint32_t>& ids) {
+  if (!missing_) missing_ = ids;
+  std::erase_if(*missing_, [&](std::uint32_t id) { return !Contains(ids, id); });
 }
 
 std::vector<std::string> Warnings::Texts() const {
@@ -140,7 +147,12 @@ std::vector<std::string> Warnings::Texts() const {
 
 void Warnings::Encode(Bytes* out) const {
   const Counts all = All();
-  PutVarint(out, all.size());
+  PutVarint(out, all.size() + (has_all_fields() ? 0 : 1));
+  if (!has_all_fields()) {
+    PutString(out, "");  // no warning is empty
+    PutVarint(out, missing_ ? missing_->size() : 0);
+    for (std::size_t i = 0; missing_ && i < missing_->size(); ++i) PutFixed(out, (*missing_)[i]);
+  }
   for (const auto& [text, count] : all) {
     PutString(out, text);
     PutVarint(out, count);
@@ -148,10 +160,21 @@ void Warnings::Encode(Bytes* out) const {
 }
 
 void Warnings::Decode(Decoder* decoder) {
+  // Older versions name no missing fields, so their events may have any.
+  std::vector<std::uint32_t> missing;
+  bool has_events = true;
   for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
     const std::string_view text = decoder->String();
-    Add(text, decoder->Varint());
+    std::uint64_t count = decoder->Varint();
+    if (!text.empty()) {
+      Add(text, count);
+      continue;
+    }
+    has_events = count > 0;
+    for (; count > 0 && !decoder->failed(); --count)
+      missing.push_back(decoder->Fixed<std::uint32_t>());
   }
+  if (has_events) NoteMissingFields(missing);
 }
 
 }  // namespace carillon::sql

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,8 @@ struct Mismatch {
   friend bool operator==(const Mismatch&, const Mismatch&) = default;
 };
 
+// The start of each warning of a FieldCheck.
+inline constexpr std::string_view kUnknownField = "no event in the range has the field ";
 // A part of the warning of Scratch::Admit.
 inline constexpr std::string_view kStringsTooLong = "would build strings of more than";
 
@@ -44,6 +47,13 @@ class Warnings {
   // `values`: 0 for a warning about the query itself.
   void Add(std::string_view text, std::uint64_t values = 0);
   void Merge(const Warnings& other);
+
+  // Notes that events were read, and that none of them has these fields of the query (FieldIdOf).
+  void NoteMissingFields(const std::vector<std::uint32_t>& ids);
+  // The fields that all such notes name, also those that were merged. nullopt: no event was read.
+  const std::optional<std::vector<std::uint32_t>>& missing_fields() const { return missing_; }
+  // Further notes change nothing.
+  bool has_all_fields() const { return missing_ && missing_->empty(); }
 
   // The sum of all counts.
   std::uint64_t values() const { return values_; }
@@ -61,6 +71,7 @@ class Warnings {
   std::vector<std::pair<Mismatch, std::uint64_t>> mismatches_;
   Counts texts_;
   std::uint64_t values_ = 0;
+  std::optional<std::vector<std::uint32_t>> missing_;
 };
 
 }  // namespace carillon::sql

@@ -9,6 +9,9 @@
 #include <fmt/ranges.h>
 
 #include "base/epoch_set.h"
+#include "query/expired_range.h"
+#include "query/field_check.h"
+#include "query/sql.h"
 
 namespace carillon {
 namespace {
@@ -25,6 +28,18 @@ struct DayTallies {
   std::map<std::string, std::vector<StepTally>> by_name;
   double events = 0;
 };
+
+// The fields that the user has named. Those of the default expressions are only guesses.
+std::vector<sql::FieldPath> NamedFieldsOf(const AnomalyRequest& request) {
+  const AnomalySource& source = request.source;
+  std::string select = "SELECT 1";
+  for (const std::string* part : {&source.where, &source.by, &source.errors, &source.duration}) {
+    if (!part->empty()) select += fmt::format(", ({}\n)", *part);
+  }
+  const auto query = sql::ParseSql(fmt::format("{} FROM \"{}\"", select, source.bucket),
+                                   {.parameters = request.parameters.values});
+  return query.ok() ? sql::FieldsOf(**query) : std::vector<sql::FieldPath>();
+}
 
 // Runs the queries of one request. Each part of the user's SQL ends its line, as it may end with a
 // comment.
@@ -53,6 +68,9 @@ class TallyReader {
     if (shift == 0) {
       report_->is_partial = rows.is_partial;
       report_->warnings = rows.warnings;
+      // The window begins earlier than the range that the user has asked for.
+      std::erase_if(report_->warnings,
+                    [](const std::string& one) { return one.starts_with(kExpiredRange); });
       complete_to_ = rows.complete_to;
     } else if (rows.is_partial) {
       return Unavailable("some events cannot be read");
@@ -278,7 +296,9 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
   if (report.errors == "false") report.errors = "null";
   report.duration = source.duration.empty() ? kDefaultDuration : source.duration;
 
-  TallyReader reader(request, run, caller, &report);
+  QueryCaller checking = caller;
+  checking.checked_fields = NamedFieldsOf(request);
+  TallyReader reader(request, run, checking, &report);
   std::vector<DayTallies> days(1);
   StatusOr<DayTallies> today = reader.Read(0);
   if (!today.ok()) return WithoutPosition(today.status());

@@ -27,6 +27,10 @@ struct QueryCaller {
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
   std::function<bool()> is_cancelled = {};  // may be null
   bool allows_partial = false;              // with too few replicas: what there is
+  // Only these fields are reported if no event has them; nullopt: all.
+  std::optional<std::vector<sql::FieldPath>> checked_fields = {};
+  // No earlier second is read, so the SQL needs no lower time bound.
+  std::optional<std::uint64_t> since = {};
 };
 
 struct QueryRows {

@@ -6,6 +6,7 @@
 
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/evaluation.h"
+#include "query/warnings.h"
 
 namespace carillon {
 namespace {
@@ -185,7 +186,7 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
     RETURN_IF_ERROR(call.allowed_hosts.Check(alert.url));
   }
   RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
-  RETURN_IF_ERROR(TryAlert(call, /*is_new=*/true, &alert).status());
+  ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, &alert));
   if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
   for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
   alert.owner = call.user;
@@ -199,6 +200,12 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   };
   RETURN_IF_ERROR(StoreDefinition(call, kAlertKind, alert.name, decide));
   WriteAlertMessage(call, alert, response->mutable_alert());
+  for (const std::string& warning : trial.warnings) {
+    if (!warning.starts_with(sql::kUnknownField)) continue;
+    v1::AlertStatus* const status = response->mutable_alert()->mutable_status();
+    status->set_state("unknown");
+    status->add_warnings(warning);
+  }
   return OkStatus();
 }
 

@@ -17,6 +17,7 @@
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/job_runner.h"
+#include "server/catalog/unknown_fields.h"
 #include "server/catalog/views.h"
 
 namespace carillon {
@@ -162,6 +163,13 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   for (const std::string& warning : warnings) response->add_warnings(warning);
   ASSIGN_OR_RETURN(const auto backups, WarningsOfBackups(call.host, deletion.bucket));
   for (const std::string& warning : backups) response->add_warnings(warning);
+  if (deletion.where) {
+    const std::string select =
+        fmt::format("SELECT count(*) FROM \"{}\" WHERE epoch >= {} AND epoch < {} AND ({}\n)",
+                    deletion.bucket, request.from(), request.to(), *deletion.where);
+    for (const std::string& warning : FindUnknownFields(call, select))
+      response->add_warnings(warning);
+  }
   if (request.dry_run()) return OkStatus();
   ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Submit({.request = std::move(deletion)}));
   FillJob(job, response->mutable_job());

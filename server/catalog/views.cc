@@ -8,6 +8,7 @@
 #include "query/sql.h"
 #include "ring/bucket_change.h"
 #include "server/catalog/bucket_rules.h"
+#include "server/catalog/unknown_fields.h"
 
 namespace carillon {
 namespace {
@@ -171,6 +172,9 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
                                    {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit});
   };
   RETURN_IF_ERROR(StoreDefinition(call, kViewKind, name, decide, create_bucket));
+  for (const std::string& warning : FindUnknownFields(call, request.sql())) {
+    response->mutable_view()->add_warnings(warning);
+  }
   return DescribeView(*call.store(), line, response->mutable_view());
 }
 

@@ -21,7 +21,9 @@ StatusOr<QueryRows> AwaitQuery(QueryService* queries, const std::string& sql,
        .parameters = parameters.values,
        .texts = parameters.texts,
        .allow_partial = caller.allows_partial,
-       .may_read = caller.may_read},
+       .may_read = caller.may_read,
+       .checked_fields = caller.checked_fields,
+       .since = caller.since},
       {}, [promise](StatusOr<QueryAnswer> one) { promise->set_value(std::move(one)); });
   const Instant deadline = SystemClock().Now() + kLongestQuery;
   Status ended;

@@ -125,6 +125,9 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       warnings_(std::move(wishes.warnings)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
   allows_partial_ = range != nullptr && range->allow_partial;
+  const ChunkFilter filter = range != nullptr ? range->filter : ChunkFilter();
+  is_filtered_ =
+      !filter.dc.empty() || !filter.cell.empty() || !filter.type.empty() || filter.subtype;
   node_->Open(request_, std::move(input), inbox_, std::move(wishes.trace));
   node_->AddCredit(request_, kWindowItems);
 }
@@ -176,6 +179,12 @@ BodyStream::Piece EventStream::End() const {
   }
   if (warnings_ != nullptr) {
     for (const std::string& warning : *warnings_) end.trailers.push_back(WarningHeader(warning));
+  }
+  const bool has_read_all = (!limited_ || events_left_ > 0) && unreadable_ == 0 && !allows_partial_;
+  if (warnings_ != nullptr && lines_.where != nullptr && has_read_all) {
+    for (const std::string& warning : lines_.where->UnknownFields(is_filtered_)) {
+      end.trailers.push_back(WarningHeader(warning));
+    }
   }
   return end;
 }

@@ -88,6 +88,7 @@ class EventStream final : public BodyStream {
   const EventLines lines_;
   const bool passes_over_;       // what cannot be read
   bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
+  bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;
   const std::shared_ptr<const std::vector<std::string>> warnings_;
   std::uint64_t unreadable_ = 0;

@@ -2,10 +2,12 @@
 
 #include <limits>
 
+#include "query/expired_range.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
+#include "server/http/warning_header.h"
 
 namespace carillon {
 
@@ -84,6 +86,12 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
     return reply(std::move(response));
   }
   NodeLoop* node = context.core->node();
+  const SharedState state = node->state();
+  if (const auto* bucket = state ? state->FindBucket(order->range.bucket) : nullptr) {
+    const std::string warning = ExpiredRangeWarning(
+        order->range.bucket, *bucket, order->range.range, WallSeconds(context.clock->WallNow()));
+    if (!warning.empty()) response.headers.push_back(WarningHeader(warning));
+  }
   order->range.request = node->NewRequest();
   const RequestId id = order->range.request;
   response.stream =

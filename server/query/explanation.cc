@@ -24,7 +24,7 @@ std::string RangeText(const sql::Query& source) {
   return text;
 }
 
-std::string FieldsOf(const sql::Query& source) {
+std::string FieldListOf(const sql::Query& source) {
   std::vector<std::string> names;
   for (const sql::Column& column : source.columns) {
     using enum sql::Column::Source;
@@ -64,7 +64,7 @@ sql::Result Explanation::Tell(const sql::Query& source) const {
     lines.push_back(std::move(line));
   }
   if (fetched > 0) lines.push_back(fmt::format("{} chunks are read from other nodes", fetched));
-  if (!shares.empty()) lines.push_back("fields read: " + FieldsOf(source));
+  if (!shares.empty()) lines.push_back("fields read: " + FieldListOf(source));
   sql::Result result{.names = {"QUERY PLAN"}, .rows = {}, .texts = {}};
   const auto texts = std::make_shared<std::deque<std::string>>();
   for (std::string& line : lines) {

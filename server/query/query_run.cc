@@ -137,7 +137,7 @@ Status QueryRun::Plan() {
   if (bucket == view->state->buckets.end()) {
     return NotFound("no bucket '{}': carillon bucket list shows the buckets", source_->bucket);
   }
-  if (!source_->times.has_first() && !order_.all) {
+  if (!source_->times.has_first() && !order_.all && !order_.since) {
     return InvalidArgument(
         "the query has no lower time bound and would read all of '{}': add WHERE time > now() - "
         "interval '1 hour', or allow a full scan (--all, or \"all\": true)",
@@ -154,10 +154,16 @@ bool QueryRun::HasEnough() const {
   return !source_->groups && source_->wanted_rows() <= partial_->rows();
 }
 
-Status QueryRun::ReadAll() {
+EpochRange QueryRun::SecondsToRead() const {
   EpochRange all = sql::SecondsOf(source_->times);
   const std::uint64_t now = WallSeconds(time_.wall);
   all.limit = std::min(all.limit, Epoch(now + kDaySeconds));
+  all.first = std::max(all.first, Epoch(order_.since.value_or(0)));
+  return all;
+}
+
+Status QueryRun::ReadAll() {
+  const EpochRange all = SecondsToRead();
   if (all.first >= all.limit) return OkStatus();
   if (!source_->view.empty()) return ReadView(all);
   if (newest_first_) return ReadNewest(all);
@@ -376,6 +382,7 @@ auto QueryRun::UntilNothingIsRemoved(const Attempt& attempt) {
     answer_ = {};
     explanation_ = {};
     listed_ = {};
+    skipped_.clear();
     undecodable_ = 0;
     kept_.reset();
     auto result = attempt();
@@ -391,7 +398,7 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
     // A stored part has no warnings.
     if (undecodable_ > 0) return DataLoss("chunk {}", first_undecodable_);
     listed_.partial = answer_.partial;
-    return Part{.partial = partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall)),
+    return Part{.partial = EncodeForCluster(parts_, sql::Encoding::kSmall, partial_.get()),
                 .listed = listed_};
   });
 }
@@ -400,7 +407,7 @@ StatusOr<Bytes> QueryRun::MergeParts(const std::string& view, const std::vector<
   maintains_view_ = true;
   RETURN_IF_ERROR(Plan());
   RETURN_IF_ERROR(StoredGroups(parts_, view, query_.get(), cancelled_).Merge(kept, partial_.get()));
-  return partial_->Encode(AllowedEncoding(parts_, sql::Encoding::kSmall));
+  return EncodeForCluster(parts_, sql::Encoding::kSmall, partial_.get());
 }
 
 StatusOr<QueryAnswer> QueryRun::Answer() {
@@ -425,6 +432,8 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     const ComputeTurns::Turn turn(parts_.computer->turns());
     ASSIGN_OR_RETURN(answer_.result, sql::Finish(*query_, *partial_, parts_.limits, finished));
   }
+  WarnOfUnknownFields();
+  WarnOfExpiredRange();
   if (undecodable_ > 0) {
     answer_.warnings.push_back(
         fmt::format("skipped {} that cannot be decoded as events, such as {}",
@@ -511,6 +520,7 @@ Status QueryRun::Count(const std::vector<Second>& seconds, Chunks* to_read) {
       answer_.progress.listed_events += chunk.events;
       if (!sql::MayCount(*source_, chunk.key)) {
         ++explanation_.passed_over;
+        skipped_.try_emplace(chunk.key.type, chunk);
         RETURN_IF_ERROR(scan.Add(chunk.key, {}));  // counts the warnings about its key
       } else if (counts_only && is_whole && !LacksCount(chunk)) {
         ++explanation_.counted;

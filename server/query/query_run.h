@@ -4,6 +4,7 @@
 #include <set>
 #include <span>
 
+#include "query/field_check.h"
 #include "server/local/chunk_owners.h"
 #include "server/query/explanation.h"
 #include "server/query/query_service.h"
@@ -47,6 +48,7 @@ class QueryRun {
   StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
   StatusOr<QueryAnswer> AnswerOnce();
   Status Plan();
+  EpochRange SecondsToRead() const;
   Status ReadAll();
   bool HasEnough() const;
   Status ReadNewest(const EpochRange& all);
@@ -72,6 +74,9 @@ class QueryRun {
   Status TakeShare(Share* share, Instant began, Chunks* left);
   Status ComputeHere(const Chunks& chunks);
   Status CheckCancelled() const;
+  bool ReadSample(bool has_unread, sql::FieldCheck* check);
+  void WarnOfUnknownFields();
+  void WarnOfExpiredRange();
 
   const NodeContext parts_;                    // with the limits of this query
   const std::shared_ptr<Budget> node_budget_;  // of all queries
@@ -100,7 +105,8 @@ class QueryRun {
   Explanation explanation_;
   bool met_removal_ = false;  // a chunk that was listed is gone
   ListedSeconds listed_;
-  std::uint64_t undecodable_ = 0;  // chunks that are whole, and hold no events
+  std::map<std::string, ChunkInfo> skipped_;  // by type: a chunk that a condition has ruled out
+  std::uint64_t undecodable_ = 0;             // chunks that are whole, and hold no events
   std::string first_undecodable_;
 };
 

@@ -99,9 +99,10 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
   return limits;
 }
 
-sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted) {
+Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial) {
   const SharedState state = parts.node->state();
-  return state && state->level >= kLevel3 ? wanted : sql::Encoding::kVersion1;
+  if (!state || state->level < kLevel4) partial->warnings()->NoteMissingFields({});
+  return partial->Encode(state && state->level >= kLevel3 ? wanted : sql::Encoding::kVersion1);
 }
 
 QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* clock,
@@ -225,7 +226,7 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
     }
     if (!computed.ok()) return done(computed.status());
     ComputeReply result{
-        .partial = computed->partial->Encode(AllowedEncoding(parts_, sql::Encoding::kFull)),
+        .partial = EncodeForCluster(parts_, sql::Encoding::kFull, computed->partial.get()),
         .counts = computed->counts,
         .missing = std::move(computed->missing),
         .hours = std::move(computed->hours)};

@@ -47,6 +47,10 @@ struct QueryRequest {
   // instead of `sql`, and what other nodes get as its SQL (sql::EncodeSource, or that of a view).
   std::shared_ptr<const sql::Query> plan = {};
   std::string shared_sql = {};
+  // Only these fields are reported if no event has them; nullopt: all.
+  std::optional<std::vector<sql::FieldPath>> checked_fields = {};
+  // No earlier second is read, so the SQL needs no lower time bound.
+  std::optional<std::uint64_t> since = {};
 };
 
 struct QueryProgress {
@@ -99,8 +103,9 @@ struct NodeContext {
 // `is_cancelled`.
 sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled);
 
-// `wanted`, or the encoding of version 0.2 until the upgrade of the cluster is finished.
-sql::Encoding AllowedEncoding(const NodeContext& parts, sql::Encoding wanted);
+// Encodes a partial result for other nodes. Until the upgrade of the cluster is finished, it drops
+// from `partial` and from the bytes what older versions cannot read.
+Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial);
 
 // Answers questions about the whole ring: lists the seconds, has each chunk computed by a member
 // that holds it, and merges what comes back. No chunk travels, but those that no home could

@@ -12,7 +12,7 @@ import unittest
 from harness import peers, support
 
 QUERIES = os.path.join(support.REPOSITORY, "tests/data/sql/analyses.sql")
-RECENT = "time > now() - interval '9 days'"
+RECENT = "time > now() - interval '8 days'"
 GENERATED = int(os.environ.get("CARILLON_QUESTIONS", "400" if support.LONG else "40"))
 EVENTS = 900
 A_TIME = re.compile(r"^(\d{4}-\d\d-\d\d)(?:T00:00:00|(T[\d:.]+?))?(?:Z|\+00:00)?$")

@@ -100,6 +100,7 @@ Outcome RunAlertCreate(Session* session, const AlertOptions& options) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const StatusOr<v1::Alert> alert = catalog->CreateAlert(request);
   if (!alert.ok()) return OutcomeOfRequest(alert.status());
+  for (const std::string& warning : alert->status().warnings()) PrintWarning(warning);
   if (session->json()) return session->out().Write(MessageJson(*alert) + "\n");
   return session->out().Write(
       fmt::format("created alert {0}: see carillon alert show {0}\n", alert->name()));

@@ -9,6 +9,7 @@
 #include "client/jobs.h"
 #include "feed/jobs/deletion_check.h"
 #include "query/event_filter.h"
+#include "query/warnings.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/input/time_text.h"
@@ -230,7 +231,9 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   ASSIGN_OR_RETURN(const std::optional<std::uint64_t> events,
                    ShowDeletion(session, request, range_text));
   if (checked.ok()) {
-    for (const std::string& warning : checked->warnings()) PrintError(warning);
+    for (const std::string& warning : checked->warnings()) {
+      if (!warning.starts_with(sql::kUnknownField)) PrintError(warning);  // the preview has them
+    }
   } else {
     PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");
   }

@@ -1,6 +1,7 @@
 #include "tools/carillon/verbs/range_hint.h"
 
 #include "base/units.h"
+#include "query/expired_range.h"
 #include "tools/carillon/input/time_text.h"
 
 namespace carillon {
@@ -19,6 +20,14 @@ void GiveRangeHint(Session* session, EpochRange range) {
   PrintError(fmt::format("no events: the range ends at {}, and bucket {} keeps its events for {}",
                          FormatTime(range.limit), bucket->name,
                          FormatSeconds(static_cast<double>(ttl))));
+}
+
+void WarnOfExpiredStart(Session* session, EpochRange range) {
+  const std::uint64_t now = Now().value();
+  const StatusOr<NamedBucket> bucket = session->FindBucket();
+  if (!bucket.ok() || range.limit.value() + bucket->properties.ttl_seconds <= now) return;
+  const std::string warning = ExpiredRangeWarning(bucket->name, bucket->properties, range, now);
+  if (!warning.empty()) PrintWarning(warning);
 }
 
 }  // namespace carillon

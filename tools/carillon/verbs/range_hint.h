@@ -9,4 +9,7 @@ namespace carillon {
 // or is older than the bucket keeps its events.
 void GiveRangeHint(Session* session, EpochRange range);
 
+// Warns if the start of a range has expired. GiveRangeHint covers a range that has expired whole.
+void WarnOfExpiredStart(Session* session, EpochRange range);
+
 }  // namespace carillon

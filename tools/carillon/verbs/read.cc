@@ -147,7 +147,13 @@ Outcome RunRead(Session* session, const ReadOptions& options) {
     if (!item.has_value()) break;
     ASSIGN_OR_RETURN(more, printer.Print(*item));
   }
+  if (where != nullptr && more && printer.failures() == 0 && !options.range.partial) {
+    const bool is_filtered =
+        !filter.dc.empty() || !filter.cell.empty() || !filter.type.empty() || filter.subtype;
+    for (const std::string& warning : where->UnknownFields(is_filtered)) PrintWarning(warning);
+  }
   if (!printer.has_chunks()) GiveRangeHint(session, range);
+  WarnOfExpiredStart(session, range);
   printer.hint().Give(client, session->options.bucket, range);
   if (printer.failures() == 0) return ExitCode::kDone;
   PrintError(fmt::format("{} could not be read", Counted(printer.failures(), "chunk")));

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/json_writer.h"
+#include "query/warnings.h"
 #include "tools/postgres/rows/answer_text.h"
 
 namespace carillon::postgres {
@@ -122,6 +123,8 @@ void NodeRows::TakeLines() {
 void NodeRows::AddWarnings(std::string_view last_line) {
   constexpr std::size_t kMaxWarnings = 20;
   for (std::string& warning : WarningsOfLine(last_line)) {
+    // PostgreSQL has checked the names of the columns, and another page may have the field.
+    if (warning.starts_with(sql::kUnknownField)) continue;
     const bool is_new = std::ranges::find(warnings_, warning) == warnings_.end();
     if (is_new && warnings_.size() < kMaxWarnings) warnings_.push_back(std::move(warning));
   }
