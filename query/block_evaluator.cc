@@ -299,6 +299,13 @@ StatusOr<std::optional<BlockEvaluator::Truths>> BlockEvaluator::TestBySearch(
 StatusOr<std::optional<BlockEvaluator::Truths>> BlockEvaluator::TestByRange(
     const Expression& condition, RowSpan rows, Nulls nulls) {
   const Op op = condition.op;
+  if (op == Op::kAnyElement) {  // a column of numbers has no arrays
+    Expression plain = condition.arguments[1];
+    for (Expression& argument : plain.arguments) {
+      if (argument.op == Op::kElement) argument = condition.arguments[0];
+    }
+    return TestByRange(plain, rows, nulls);
+  }
   if (op != Op::kLess && op != Op::kLessOrEqual && op != Op::kEqual) return std::nullopt;
   const bool is_lower_bound = condition.arguments[0].is_constant();
   const Expression& slot = condition.arguments[is_lower_bound ? 1 : 0];

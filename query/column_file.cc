@@ -7,6 +7,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "query/dotted_name.h"
 #include "query/packed_numbers.h"
 
 namespace carillon::sql {
@@ -191,6 +192,8 @@ void ColumnBlock::MoveTo(std::uint64_t new_offset) {
 
 FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
   const std::string name = JoinPath(path.parts);
+  const DottedName dotted(path.parts, path.folds);
+  const bool is_dotted = path.is_dotted();
   FieldPlace place{.kind = FieldPlace::Kind::kNowhere};
   for (std::size_t i = 0; i < block.fields.size(); ++i) {
     const ColumnBlock::Field& field = block.fields[i];
@@ -202,10 +205,13 @@ FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
                          IsDigit(name[other.size() + 1]) &&
                          EqualFolded(std::string_view(name).substr(0, other.size()), other)
                    : IsWithin(field.path, path.parts);
-    if (field.has_lists && may_hold) return {};
-    if (!is_same) continue;
+    if (field.has_lists && (may_hold || (is_dotted && dotted.NamesElementOf(field.path)))) {
+      return {};
+    }
+    const bool is_named = is_dotted && dotted.Names(field.path);
+    if (!is_same && !is_named) continue;
     const bool is_found = place.kind != FieldPlace::Kind::kNowhere;
-    const bool is_spelled = !path.folds ||
+    const bool is_spelled = is_named || !path.folds ||
                             std::equal(field.path.begin(), field.path.end(), path.parts.begin(),
                                        path.parts.end(), EqualFolded) ||
                             (path.parts.size() == 1 && SplitsWell(field.path, name));

@@ -6,6 +6,7 @@
 #include <simdjson.h>
 
 #include "query/event_reader.h"
+#include "query/json_text.h"
 
 namespace carillon::sql {
 namespace {
@@ -63,7 +64,7 @@ bool Members::Next() {
   if (const char first = json_.Peek(); first == '{' || first == '[') {
     const char* const begin = json_.at();
     if (!json_.Skip()) return false;
-    value_ = Value::Json({begin, static_cast<std::size_t>(json_.at() - begin)});
+    value_ = NormalJson(Value::Json({begin, json_.at()}), scratch_);
   } else if (!TakeScalar(&json_, scratch_, &value_)) {
     return false;
   }

@@ -26,7 +26,7 @@ inline bool IsObject(const Value& value) {
 // Steps through the elements of an array, or the members of an object. Other values have none.
 class Members {
  public:
-  // The text of `of` outlives it. Strings with escapes become texts of `scratch`.
+  // The text of `of` outlives it. Values that are decoded or restyled become texts of `scratch`.
   Members(const Value& of, Scratch* scratch);
 
   // False: there are no more.

@@ -89,7 +89,7 @@ Value Slice(Arguments a, Scratch* scratch) {
 Value FieldOfEvent(Arguments a, Scratch* scratch) {
   FieldPath path{.parts = {}, .folds = a[1].is_true()};
   for (Members parts(a[2], scratch); parts.Next();) path.parts.emplace_back(parts.value().text);
-  if (path.parts.empty()) return Value::Null();
+  if (path.parts.empty() || a[0].kind != Kind::kJson) return Value::Null();
   EventReader reader({path});
   Value value;
   if (!reader.Read(a[0].text, a[0].text.size(), {&value, 1})) return Value::Null();

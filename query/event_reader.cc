@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "query/dotted_name.h"
 #include "query/json_number.h"
 #include "query/json_scanner.h"
+#include "query/json_text.h"
 #include "query/member_finder.h"
 
 namespace carillon::sql {
@@ -31,6 +33,7 @@ struct Wanted {
   // By the low 5 bits of a name's first byte, which ignore its case: a bit for each size of a name.
   std::array<std::uint64_t, 32> sizes = {};
   std::uint64_t all_sizes = 0;             // as ForEachMember takes them
+  bool has_long_key = false;               // too long for `all_sizes`
   std::size_t needed = 0;                  // of `inside`, those that have values
   std::vector<std::size_t> spares_inside;  // at any depth
   bool has_values = false;                 // here or at any depth
@@ -41,6 +44,10 @@ struct Wanted {
   }
   bool MayWant(std::string_view key) const {
     return (sizes[IndexOf(key)] >> key.size() % 64 & 1) != 0;
+  }
+  void AllowKey(std::string_view key) {
+    sizes[IndexOf(key)] |= std::uint64_t{1} << key.size() % 64;
+    has_long_key = has_long_key || key.size() >= 64;
   }
   bool IsRead() const { return !values.empty() || !spares.empty(); }
 
@@ -89,13 +96,13 @@ void Prepare(Wanted* wanted) {
   std::vector<std::size_t>& spares = wanted->spares_inside;
   for (Wanted& one : wanted->inside) {
     Prepare(&one);
-    wanted->sizes[Wanted::IndexOf(one.name)] |= std::uint64_t{1} << one.name.size() % 64;
+    wanted->AllowKey(one.name);
     wanted->needed += one.has_values ? 1 : 0;
     wanted->has_values = wanted->has_values || one.has_values;
     spares.insert(spares.end(), one.spares.begin(), one.spares.end());
     spares.insert(spares.end(), one.spares_inside.begin(), one.spares_inside.end());
   }
-  if (std::ranges::all_of(wanted->inside, [](const Wanted& one) { return one.name.size() < 64; })) {
+  if (!wanted->has_long_key) {
     for (const std::uint64_t sizes : wanted->sizes) wanted->all_sizes |= sizes;
   }
 }
@@ -133,7 +140,14 @@ bool TakeScalar(JsonScanner* json, Scratch* scratch, Value* value) {
 }
 
 struct EventReader::State {
+  // Only an event that lacks the exact path, and has a key that begins the name, is read again.
+  struct Dotted {
+    DottedName name;
+    std::size_t value = 0;
+    std::uint64_t begun_in = 0;  // the last event with such a key
+  };
   Wanted root;
+  std::vector<Dotted> dotted;
   Scratch scratch;
   std::string ambiguity;
   std::vector<std::uint32_t> met;  // by path: 1 once an event had it
@@ -155,6 +169,9 @@ struct EventReader::State {
       met[i] = 1;
     }
   }
+  void AddDotted(const FieldPath& path, std::size_t value);
+  bool ReadDotted(std::string_view event, std::span<Value> values);
+  bool TakeValue(JsonScanner json, Value* value);
   bool ReadObject(const char* begin, Wanted* wanted, std::span<Value> values);
   bool ReadList(JsonScanner json, Wanted* wanted, std::span<Value> values);
   bool ReadValue(JsonScanner json, Wanted* wanted, std::span<Value> values);
@@ -166,6 +183,7 @@ EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique
     Wanted* wanted = &state_->root;
     for (const std::string& part : paths[i].parts) wanted = wanted->Child(part, paths[i].folds);
     wanted->values.push_back(i);
+    if (paths[i].is_dotted()) state_->AddDotted(paths[i], i);
     if (paths[i].folds && paths[i].parts.size() == 1) {
       AddSplits(paths[i].parts[0], kMaxSplits, i, &state_->root);
     }
@@ -203,22 +221,46 @@ Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* amo
   return folded;
 }
 
-bool EventReader::State::ReadValue(JsonScanner json, Wanted* wanted, std::span<Value> values) {
+void EventReader::State::AddDotted(const FieldPath& path, std::size_t value) {
+  dotted.push_back({.name = DottedName(path.parts, path.folds), .value = value});
+  const std::string_view name = dotted.back().name.text();
+  for (std::size_t size = 0; size <= name.size(); ++size) {
+    if (size == name.size() || name[size] == '.') root.AllowKey(name.substr(0, size));
+  }
+}
+
+bool EventReader::State::ReadDotted(std::string_view event, std::span<Value> values) {
+  for (const Dotted& one : dotted) {
+    Value& value = values[one.value];
+    if (one.begun_in != events || !value.is_null() || IsOverflow(value)) continue;
+    const std::string_view json = one.name.FindIn(event);
+    if (!json.empty() && !TakeValue({json, json.size()}, &value)) return false;
+  }
+  return true;
+}
+
+inline bool EventReader::State::TakeValue(JsonScanner json, Value* value) {
   const char first = json.Peek();
   if (first != '{' && first != '[') {
-    if (!wanted->IsRead()) return true;
-    Value value;
-    if (!TakeScalar(&json, &scratch, &value)) return false;
-    if (value.is_null() && first != 'n') value = OverflowNull();
-    Set(*wanted, value, values);
+    if (!TakeScalar(&json, &scratch, value)) return false;
+    if (value->is_null() && first != 'n') *value = OverflowNull();
     return true;
   }
+  const char* const begin = json.at();
+  if (!json.Skip()) return false;
+  *value = NormalField(Value::Json({begin, json.at()}), &scratch);
+  return true;
+}
+
+bool EventReader::State::ReadValue(JsonScanner json, Wanted* wanted, std::span<Value> values) {
   if (wanted->IsRead()) {
-    JsonScanner whole = json;
-    if (!whole.Skip()) return false;
-    Set(*wanted, Value::Json({json.at(), whole.at()}), values);
+    Value value;
+    if (!TakeValue(json, &value)) return false;
+    Set(*wanted, value, values);
   }
   if (wanted->inside.empty()) return true;
+  const char first = json.Peek();
+  if (first != '{' && first != '[') return true;
   return first == '{' ? ReadObject(json.at(), wanted, values) : ReadList(json, wanted, values);
 }
 
@@ -231,6 +273,9 @@ bool EventReader::State::ReadObject(const char* begin, Wanted* wanted, std::span
   bool is_sound = true;
   const auto is_found = [&](std::size_t value) { return !values[value].is_null(); };
   const auto read = [&](std::string_view key, const char* value) {
+    for (Dotted& other : dotted) {
+      if (wanted == &root && other.name.HasKeyAt(0, key)) other.begun_in = events;
+    }
     Wanted* const one = Match(key, &wanted->inside);
     if (one == nullptr || std::exchange(one->met_in, events) == events) return true;
     is_sound = ReadValue(ScannerAt(value), one, values);
@@ -271,7 +316,10 @@ bool EventReader::Read(std::string_view event, std::size_t readable, std::span<V
   JsonScanner json(event, readable);
   while (!event.empty() && event.back() != '}' && event.back() <= ' ') event.remove_suffix(1);
   if (json.Peek() != '{' || !event.ends_with('}')) return false;
-  if (state.root.inside.empty() || state.ReadObject(json.at(), &state.root, values)) return true;
+  if (state.root.inside.empty()) return true;
+  if (state.ReadObject(json.at(), &state.root, values) && state.ReadDotted(event, values)) {
+    return true;
+  }
   std::fill(values.begin(), values.end(), Value::Null());
   return false;
 }

@@ -20,10 +20,16 @@ bool TakeScalar(JsonScanner* json, Scratch* scratch, Value* value);
 
 // Where in an event a value stands: names of objects within each other, and numbers of lists, from
 // 0. One that `folds` was written without quotes: it matches a name that differs only in case, and
-// "a_b" also is b in a.
+// "a_b" also is b in a. Where an event has no value at these parts, they count as a DottedName.
 struct FieldPath {
   std::vector<std::string> parts;
   bool folds = true;
+  bool is_exact = false;  // written with ->, whose keys are never split or joined at dots
+
+  bool is_dotted() const {
+    return !is_exact && !parts.empty() &&
+           (parts.size() > 1 || parts[0].find('.') != std::string::npos);
+  }
   friend bool operator==(const FieldPath&, const FieldPath&) = default;
 };
 
@@ -35,6 +41,7 @@ inline constexpr int kMaxSplits = 3;
 // Reads the values of some fields out of events. One caller at a time.
 //
 // A name that stands in an event as it was written is taken; otherwise one that differs in case.
+// Objects and arrays are returned in the normal style (query/json_text.h).
 class EventReader {
  public:
   explicit EventReader(std::vector<FieldPath> paths);

@@ -224,12 +224,27 @@ void WarnOfPrintedTime(const Operand& printed, const Scratch& scratch) {
       1);
 }
 
+// The subject of a pattern. An object or array stays one within a cast to text and within lower().
+Value EvaluateSubject(const Expression& subject, std::span<const Value> row, Scratch* scratch) {
+  const auto calls = [](const Expression& one, std::string_view name) {
+    return one.op == Op::kCall && one.function->name == name;
+  };
+  if (calls(subject, "::text")) return EvaluateSubject(subject.arguments[0], row, scratch);
+  Value value = Evaluate(subject, row, scratch);
+  WarnOfPrintedTime({subject, value}, *scratch);
+  if (!value.is_null() && calls(subject, "lower") && calls(subject.arguments[0], "::text")) {
+    const Expression& inner = subject.arguments[0].arguments[0];
+    if (inner.op == Op::kSlot && row[inner.slot].kind == Kind::kJson) value.kind = Kind::kJson;
+  }
+  return value;
+}
+
 // A value of any type is matched as its text.
 Value EvaluateMatch(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
-  Value value = Evaluate(expression.arguments[0], row, scratch);
+  Value value = EvaluateSubject(expression.arguments[0], row, scratch);
   if (value.is_null()) return value;
-  WarnOfPrintedTime({expression.arguments[0], value}, *scratch);
-  if (value.kind != Kind::kText && value.kind != Kind::kJson) {
+  if (value.kind == Kind::kJson) return Value::Bool(expression.pattern->MatchesJson(value.text));
+  if (value.kind != Kind::kText) {
     std::string* text = scratch->New();
     AppendText(value, text);
     value.text = *text;
@@ -359,6 +374,21 @@ Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scra
     if (!order && for_equality && !element.is_null() && !values[0].is_null()) order = 1;
     has_null = has_null || !order;
     if (order && (expression.slot & OrderingOf(*order)) != 0) return Value::Bool(true);
+  }
+  return has_null ? Value::Null() : Value::Bool(false);
+}
+
+// Like OR over the elements.
+Value EvaluateAnyElement(const Expression& expression, std::span<const Value> row,
+                         Scratch* scratch) {
+  const Value value = Evaluate(expression.arguments[0], row, scratch);
+  const Expression& condition = expression.arguments[1];
+  if (!IsArray(value)) return Evaluate(condition, {&value, 1}, scratch);
+  bool has_null = false;
+  for (Members members(value, scratch); members.Next();) {
+    const Value holds = Evaluate(condition, {&members.value(), 1}, scratch);
+    if (holds.is_true()) return holds;
+    has_null = has_null || holds.is_null();
   }
   return has_null ? Value::Null() : Value::Bool(false);
 }
@@ -552,6 +582,10 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
       return EvaluateCompound(expression, row, scratch);
     case Op::kAny:
       return EvaluateAny(expression, row, scratch);
+    case Op::kAnyElement:
+      return EvaluateAnyElement(expression, row, scratch);
+    case Op::kElement:
+      return row.empty() ? Value::Null() : row[0];
     case Op::kLookup:
       return EvaluateLookup(expression, row, scratch);
   }

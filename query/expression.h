@@ -43,6 +43,10 @@ enum class Op : std::uint8_t {
   kAny,     // the first argument has an Ordering in `slot` with some element of the second
   kLookup,  // column `slot` of the row of `table` whose keys are the arguments; null: no such row
   kWindow,  // only while a query is planned: `slot` is the window function's number
+  // The second argument holds for the first, or for one of its elements if it is an array. The
+  // second has no kSlot, and reads that value as kElement.
+  kAnyElement,
+  kElement,
 };
 
 // Bits for the results of a comparison.

@@ -27,7 +27,7 @@ void Put(const std::optional<Expression>& expression, Bytes* out) {
 
 void Put(const Column& column, Bytes* out) {
   out->push_back(static_cast<char>(column.source));
-  out->push_back(column.path.folds ? '\1' : '\0');
+  out->push_back(static_cast<char>((column.path.folds ? 1 : 0) | (column.path.is_exact ? 2 : 0)));
   PutVarint(out, column.number);
   PutVarint(out, column.path.parts.size());
   for (const std::string& part : column.path.parts) PutString(out, part);
@@ -54,7 +54,10 @@ Bytes FingerprintOf(const Query& source) {
     PutFixed(&out, std::bit_cast<std::uint64_t>(aggregate.fraction));
   }
   if (source.groups) return out;  // what follows the grouping is computed from the parts
-  for (const Output& output : source.outputs) Put(output.value, &out);
+  for (const Output& output : source.outputs) {
+    Put(output.value, &out);
+    if (output.is_as_stored) out.push_back('\xff');  // no Op
+  }
   for (const SortKey& key : source.order) {
     Put(key.value, &out);
     out.push_back(static_cast<char>((key.descending ? 1 : 0) | (key.nulls_first ? 2 : 0)));

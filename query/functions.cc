@@ -10,6 +10,7 @@
 
 #include "base/event_time.h"
 #include "query/compound.h"
+#include "query/json_text.h"
 #include "query/letters.h"
 #include "query/time_text.h"
 
@@ -282,6 +283,7 @@ Value AsNumber(Arguments a, Scratch* /*scratch*/) {
 
 Value AsText(Arguments a, Scratch* scratch) {
   if (a[0].kind == Kind::kText) return a[0];
+  if (a[0].kind == Kind::kJson) return Value::Text(NormalJson(a[0], scratch).text);
   std::string* text = scratch->New();
   AppendText(a[0], text);
   return Value::Text(*text);

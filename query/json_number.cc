@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/ascii.h"
+#include "query/dotted_name.h"
 #include "query/json_scanner.h"
 
 namespace carillon::sql {
@@ -105,10 +106,9 @@ std::optional<std::int64_t> ExactIntegerOf(std::string_view text) {
 
 std::string_view SpellingOfNumber(std::string_view event, std::span<const std::string> path) {
   JsonScanner json(event, event.size());
-  for (const std::string& part : path) {
-    if (!EnterPart(&json, part)) return {};
-  }
-  return json.Peek() == '\0' ? std::string_view() : json.TakeWord();
+  const auto enter = [&json](const std::string& part) { return EnterPart(&json, part); };
+  if (std::ranges::all_of(path, enter) && json.Peek() != 'n') return json.TakeWord();
+  return DottedName(path, false).FindIn(event);
 }
 
 }  // namespace carillon::sql

@@ -20,6 +20,7 @@ class JsonBlocks {
     std::uint64_t quotes = 0;         // that are not escaped
     std::uint64_t colons = 0;         // outside of strings
     std::uint64_t brackets = 0;       // { } [ ] outside of strings
+    std::uint64_t in_string = 0;      // from an opening quote to before its closing one
   };
 
   // Requires: kBytes can be read at `block`; `valid` has a bit for each that counts.
@@ -47,7 +48,8 @@ class JsonBlocks {
     return {.string_starts = quotes & in_string,
             .quotes = quotes,
             .colons = colons & ~in_string & valid,
-            .brackets = brackets & ~in_string & valid};
+            .brackets = brackets & ~in_string & valid,
+            .in_string = in_string};
   }
 
   bool has_backslash() const {

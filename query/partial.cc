@@ -5,6 +5,7 @@
 
 #include "query/group_reader.h"
 #include "query/group_table.h"
+#include "query/json_text.h"
 #include "query/result_memory.h"
 
 namespace carillon::sql {
@@ -21,6 +22,23 @@ std::string_view NameOfAggregate(AggregateKind kind) {
   if (kind == AggregateKind::kSum || kind == AggregateKind::kDistinctSum) return "sum";
   if (kind == AggregateKind::kAverage || kind == AggregateKind::kDistinctAverage) return "avg";
   return kind == AggregateKind::kQuantile ? "a percentile" : "stddev or variance";
+}
+
+// Before version 0.4, a group's key had the objects and arrays of fields as events spell them.
+// Returns `key` itself, or bytes in `buffer`.
+ByteSpan WithNormalJson(const Query& query, ByteSpan key, Bytes* buffer) {
+  if (key.find(static_cast<char>(Kind::kJson)) == ByteSpan::npos) return key;
+  buffer->clear();
+  Decoder decoder(key);
+  std::string text;
+  for (const Expression& expression : query.keys) {
+    Value value = Decode(&decoder);
+    if (value.kind == Kind::kJson && expression.kind == Kind::kNull) {
+      value.text = Restyle(value.text, {}, &text);
+    }
+    Encode(value, buffer);
+  }
+  return decoder.Done() ? ByteSpan(*buffer) : key;
 }
 
 Status MalformedPartial() {
@@ -167,7 +185,10 @@ Status Partial::AddRow(std::span<const Value> row, const Place& place) {
   values_.clear();
   for (const SortKey& key : query_->order) values_.push_back(Look(key.value, row, &scratch_));
   if (!rows_.Admits(values_, place)) return OkStatus();
-  for (const Output& one : query_->outputs) values_.push_back(Look(one.value, row, &scratch_));
+  for (const Output& one : query_->outputs) {
+    const Value value = Look(one.value, row, &scratch_);
+    values_.push_back(one.is_as_stored ? AsStored(value) : value);
+  }
   return Keep(values_, place);
 }
 
@@ -267,8 +288,9 @@ Status Partial::Merge(ByteSpan encoded) {
 }
 
 Status Partial::MergeGroups(Encoding encoding, Decoder* decoder) {
+  Bytes buffer;
   for (std::uint64_t left = decoder->Varint(); left > 0; --left) {
-    const ByteSpan key = decoder->String();
+    const ByteSpan key = WithNormalJson(*query_, decoder->String(), &buffer);
     if (decoder->failed()) return MalformedPartial();
     RETURN_IF_ERROR(CountWork(0));
     const std::uint32_t group = groups_->GroupOf(key);

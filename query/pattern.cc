@@ -5,6 +5,7 @@
 
 #include <re2/re2.h>
 
+#include "query/json_text.h"
 #include "query/substring.h"
 
 namespace carillon::sql {
@@ -181,11 +182,12 @@ StatusOr<std::shared_ptr<const Pattern>> Pattern::Make(Kind kind, std::string_vi
   made->is_ascii_ = IsAscii(pattern);
   if (kind == Kind::kLike) {
     made->SplitLike(pattern);
-    if (!ignores_case && !made->pieces_.empty()) {
-      return std::shared_ptr<const Pattern>(std::move(made));
-    }
   } else {
     made->substrings_ = LiteralsOfExpression(pattern);
+  }
+  if (kind != Kind::kSearch) made->PrepareForJson(pattern);
+  if (!ignores_case && !made->pieces_.empty()) {
+    return std::shared_ptr<const Pattern>(std::move(made));
   }
   re2::RE2::Options options;
   options.set_log_errors(false);
@@ -236,6 +238,32 @@ void Pattern::SplitLike(std::string_view like) {
   substrings_ = {std::move(pieces)};
 }
 
+void Pattern::PrepareForJson(std::string_view pattern) {
+  constexpr std::size_t kMaxWords = 4;  // of an alternative
+  for (const std::vector<std::string>& all : substrings_) {
+    std::vector<std::string>& words = words_.emplace_back();
+    for (std::string_view rest : all) {
+      while (!rest.empty() && words.size() < kMaxWords) {
+        const std::string_view word = rest.substr(0, rest.find_first_of("{}[]:, \"\\/\b\f\n\r\t"));
+        if (!word.empty()) words.emplace_back(word);
+        rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+      }
+    }
+  }
+  // Outside of strings, a space has punctuation on one side.
+  const auto sees_spaces = [](const std::string& piece) {
+    return piece.find_first_of("{}[]:,\t\r\n") != std::string::npos || piece.starts_with(' ') ||
+           piece.ends_with(' ');
+  };
+  sees_spaces_ = pieces_.empty() || std::ranges::any_of(pieces_, sees_spaces);
+  // Not just any space: '% 500%' must not find "status":500.
+  static const auto* const spaced = new re2::RE2(R"((":|["\]}\d],)( |\\s)|[:,]( |\\s)["\[{])");
+  spells_spaces_ = re2::RE2::PartialMatch({pattern.data(), pattern.size()}, *spaced);
+  const auto has = [&](std::string_view part) { return pattern.find(part) != std::string::npos; };
+  spells_escapes_ = has(R"(\\)");
+  spells_optional_escapes_ = has(R"(\\u)") || has(R"(\\/)");
+}
+
 bool Pattern::Find(std::string_view text, std::size_t from,
                    std::span<std::string_view> groups) const {
   std::array<re2::StringPiece, kMaxGroups> found;
@@ -258,7 +286,7 @@ int Pattern::groups() const {
 std::size_t Pattern::memory() const {
   constexpr std::size_t kInstructionBytes = 32;  // with its part of the parsed expression
   const int instructions = expression_ == nullptr ? 0 : expression_->ProgramSize();
-  return 3 * name_.size() + static_cast<std::size_t>(instructions) * kInstructionBytes;
+  return 4 * name_.size() + static_cast<std::size_t>(instructions) * kInstructionBytes;
 }
 
 bool Pattern::MatchesPieces(std::string_view text) const {
@@ -279,8 +307,16 @@ bool Pattern::MatchesPieces(std::string_view text) const {
   return true;
 }
 
-bool Pattern::HasSubstrings(std::string_view text) const {
-  return std::ranges::any_of(substrings_, [&](const std::vector<std::string>& all) {
+// Only RE2 knows the case of letters beyond ASCII.
+bool Pattern::CanCompareBytes(std::string_view text) const {
+  return !ignores_case_ || (is_ascii_ && !HasLetterWithAsciiCase(text));
+}
+
+bool Pattern::MayHaveAny(const std::vector<std::vector<std::string>>& alternatives,
+                         std::string_view text) const {
+  constexpr std::size_t kMaxSearches = 4;  // more take longer than the expression
+  if (alternatives.size() > kMaxSearches) return true;
+  return std::ranges::any_of(alternatives, [&](const std::vector<std::string>& all) {
     return std::ranges::all_of(all, [&](const std::string& one) {
       return FindSubstring(text, one, ignores_case_) != std::string_view::npos;
     });
@@ -288,13 +324,28 @@ bool Pattern::HasSubstrings(std::string_view text) const {
 }
 
 bool Pattern::Matches(std::string_view text) const {
-  constexpr std::size_t kMaxSearches = 4;  // more take longer than the expression
-  // Only RE2 knows the case of letters beyond ASCII.
-  if (!ignores_case_ || (is_ascii_ && !HasLetterWithAsciiCase(text))) {
+  if (CanCompareBytes(text)) {
     if (!pieces_.empty()) return MatchesPieces(text);
-    if (substrings_.size() <= kMaxSearches && !HasSubstrings(text)) return false;
+    if (!MayHaveAny(substrings_, text)) return false;
   }
   return re2::RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *expression_);
+}
+
+bool Pattern::MatchesJson(std::string_view json) const {
+  const bool has_escapes = json.find('\\') != std::string_view::npos;
+  if (!has_escapes && !sees_spaces_ && !spells_escapes_) return Matches(json);
+  const bool may_hide_words =
+      spells_escapes_ ||
+      (has_escapes && FindSubstring(json, "\\u", false) != std::string_view::npos);
+  if (!may_hide_words && CanCompareBytes(json) && !MayHaveAny(words_, json)) return false;
+  std::string buffer;
+  const auto matches = [&](bool escapes) {
+    return Matches(Restyle(json, {.has_escapes = escapes}, &buffer)) ||
+           (spells_spaces_ &&
+            Matches(Restyle(json, {.has_escapes = escapes, .has_spaces = true}, &buffer)));
+  };
+  return matches(false) || (spells_escapes_ && matches(true)) ||
+         (spells_optional_escapes_ && Matches(json));
 }
 
 }  // namespace carillon::sql

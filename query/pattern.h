@@ -30,6 +30,10 @@ class Pattern {
   ~Pattern();
 
   bool Matches(std::string_view text) const;
+  // Matches an object or array as compact JSON with decoded strings, so its writer's spelling does
+  // not count. A pattern that spells a space behind a separator, or a backslash, is also tried on
+  // JSON with such spaces or with escapes. Only one that spells \u or \/ sees the stored bytes.
+  bool MatchesJson(std::string_view json) const;
   // The first match at or after the byte `from`: all of it, then its groups, as far as `groups` has
   // room. A group that took no part has a null pointer. Requires: Kind::kSearch.
   bool Find(std::string_view text, std::size_t from, std::span<std::string_view> groups) const;
@@ -50,7 +54,10 @@ class Pattern {
   explicit Pattern(std::string name);
   void SplitLike(std::string_view like);
   bool MatchesPieces(std::string_view text) const;
-  bool HasSubstrings(std::string_view text) const;
+  void PrepareForJson(std::string_view pattern);
+  bool CanCompareBytes(std::string_view text) const;
+  bool MayHaveAny(const std::vector<std::vector<std::string>>& alternatives,
+                  std::string_view text) const;
 
   std::string name_;
   std::string_view caveat_;
@@ -59,6 +66,12 @@ class Pattern {
   std::vector<std::vector<std::string>> substrings_;
   std::vector<std::string> pieces_;  // of a LIKE without _: all that stands around each %
   std::unique_ptr<re2::RE2> expression_;
+  // For MatchesJson.
+  std::vector<std::vector<std::string>> words_;  // the parts of substrings_ that only \u can hide
+  bool sees_spaces_ = true;                      // spaces between tokens may change the result
+  bool spells_spaces_ = false;
+  bool spells_escapes_ = false;
+  bool spells_optional_escapes_ = false;
 };
 
 }  // namespace carillon::sql

@@ -42,6 +42,7 @@ struct Column {
 struct Output {
   std::string name;
   Expression value;
+  bool is_as_stored = false;  // a field that is only returned keeps the JSON of its event
 };
 
 struct SortKey {

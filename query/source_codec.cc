@@ -14,6 +14,8 @@ namespace {
 constexpr std::string_view kSourceMark("\0\1", 2);
 // A request between nodes has 9 MiB, and lists chunks too.
 constexpr std::size_t kMaxSourceBytes = std::size_t{6} << 20;
+constexpr std::uint8_t kPathFolds = 1;
+constexpr std::uint8_t kPathIsExact = 2;
 
 class SourceWriter {
  public:
@@ -22,7 +24,7 @@ class SourceWriter {
     PutVarint(&out_, source.columns.size());
     for (const Column& column : source.columns) {
       Byte(column.source);
-      Byte(column.path.folds);
+      Byte((column.path.folds ? kPathFolds : 0) | (column.path.is_exact ? kPathIsExact : 0));
       PutVarint(&out_, column.path.parts.size());
       for (const std::string& part : column.path.parts) PutString(&out_, part);
     }
@@ -77,7 +79,9 @@ class SourceWriter {
       Encode(expression.constant, &out_);
       Encode(expression.as_time ? Value::Time(*expression.as_time) : Value::Null(), &out_);
     }
-    if (expression.op == Op::kSlot) PutString(&out_, expression.text ? *expression.text : "");
+    if (expression.op == Op::kSlot || expression.op == Op::kElement) {
+      PutString(&out_, expression.text ? *expression.text : "");
+    }
     if (expression.op == Op::kCall) PutString(&out_, expression.function->name);
     if (expression.op == Op::kMatches) PutString(&out_, expression.pattern->name());
     if (expression.op == Op::kIn) Byte(expression.set != nullptr);
@@ -103,6 +107,7 @@ bool HasItsArguments(const Expression& expression) {
   switch (expression.op) {
     case Op::kConstant:
     case Op::kSlot:
+    case Op::kElement:
       return count == 0;
     case Op::kAggregate:
     case Op::kWindow:
@@ -120,6 +125,8 @@ bool HasItsArguments(const Expression& expression) {
     case Op::kNullIf:
     case Op::kAny:
       return count == 2;
+    case Op::kAnyElement:
+      return count == 2 && !HasOp(expression.arguments[1], Op::kSlot);
     case Op::kAnd:
     case Op::kOr:
     case Op::kIn:
@@ -197,7 +204,9 @@ class SourceReader {
   void One(std::string* text) { *text = in_.String(); }
   void One(Column* column) {
     column->source = UpTo(Column::Source::kRandom);
-    column->path.folds = Flag();
+    const auto flags = in_.Fixed<std::uint8_t>();
+    column->path.folds = (flags & kPathFolds) != 0;
+    column->path.is_exact = (flags & kPathIsExact) != 0;
     List(&column->path.parts);
     Require(column->path.parts.empty() == (column->source != Column::Source::kField));
     Require(column->path.parts.size() <= kMaxDepth);
@@ -218,7 +227,7 @@ class SourceReader {
     One(&key->value);
   }
   void One(Expression* expression) {
-    const Op op = UpTo(Op::kLookup);
+    const Op op = UpTo(Op::kElement);
     const Kind kind = UpTo(Kind::kJson);
     const std::uint64_t slot = in_.Varint();
     std::vector<Expression> arguments;
@@ -231,7 +240,7 @@ class SourceReader {
     expression->kind = kind;
     expression->slot = static_cast<std::uint32_t>(slot);
     expression->arguments = std::move(arguments);
-    if (op == Op::kSlot) {
+    if (op == Op::kSlot || op == Op::kElement) {
       const std::string_view name = in_.String();
       if (!name.empty()) expression->text = std::make_shared<const std::string>(name);
     }

@@ -2,6 +2,7 @@
 
 #include <pg_query.h>
 
+#include "query/long_names.h"
 #include "query/sql_select.h"
 
 namespace carillon::sql {
@@ -40,14 +41,15 @@ StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stage
     return InvalidArgument("the SQL has more than {} bytes", kMaxSqlBytes);
   if (sql.find('\0') != std::string_view::npos)
     return InvalidArgument("the SQL contains a zero byte");
-  const ParseTree tree{std::string(sql)};
+  const LongNames names(sql);
+  const ParseTree tree(names.sql());
   if (tree.result.error != nullptr) {
-    return RefuseAt(sql, ByteOfCharacter(sql, tree.result.error->cursorpos),
-                    tree.result.error->message);
+    return RefuseAt(sql, ByteOfCharacter(names.sql(), tree.result.error->cursorpos),
+                    names.Restore(tree.result.error->message));
   }
   simdjson::dom::parser parser;
   simdjson::dom::array statements;
-  if (parser.parse(std::string_view(tree.result.parse_tree))["stmts"].get(statements) !=
+  if (parser.parse(names.Restore(tree.result.parse_tree))["stmts"].get(statements) !=
       simdjson::SUCCESS) {
     return InvalidArgument("the SQL is nested too deeply, or is not valid UTF-8");
   }
@@ -67,7 +69,13 @@ StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stage
 
 StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options) {
   ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, nullptr));
-  return std::move(relation.query);
+  if (relation.query->groups) return std::move(relation.query);
+  Query query = *relation.query;
+  for (Output& output : query.outputs) {
+    output.is_as_stored = output.value.op == Op::kSlot &&
+                          query.columns[output.value.slot].source == Column::Source::kField;
+  }
+  return std::make_shared<const Query>(std::move(query));
 }
 
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,

@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "query/compound.h"
+#include "query/functions.h"
+#include "query/json_text.h"
 #include "query/letters.h"
 #include "query/sql_reader.h"
 
@@ -41,6 +43,19 @@ bool ParseArrayLiteral(std::string_view text, std::vector<Expression>* items) {
     items->push_back(Expression::Constant(is_null ? Value::Null() : Value::Text(said)));
   }
   return true;
+}
+
+// Makes each use of `array` in `condition` a use of its element. False: it reads something else.
+bool BindElement(const Expression& array, Expression* condition) {
+  if (*condition == array) {
+    *condition = Expression::SlotLike(0, array);
+    condition->op = Op::kElement;
+    return true;
+  }
+  const Op op = condition->op;
+  return op != Op::kSlot && op != Op::kAggregate && op != Op::kWindow &&
+         std::ranges::all_of(condition->arguments,
+                             [&](Expression& argument) { return BindElement(array, &argument); });
 }
 
 }  // namespace
@@ -182,6 +197,20 @@ StatusOr<Expression> ExpressionReader::Quantify(std::string_view sign, bool is_a
   return Expression::Of(is_all ? Op::kAnd : Op::kOr, Kind::kBool, std::move(tests));
 }
 
+StatusOr<Expression> ExpressionReader::ReadAnyElement(const Node& call) {
+  constexpr std::string_view kUsage =
+      "any_element takes a field and a condition on that field alone, as in any_element(tags, tags "
+      "LIKE 'eu%')";
+  const std::vector<Node> arguments = call.List("args");
+  if (arguments.size() != 2) return Refuse(call.location(), kUsage);
+  ASSIGN_OR_RETURN(Expression array, Read(arguments[0]));
+  ASSIGN_OR_RETURN(Expression condition, ReadCondition(arguments[1]));
+  if (array.is_constant() || !BindElement(array, &condition))
+    return Refuse(call.location(), kUsage);
+  query_->needs_version_4 = true;
+  return Expression::Of(Op::kAnyElement, Kind::kBool, {std::move(array), std::move(condition)});
+}
+
 StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expression value,
                                                 const Expression& path, int location) {
   ASSIGN_OR_RETURN(auto keys, ElementsOf(path));
@@ -199,8 +228,13 @@ StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expressio
 // An array or object of an event equals a constant whatever its spaces and the order of its keys.
 StatusOr<Expression> ExpressionReader::OrSameContents(Expression equality) {
   const std::size_t at = equality.arguments[0].is_constant() ? 1 : 0;
-  const Expression& value = equality.arguments[at];
+  const Expression& side = equality.arguments[at];
   const std::string_view text = equality.arguments[1 - at].constant.text;
+  // A cast returns the normal style, which a constant in another style could never equal.
+  std::string normal;
+  const bool skips_cast =
+      side.function == FindFunction("::text") && Restyle(text, {}, &normal) != text;
+  const Expression& value = skips_cast ? side.arguments[0] : side;
   const bool may_be_json =
       value.kind == Kind::kNull || (value.kind == Kind::kJson && !value.element);
   if (!may_be_json || IsEvent(value) || (!text.starts_with('{') && !text.starts_with('['))) {

@@ -320,6 +320,7 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const int location = node.location();
   if (IsAggregate(name)) return ReadAggregate(name, node);
   if (node.Has("over") || IsWindowFunction(name)) return ReadWindowFunction(name, node);
+  if (name == "any_element") return ReadAnyElement(node);
   if (SelectReader::ReturnsRows(name)) {
     if (!in_aggregate_) return select_->ReadRowsInList(node);
     return Refuse(location, fmt::format("{} returns rows: put it in FROM", name));

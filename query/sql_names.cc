@@ -14,6 +14,15 @@ bool HasCapital(std::string_view text) {
   return std::any_of(text.begin(), text.end(), [](char c) { return c >= 'A' && c <= 'Z'; });
 }
 
+// The column of `value`, if that is a field or the whole event.
+std::optional<Column> ColumnWithPath(const Query& query, const Expression& value) {
+  if (value.op != Op::kSlot) return std::nullopt;
+  const Column& column = query.columns[value.slot];
+  const bool has_path =
+      column.source == Column::Source::kField || column.source == Column::Source::kEvent;
+  return has_path ? std::optional(column) : std::nullopt;
+}
+
 // As a query would name a column of events.
 std::string NameOfColumn(const Column& column) {
   if (column.source == Column::Source::kSecond) return "time";
@@ -184,14 +193,7 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
   // SELECT * gives all fields.
   if (!table.bucket.empty()) return Field(number, std::move(name));
   if (const Output* const events = table.events()) {
-    std::vector<Value> path;
-    path.reserve(parts.size());
-    for (const std::string& part : parts) path.push_back(Value::Text(part));
-    Scratch scratch;
-    return Call("a field",
-                {events->value, Expression::Constant(Value::Bool(name.folds)),
-                 Expression::Constant(ArrayOf(path, &scratch))},
-                location);
+    return FieldOfValue(events->value, name, location);
   }
   std::vector<std::string_view> names;
   names.reserve(table.columns.size());
@@ -200,33 +202,53 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
                 fmt::format("no column {}; the columns are {}", parts[0], fmt::join(names, ", ")));
 }
 
+StatusOr<Expression> ExpressionReader::FieldOfValue(Expression object, const FieldPath& path,
+                                                    int location) {
+  std::vector<Value> parts;
+  parts.reserve(path.parts.size());
+  for (const std::string& part : path.parts) parts.push_back(Value::Text(part));
+  Scratch scratch;
+  return Call("a field",
+              {std::move(object), Expression::Constant(Value::Bool(path.folds)),
+               Expression::Constant(ArrayOf(parts, &scratch))},
+              location);
+}
+
 // The field `parts[1]` and so on of a column.
 StatusOr<Expression> ExpressionReader::Inside(Expression column,
                                               const std::vector<std::string>& parts, int location) {
   RETURN_IF_ERROR(CountCopy(column));
   if (parts.size() > kMaxExpressionDepth) return Refuse(location, "the name has too many parts");
-  for (std::size_t i = 1; i < parts.size(); ++i) {
-    ASSIGN_OR_RETURN(column, ReadArrow("->", std::move(column),
-                                       Expression::Constant(Value::Text(parts[i])), location));
+  if (parts.size() == 1) return column;
+  const FieldPath inner{.parts = {parts.begin() + 1, parts.end()}, .folds = false};
+  if (IsEvent(column)) {
+    return Field(query_->columns[column.slot].table,
+                 {.parts = inner.parts, .folds = std::ranges::none_of(inner.parts, HasCapital)});
   }
-  return column;
+  Expression member = column;
+  for (const std::string& part : inner.parts) {
+    ASSIGN_OR_RETURN(member, ReadArrow("->", std::move(member),
+                                       Expression::Constant(Value::Text(part)), location));
+  }
+  if (!inner.is_dotted()) return member;
+  RETURN_IF_ERROR(CountCopy(column));
+  ASSIGN_OR_RETURN(Expression dotted, FieldOfValue(std::move(column), inner, location));
+  return Coalesce({std::move(member), std::move(dotted)});
 }
 
 // A constant key behind a field makes a longer path, which is found while the event is read.
 StatusOr<Expression> ExpressionReader::ReadArrow(std::string_view sign, Expression left,
                                                  Expression right, int location) {
-  const Column column =
-      left.op == Op::kSlot ? query_->columns[left.slot] : Column{.source = Column::Source::kResult};
-  const bool is_path =
-      (column.source == Column::Source::kField || column.source == Column::Source::kEvent) &&
-      right.is_constant() && !right.constant.is_null() &&
-      ToInteger(right.constant).value_or(0) >= 0;
+  std::optional<Column> field = ColumnWithPath(*query_, left);
   Expression member;
-  if (is_path) {
-    FieldPath path = column.path;
+  if (field && right.is_constant() && !right.constant.is_null() &&
+      ToInteger(right.constant).value_or(0) >= 0) {
+    FieldPath& path = field->path;
+    const bool was_dotted = path.is_dotted();
     AppendText(right.constant, &path.parts.emplace_back());
     path.folds = path.folds && !HasCapital(path.parts.back());
-    member = Field(column.table, std::move(path));
+    if (!was_dotted && path.is_dotted()) path.is_exact = true;
+    member = Field(field->table, std::move(path));
   } else {
     ASSIGN_OR_RETURN(member,
                      Call("the operator ->", {std::move(left), std::move(right)}, location));

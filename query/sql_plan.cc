@@ -45,6 +45,20 @@ Query GroupedBy(const Query& query, std::span<const std::uint32_t> set) {
   return grouped;
 }
 
+// GROUP BY a.b also allows a->'b' in the result, and the reverse.
+bool DifferOnlyInArrows(const std::vector<Column>& columns, const Expression& a,
+                        const Expression& b) {
+  if (a.op == Op::kSlot && b.op == Op::kSlot) {
+    Column column = columns[a.slot];
+    column.path.is_exact = columns[b.slot].path.is_exact;
+    return column.source == Column::Source::kField ? column == columns[b.slot] : a == b;
+  }
+  if (a.op != Op::kCall || a.function != b.function) return a == b;
+  return std::ranges::equal(a.arguments, b.arguments, [&](const auto& one, const auto& other) {
+    return DifferOnlyInArrows(columns, one, other);
+  });
+}
+
 }  // namespace
 
 StatusOr<Relation> SelectReader::Plan(const Node& select) {
@@ -92,7 +106,12 @@ std::vector<Expression*> SelectReader::ReadersOfGroups() {
 // What follows the grouping sees keys and aggregates, not the columns.
 Status SelectReader::Regroup(Expression* expression) {
   if (expression->is_constant() && sets_.empty()) return OkStatus();
-  const auto key = std::ranges::find(query_.keys, *expression);
+  auto key = std::ranges::find(query_.keys, *expression);
+  if (key == query_.keys.end()) {
+    key = std::ranges::find_if(query_.keys, [&](const Expression& one) {
+      return DifferOnlyInArrows(query_.columns, one, *expression);
+    });
+  }
   // A constant is a key only where GROUP BY has named that very one: a set may make it null.
   if (key != query_.keys.end() && (!key->is_constant() || key->location == expression->location)) {
     *expression =

@@ -172,6 +172,7 @@ class ExpressionReader {
                               int location);
   StatusOr<Expression> ReadArrow(std::string_view sign, Expression left, Expression right,
                                  int location);
+  StatusOr<Expression> FieldOfValue(Expression object, const FieldPath& path, int location);
   Expression ColumnOf(Column column);
   Expression Field(std::uint32_t table, FieldPath path);
   Expression SecondOf(const Expression& time);
@@ -186,6 +187,7 @@ class ExpressionReader {
   // `name`: without its json_ or jsonb_.
   StatusOr<Expression> MakeJsonCall(std::string_view name, std::vector<Expression> arguments,
                                     int location);
+  StatusOr<Expression> ReadAnyElement(const Node& call);
   StatusOr<Expression> ReadSubscript(const Node& node);
   StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);
   StatusOr<Expression> ReadPath(std::string_view sign, Expression value, const Expression& path,

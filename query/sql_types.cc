@@ -4,6 +4,7 @@
 #include "base/event_time.h"
 #include "base/moment.h"
 #include "query/functions.h"
+#include "query/json_text.h"
 #include "query/letters.h"
 #include "query/sql_reader.h"
 #include "query/time_text.h"
@@ -51,7 +52,7 @@ std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch) {
   }
   if (element.is_null()) return Value::Null();
   if (element.is_bool()) return Value::Bool(json == "true");
-  return element.is_number() ? NumberOf(json) : Value::Json(json);
+  return element.is_number() ? NumberOf(json) : NormalJson(Value::Json(json), scratch);
 }
 
 // Of +, -, *, and the like.

@@ -14,6 +14,7 @@
 #include "query/compound.h"
 #include "query/functions.h"
 #include "query/json_scanner.h"
+#include "query/json_text.h"
 #include "query/letters.h"
 #include "query/pattern.h"
 
@@ -113,7 +114,7 @@ Value Join(Arguments a, Scratch* scratch) {
   const auto compounds = std::ranges::count(a.first(2), Kind::kJson, &Value::kind);
   if (compounds == 2 || (compounds == 1 && a.size() > 2)) return MergeJson(left, right, scratch);
   std::string* text = scratch->New();
-  for (const Value& value : a.first(2)) AppendText(value, text);
+  for (const Value& value : a.first(2)) AppendText(NormalJson(value, scratch), text);
   return Value::Text(*text);
 }
 
@@ -134,7 +135,9 @@ Value ConcatenateAll(std::string_view between, Arguments values, Scratch* scratc
     if (value.is_null() || text->size() > scratch->room()) continue;
     if (!is_first) text->append(between);
     is_first = false;
-    AppendText(value.kind == Kind::kBool ? Value::Text(value.is_true() ? "t" : "f") : value, text);
+    AppendText(value.kind == Kind::kBool ? Value::Text(value.is_true() ? "t" : "f")
+                                         : NormalJson(value, scratch),
+               text);
   }
   return Value::Text(*text);
 }
@@ -361,7 +364,7 @@ Value JsonAsText(Arguments a, Scratch* scratch) {
     scratch->Warn("#>> may spell fractions, objects, and arrays differently from PostgreSQL", 1);
   }
   std::string* text = scratch->New();
-  AppendText(a[0], text);
+  AppendText(NormalJson(a[0], scratch), text);
   return Value::Text(*text);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/event_time.h"
 #include "query/functions.h"
+#include "query/long_names.h"
 #include "query/query_edits.h"
 
 namespace carillon::sql {
@@ -76,8 +77,8 @@ std::string_view CorrectedInVersion4(const Query& source) {
 bool IsSameInVersion3(const Query& source) {
   bool is_same = std::ranges::all_of(source.columns, [](const Column& column) {
     const std::vector<std::string>& parts = column.path.parts;
-    return parts.empty() ||
-           (parts.size() == 1 && parts[0].find_first_of("._") == std::string::npos);
+    return parts.empty() || (parts.size() == 1 && parts[0].size() <= LongNames::kMaxParsedBytes &&
+                             parts[0].find_first_of("._") == std::string::npos);
   });
   const auto is_plain = [](const Expression& one) {
     return one.is_constant() && !one.as_time && one.constant.text.find_first_of("{[") != 0;
@@ -85,7 +86,7 @@ bool IsSameInVersion3(const Query& source) {
   ForEachPartOfSource(source, [&](const Expression& part) {
     if (std::ranges::none_of(part.arguments, IsUntyped)) return;
     is_same = is_same && part.kind == Kind::kBool && part.op != Op::kMatches &&
-              part.op != Op::kLookup &&
+              part.op != Op::kLookup && part.op != Op::kAnyElement &&
               std::ranges::count_if(part.arguments, is_plain) + 1 == std::ssize(part.arguments);
   });
   return is_same && CorrectedInVersion4(source).empty();

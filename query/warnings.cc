@@ -31,9 +31,14 @@ std::string_view TypeName(Kind kind) {
   return "an object or array";
 }
 
+bool IsNamedColumn(const Expression& expression) {
+  return (expression.op == Op::kSlot || expression.op == Op::kElement) &&
+         expression.text != nullptr;
+}
+
 // The first column that the expression reads; empty: none with a name.
 std::string_view FirstColumnOf(const Expression& expression) {
-  if (expression.op == Op::kSlot && expression.text != nullptr) return *expression.text;
+  if (IsNamedColumn(expression)) return *expression.text;
   for (const Expression& argument : expression.arguments) {
     if (const std::string_view name = FirstColumnOf(argument); !name.empty()) return name;
   }
@@ -43,12 +48,12 @@ std::string_view FirstColumnOf(const Expression& expression) {
 std::string SubjectOf(const Expression& operand) {
   const std::string_view column = FirstColumnOf(operand);
   if (column.empty()) return "a value";
-  return operand.op == Op::kSlot ? std::string(column) : fmt::format("an expression of {}", column);
+  return IsNamedColumn(operand) ? std::string(column) : fmt::format("an expression of {}", column);
 }
 
 // The cast that turns `has` into `wants`; empty: there is none.
 std::string AdviceFor(const Mismatch& mismatch) {
-  const bool is_column = mismatch.operand->op == Op::kSlot && mismatch.operand->text != nullptr;
+  const bool is_column = IsNamedColumn(*mismatch.operand);
   const std::string_view name = is_column ? FirstColumnOf(*mismatch.operand) : "(...)";
   const bool is_number = mismatch.has == Kind::kInteger || mismatch.has == Kind::kDouble;
   const Kind wants = mismatch.wants;

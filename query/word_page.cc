@@ -7,6 +7,7 @@
 #include "base/byte_vector.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
+#include "query/json_text.h"
 #include "query/packed_numbers.h"
 
 namespace carillon::sql {
@@ -176,11 +177,12 @@ Status WordPage::DecodeWords(Decoder* decoder, std::size_t count) {
   if (packed_is_json.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const auto is_json, UnpackNumbers<std::uint32_t>(packed_is_json, count));
   values_.reserve(count);
+  lists_ = std::make_shared<Scratch>();
   for (std::size_t i = 0; i < count; ++i) {
     const std::optional<Value> value = ValueOfWord(
         {.bytes = text_.view().substr(starts_[i], sizes[i]), .is_string = is_json[i] == 0});
     if (!value) return DataLoss("word {} of a page is no JSON value", i);
-    values_.push_back(*value);
+    values_.push_back(NormalField(*value, lists_.get()));
   }
   return OkStatus();
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -50,7 +51,8 @@ class WordPage {
 
   SharedBytes text_;
   std::vector<std::uint32_t> starts_;
-  std::vector<Value> values_;  // only if some word is no string
+  std::vector<Value> values_;       // only if some word is no string
+  std::shared_ptr<Scratch> lists_;  // texts of the arrays that are not stored in the normal style
 };
 
 }  // namespace carillon::sql

@@ -12,6 +12,7 @@
 #include "base/event_time.h"
 #include "base/utf8.h"
 #include "query/json_number.h"
+#include "query/json_text.h"
 #include "query/scan.h"
 
 namespace carillon {
@@ -168,7 +169,8 @@ void ParquetEvents::Add(const ChunkKey& key, ByteSpan lines) {
            Value::Text(shown.subtype),
            Value::Json(event)};
     for (std::size_t i = 0; i < columns_.size(); ++i) {
-      const std::optional<Value> cell = CellOf(read[i], columns_[i].type, event, paths_[i]);
+      const std::optional<Value> cell =
+          CellOf(sql::AsStored(read[i]), columns_[i].type, event, paths_[i]);
       row.push_back(cell.value_or(Value::Null()));
       if (!cell) ++counts_[i].unfit;
       if (!row.back().is_null()) ++counts_[i].written;

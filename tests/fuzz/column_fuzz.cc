@@ -81,7 +81,7 @@ void MakeColumns(ByteSpan lines, std::uint32_t value_bytes) {
   const ColumnBlock block = maker.Finish(0, &file);
   const ReadPart read = ReaderOf(file);
   for (const ColumnBlock::Field& field : block.fields) {
-    const FieldPath path{.parts = field.path, .folds = false};
+    const FieldPath path{.parts = field.path, .folds = false, .is_exact = true};
     if (Find(block, path).kind == FieldPlace::Kind::kUnsure) continue;
     auto values = ColumnValues::Open(&read, field.form, field.part, block.events());
     CHECK(values.ok());

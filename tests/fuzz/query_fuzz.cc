@@ -56,6 +56,7 @@ void Compare(const dom::element& event, std::span<const Value> values) {
     dom::element element;
     const bool is_there = event.at_pointer(kPointers[i]).get(element) == simdjson::SUCCESS;
     if (!is_there) continue;  // "tags" may be an object with a member "1"
+    if (element.is_null() && kPaths[i].is_dotted()) continue;  // a key with a dot may have it
     const Value expected = Expected(element);
     if (element.is_object() || element.is_array()) {
       CHECK(values[i].kind == Kind::kJson);

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace carillon::sql {
+
+// The rule for names with dots: a name stands for each value whose keys and array indexes, joined
+// by dots, spell that name. So a.b.c is in {"a":{"b.c":1}}, {"a.b":{"c":1}}, and the like.
+// Pure; threads: any, at once.
+class DottedName {
+ public:
+  // `folds`: the case of A to Z does not count.
+  DottedName(std::span<const std::string> parts, bool folds);
+
+  const std::string& text() const { return text_; }
+
+  // Whether the name has `key` at byte `at`, followed by a dot or by its end.
+  bool HasKeyAt(std::size_t at, std::string_view key) const;
+  // Whether the name stands for the value under these keys.
+  bool Names(std::span<const std::string> keys) const;
+  // Whether it may stand for something in an array under these keys.
+  bool NamesElementOf(std::span<const std::string> keys) const;
+
+  // The JSON of its value in an object or array. Empty: there is none. Among several values other
+  // than null, the shorter key wins at each level, whatever the order of the members.
+  std::string_view FindIn(std::string_view json) const { return Find(json, 0, 0); }
+
+ private:
+  static constexpr int kMaxDepth = 256;  // deeper values are found only by their exact paths
+
+  // The bytes that the keys take, with a dot behind each; 0: the name does not begin with them.
+  std::size_t SizeOf(std::span<const std::string> keys) const;
+  // Finds the name from byte `at` on, in the value that `json` begins with.
+  std::string_view Find(std::string_view json, std::size_t at, int depth) const;
+  std::string_view FindInObject(std::string_view json, std::size_t at, int depth) const;
+
+  std::string text_;
+  bool folds_;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace carillon::sql {
+
+// PostgreSQL's parser cuts names to 63 bytes, and fields can have longer ones. This class replaces
+// such names by placeholders for the parser, and puts them back into its tree. Pure.
+class LongNames {
+ public:
+  static constexpr std::size_t kMaxParsedBytes = 63;
+
+  // Requires: `sql` has no zero byte.
+  explicit LongNames(std::string_view sql);
+
+  // The SQL for the parser. Each token begins at the same byte as in the original.
+  const std::string& sql() const { return sql_; }
+  // A parse tree or an error message of sql(), with the names, escaped as in a JSON string.
+  std::string Restore(std::string_view text) const;
+
+ private:
+  void Replace(std::size_t begin, std::size_t size);
+
+  std::string sql_;
+  std::string prefix_;  // a placeholder is this, and an index of `names_`
+  std::vector<std::string> names_;
+};
+
+}  // namespace carillon::sql
