@@ -234,7 +234,9 @@ bool EventReader::State::ReadDotted(std::string_view event, std::span<Value> val
     Value& value = values[one.value];
     if (one.begun_in != events || !value.is_null() || IsOverflow(value)) continue;
     const std::string_view json = one.name.FindIn(event);
-    if (!json.empty() && !TakeValue({json, json.size()}, &value)) return false;
+    if (json.empty()) continue;
+    met[one.value] = 1;
+    if (!TakeValue({json, json.size()}, &value)) return false;
   }
   return true;
 }

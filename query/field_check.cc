@@ -95,7 +95,7 @@ std::vector<std::string> NearestFields(const FieldPath& path, const FieldSurvey&
 }  // namespace
 
 std::uint32_t FieldIdOf(const FieldPath& path) {
-  Bytes bytes(1, path.folds ? '\1' : '\0');
+  Bytes bytes(1, static_cast<char>((path.folds ? 1 : 0) | (path.is_exact ? 2 : 0)));
   for (const std::string& part : path.parts) PutString(&bytes, part);
   return static_cast<std::uint32_t>(Hash64(bytes));
 }

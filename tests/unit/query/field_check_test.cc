@@ -13,7 +13,7 @@ namespace carillon::sql {
 namespace {
 
 constexpr char kCheckedEvents[] = R"({"page":"home","http":{"status":200},"error":null}
-{"page":"cart","userId":7,"duration_ms":3,"tags":["a"]}
+{"page":"cart","userId":7,"duration_ms":3,"tags":["a"],"res":{"svc.name":"a"}}
 )";
 
 std::string UnknownFieldsIn(const std::string& select) {
@@ -34,6 +34,7 @@ TEST(FieldCheckTest, NamesWhatMayHaveBeenMeant) {
       {R"("userid" = 1)", R"("userid"; did you mean "userId"?|)"},
       {R"(page IN ('a', "home"))", R"("home"; write a string in single quotes: 'home'|)"},
       {"n > 1", "n; an alias of the SELECT list is not visible there: repeat its expression|"},
+      {R"(res.svc.name = 'a' AND event."http.status" = 1)", ""},
       {"coalesce(x, y) > 1", "x|y|"},
       {"coalesce(x, userid) > x", "x|"},
       {"coalesce(x, userid) > 1", ""},
