@@ -2,7 +2,7 @@
 
 import { ask, chunkLines } from './api.js';
 import { parseJson } from './json.js';
-import { among, name, sql } from './sql.js';
+import { among, field, join, name, sql } from './sql.js';
 
 /** @typedef {{at: string, rank: number | null}} Cursor the place of an event: its exact time, and its order among those of that time */
 /**
@@ -11,6 +11,7 @@ import { among, name, sql } from './sql.js';
  * @property {Cursor} [cursor] only of events that a query found
  * @property {string} type @property {string} subtype as it was filed
  * @property {any} event null: too large to come along
+ * @property {Map<string, any>} [values] of the fields that were asked for
  * @property {string} start of its text, when it is too large
  * @property {number} size characters of its text
  * @property {(signal?: AbortSignal) => Promise<any>} whole the event, read when it is wanted
@@ -43,16 +44,22 @@ export function behind({ at, rank }, order, including) {
 }
 
 /**
- * @param {Parameters<typeof among>[0]} range @param {'time' | 'time DESC' | 'random()'} order @param {number} limit
+ * @param {import('./sql.js').Events & {fields?: string[]}} range
+ * @param {'time' | 'time DESC' | 'random()'} order @param {number} limit
  * @param {AbortSignal} [signal]
  * @returns {Promise<{events: Read[], answer: import('./api.js').Answer}>}
  */
 export async function readEvents(range, order, limit, signal) {
+  const { fields = [] } = range;
+  const chosen = fields.map(
+    (one) => sql`CASE WHEN length(event::text) <= ${wholeCharacters} THEN ${field(one)} END`,
+  );
   const answer = await ask(
-    sql`SELECT ${columns} ${among(range)} ORDER BY ${orders[order]} LIMIT ${limit}`,
+    sql`SELECT ${join([columns, ...chosen], ', ')} ${among(range)} ORDER BY ${orders[order]} LIMIT ${limit}`,
     signal,
   );
-  const events = answer.rows.map(([at, type, subtype, size, event, start, rank]) => {
+  const events = answer.rows.map(([at, type, subtype, size, event, start, rank, ...rest]) => {
+    const values = new Map(fields.map((one, place) => [one, rest[place]]));
     const time = Date.parse(at) / 1000;
     const whole = async (/** @type {AbortSignal | undefined} */ signal) =>
       event ??
@@ -63,7 +70,7 @@ export async function readEvents(range, order, limit, signal) {
           signal,
         )
       ).rows[0]?.[0];
-    return { time, cursor: { at, rank }, type, subtype, event, start, size, whole };
+    return { time, cursor: { at, rank }, type, subtype, event, values, start, size, whole };
   });
   return { events, answer };
 }

@@ -8,7 +8,8 @@ const sampled = 200;
 const during = 'time >= $1 AND time < $2';
 
 /** A name as a person would write it, in quotes only where it needs them. @param {string} name */
-const written = (name) => (/^[a-z_][a-z0-9_.]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
+const written = (name) =>
+  /^[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 
 /** @param {string} bucket @param {string} filter a valid one */
 const source = (bucket, filter) =>

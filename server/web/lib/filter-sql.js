@@ -1,7 +1,7 @@
 // What a filter means in SQL. A term about a field that an event lacks is false, and its negation is true. Pure.
 
 import { parse } from './filter.js';
-import { field, join, sql, text, written } from './sql.js';
+import { anyElement, field, join, sql, text, written } from './sql.js';
 
 /** @typedef {import('./sql.js').Sql} Sql */
 /** @typedef {import('./filter.js').Pattern} Pattern */
@@ -18,29 +18,40 @@ const piecesOf = ({ kind, text }) => (kind === 'wildcard' ? text.split('*') : [t
 const searched = (subject, { text, ignoresCase }) =>
   ignoresCase ? sql`${subject} ~* ${text}` : sql`${subject} ~ ${text}`;
 
-/** Anywhere in the event, as it stands in JSON. @param {Pattern} pattern */
+/** Anywhere in the event, whose strings the node decodes. @param {Pattern} pattern */
 function anywhere(pattern) {
   if (pattern.kind === 'regex') return searched(sql`event::text`, pattern);
-  const pieces = piecesOf(pattern).map((piece) => escapedLike(JSON.stringify(piece).slice(1, -1)));
+  const pieces = piecesOf(pattern).map(escapedLike);
   return sql`event::text ILIKE ${`%${pieces.join('%')}%`}`;
 }
 
 /** @param {Sql[]} pieces */
 const anyOf = (pieces) => (pieces.length === 1 ? pieces[0] : sql`(${join(pieces, ' OR ')})`);
 
-/** @param {string} path @param {Pattern[]} patterns */
-function inField(path, patterns) {
-  const subject = text(path);
+/** @param {Sql} subject @param {Pattern[]} patterns */
+function matchesAny(subject, patterns) {
   const exact = patterns.filter(({ kind }) => kind === 'exact').map((one) => sql`${one.text}`);
   const pieces = patterns.flatMap((one) => {
     if (one.kind === 'exact') return [];
     if (one.kind === 'regex') return searched(subject, one);
-    if (one.text === '*') return sql`${subject} IS NOT NULL`;
     return sql`${subject} ILIKE ${piecesOf(one).map(escapedLike).join('%')}`;
   });
   if (exact.length === 1) pieces.unshift(sql`${subject} = ${exact[0]}`);
   if (exact.length > 1) pieces.unshift(sql`${subject} IN (${join(exact, ', ')})`);
   return anyOf(pieces);
+}
+
+/** Patterns that may spell the JSON of a whole array, as the name of a chart's row does. */
+const spellsArray = { exact: /^\[/, wildcard: /^\[|"/, regex: /\\\[|"/ };
+
+/** @param {string} path @param {Pattern[]} patterns */
+export function inField(path, patterns) {
+  const subject = text(path);
+  if (patterns.some((one) => one.kind === 'wildcard' && one.text === '*'))
+    return sql`${field(path)} IS NOT NULL`;
+  const inElement = anyElement(path, matchesAny(subject, patterns));
+  const whole = patterns.filter((one) => spellsArray[one.kind].test(one.text));
+  return whole.length ? anyOf([inElement, matchesAny(subject, whole)]) : inElement;
 }
 
 /** A condition that can stand beside AND and OR as it is. @param {import('./filter.js').Filter} filter @returns {Sql} */
@@ -49,7 +60,7 @@ export function conditionOf(filter) {
     case 'match':
       return filter.field ? inField(filter.field, filter.patterns) : anywhere(filter.patterns[0]);
     case 'compare':
-      return sql`${field(filter.field)} ${signs[filter.sign]} ${filter.value}`;
+      return anyElement(filter.field, sql`${field(filter.field)} ${signs[filter.sign]} ${filter.value}`);
     case 'not':
       return sql`(${conditionOf(filter.part)}) IS NOT TRUE`;
     case 'or':

@@ -3,14 +3,19 @@
 
 import { parse, termsOf } from './filter.js';
 import { isNumber } from './json.js';
+import { memberName } from './sample.js';
 
 /** @typedef {[from: number, to: number]} Span */
-/** @typedef {(field: string, value: unknown) => Span[]} Marker spans of `String(value)`, in order and apart */
+/**
+ * @typedef {(field: string, value: unknown, array?: string) => Span[]} Marker spans of `String(value)`, in order and
+ *   apart; `array`: the field of which the value is an element
+ */
 
 /** Of a longer text only the start is searched, and a regular expression gets less. */
 const maxCharacters = 20000;
 const maxForRegex = 500;
 const maxRegexSteps = 5e6;
+const maxDepth = 32;
 
 const escaped = (/** @type {string} */ text) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
@@ -81,10 +86,10 @@ const holds = ({ sign, value: bound }, value) =>
 /** @param {string} filter a valid one @returns {Marker} */
 export function markerOf(filter) {
   const terms = termsOf(parse(filter)).flatMap(({ term, negated }) => (negated ? [] : [term]));
-  return (field, value) => {
+  return (field, value, array) => {
     const text = String(value).slice(0, maxCharacters);
     const found = terms
-      .filter((term) => term.field === field || term.field === '')
+      .filter((term) => term.field === field || term.field === array || term.field === '')
       .flatMap((term) => {
         if (term.kind === 'match') return term.patterns.flatMap((one) => matchesOf(one, !term.field, text));
         return holds(term, value) ? [/** @type {Span} */ ([0, text.length])] : [];
@@ -98,4 +103,35 @@ export function markerOf(filter) {
     }
     return merged;
   };
+}
+
+/**
+ * A value as one line, with its matches. An array or object looks like JSON whose strings have no escapes.
+ * @param {string} field @param {unknown} value @param {Marker} [marks] @returns {{text: string, spans: Span[]}}
+ */
+export function markedLine(field, value, marks) {
+  let text = '';
+  /** @type {Span[]} */
+  const spans = [];
+  /** @param {string} path @param {unknown} part @param {number} depth @param {string} [array] */
+  function write(path, part, depth, array) {
+    if (part === null || typeof part !== 'object') {
+      const quote = depth > 0 && typeof part === 'string' ? '"' : '';
+      const start = text.length + quote.length;
+      for (const [from, to] of marks?.(path, part, array) ?? []) spans.push([start + from, start + to]);
+      text += quote + part + quote;
+      return;
+    }
+    const isArray = Array.isArray(part);
+    text += isArray ? '[' : '{';
+    if (depth === maxDepth) text += '…';
+    else
+      Object.entries(part).forEach(([key, inner], at) => {
+        text += (at ? ',' : '') + (isArray ? '' : `"${key}":`);
+        write(memberName(path, key), inner, depth + 1, isArray ? path : undefined);
+      });
+    text += isArray ? ']' : '}';
+  }
+  write(field, value, 0);
+  return { text, spans };
 }

@@ -86,7 +86,7 @@ function searchPanel(title, params) {
     if (rows.querySelector('details[open]')) return;
     const { from, to, span } = rangeOf(params);
     const { events, answer } = await readEvents(
-      { bucket, from, to, where: whereOf(filter) },
+      { bucket, from, to, where: whereOf(filter), fields: columns },
       'time DESC',
       latestEvents,
       signal,

@@ -19,13 +19,16 @@ const aroundSize = 25;
 export function resultsView({ range, oldestFirst, around }, make, signal) {
   /** @type {import('./events.js').Read[]} */
   let shown = [];
+  let reading = Promise.resolve();
+  /** Each read begins from the events that the one before has left. @param {() => Promise<void>} work */
+  const inTurn = (work) => (reading = reading.then(work));
   const head = h('div', { 'aria-hidden': 'true' });
   const rows = h('div', {});
   const says = h('p', { role: 'status', class: 'none' }, 'Reading…');
   const [above, below] = [false, true].map((down) => {
     const more = async () => {
       button.disabled = true;
-      await read(down, shown.at(down ? -1 : 0)?.cursor ?? null, pageSize);
+      await inTurn(() => read(down, shown.at(down ? -1 : 0)?.cursor ?? null, pageSize));
       button.disabled = false;
     };
     const button = h(
@@ -46,12 +49,21 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     return row;
   }
 
-  /** Adds a page at one end. @param {boolean} down @param {Cursor | null} cursor @param {number} size @param {boolean} [including] */
-  async function read(down, cursor, size, including = false) {
+  /**
+   * Adds a page at one end. With `anew`, the page includes the cursor's event and replaces all others.
+   * @param {boolean} down @param {Cursor | null} cursor @param {number} size @param {boolean} [anew]
+   */
+  async function read(down, cursor, size, anew = false) {
+    const fields = make.columns ?? [];
     const order = down === oldestFirst ? 'time' : 'time DESC';
     try {
-      const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, including)] : [])];
-      const { events, answer } = await readEvents({ ...range, where }, order, size + 1, signal);
+      const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, anew)] : [])];
+      const { events, answer } = await readEvents({ ...range, where, fields }, order, size + 1, signal);
+      if (anew) {
+        shown = [];
+        rows.replaceChildren();
+        patch(head, fields.length ? columnsHead(fields) : null);
+      }
       const page = events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
@@ -73,19 +85,18 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
   }
 
   async function begin() {
-    if (!around) return read(true, null, pageSize);
+    if (!around) return read(true, null, pageSize, true);
     await read(true, around, aroundSize + 1, true);
     await read(false, around, aroundSize);
     rows.querySelector('[aria-current]')?.scrollIntoView({ block: 'center' });
   }
 
-  /** @param {string[]} columns none: a line with the first fields */
-  function showColumns(columns) {
-    make = { ...make, columns };
-    patch(head, columns.length ? columnsHead(columns) : null);
-    rows.replaceChildren(...shown.map(rowOf));
-  }
+  /** Reads the events again, as the node finds the values. @param {string[]} columns none: a line with the first fields */
+  const showColumns = (columns) =>
+    inTurn(() => {
+      make = { ...make, columns };
+      return read(true, shown[0]?.cursor ?? null, shown.length || pageSize, true);
+    });
 
-  showColumns(make.columns ?? []);
-  return { element, showColumns, events: () => shown, ready: begin() };
+  return { element, showColumns, events: () => shown, ready: inTurn(begin) };
 }

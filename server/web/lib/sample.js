@@ -3,30 +3,39 @@
 /** @typedef {{name: string, count: number, distinct: number, number: boolean, top: string[], values: Map<string, number>}} Field */
 
 const mostValues = 4;
+const mostElements = 20;
 /** Longer values are nothing to count: each is its own. */
 const longest = 200;
 /** These say when and where an event came in, not what it is. */
 const known = new Set(['timestamp', '@timestamp', 'time', 'type']);
 
-/** @param {any[]} events @returns {Field[]} */
+/** The name by which the node finds a member or an element. @param {string} path of its parent @param {string} key */
+export const memberName = (path, key) => (path ? `${path}.${key}` : key);
+
+/** The different strings, numbers, and booleans of an array. @param {unknown[]} array */
+export const elementTexts = (array) => [
+  ...new Set(array.filter((one) => typeof one !== 'object').map(String)),
+];
+
+/** The values of an array are its elements. @param {any[]} events @returns {Field[]} */
 export function fieldsOf(events) {
   /** @type {Map<string, {count: number, numbers: number, values: Map<string, number>}>} */
   const seen = new Map();
   const walk = (/** @type {any} */ value, /** @type {string} */ path) => {
-    if (value && typeof value === 'object') {
-      if (!Array.isArray(value))
-        for (const [name, inner] of Object.entries(value))
-          if (path || !(known.has(name) || name.startsWith('_')))
-            walk(inner, path ? `${path}.${name}` : name);
+    if (value && typeof value === 'object' && !Array.isArray(value)) {
+      for (const [name, inner] of Object.entries(value))
+        if (path || !(known.has(name) || name.startsWith('_'))) walk(inner, memberName(path, name));
       return;
     }
-    if (value === null) return;
+    const texts = elementTexts(Array.isArray(value) ? value.slice(0, mostElements) : [value]);
+    // A name in SQL is not empty, and has no zero byte.
+    if (texts.length === 0 || path === '' || path.includes('\0')) return;
     const field = seen.get(path) ?? { count: 0, numbers: 0, values: new Map() };
     seen.set(path, field);
     ++field.count;
     if (typeof value === 'number') ++field.numbers;
-    const text = String(value).slice(0, longest + 1);
-    field.values.set(text, (field.values.get(text) ?? 0) + 1);
+    for (const text of texts.map((one) => one.slice(0, longest + 1)))
+      field.values.set(text, (field.values.get(text) ?? 0) + 1);
   };
   for (const event of events) walk(event, '');
   return [...seen].map(([name, { count, numbers, values }]) => ({

@@ -4,14 +4,17 @@ import { ask } from './api.js';
 import { readEvents } from './events.js';
 import { escapedLike } from './filter-sql.js';
 import { canHave } from './filter.js';
-import { fieldsOf } from './sample.js';
-import { among, sql, text } from './sql.js';
+import { elementTexts, fieldsOf } from './sample.js';
+import { among, anyElement, field as fieldIn, sql, text } from './sql.js';
 
 /** Suggestions read no more than the end of a long range. */
 const maxSeconds = 3600;
 const sampled = 400;
 const maxValues = 8;
 const longestValue = 200;
+/** The elements of arrays come from so many of the commonest arrays, each with at most so many characters. */
+const maxArrays = 50;
+const longestArray = 4000;
 
 /** @typedef {ReturnType<typeof vocabularyOf>} Vocabulary */
 
@@ -44,15 +47,29 @@ export function vocabularyOf(bucket, range) {
     /** The commonest values that contain `part`. @param {string} field @param {string} part @param {AbortSignal} signal @returns {Promise<string[]>} */
     async values(field, part, signal) {
       const value = text(field);
-      const where = [
-        sql`${value} ILIKE ${`%${escapedLike(part)}%`}`,
-        sql`length(${value}) <= ${longestValue}`,
-      ];
+      const fits = sql`${value} ILIKE ${`%${escapedLike(part)}%`} AND length(${value}) <= ${longestValue}`;
+      const where = [anyElement(field, fits), sql`length(${value}) <= ${longestArray}`];
       const { rows } = await ask(
-        sql`SELECT ${value} AS value, count(*) ${among({ ...recent(), where })} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${maxValues}`,
+        sql`SELECT ${value} AS spelling, ${fieldIn(field)} AS value, count(*) ${among({ ...recent(), where })}
+          GROUP BY 1, 2 ORDER BY 3 DESC, 1 LIMIT ${maxArrays}`,
         signal,
       );
-      return rows.map(([one]) => one);
+      return commonest(rows, part);
     },
   };
+}
+
+/** @param {any[][]} rows each a value as text, the value, and its count @param {string} part of the wanted elements */
+function commonest(rows, part) {
+  const fits = (/** @type {string} */ one) =>
+    one.length <= longestValue && one.toLowerCase().includes(part.toLowerCase());
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const [spelling, value, events] of rows)
+    for (const one of Array.isArray(value) ? elementTexts(value).filter(fits) : [spelling])
+      counts.set(one, (counts.get(one) ?? 0) + events);
+  return [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, maxValues)
+    .map(([one]) => one);
 }

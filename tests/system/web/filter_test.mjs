@@ -7,7 +7,7 @@ import { completed, fieldsFor, nearestField, typingAt } from '../../../server/we
 import { behind } from '../../../server/web/lib/events.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, errorOf, having, wanted } from '../../../server/web/lib/filter.js';
-import { markerOf } from '../../../server/web/lib/marks.js';
+import { markedLine, markerOf } from '../../../server/web/lib/marks.js';
 import { errorsFilter } from '../../../server/web/lib/news.js';
 import { among, question, sql } from '../../../server/web/lib/sql.js';
 import { Ring } from './ring.mjs';
@@ -49,7 +49,17 @@ words.push(
   'k=v',
 );
 const numbers = [-1, 0, 0.5, 200, 404, 500, 503];
-const fields = ['country', 'note', 'status', 'http.route', 'http.code', 'type', 'absent'];
+const fields = [
+  'country',
+  'note',
+  'status',
+  'http.route',
+  'http.code',
+  'type',
+  'absent',
+  'tags',
+  'k8s.app.io/name',
+];
 
 function chanceOf(seed) {
   const random = randomOf(seed);
@@ -58,7 +68,7 @@ function chanceOf(seed) {
 }
 
 const events = Array.from({ length: 150 }, (_, n) => {
-  const { random, one } = chanceOf(n);
+  const { random, one, some } = chanceOf(n);
   const maybe = (values) => (random() < 0.2 ? undefined : one(values));
   const http = { route: maybe(words), code: maybe(numbers), status: maybe([200, '502', 600]) };
   // Many events share a time, as those of a logger with whole seconds do.
@@ -76,9 +86,33 @@ const events = Array.from({ length: 150 }, (_, n) => {
       status: maybe([...numbers, 'slow']),
       level: maybe(['info', 'warn', 'ERROR', 'crit', 'fatal', 3]),
       http,
+      tags: maybe([some(3, () => one(words)), one(words), []]),
+      sizes: maybe([some(3, () => one(numbers))]),
+      k8s: { app: { 'io/name': maybe(words) } },
     }),
   );
 });
+
+const unicodeEscape = (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+/** The JSON of an event, with the escapes of one of several writers, and with one name split at any of its dots. */
+function spelled({ k8s, ...event }) {
+  const { one } = chanceOf(5000 + event.n);
+  const name = k8s.app['io/name'];
+  const nested = one([
+    { k8s },
+    { k8s: { 'app.io/name': name } },
+    { 'k8s.app': k8s.app },
+    { 'k8s.app.io/name': name },
+  ]);
+  const text = JSON.stringify({ ...event, ...nested });
+  return one([
+    text,
+    text.replace(/[^ -~]/g, unicodeEscape),
+    text.replaceAll('/', '\\/'),
+    text.replace(/[<>&'=]/g, unicodeEscape),
+  ]);
+}
 
 async function rowsOf(body) {
   const answer = await fetch(`http://${ring.nodes[0].http}/v1/query`, {
@@ -96,19 +130,20 @@ const passing = (holds) => events.filter(holds).map(({ n }) => n);
 
 before(async () => {
   await ring.start(1);
-  await ring.load(events);
+  await ring.load(events.map(spelled));
 });
 
 after(() => ring.stop());
 
 const valueOf = (event, field) => field.split('.').reduce((inner, name) => inner?.[name], event) ?? null;
 const textOf = (event, field) => (valueOf(event, field) === null ? null : String(valueOf(event, field)));
+const elementsOf = (event, field) => [valueOf(event, field) ?? []].flat();
 const quote = (text) => `"${text.replace(/["\\]/g, '\\$&')}"`;
 
 /** A random term, as its text and as the test that it is meant to be. */
 function termOf({ random, one, some }) {
   const field = one(fields);
-  const ofText = (holds) => (event) => textOf(event, field) !== null && holds(textOf(event, field));
+  const ofText = (holds) => (event) => elementsOf(event, field).map(String).some(holds);
   const makers = [
     () => {
       const values = some(3, () => String(one([...words, ...numbers])));
@@ -121,11 +156,12 @@ function termOf({ random, one, some }) {
     },
     () => {
       const [sign, bound] = [one(['<', '<=', '>', '>=']), one(numbers)];
-      const compared = one(['status', 'http.code', 'absent']);
+      const compared = one(['status', 'http.code', 'absent', 'sizes']);
       const holds = (a) => ({ '<': a < bound, '<=': a <= bound, '>': a > bound, '>=': a >= bound })[sign];
       return {
         text: compared + one([sign, ` ${sign} `, `:${sign}`]) + bound,
-        holds: (event) => typeof valueOf(event, compared) === 'number' && holds(valueOf(event, compared)),
+        holds: (event) =>
+          elementsOf(event, compared).some((value) => typeof value === 'number' && holds(value)),
       };
     },
     () => {
@@ -135,6 +171,7 @@ function termOf({ random, one, some }) {
       ];
       const holds = (text) =>
         text.startsWith(start.toLowerCase()) && text.slice(start.length).endsWith(end.toLowerCase());
+      if (!start && !end) return { text: `${field}:*`, holds: (event) => valueOf(event, field) !== null };
       return { text: `${field}:${start}*${end}`, holds: ofText((text) => holds(text.toLowerCase())) };
     },
     () => {
@@ -377,4 +414,27 @@ test('the more ways a regular expression has to match, the less of a value it se
     [`(${'a|'.repeat(50)}a)`.repeat(4), '(a|)'.repeat(30), 'a?'.repeat(30), '(a|a){9}'].map(reach),
     [0, 0, 0, 0],
   );
+});
+
+test('the row of a whole array leads to its events', async () => {
+  for (const { tags } of events.filter((one) => Array.isArray(one.tags)).slice(0, 20)) {
+    const row = JSON.stringify(tags);
+    assert.deepEqual(
+      await found(having('', 'tags', row)),
+      passing((one) => JSON.stringify(one.tags) === row),
+      row,
+    );
+  }
+});
+
+test('matches are marked by value, also in arrays and objects', () => {
+  const marked = (filter, value) => {
+    const { text, spans } = markedLine('a', value, markerOf(filter));
+    return spans.map((span) => text.slice(...span));
+  };
+  assert.deepEqual(marked('a:prod a.2:eu', ['production', 'prod', 'eu']), ['prod', 'eu']);
+  assert.deepEqual(marked(quote('"x\\y"'), { b: ['say "x\\y"'] }), ['"x\\y"']);
+  assert.deepEqual(marked('a.b.c>9007199254740992', { 'b.c': [2n ** 53n, 2n ** 53n + 1n] }), [
+    '9007199254740993',
+  ]);
 });

@@ -126,7 +126,7 @@ test('the filter completes, shows its SQL, and says what is wrong or matches not
   await reads('.results .event', /TaxServiceError/);
   assert.ok((await page.locator('.results .event mark').allInnerTexts()).includes('TaxServiceError'));
   await page.click('.meaning summary');
-  await reads('.meaning code', /= 'BR' AND .* ILIKE 'TaxServiceError%'/);
+  await reads('.meaning code', /= 'BR'\) AND .* ILIKE 'TaxServiceError%'/);
 
   await open(`#/search?${during}&q=country:de`);
   await reads('.notes', /country:DE matches/);
@@ -145,6 +145,7 @@ test('results have pages and columns, and lead to the events around one', async 
   await page.locator('.results .event').nth(199).waitFor();
   await page.click('.chooser summary');
   await page.getByLabel('trace_id').check();
+  await reads('.columns-head', /trace_id/);
   const traces = await page.locator('.results .event .cell bdi').allInnerTexts();
   assert.equal(new Set(traces).size, 200);
   await page.click('.chooser summary');

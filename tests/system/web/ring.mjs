@@ -83,13 +83,15 @@ export class Ring {
     if (!answer.ok) throw new Error(`the collector answered ${answer.status}: ${await answer.text()}`);
   }
 
-  /** Stores events with `carillon load`. */
+  /** Stores events with `carillon load`. A string is the JSON of an event. */
   async load(events, ...words) {
     const load = spawn(this.#cli, ['load', '-', '--time-field', '/timestamp', ...words], {
       env: { ...process.env, CARILLON_ENDPOINT: this.nodes[0].grpc },
       stdio: ['pipe', 'ignore', 'inherit'],
     });
-    load.stdin.end(events.map((event) => JSON.stringify(event) + '\n').join(''));
+    load.stdin.end(
+      events.map((event) => (typeof event === 'string' ? event : JSON.stringify(event)) + '\n').join(''),
+    );
     const [code] = await once(load, 'close');
     if (code !== 0) throw new Error(`load ended with ${code}`);
   }

@@ -34,16 +34,19 @@ test('values are parameters, and names are quoted', () => {
   const range = { bucket: 'a"b', from: 1, to: 2, where: whereOf('page:"x\' OR 1" http.status>200 50%') };
   assert.deepEqual(question(sql`SELECT count(*) ${among(range)}`), {
     sql:
-      'SELECT count(*) FROM "a""b" WHERE epoch >= $1 AND epoch < $2 AND (event->$3)::text = $4' +
-      ' AND coalesce(event->$5, event->$6->$7) > $8 AND event::text ILIKE $9',
-    parameters: [1, 2, 'page', "x' OR 1", 'http.status', 'http', 'status', 200, '%50\\%%'],
+      'SELECT count(*) FROM "a""b" WHERE epoch >= $1 AND epoch < $2 AND any_element(event."page", event."page"::text = $3)' +
+      ' AND any_element(event."http.status", event."http.status" > $4) AND event::text ILIKE $5',
+    parameters: [1, 2, "x' OR 1", 200, '%50\\%%'],
   });
   assert.equal(question(name('"; --')).sql, '"""; --"');
 });
 
 test('where no parameters are taken, a text cannot leave its quotes', () => {
   const where = writtenWhere(`page:"x' OR 'a'='a" ms>5`);
-  assert.equal(where, `(event->'page')::text = 'x'' OR ''a''=''a' AND event->'ms' > 5`);
+  assert.equal(
+    where,
+    `any_element(event."page", event."page"::text = 'x'' OR ''a''=''a') AND any_element(event."ms", event."ms" > 5)`,
+  );
 });
 
 test('lines come whole out of pieces that end anywhere', () => {
