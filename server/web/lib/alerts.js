@@ -64,6 +64,9 @@ export function instanceText(instance) {
 export const troubleOf = ({ status }) =>
   status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : '');
 
+/** Why the state of an alert may be wrong. @param {any} alert @returns {string[]} */
+export const warningsOf = (alert) => alert.status?.warnings ?? [];
+
 /** @param {any[]} alerts */
 export const alertsTable = (alerts) =>
   table(
@@ -82,7 +85,14 @@ export const alertsTable = (alerts) =>
         h('td', { class: `state-${stateOf(alert)}` }, stateOf(alert)),
         number(active.length ? when(active[0].active_at) : '–'),
         number(checked ? `${lasting(Math.round(Math.max(0, now() - checked)))} ago` : 'not yet'),
-        h('td', { class: 'long' }, rows, ' ', h('span', { class: 'wrong' }, troubleOf(alert))),
+        h(
+          'td',
+          { class: 'long' },
+          rows,
+          ' ',
+          h('span', { class: 'wrong' }, troubleOf(alert)),
+          warningsOf(alert).map((one) => h('p', { class: 'warning' }, `Warning: ${one}`)),
+        ),
       );
     }),
   );

@@ -1,10 +1,11 @@
 // The answer to a query as Query and the boards show it: its warnings, its lines, and its table.
 
 import { answerTable } from './answer-table.js';
-import { h, patch } from './dom.js';
+import { h } from './dom.js';
 import { plotView } from './plot.js';
 import { seriesOf } from './series.js';
 import { stepFor } from './time.js';
+import { warningList } from './warnings.js';
 
 /** $1, $2, and $3. The first step is whole. @param {import('./view.js').Range} range */
 export function parametersOf({ from, to, span }) {
@@ -15,20 +16,14 @@ export function parametersOf({ from, to, span }) {
 
 /** @param {string} label of the table @param {boolean} [brief] lines need no table */
 export function answerView(label, brief = false) {
-  const warnings = h('ul', {
-    class: 'warnings',
-    'aria-live': 'polite',
-    'aria-label': 'Warnings',
-    hidden: true,
-  });
+  const warnings = warningList();
   const plot = plotView();
   plot.element.hidden = true;
   const table = h('div', { class: 'wide answer', tabindex: 0, role: 'region', 'aria-label': label });
 
   /** @param {import('./api.js').Answer} answer */
   function show(answer) {
-    warnings.hidden = !answer.warnings?.length;
-    patch(warnings, ...(answer.warnings ?? []).map((warning) => h('li', {}, `Warning: ${warning}`)));
+    warnings.show(answer.warnings);
     const lines = seriesOf(answer);
     plot.element.hidden = !lines;
     if (lines) plot.show(lines);
@@ -37,5 +32,5 @@ export function answerView(label, brief = false) {
     if (!table.hidden && !(brief && table.querySelector('details[open]')))
       table.replaceChildren(answerTable(answer));
   }
-  return { elements: [warnings, plot.element, table], warnings, show };
+  return { elements: [warnings.element, plot.element, table], warnings, show };
 }

@@ -34,25 +34,3 @@ export function completed(text, { field, from, to }, chosen) {
   const start = text.slice(0, from) + (field === null ? `${chosen}:` : literal(chosen));
   return { text: start + text.slice(to), caret: start.length };
 }
-
-/** The number of letters to insert, remove, or replace. @param {string} a @param {string} b */
-function distance(a, b) {
-  let row = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (let i = 0; i < a.length; ++i) {
-    const next = [i + 1];
-    for (let j = 0; j < b.length; ++j)
-      next.push(Math.min(next[j] + 1, row[j + 1] + 1, row[j] + Number(a[i] !== b[j])));
-    row = next;
-  }
-  return row[b.length];
-}
-
-/** The field that a misspelt or shortened name may mean. @param {string[]} fields @param {string} wrong */
-export function nearestField(fields, wrong) {
-  const lower = wrong.toLowerCase();
-  const far = (/** @type {string} */ field) =>
-    field.toLowerCase().endsWith(`.${lower}`) ? 0 : distance(field.toLowerCase(), lower);
-  return fields
-    .filter((field) => field !== wrong && far(field) <= (wrong.length > 4 ? 2 : 1))
-    .sort((a, b) => far(a) - far(b))[0];
-}

@@ -1,7 +1,8 @@
 // What stands above the events of Now and Search: the filter, its SQL, and the terms that match nothing.
 
+import { messageOf } from './api.js';
 import { h, patch } from './dom.js';
-import { missesOf } from './filter-check.js';
+import { checkedTerms, missesOf } from './filter-check.js';
 import { filterForm, notUnderstood } from './filter-form.js';
 import { writtenWhere } from './filter-sql.js';
 import { errorOf } from './filter.js';
@@ -9,6 +10,7 @@ import { of } from './numbers.js';
 import { eventsQuery } from './examples.js';
 import { bucketOf, go, link, rangeOf } from './view.js';
 import { vocabularyOf } from './vocabulary.js';
+import { isAboutAny, unknownFieldIn } from './warnings.js';
 
 /** @param {string} page @param {URLSearchParams} params */
 export function filterBar(page, params) {
@@ -38,32 +40,45 @@ export function filterBar(page, params) {
   );
 
   /** @param {import('./filter-check.js').Miss} miss */
-  const noteOf = ({ term, lacks, instead }) =>
+  const noteOf = ({ term, warning, instead }) =>
     h(
       'p',
       {},
-      lacks ? 'No event in this time has the field ' : 'No event in this time matches ',
-      h('code', {}, lacks ?? term),
-      '. ',
+      warning
+        ? messageOf({ message: warning })
+        : ['No event in this time matches ', h('code', {}, term), '.'],
+      ' ',
       instead && [
         h('a', { href: link(page, { q: instead.filter }) }, h('code', {}, instead.term)),
         ` matches ${of(instead.events, 'event')}.`,
       ],
     );
 
-  /** Reads the events of the range once more. @param {AbortSignal} signal */
-  async function check(signal) {
+  /** The unknown fields at the last check. @type {string | undefined} */
+  let checkedFor;
+
+  /**
+   * Reads the events of the range once more: the first time, and when other fields are unknown.
+   * @param {string[]} warnings of the page's own query @param {AbortSignal} signal
+   */
+  async function check(warnings, signal) {
+    const unknown = warnings.flatMap((one) => unknownFieldIn(one)?.field ?? []).join();
+    if (unknown === checkedFor) return;
+    checkedFor = unknown;
     const { from, to } = rangeOf(params);
     // The page's own query reports a failure.
-    const misses = await missesOf(filter, { bucket, from, to }, vocabulary, signal).catch(() => []);
+    const misses = await missesOf(filter, { bucket, from, to }, signal).catch(() => []);
     patch(notes, ...misses.map(noteOf));
   }
+  const checkedFields = isValid ? checkedTerms(filter).map(({ field }) => field) : [];
   return {
     element,
     tools,
     vocabulary,
     isValid,
     check,
+    /** The warnings that `check` does not show below the filter. @param {string[]} warnings */
+    otherWarnings: (warnings) => warnings.filter((one) => !isAboutAny(one, checkedFields)),
     isRefused: (/** @type {Error | null} */ error) => form.isRefused(filter, error),
   };
 }

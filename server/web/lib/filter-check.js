@@ -2,23 +2,23 @@
 // otherwise look like an empty time, and behind a minus like no filter at all.
 
 import { ask } from './api.js';
-import { nearestField } from './completion.js';
 import { conditionOf, whereOf } from './filter-sql.js';
-import { errorOf, inQuotes, literal, parse, termsOf } from './filter.js';
+import { canHave, errorOf, inQuotes, literal, parse, termsOf } from './filter.js';
 import { errorsFilter } from './news.js';
 import { among, join, sql } from './sql.js';
+import { isAboutAny, unknownFieldIn } from './warnings.js';
 
 /** @typedef {import('./filter.js').Term} Term */
-/** @typedef {{term: string, lacks: string | null, instead: {term: string, filter: string, events: number} | null}} Miss `lacks`: a field that no event has */
+/** @typedef {{term: string, warning: string | undefined, instead: {term: string, filter: string, events: number} | null}} Miss `warning`: the node's, if no event has the field */
 
 const maxTerms = 16;
 
-/** Other readings of a term, the likeliest first. @param {string} filter @param {Term} term @param {string[]} fields */
-export function readingsOf(filter, term, fields) {
+/** Other readings of a term, the likeliest first. @param {string} filter @param {Term} term @param {string[]} nearest other fields */
+function readingsOf(filter, term, nearest) {
   const typed = filter.slice(term.from, term.to);
-  const readings = [];
-  const near = term.field && nearestField(fields, term.field);
-  if (near) readings.push(near + typed.slice(term.field.length));
+  const readings = nearest
+    .filter((one) => canHave(one, ''))
+    .map((one) => one + typed.slice(term.field.length));
   // The sign != would be lost.
   if (term.kind === 'match' && !typed.slice(term.field.length).trimStart().startsWith('!')) {
     const [{ kind, text }, ...more] = term.patterns;
@@ -42,45 +42,61 @@ export function readingsOf(filter, term, fields) {
 /** The number of all events, and of those that meet each condition. @param {import('./sql.js').Events} range @param {import('./sql.js').Sql[]} conditions @param {AbortSignal} signal */
 async function countEach(range, conditions, signal) {
   const counts = conditions.map((one) => sql`count(*) FILTER (WHERE ${one})`);
-  const { rows, partial } = await ask(
-    sql`SELECT ${join([sql`count(*)`, ...counts], ', ')} ${among(range)}`,
-    signal,
-  );
+  const {
+    rows,
+    partial,
+    warnings = [],
+  } = await ask(sql`SELECT ${join([sql`count(*)`, ...counts], ', ')} ${among(range)}`, signal);
   const [all = 0, ...each] = /** @type {number[]} */ (rows[0] ?? []);
-  return { all, each, partial };
+  return { all, each, partial, warnings };
+}
+
+/** @param {string} filter a valid one */
+export function checkedTerms(filter) {
+  // The page's own filter for errors names more fields than most events have.
+  const own = filter.indexOf(errorsFilter);
+  return termsOf(parse(filter))
+    .map(({ term }) => term)
+    .filter(({ from }) => own < 0 || from < own || from >= own + errorsFilter.length)
+    .slice(0, maxTerms);
+}
+
+/**
+ * The node's warnings about the fields of a filter that no event has; null if the range cannot tell.
+ * @param {string} filter a valid one @param {import('./sql.js').Events} range @param {AbortSignal} signal
+ */
+export async function unknownFieldsOf(filter, range, signal) {
+  const conditions = checkedTerms(filter).flatMap(({ field }) => (field ? whereOf(`${field}:*`) : []));
+  if (conditions.length === 0) return [];
+  const { all, partial, warnings } = await countEach(range, conditions, signal);
+  return all === 0 || partial ? null : warnings.filter(unknownFieldIn);
 }
 
 /**
  * @param {string} filter a valid one @param {{bucket: string, from: number, to: number}} range
- * @param {import('./vocabulary.js').Vocabulary} vocabulary @param {AbortSignal} signal
+ * @param {AbortSignal} signal
  * @returns {Promise<Miss[]>}
  */
-export async function missesOf(filter, range, vocabulary, signal) {
-  // The page's own filter for errors names more fields than most events have.
-  const own = filter.indexOf(errorsFilter);
-  const terms = termsOf(parse(filter))
-    .map(({ term }) => term)
-    .filter(({ from }) => own < 0 || from < own || from >= own + errorsFilter.length)
-    .slice(0, maxTerms);
+export async function missesOf(filter, range, signal) {
+  const terms = checkedTerms(filter);
   if (terms.length === 0) return [];
-  const { all, each, partial } = await countEach(range, terms.map(conditionOf), signal);
+  const { all, each, partial, warnings } = await countEach(range, terms.map(conditionOf), signal);
   const missed = terms.filter((_, at) => each[at] === 0);
   if (all === 0 || partial || missed.length === 0) return [];
 
-  const fields = await vocabulary.fields();
-  const tried = missed.map((term) => [
-    term.field ? `${term.field}:*` : '*',
-    ...readingsOf(filter, term, fields),
-  ]);
+  const reported = missed.map(({ field }) => warnings.find((one) => isAboutAny(one, [field])));
+  const tried = missed.map((term, at) =>
+    readingsOf(filter, term, unknownFieldIn(reported[at] ?? '')?.nearest ?? []),
+  );
   const conditions = tried.flat().map((one) => join(whereOf(one), ' AND '));
   const { each: found } = await countEach(range, conditions, signal);
   return missed.map((term, at) => {
-    const [withField, ...counts] = found.splice(0, tried[at].length);
+    const counts = found.splice(0, tried[at].length);
     const best = counts.findIndex((events) => events > 0);
-    const reading = tried[at][best + 1];
+    const reading = tried[at][best];
     return {
       term: filter.slice(term.from, term.to),
-      lacks: withField === 0 ? term.field : null,
+      warning: reported[at],
       instead:
         best < 0
           ? null

@@ -1,6 +1,7 @@
 // What a filter means in SQL. A term about a field that an event lacks is false, and its negation is true. Pure.
 
 import { parse } from './filter.js';
+import { errorsFilter } from './news.js';
 import { anyElement, field, join, sql, text, written } from './sql.js';
 
 /** @typedef {import('./sql.js').Sql} Sql */
@@ -73,7 +74,12 @@ export function conditionOf(filter) {
 }
 
 /** The conditions that an event must meet; none for an empty filter. Throws a FilterError. @param {string} filter */
-export const whereOf = (filter) => parse(filter).map(conditionOf);
+export const whereOf = (filter) =>
+  parse(filter).map((part) => {
+    // The page's filter for errors guesses names. Within coalesce, the node warns only if all are unknown.
+    const isGuess = [errorsFilter, `(${errorsFilter})`].includes(filter.slice(part.from, part.to));
+    return isGuess ? sql`coalesce(${conditionOf(part)}, false)` : conditionOf(part);
+  });
 
 /** The same as one text with its values in it; '' for an empty filter. @param {string} filter */
 export const writtenWhere = (filter) => written(join(whereOf(filter), ' AND '));

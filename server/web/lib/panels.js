@@ -11,6 +11,7 @@ import { whereOf } from './filter-sql.js';
 import { errorOf, having } from './filter.js';
 import { markerOf } from './marks.js';
 import { address, bucketOf, columnsOf, rangeOf } from './view.js';
+import { warningList } from './warnings.js';
 
 /** @typedef {{element: HTMLElement, close: () => void}} PanelView */
 
@@ -79,7 +80,9 @@ function searchPanel(title, params) {
   const [bucket, filter, columns] = [bucketOf(params), params.get('q') ?? '', columnsOf(params)];
   const only = (/** @type {string} */ field, /** @type {string} */ value) =>
     address('search', params, { q: having(filter, field, value) });
-  const rows = element.appendChild(h('div', { class: 'results' }));
+  const warnings = warningList();
+  const rows = h('div', { class: 'results' });
+  element.append(warnings.element, rows);
   /** @param {AbortSignal} signal */
   async function read(signal) {
     // Do not pull away what a person reads.
@@ -99,6 +102,7 @@ function searchPanel(title, params) {
           ? ''
           : 'No events match in this time.',
     );
+    warnings.show(answer.warnings);
     const make = { bucket, columns, filter: only, marks: markerOf(filter), dated: span > 43200 };
     rows.replaceChildren(
       columns.length && events.length ? columnsHead(columns) : '',

@@ -5,6 +5,7 @@ import { messageOf } from './api.js';
 import { h, patch } from './dom.js';
 import { columnsHead, eventRow } from './event-list.js';
 import { behind, readEvents } from './events.js';
+import { isAboutAny, warningList } from './warnings.js';
 
 /** @typedef {import('./events.js').Cursor} Cursor */
 
@@ -23,6 +24,7 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
   /** Each read begins from the events that the one before has left. @param {() => Promise<void>} work */
   const inTurn = (work) => (reading = reading.then(work));
   const head = h('div', { 'aria-hidden': 'true' });
+  const warnings = warningList();
   const rows = h('div', {});
   const says = h('p', { role: 'status', class: 'none' }, 'Reading…');
   const [above, below] = [false, true].map((down) => {
@@ -38,16 +40,16 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     );
     return button;
   });
-  const element = h('section', { class: 'results', 'aria-label': 'Events' }, above, head, rows, says, below);
-
-  /** @param {import('./events.js').Read} event */
-  function rowOf(event) {
-    const row = eventRow(event, make);
-    const { at, rank } = /** @type {Cursor} */ (event.cursor);
-    if (around && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank)
-      row.setAttribute('aria-current', 'true');
-    return row;
-  }
+  const element = h(
+    'section',
+    { class: 'results', 'aria-label': 'Events' },
+    warnings.element,
+    above,
+    head,
+    rows,
+    says,
+    below,
+  );
 
   /**
    * Adds a page at one end. With `anew`, the page includes the cursor's event and replaces all others.
@@ -64,20 +66,14 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
         rows.replaceChildren();
         patch(head, fields.length ? columnsHead(fields) : null);
       }
+      // A later page covers only a part of the range.
+      if (anew) warnings.show(cursor ? [] : answer.warnings?.filter((one) => isAboutAny(one, fields)));
       const page = events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
-      rows[down ? 'append' : 'prepend'](...page.map(rowOf));
+      rows[down ? 'append' : 'prepend'](...page.map((event) => rowOf(event, make, around)));
       (down ? below : above).hidden = events.length <= size;
-      says.className = answer.partial ? 'wrong' : 'none';
-      patch(
-        says,
-        answer.partial
-          ? 'Some events cannot be read now, and are missing here.'
-          : shown.length
-            ? ''
-            : 'No events.',
-      );
+      showStatus(says, answer.partial, shown.length);
     } catch (error) {
       says.className = 'wrong';
       if (!signal.aborted) patch(says, messageOf(error));
@@ -99,4 +95,19 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     });
 
   return { element, showColumns, events: () => shown, ready: inTurn(begin) };
+}
+
+/** @param {import('./events.js').Read} event @param {import('./event-list.js').Make} make @param {Cursor | null} around */
+function rowOf(event, make, around) {
+  const row = eventRow(event, make);
+  const { at, rank } = /** @type {Cursor} */ (event.cursor);
+  if (around && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank)
+    row.setAttribute('aria-current', 'true');
+  return row;
+}
+
+/** @param {HTMLElement} says @param {boolean} partial @param {number} events how many are shown */
+function showStatus(says, partial, events) {
+  says.className = partial ? 'wrong' : 'none';
+  patch(says, partial ? 'Some events cannot be read now, and are missing here.' : events ? '' : 'No events.');
 }

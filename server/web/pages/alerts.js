@@ -11,6 +11,7 @@ import {
   listAlerts,
   stateOf,
   troubleOf,
+  warningsOf,
 } from '../lib/alerts.js';
 import { call, every, messageOf, reach } from '../lib/api.js';
 import { confirmRemoval } from '../lib/dialog.js';
@@ -20,6 +21,7 @@ import { chartPanel } from '../lib/panels.js';
 import { head, instead, table } from '../lib/table.js';
 import { now, when } from '../lib/time.js';
 import { address } from '../lib/view.js';
+import { warningList } from '../lib/warnings.js';
 
 export const title = 'Alerts';
 export const untimed = true;
@@ -90,9 +92,10 @@ function summaryOf(alerts) {
         h('small', {}, ` So ${firing.length > 2 ? 'do' : 'does'} ${of(firing.length - 1, 'other')}.`),
     ];
   const blind = alerts.find((one) => stateOf(one) === 'failing' || stateOf(one) === 'unknown');
-  return blind
-    ? [named(blind), stateOf(blind) === 'failing' ? ' cannot be checked.' : ' has no known state.']
-    : 'No alert fires.';
+  if (blind)
+    return [named(blind), stateOf(blind) === 'failing' ? ' cannot be checked.' : ' has no known state.'];
+  const warned = alerts.find((one) => warningsOf(one).length > 0);
+  return warned ? ['No alert fires, but ', named(warned), ' has a warning.'] : 'No alert fires.';
 }
 
 /** @param {Instance} instance */
@@ -101,7 +104,8 @@ const keyOf = ({ labels }) => JSON.stringify(labels);
 /** @param {HTMLElement} main @param {HTMLElement} headline @param {URLSearchParams} params @param {string} name */
 function alertView(main, headline, params, name) {
   const [top, charts, bottom] = [h('div', { class: 'more' }), h('div', { class: 'cause' }), h('div', {})];
-  main.append(top, charts, bottom);
+  const warnings = warningList();
+  main.append(warnings.element, top, charts, bottom);
   /** @type {(() => void)[]} */
   let ends = [];
   /** @type {string | null} */
@@ -121,6 +125,7 @@ function alertView(main, headline, params, name) {
     const active = activeOf(alert);
     const chosen = active.find((one) => keyOf(one) === params.get('labels')) ?? active[0];
     patch(headline, stateSentence(alert, chosen));
+    warnings.show(warningsOf(alert));
     patch(
       top,
       h('p', {}, alert.summary),
@@ -225,9 +230,6 @@ function definitionOf(alert) {
       {},
       `It is checked every ${lasting(alert.every_seconds)}, fires ${alert.for_seconds ? `after ${lasting(alert.for_seconds)}` : 'at once'}, `,
       alert.url ? `and is sent to ${alert.url}.` : 'and is sent nowhere.',
-    ),
-    (alert.status?.warnings ?? []).map((/** @type {string} */ one) =>
-      h('p', { class: 'remark' }, `Warning: ${one}`),
     ),
     h(
       'p',

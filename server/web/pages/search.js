@@ -17,6 +17,7 @@ import { saveButton } from '../lib/save-dialog.js';
 import { sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
 import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
+import { warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
 export const bucketed = true;
@@ -49,7 +50,7 @@ export function open(main, params) {
     end.signal,
   );
   const headline = h('h1', { class: 'headline' }, 'Reading…');
-  const warnings = h('ul', { class: 'warnings', hidden: true });
+  const warnings = warningList();
   const zoom = (/** @type {number} */ from, /** @type {number} */ to) => go('search', { from, to });
   const lanes = lanesView({ zoom, select: zoom });
   lanes.element.classList.add('plain');
@@ -64,7 +65,7 @@ export function open(main, params) {
     saveButton('search'),
     alertButton(),
   );
-  main.replaceChildren(headline, bar.element, warnings, around ? '' : lanes.element, results.element);
+  main.replaceChildren(headline, bar.element, warnings.element, around ? '' : lanes.element, results.element);
 
   async function count() {
     if (around) return patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
@@ -80,14 +81,13 @@ export function open(main, params) {
       filter ? `${of(events, 'event matches', 'events match')}.` : `${of(events, 'event')}.`,
       chart.partial ? h('small', {}, ' Some events cannot be read now, so there may be more.') : '',
     );
-    warnings.hidden = chart.warnings.length === 0;
-    patch(warnings, ...chart.warnings.map((one) => h('li', {}, `Warning: ${one}`)));
+    warnings.show(bar.otherWarnings(chart.warnings));
     lanes.element.hidden = events === 0;
     const href = link('now', { q: filter });
     lanes.show({ ...chart, what: '', lanes: chart.rows.map((row) => ({ ...row, href })) });
   }
   count().then(
-    () => bar.check(end.signal),
+    () => bar.check([], end.signal),
     (error) => {
       lanes.element.hidden = true;
       results.element.hidden = bar.isRefused(error);

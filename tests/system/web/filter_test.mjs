@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { completed, fieldsFor, nearestField, typingAt } from '../../../server/web/lib/completion.js';
+import { completed, fieldsFor, typingAt } from '../../../server/web/lib/completion.js';
 import { behind } from '../../../server/web/lib/events.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, errorOf, having, wanted } from '../../../server/web/lib/filter.js';
@@ -378,10 +378,6 @@ test('suggestions complete the field or the value at the caret', () => {
   assert.deepEqual([take('"no ans|', 'x'), take('cou|ntry', 'x'), take('ms>5|', 'x')], [null, null, null]);
   const known = ['http.status', 'country', 'status_text'];
   assert.deepEqual(fieldsFor(known, 'Sta'), ['status_text', 'http.status']);
-  assert.deepEqual(
-    ['contry', 'status', 'price'].map((one) => nearestField(known, one)),
-    ['country', 'http.status', undefined],
-  );
 });
 
 test('matches are marked, unless the term is negated or could stop the page', () => {

@@ -119,7 +119,10 @@ test('the filter completes, shows its SQL, and says what is wrong or matches not
 
   await page.fill('.filter input', 'contry:BR message:TaxServiceError');
   await page.keyboard.press('Enter');
-  await reads('.notes', /has the field contry\. country:BR matches[^]*message:TaxServiceError\* matches/);
+  await reads(
+    '.notes',
+    /has the field "?contry"?; did you mean country\? country:BR matches[^]*message:TaxServiceError\* matches/,
+  );
   await page.click('.notes a');
   await reads('.notes', /^No event in this time matches message/);
   await page.click('.notes a');
