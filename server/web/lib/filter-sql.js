@@ -42,6 +42,7 @@ function matchesAny(subject, patterns) {
   return anyOf(pieces);
 }
 
+const fraction = /^-?\d+(\.\d+|(\.\d+)?e[+-]\d+)$/i;
 /** Patterns that may spell the JSON of a whole array, as the name of a chart's row does. */
 const spellsArray = { exact: /^\[/, wildcard: /^\[|"/, regex: /\\\[|"/ };
 
@@ -50,7 +51,11 @@ export function inField(path, patterns) {
   const subject = text(path);
   if (patterns.some((one) => one.kind === 'wildcard' && one.text === '*'))
     return sql`${field(path)} IS NOT NULL`;
-  const inElement = anyElement(path, matchesAny(subject, patterns));
+  // A fraction has several spellings. Beside a number, the node reads a string as a number.
+  const fractions = patterns
+    .filter((one) => one.kind === 'exact' && fraction.test(one.text))
+    .map((one) => sql`${field(path)} = ${one.text}`);
+  const inElement = anyElement(path, anyOf([matchesAny(subject, patterns), ...fractions]));
   const whole = patterns.filter((one) => spellsArray[one.kind].test(one.text));
   return whole.length ? anyOf([inElement, matchesAny(subject, whole)]) : inElement;
 }
