@@ -55,6 +55,15 @@ std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch) {
   return element.is_number() ? NumberOf(json) : NormalJson(Value::Json(json), scratch);
 }
 
+// A field holds no interval, but the difference of two fields may be one.
+bool MayBeInterval(const Expression& expression) {
+  if (expression.kind != Kind::kNull) return expression.kind == Kind::kInterval;
+  if (expression.arguments.empty()) return expression.may_compute_time;
+  return (expression.function == FindFunction("-") &&
+          std::ranges::none_of(expression.arguments, IsNumberKind, &Expression::kind)) ||
+         std::ranges::any_of(expression.arguments, MayBeInterval);
+}
+
 // Of +, -, *, and the like.
 void InferArithmetic(Expression* call) {
   const Expression& left = call->arguments.front();
@@ -66,8 +75,8 @@ void InferArithmetic(Expression* call) {
              (right.kind == Kind::kTime && call->function->name == "+")) {
     const Expression& time = left.kind == Kind::kTime ? left : right;
     const Expression& shift = left.kind == Kind::kTime ? right : left;
-    call->kind = Kind::kTime;
-    const bool gains_clock = time.time_type == TimeType::kDate && shift.kind == Kind::kInterval;
+    const bool gains_clock = time.time_type == TimeType::kDate && MayBeInterval(shift);
+    call->kind = gains_clock && shift.kind == Kind::kNull ? Kind::kNull : Kind::kTime;
     call->time_type = gains_clock ? TimeType::kLocal : time.time_type;
   } else if (right.kind == Kind::kTime) {
     call->kind = Kind::kInterval;  // from the time in a field
