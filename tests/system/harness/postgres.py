@@ -22,9 +22,9 @@ def leave(psql, folder):
 
 
 class PostgresTest(support.NodeTest):
-    def run_psql(self, nodes, *arguments, **pipes):
+    def run_psql(self, nodes, *arguments, prefix="carillon-psql-", **pipes):
         # The server of root's tests is another user, who cannot enter self.root.
-        self.folder = tempfile.mkdtemp(prefix="carillon-psql-", dir="/tmp")
+        self.folder = tempfile.mkdtemp(prefix=prefix, dir="/tmp")
         self.addCleanup(shutil.rmtree, self.folder)
         self.psql = self.spawn(
             support.CLI, "psql", "--data", self.folder, "--http",

@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import os
+import pathlib
 import time
 
 from harness import support
@@ -86,6 +87,20 @@ class CatalogTest(support.NodeTest):
         self.assertIn("reserved", self.http(400, "PUT", "/v1/buckets/hooks", {})["detail"])
         self.assert_done(self.node.cli("bucket", "create", "claims-data"))
         self.assertIn(b"billing", self.cli("group", "list").stdout)
+
+    def test_a_finished_export_goes_with_its_bucket_and_its_files_stay(self):
+        files = pathlib.Path(self.root, "files")
+        export = ("--bucket", "old", "export", files, "--from", "-3h", "--to", "-1h")
+        self.cli("bucket", "create", "old")
+        self.node.output("--bucket", "old", "load", "--time", "-2h", "-", stdin=b'{"type":"WEB"}')
+        self.cli(*export)
+        (written,) = files.glob("**/*.ndjson.zst")
+        content = written.read_bytes()
+        self.cli("bucket", "remove", "old", "--yes")
+        self.assertEqual(self.http(200, "GET", "/v1/groups")["groups"], [])
+        self.cli("bucket", "create", "old")
+        self.node.cli(*export)
+        self.assertEqual(written.read_bytes(), content)
 
     def test_a_short_ttl_warns_of_views(self):
         self.cli("bucket", "set", "shop", "--ttl", "1h")

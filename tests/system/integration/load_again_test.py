@@ -169,5 +169,81 @@ class LoadAgainTest(support.NodeTest):
         self.assertEqual(len(self.read(node).splitlines()), 60)
 
 
+class OtherFormTest(support.NodeTest):
+    """An earlier load made other JSON of the same lines. Lines of JSON under the same --source
+    give the chunks that 0.2.0 stored; upgrade_manual_test.py uses that release itself."""
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.second = int(time.time()) - 600
+
+    def load(self, data, code=0, source="file"):
+        done = self.node.cli("load", "--source", source, "--type", "log", "-", cwd=self.root,
+                             stdin=data if isinstance(data, bytes) else data.encode())
+        return self.assert_done(done, code).stderr
+
+    def load_as_json(self, events):
+        self.load("".join(json.dumps(event, separators=(",", ":")) + "\n" for event in events))
+
+    def stored(self, field):
+        read = self.node.output("read", "--from", "-1h")
+        return sorted(json.loads(line)[field] for line in read.splitlines())
+
+    def rows(self, cells):
+        return [{"time": self.second + n // 4, "n": n, "x": x} for n, x in enumerate(cells)]
+
+    def table(self, rows):
+        return "time;n;x\n" + "".join("{time};{n};{x}\n".format(**row) for row in rows)
+
+    def test_a_table_whose_cells_have_other_types_now(self):
+        kinds = (["0,50", "1.250,75"], ["01067", 20095], ["NA", 7, 8, 9], ["1e3", "+7", 5])
+        for number, kind in enumerate(kinds):
+            self.second += 30
+            rows = self.rows(self.random.choices(kind, k=40))
+            self.load_as_json(rows[:self.random.randrange(10, 30)])
+            for count in (33, 40, 40):
+                self.load(self.table(rows[:count]))
+            self.assertEqual(self.stored("n"), sorted([*range(40)] * (number + 1)), kind)
+
+    def test_a_column_changes_its_type_as_the_file_grows(self):
+        rows = self.rows([20095] * 10 + ["01067"])
+        self.load(self.table(rows[:10]))
+        self.load(self.table(rows))
+        self.assertEqual(self.stored("n"), [*range(11)])
+
+    def test_other_rows_and_other_files_are_stored(self):
+        self.load_as_json(self.rows(["1,50", "2,50"]))
+        self.load(self.table(self.rows(["1,50", "2,50"])), source="another")
+        self.load(self.table(self.rows(["15,0", "2,50"])))
+        self.assertEqual(self.stored("n"), [0, 0, 0, 1, 1, 1])
+
+    def test_it_stops_at_rows_of_which_some_were_deleted(self):
+        rows = self.rows(["1,50"] * 8)
+        self.load_as_json(rows)
+        self.node.output("delete", "--from", "-1h", "--to", "now", "--where", "n = 4", "--yes")
+        self.assertIn(b"stored twice", self.load(self.table(rows), code=1))
+        self.assertEqual(self.stored("n"), [0, 1, 2, 3, 5, 6, 7])
+
+    def test_stack_traces_that_were_stored_line_by_line(self):
+        moment = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(self.second))
+        lines = [f"{moment} ERROR one", "\tat a", "\tat b", f"{moment} INFO two"]
+        for count in (2, 4):  # the second chunk begins within the trace
+            self.load_as_json({"time": moment, "message": line.strip()} for line in lines[:count])
+        self.load("\n".join([*lines, f"{moment} INFO three", ""]))
+        self.assertEqual(len(self.stored("message")), 5)
+
+    def test_an_archive_that_was_loaded_as_one_file(self):
+        lines = [json.dumps(row) + "\n" for row in self.rows([1] * 18)]
+        self.load("".join(lines[:14]))
+        zipped = io.BytesIO()
+        with zipfile.ZipFile(zipped, "w") as archive:
+            for first in (0, 6, 12):
+                archive.writestr(f"{first}.ndjson", "".join(lines[first:first + 6]))
+        for _ in range(2):
+            self.load(zipped.getvalue())
+            self.assertEqual(self.stored("n"), [*range(18)])
+
+
 if __name__ == "__main__":
     support.main()

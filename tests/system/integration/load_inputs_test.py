@@ -135,5 +135,21 @@ class LoadInputsTest(support.NodeTest):
         self.assertEqual(self.numbers(), [0, 1, 2])
 
 
+class SpreadsheetDayTest(support.NodeTest):
+    def test_a_day_number_is_not_filed_in_1970(self):
+        node = self.start()
+        node.output("bucket", "set", "events", "--ttl", "forever")
+        for text, options, code, filed_in_1970 in (
+                (b"timestamp,n\n20251224,1\n46015.5868,2\n", (), 3, 0),
+                (b'{"timestamp":46015.5868}\n{"timestamp":"46016"}\n', (), 3, 0),
+                (b'{"timestamp":46015}\n', ("--shift-to", "now"), 0, 0),
+                (b'{"timestamp":46015}\n', ("--time-format", "unix"), 0, 1),
+                (b'{"timestamp":5}\n{"timestamp":46015}\n', (), 0, 3)):
+            self.assert_done(node.cli("load", "--type", "A", *options, "-", stdin=text,
+                                      cwd=self.root), code)
+            early = node.output("read", "--from", 0, "--to", "1971-01-01")
+            self.assertEqual(len(early.splitlines()), filed_in_1970, text)
+
+
 if __name__ == "__main__":
     support.main()

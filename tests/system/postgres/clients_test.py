@@ -36,6 +36,10 @@ class ClientsTest(postgres.PostgresTest):
             with self.subTest(look.__name__):
                 look()
 
+    def test_a_directory_whose_path_is_too_long_for_a_socket(self):
+        self.run_psql([self.start()], "--", "-qAtXc", "SELECT 7", prefix="carillon-psql-" * 9)
+        self.assertEqual((self.psql.stdout.read(), self.psql.wait()), (b"7\n", 0))
+
     def run_example(self, command, text="", **options):
         """Its output, with the address and the password of this test's server."""
         text = text.replace("PASSWORD", self.url.split(":")[2].split("@")[0])
