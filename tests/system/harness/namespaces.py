@@ -4,14 +4,18 @@ Addresses are of 192.0.2.0/24 and seen in these namespaces only. Needs root, ipr
 """
 
 import ctypes
+import fcntl
 import os
 import shutil
+import socket
+import struct
 import subprocess
 
 from harness import support
 
 LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNET = 0x40000000
+CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 PREFIX = "192.0.2."
 TEST_HOST = 250
 COMMAND_SECONDS = 10
@@ -44,6 +48,15 @@ def enter(descriptor):
     """This thread, and what it starts from now on."""
     if LIBC.setns(descriptor, CLONE_NEWNET) != 0:
         raise OSError(ctypes.get_errno(), "setns")
+
+
+def enter_own_network():
+    """Gives this process a loopback of its own, and no other network. False: not allowed."""
+    if LIBC.unshare(CLONE_NEWNET | (CLONE_NEWUSER if os.geteuid() else 0)) != 0:
+        return False
+    with socket.socket(type=socket.SOCK_DGRAM) as any_socket:
+        fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", IFF_UP))
+    return True
 
 
 class Namespace:

@@ -19,6 +19,11 @@ FULL_QUERIES = (
     "SELECT count(*) AS deleted FROM history WHERE visitor = 'v5'",
     "SELECT t, page, n, visitors, p50 FROM pages ORDER BY t, page",
 )
+MORE_QUERIES = (
+    "SELECT type, count(*), sum(ms), count(*) FILTER (WHERE visitor = 'v5') AS v5 FROM history "
+    "GROUP BY 1 ORDER BY 1",
+    "SELECT page, sum(n) FROM pages GROUP BY 1 ORDER BY 1",
+)
 
 
 def path(commit, *names):
@@ -43,6 +48,19 @@ NEWEST = ALL[-1]
 AFTER_FIRST = [commit for commit in ALL if commit != FIRST]
 
 
+def having(*names):
+    """The releases that have this file."""
+    return [commit for commit in ALL if os.path.exists(path(commit, *names))]
+
+
+def programs(commit):
+    """The directory of a release's programs."""
+    directory = os.path.join(support.REPOSITORY, "build", "released", commit, "bin")
+    if not os.path.isdir(directory):
+        raise AssertionError(f"{directory} is missing: run tests/system/build_release {commit}")
+    return directory
+
+
 def for_each(commits):
     """Replaces a test class by one subclass per release, with the release in `commit`."""
     def replace(base):
@@ -62,6 +80,27 @@ def full_answers(output_of):
         listed = json_list(output_of("--format", "json", noun, "list"))
         text += "".join(f"{noun} {one['name']}\n" for one in listed)
     return text
+
+
+def more_answers(start, directory):
+    """The text of more-answers.txt, from the unpacked `directory`. `start(path)` starts a node."""
+    def state(title, node):
+        text = "".join(node.output("sql", "--all", "--as", "csv", sql).decode()
+                       for sql in MORE_QUERIES)
+        (alert,) = json_list(node.output("--format", "json", "alert", "list"))
+        with node.client() as client:
+            item = client.get("/v1/saved/shop").json()
+        return (f"== {title}\n{text}alert {alert['name']}\n"
+                f"{item['kind']} {item['title']} {item['content']}\n")
+
+    text = state("the node", start(os.path.join(directory, "node")))
+    empty, backup = start(os.path.join(directory, "empty")), os.path.join(directory, "backup")
+    empty.output("restore", backup, "--with", "alerts")
+    text += state("the backup, restored", empty)
+    with open(os.path.join(directory, "before-deletion"), encoding="ascii") as file:
+        moment = file.read().strip()
+    empty.output("restore", backup, "--bucket", "history", "--as-of", moment, "--yes")
+    return text + state("its deletion undone", empty)
 
 
 def json_list(printed):

@@ -10,30 +10,15 @@ import itertools
 import json
 import os
 import shutil
-import socket
-import struct
 import subprocess
 import threading
 import time
 import urllib.parse
 
-from harness import collector, hook_program, releases, support
+from harness import collector, hook_program, namespaces, releases, support
 
 HISTORY = ("--bucket", "history")
 EVERYTHING = ("--from", 0)
-
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
-SIOCSIFFLAGS, IFF_UP = 0x8914, 1
-
-
-def enter_own_network():
-    """A loopback of this test alone, on which the ports of a stored ring are free.
-
-    Where that is not allowed, the test stays in the network of the machine.
-    """
-    if support.LIBC.unshare(CLONE_NEWNET | (CLONE_NEWUSER if os.geteuid() else 0)) == 0:
-        with socket.socket(type=socket.SOCK_DGRAM) as any_socket:
-            fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", IFF_UP))
 
 
 def fields_of(old, new):
@@ -265,8 +250,11 @@ class FullNodeTest(ReleaseTest):
         self.node = self.start()
         self.printed("ring", "upgrade", "--finish")
         self.add_event(later - 60)
-        self.wait_until(lambda: b"misses changes" in self.printed("group", "show", "billing"),
-                        "the status warns")
+        if self.commit == releases.AFTER_FIRST[0]:  # only 0.2.0 forgets what a group has had
+            self.wait_until(lambda: b"misses changes" in self.printed("group", "show", "billing"),
+                            "the status warns")
+        else:
+            self.assertNotIn(b"misses changes", self.printed("group", "show", "billing"))
         self.printed(*HISTORY, "group", "create", "new", "--from", 0)
         self.assertNotIn(b"misses changes", self.printed("group", "show", "new"))
 
@@ -335,7 +323,8 @@ class FullNodeTest(ReleaseTest):
         event = self.add_event(first)
         self.printed(*export)
         new = files_in(destination)
-        del new["_history.manifest"]  # the owner file
+        del new["_history.manifest"]  # the owner file, which 0.2.0 did not write
+        old.pop("_history.manifest", None)
         (late_name,) = new.keys() - old.keys()
         late = subprocess.check_output(["zstd", "-dc"], input=new[late_name][0])
         self.assertEqual(json.loads(late), event)
@@ -347,6 +336,30 @@ class FullNodeTest(ReleaseTest):
                           for name, (data, _) in new.items()})
 
 
+@releases.for_each(releases.having("more.tar.zst"))
+class BackupTest(ReleaseTest):
+    """A node with an alert, a board, and a deletion; and its backup from before and after that."""
+
+    seconds_later = 3600
+
+    def test_the_node_and_its_backup_answer_as_the_release_did(self):
+        directory = self.unpack("more")
+        self.assert_done(support.run_cli("backup", "verify", f"{directory}/backup", "--read"))
+        self.assertEqual(releases.more_answers(self.start, directory),
+                         self.read("more-answers.txt").decode())
+
+    def test_the_backup_continues(self):
+        directory = self.unpack("more")
+        node = self.start(f"{directory}/node")
+        node.output(*HISTORY, "load", "--time", "now", "-", stdin=b'{"type": "WEB"}')
+        node.output("backup", f"{directory}/backup", "--once")
+        empty = self.start()
+        empty.output("restore", f"{directory}/backup")
+        read = (*HISTORY, "read", *EVERYTHING, "--to", "now+1m")
+        self.assertEqual(len(empty.output(*read).splitlines()), 5981)
+        self.assertEqual(empty.output(*read), node.output(*read))
+
+
 if __name__ == "__main__":
-    enter_own_network()
+    namespaces.enter_own_network()  # where the ports of a stored ring are free
     support.main()

@@ -14,6 +14,8 @@ import time
 import tomllib
 import unittest
 
+import yaml
+
 from harness import collector, hook_program, releases, support
 
 PROGRAMS = ("carillon", "carillond", "carillon-collector")
@@ -330,6 +332,42 @@ class WiderAnswers(Answers):
                                   ("group remove", "readers")):
             yield from self.answer(node, label, *arguments)
 
+    def describe_catalog(self, node, second):
+        """Posted events, the feed, definitions by HTTP, alerts, saved items, and jobs."""
+        view = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM events GROUP BY t"
+        alert = "SELECT count(*) AS n FROM events WHERE time > '-1d'"
+        yield from self.answer(node, "alert create", "busy", alert)
+        yield from self.answer(node, "alert test", "busy")
+        self.wait_until(lambda: b"firing" in node.output("alert", "list"), "the alert fires")
+        for label, *arguments in (("alert list",), ("alert show", "busy"), ("job list",)):
+            yield from self.answer(node, label, *arguments)
+        with node.client() as client:
+            for method, path, body in (
+                    ("POST", "/v1/events", {"type": "WEB", "timestamp": second}),
+                    ("GET", "/v1/changes", None), ("GET", "/v1/jobs", None),
+                    ("PUT", "/v1/views/counts", {"sql": view}),
+                    ("DELETE", "/v1/views/counts", None),
+                    ("PUT", "/v1/groups/all", {"bucket": "events"}), ("GET", "/v1/groups", None),
+                    ("DELETE", "/v1/groups/all", None),
+                    ("PUT", "/v1/saved/shop", {"kind": "board", "title": "Shop", "content": "{}",
+                                               "buckets": ["events"], "version": 0}),
+                    ("GET", "/v1/saved", None), ("GET", "/v1/alerts", None),
+                    ("DELETE", "/v1/alerts/busy", None)):
+                yield from self.route(client, method, path, body)
+            yield from self.route(client, "GET", "/v1/hours", from_=second)
+
+    def describe_copies(self, node):
+        backup = os.path.join(self.root, "backup")
+        yield from self.answer(node, "backup", backup, "--once")
+        yield from self.answer(node, "backup verify", backup)
+        yield from self.answer(node, "backup prune", backup, "--keep", "400d")
+        with node.client() as client:
+            yield from self.route(client, "GET", "/v1/copies")
+        other = self.start(os.path.join(self.root, "other"))
+        yield from self.answer(other, "restore", backup)
+        yield from self.answer(other, "replicate", node.grpc, "--dc", 1, "--once")
+        self.stop(other)
+
     def describe_top(self, node):
         """While requests arrive: `top` omits the rates of an idle node."""
         with concurrent.futures.ThreadPoolExecutor() as pool, node.client() as client:
@@ -419,7 +457,9 @@ class WiderAnswers(Answers):
         second = int(time.time()) - 2 * 3600  # a view stores only hours that are over
         yield from self.describe_events(node, second)
         yield from self.describe_feeds(node, second)
-        for describe in (self.describe_collectors, self.describe_ring, self.describe_users):
+        yield from self.describe_catalog(node, second)
+        for describe in (self.describe_copies, self.describe_collectors, self.describe_ring,
+                         self.describe_users):
             yield from describe(node)
         self.stop(node)
         for label in ("check", "segment losses"):
@@ -497,6 +537,29 @@ class TablesTest(unittest.TestCase):
         self.assertGreater(len(names), 0)
         for name in names:
             run(program("carillon-collector"), "--config", name, "config", "check", cwd=directory)
+
+
+def describe_openapi(path):
+    """A line for each operation, each of its responses, and each property of a schema."""
+    with open(path, encoding="utf-8") as file:
+        api = yaml.safe_load(file)
+    for route, methods in api["paths"].items():
+        for method, operation in methods.items():
+            for status in operation["responses"] if "responses" in operation else ():
+                yield f"{method} {route} {operation['operationId']} {status}"
+    for name, schema in api["components"]["schemas"].items():
+        yield from (f"{name}.{field}" for field in schema.get("properties", ()))
+
+
+@releases.for_each(releases.having("surface", "openapi.yaml"))
+class OpenApiTest(unittest.TestCase):
+    commit = None
+
+    def test_a_generated_client_finds_its_operations_and_fields(self):
+        released = set(describe_openapi(releases.path(self.commit, "surface", "openapi.yaml")))
+        self.assertGreater(len(released), 200)
+        now = set(describe_openapi(os.path.join(support.REPOSITORY, "docs", "openapi.yaml")))
+        self.assertEqual(sorted(released - now), [])
 
 
 def write(directory):
