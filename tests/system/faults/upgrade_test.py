@@ -12,7 +12,6 @@ import time
 from harness import cluster, collector, releases, support
 
 RELEASED = os.environ.get("CARILLON_UPGRADE_FROM") or releases.NEWEST
-PROGRAMS = os.path.join(support.REPOSITORY, "build", "released", RELEASED, "bin")
 MIXED_SECONDS = 4 * cluster.ROUNDS
 EVENTS = 50
 FINISH = b"carillon ring upgrade --finish"
@@ -21,11 +20,8 @@ FINISH = b"carillon ring upgrade --finish"
 class UpgradeTest(cluster.ClusterTest):
     def setUp(self):
         super().setUp()
-        self.released = {name: os.path.join(PROGRAMS, name)
+        self.released = {name: os.path.join(releases.programs(RELEASED), name)
                          for name in ("carillond", "carillon", "carillon-collector")}
-        for path in self.released.values():
-            self.assertTrue(os.path.exists(path),
-                            f"{path} is missing: run tests/system/build_release {RELEASED}")
 
     def make_member(self, name):
         """Of the released version, until it is upgraded."""
