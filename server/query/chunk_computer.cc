@@ -1,7 +1,5 @@
 #include "server/query/chunk_computer.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <numeric>
 #include <span>
@@ -9,6 +7,7 @@
 #include "base/coding.h"
 #include "base/event_time.h"
 #include "base/log.h"
+#include "base/thread_priority.h"
 #include "query/column_scan.h"
 #include "query/fingerprint.h"
 #include "server/query/column_files.h"
@@ -370,8 +369,7 @@ void ChunkComputer::Start(ComputeTask task, Done done) {
 }
 
 void ChunkComputer::Loop() {
-  // Of this thread alone, on Linux.
-  (void)::setpriority(PRIO_PROCESS, 0, kNice);
+  LowerThreadPriority(kNice);
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });

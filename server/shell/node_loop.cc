@@ -1,10 +1,12 @@
 #include "server/shell/node_loop.h"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "base/flush_scope.h"
 #include "base/log.h"
+#include "base/thread_priority.h"
 #include "server/node/node.h"
 #include "server/node/own_chunk.h"
 #include "server/shell/claim_writes.h"
@@ -174,7 +176,13 @@ void NodeLoop::Cancel(RequestId request) {
 void NodeLoop::Post(Posted posted) {
   std::unique_lock lock(queue_mutex_);
   queue_.push_back(std::move(posted));
-  if (!running_) Run(&lock);  // otherwise whoever runs the node takes it
+  if (running_) return;  // whoever runs the node takes it
+  if (!HasLowThreadPriority()) return Run(&lock);
+  lock.unlock();
+  Delegate([this] {
+    std::unique_lock running(queue_mutex_);
+    Run(&running);
+  });
 }
 
 // Requires: the lock is held. No input is left behind: each thread that lets go of the node looks
@@ -255,21 +263,28 @@ void NodeLoop::ArmTimer(std::optional<Instant> deadline) {
   if (sooner) timer_wake_.notify_one();
 }
 
+void NodeLoop::Delegate(std::function<void()> work) const {
+  {
+    const std::lock_guard lock(timer_mutex_);
+    delegated_.push_back(std::move(work));
+  }
+  timer_wake_.notify_one();
+}
+
 void NodeLoop::TimerLoop() {
   std::unique_lock lock(timer_mutex_);
   while (!timer_stop_) {
-    if (!tick_at_) {
-      timer_wake_.wait(lock);
-      continue;
-    }
-    const Duration left = *tick_at_ - clock_->Now();
-    if (left > Duration::zero()) {
+    const Duration left = tick_at_ ? *tick_at_ - clock_->Now() : std::chrono::hours(1);
+    const bool is_due = left <= Duration::zero();
+    if (!is_due && delegated_.empty()) {
       timer_wake_.wait_for(lock, left);
       continue;
     }
-    tick_at_.reset();
+    if (is_due) tick_at_.reset();
+    const std::vector<std::function<void()>> delegated = std::exchange(delegated_, {});
     lock.unlock();
-    PostCompletion(TickInput{});
+    if (is_due) PostCompletion(TickInput{});
+    for (const std::function<void()>& work : delegated) work();
     lock.lock();
   }
 }
@@ -453,6 +468,12 @@ std::vector<Transfer> NodeLoop::transfers() const {
 }
 
 void NodeLoop::Look(const std::function<void(const Node&)>& look) const {
+  if (HasLowThreadPriority()) {
+    const auto task = std::make_shared<std::packaged_task<void()>>([&] { Look(look); });
+    const std::future<void> done = task->get_future();
+    Delegate([task] { (*task)(); });
+    return done.wait();
+  }
   const std::lock_guard lock(node_mutex_);
   look(*node_);
 }

@@ -46,6 +46,9 @@ using SaveRingState =
 // their order. Whoever posts while nobody runs the node runs it, until the queue is empty; one
 // thread more posts a tick when the node's deadline comes. Decides nothing.
 //
+// A thread of low priority (base/thread_priority.h) could lose the CPU while all others wait for
+// the node. So the timer's thread runs the node for it, and also its calls of Look.
+//
 // Work that costs by the byte is done outside that turn. After each batch of inputs the thread lets
 // go of the node, and only then writes the frames that the batch has queued and reads the chunks
 // that it wants. Other threads step the node meanwhile.
@@ -144,6 +147,7 @@ class NodeLoop final : public PeerSink {
   std::vector<ReadDone> ReadAtOnce(std::vector<ReadChunk> reads);
   std::optional<StreamItem> ReadDirectly(const GetChunksInput& get) const;
   void ArmTimer(std::optional<Instant> deadline);
+  void Delegate(std::function<void()> work) const;  // to the timer's thread
   void TimerLoop();
   void StopTimer();
   void Forget(RequestId stream);
@@ -203,8 +207,9 @@ class NodeLoop final : public PeerSink {
   std::unordered_map<std::uint64_t, Reader> receivers_;
   std::unordered_map<std::uint64_t, std::function<void(PeerReply)>> peer_askers_;
 
-  std::mutex timer_mutex_;
-  std::condition_variable timer_wake_;
+  mutable std::mutex timer_mutex_;
+  mutable std::condition_variable timer_wake_;
+  mutable std::vector<std::function<void()>> delegated_;
   std::optional<Instant> tick_at_;
   bool timer_stop_ = false;
   std::thread timer_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/flush_scope.h"
+#include "base/thread_priority.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {
@@ -20,6 +21,21 @@ TEST_F(NodeLoopTest, AnswersAPutWhoseBytesAreStored) {
   const auto chunk = machine_.store->ReadChunk(RefOf(TestChunk(1, "")));
   ASSERT_TRUE(chunk.ok());
   EXPECT_EQ(chunk->value.view(), "bytes");
+}
+
+TEST_F(NodeLoopTest, AThreadOfLowPriorityNeitherRunsNorLocksTheNode) {
+  std::promise<bool> answered_at_low_priority;
+  bool looked_at_low_priority = true;
+  std::thread([&] {
+    LowerThreadPriority(1);
+    const CreateBucketInput refused = BucketOf("no name");  // is answered in its first step
+    loop_.Ask(refused.request, refused,
+              [&](const Answer&) { answered_at_low_priority.set_value(HasLowThreadPriority()); });
+    loop_.Look([&](const Node&) { looked_at_low_priority = HasLowThreadPriority(); });
+    PutAndCommit(3);
+  }).join();
+  EXPECT_FALSE(answered_at_low_priority.get_future().get());
+  EXPECT_FALSE(looked_at_low_priority);
 }
 
 TEST_F(NodeLoopTest, HandsTheStoresRefusalOn) {
