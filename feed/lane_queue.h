@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace carillon {
+
+// As the pause before a task's next step: only a Wake starts that step.
+inline constexpr Duration kUntilWoken = Duration::max();
+
+// Decides when the tasks of one lane of the Scheduler run their steps. A task runs one step at a
+// time, and the task that has been due longest goes first. Pure. One caller at a time.
+class LaneQueue {
+ public:
+  using Id = std::uint64_t;
+  static constexpr Duration kWidenAfter = std::chrono::milliseconds(200);
+  static constexpr Duration kFirstBackoff = std::chrono::milliseconds(100);
+  static constexpr Duration kMaxBackoff = std::chrono::seconds(5);
+
+  // How many steps run at once. The width doubles whenever a due task has waited for kWidenAfter,
+  // and shrinks when no task waits.
+  struct Width {
+    std::size_t min = 1;
+    std::size_t max = 1;
+  };
+  explicit LaneQueue(const Width& limits) : limits_(limits), width_(limits.min) {}
+
+  // Ids are never reused.
+  Id Add(Duration pause, Instant now);
+  // Makes the task due now, or at the end of its running step. Ignores a removed task.
+  void Wake(Id id, Instant now);
+  // Also ends the task's running step.
+  void Remove(Id id, Instant now);
+
+  // When Begin will return a task. Instant::max(): not before another call changes the queue.
+  Instant NextBegin() const;
+  // The task whose step the caller must run now.
+  std::optional<Id> Begin(Instant now);
+  // `pause`: before the next step; nullopt: the step failed, and the task backs off. Returns the
+  // task's failures in a row.
+  std::uint64_t End(Id id, std::optional<Duration> pause, Instant now);
+  bool IsRunning(Id id) const { return running_.contains(id); }
+
+ private:
+  struct Task {
+    Instant due_at = Instant::max();  // during a step: the time of a Wake
+    std::uint64_t failures = 0;
+  };
+  void RunWithin(Id id, Duration pause, Instant now);
+  void EndStep(Id id, Instant now);
+
+  const Width limits_;
+  std::size_t width_;
+  Instant widened_at_;
+  Id last_id_ = 0;
+  std::map<Id, Task> tasks_;
+  std::set<Id> running_;
+  std::set<std::pair<Instant, Id>> waiting_;  // by `due_at`; none that runs or awaits a Wake
+};
+
+}  // namespace carillon

@@ -1,0 +1,16 @@
+#pragma once
+
+namespace carillon {
+
+class BucketStore;
+class Scheduler;
+class SharedFeed;
+
+// The cluster, its changes, and the threads for code above the core. All outlive their users.
+struct Runtime {
+  BucketStore* store = nullptr;
+  SharedFeed* feed = nullptr;
+  Scheduler* scheduler = nullptr;
+};
+
+}  // namespace carillon

@@ -1,0 +1,206 @@
+#include "feed/scheduler.h"
+
+#include <algorithm>
+#include <list>
+#include <optional>
+#include <thread>
+
+#include "base/log.h"
+#include "base/thread_priority.h"
+
+namespace carillon {
+
+// The threads of one lane. While the queue has a next step, at least one idle thread waits for it.
+class Scheduler::Workers {
+ public:
+  Workers(TaskLane lane, const LaneQueue::Width& width, int nice)
+      : lane_(lane), nice_(nice), queue_(width) {}
+
+  ~Workers() {
+    std::unique_lock lock(mutex_);
+    closing_ = true;
+    changed_.notify_all();
+    changed_.wait(lock, [this] { return threads_.empty(); });
+    if (last_ended_.joinable()) last_ended_.join();
+  }
+
+  // 0: the group has refused the task.
+  LaneQueue::Id Add(TaskGroup* group, TaskGroup::Task task, bool must_run) {
+    const std::lock_guard lock(mutex_);
+    const LaneQueue::Id id = queue_.Add(task.first_pause, Now());
+    if (!group->Admit({lane_, id}, must_run)) {
+      queue_.Remove(id, Now());
+      return 0;
+    }
+    entries_[id] = {.group = group, .task = std::move(task), .must_run = must_run};
+    ProvideThread();
+    return id;
+  }
+
+  void Wake(LaneQueue::Id id) {
+    const std::lock_guard lock(mutex_);
+    queue_.Wake(id, Now());
+    ProvideThread();
+  }
+
+  // A running task is removed by its thread, after the step.
+  void Cancel(LaneQueue::Id id) {
+    std::unique_lock lock(mutex_);
+    if (!entries_.contains(id) || entries_.at(id).must_run || queue_.IsRunning(id)) return;
+    queue_.Remove(id, Now());
+    Destroy(id, &lock);
+  }
+
+ private:
+  struct Entry {
+    TaskGroup* group = nullptr;
+    TaskGroup::Task task;
+    bool must_run = false;
+  };
+  using Lock = std::unique_lock<std::mutex>;
+
+  static Instant Now() { return SystemClock().Now(); }
+
+  void ProvideThread() {
+    if (queue_.NextBegin() == Instant::max()) return;
+    if (idle_ > 0) return changed_.notify_one();
+    ++idle_;
+    const auto self = threads_.emplace(threads_.end());
+    *self = std::thread([this, self] { Work(self); });
+  }
+
+  // Each thread that ends joins the one that ended before it.
+  void Work(std::list<std::thread>::iterator self) {
+    if (nice_ != 0) LowerThreadPriority(nice_);
+    Lock lock(mutex_);
+    while (const std::optional<LaneQueue::Id> id = AwaitStep(&lock)) {
+      --idle_;
+      ProvideThread();
+      RunStep(*id, &lock);
+      ++idle_;
+    }
+    --idle_;
+    std::thread earlier = std::exchange(last_ended_, std::move(*self));
+    threads_.erase(self);
+    changed_.notify_all();  // another idle thread takes over the timer
+    lock.unlock();
+    if (earlier.joinable()) earlier.join();
+  }
+
+  // nullopt: the lane does not need this thread.
+  std::optional<LaneQueue::Id> AwaitStep(Lock* lock) {
+    constexpr std::size_t kMaxIdleThreads = 3;
+    constexpr Duration kMaxIdleTime = std::chrono::seconds(5);
+    const Instant end_at = Now() + kMaxIdleTime;
+    while (!closing_) {
+      const Instant now = Now();
+      if (const std::optional<LaneQueue::Id> id = queue_.Begin(now)) return id;
+      const Instant next = queue_.NextBegin();
+      const bool is_needed = idle_ == 1 && next != Instant::max();
+      if (!is_needed && (idle_ > kMaxIdleThreads || now >= end_at)) break;
+      changed_.wait_for(*lock, (is_needed ? next : std::min(next, end_at)) - now);
+    }
+    return std::nullopt;
+  }
+
+  void RunStep(LaneQueue::Id id, Lock* lock) {
+    constexpr std::uint64_t kLoggedFailure = 3;
+    const Entry& entry = entries_.at(id);
+    lock->unlock();
+    const StatusOr<Duration> pause = entry.task.step();
+    lock->lock();
+    if ((pause.ok() && *pause == kTaskDone) || entry.group->stopping()) {
+      Destroy(id, lock);
+      return queue_.Remove(id, Now());
+    }
+    const auto failures = queue_.End(id, pause.ok() ? std::optional(*pause) : std::nullopt, Now());
+    if (failures == kLoggedFailure) {
+      LogWarning("{} is delayed: {}", entry.task.name, ToString(pause.status()));
+    }
+  }
+
+  // Destroys the step's captures without the lock, and before the group's Stop can return.
+  void Destroy(LaneQueue::Id id, Lock* lock) {
+    auto entry = entries_.extract(id);
+    lock->unlock();
+    entry.mapped().task.step = nullptr;
+    entry.mapped().group->Release({lane_, id});
+    lock->lock();
+  }
+
+  const TaskLane lane_;
+  const int nice_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable changed_;
+  LaneQueue queue_;
+  std::map<LaneQueue::Id, Entry> entries_;
+  std::list<std::thread> threads_;
+  std::thread last_ended_;
+  std::size_t idle_ = 0;  // threads that run no step
+  bool closing_ = false;
+};
+
+Scheduler::Scheduler() {
+  const auto add = [this](TaskLane lane, const LaneQueue::Width& width, int nice = 0) {
+    lanes_[lane] = std::make_unique<Workers>(lane, width, nice);
+  };
+  add(TaskLane::kUpkeep, {.min = 16, .max = 16});
+  // More than the queries that a node runs at once, for which some calls wait.
+  add(TaskLane::kCalls, {.min = 40, .max = 40});
+  add(TaskLane::kFollowers, {.min = 2, .max = 64});
+  add(TaskLane::kJobs, {.min = 64, .max = 64});
+  add(TaskLane::kJobSlices, {.min = 64, .max = 64});
+  add(TaskLane::kCounts, {.min = 1, .max = 1}, /*nice=*/10);
+  add(TaskLane::kColumns, {.min = 1, .max = 1}, /*nice=*/19);
+}
+
+Scheduler::~Scheduler() = default;
+
+TaskGroup::TaskId TaskGroup::Add(Task task) {
+  const TaskLane lane = task.lane;
+  return {lane, scheduler_->lanes_.at(lane)->Add(this, std::move(task), /*must_run=*/false)};
+}
+
+void TaskGroup::Wake(const TaskId& task) {
+  scheduler_->lanes_.at(task.first)->Wake(task.second);
+}
+
+bool TaskGroup::Run(TaskLane lane, std::function<void()> work) {
+  Task task;
+  task.step = [work = std::move(work)] {
+    work();
+    return kTaskDone;
+  };
+  return scheduler_->lanes_.at(lane)->Add(this, std::move(task), /*must_run=*/true) != 0;
+}
+
+bool TaskGroup::Pause(Duration time) {
+  std::unique_lock lock(mutex_);
+  return !changed_.wait_for(lock, time, [this] { return stopping_.load(); });
+}
+
+void TaskGroup::Stop() {
+  std::unique_lock lock(mutex_);
+  stopping_ = true;
+  changed_.notify_all();
+  const std::set<TaskId> tasks = tasks_;
+  lock.unlock();
+  for (const auto& [lane, id] : tasks) scheduler_->lanes_.at(lane)->Cancel(id);
+  lock.lock();
+  changed_.wait(lock, [this] { return tasks_.empty(); });
+}
+
+bool TaskGroup::Admit(const TaskId& task, bool must_run) {
+  const std::lock_guard lock(mutex_);
+  if (stopping_ && (!must_run || tasks_.empty())) return false;
+  tasks_.insert(task);
+  return true;
+}
+
+void TaskGroup::Release(const TaskId& task) {
+  const std::lock_guard lock(mutex_);
+  tasks_.erase(task);
+  if (tasks_.empty()) changed_.notify_all();
+}
+
+}  // namespace carillon

@@ -1,0 +1,93 @@
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "feed/lane_queue.h"
+
+namespace carillon {
+
+// Lanes share no thread and no lock, so a full or slow lane delays no other. A step may wait for
+// the cluster and for other lanes, but not for a task of its own lane.
+enum class TaskLane {
+  kUpkeep,     // the node's permanent tasks; wide enough to run all of them at once
+  kCalls,      // requests to the catalog
+  kFollowers,  // turns of views, hooks, consumer groups, and alerts
+  kJobs,       // steps of deletions and bucket removals
+  kJobSlices,  // the parallel parts of those steps
+  kCounts,     // one thread of low priority
+  kColumns,    // one thread of the lowest priority
+};
+
+// The threads for all background work above the core. A lane has threads only while it has work or
+// a timer. Tasks are added through a TaskGroup.
+class Scheduler {
+ public:
+  Scheduler();
+  ~Scheduler();  // Requires: its groups are destroyed.
+
+ private:
+  friend class TaskGroup;
+  class Workers;
+  std::map<TaskLane, std::unique_ptr<Workers>> lanes_;
+};
+
+// As the result of a step: the task has no more steps.
+inline constexpr Duration kTaskDone = Duration::min();
+
+// The tasks of one owner, which stop together. Declare it after the members that they use.
+//
+// Threads: any, at once. No step runs on the caller's stack. Add, Run, and Wake may start a thread,
+// which inherits the caller's priority, so a thread of low priority must not call them.
+class TaskGroup {
+ public:
+  struct Task {
+    std::string name;  // for the log
+    TaskLane lane = TaskLane::kUpkeep;
+    Duration first_pause{0};
+    // Returns the pause before the next step, kUntilWoken, or kTaskDone. After an error the task
+    // backs off, and the third error in a row is logged.
+    std::function<StatusOr<Duration>()> step;
+  };
+  using TaskId = std::pair<TaskLane, LaneQueue::Id>;  // the default value names no task
+
+  // `scheduler` outlives it.
+  explicit TaskGroup(Scheduler* scheduler) : scheduler_(scheduler) {}
+  ~TaskGroup() { Stop(); }
+
+  // Does nothing once Stop was called.
+  TaskId Add(Task task);
+  // A step of the task begins after this call, unless the task ends first.
+  void Wake(const TaskId& task);
+  // Runs `work` exactly once, also during Stop. False: the group has stopped, and drops `work`.
+  bool Run(TaskLane lane, std::function<void()> work);
+
+  // Waits inside a step. False, at once: Stop was called.
+  bool Pause(Duration time);
+  // Set by Stop. A long step should check it.
+  const std::atomic<bool>& stopping() const { return stopping_; }
+  // Removes the tasks, and waits for their running steps and for all work given to Run.
+  // Requires: the caller is no step of this group.
+  void Stop();
+
+ private:
+  friend class Scheduler::Workers;
+  bool Admit(const TaskId& task, bool must_run);
+  void Release(const TaskId& task);
+
+  Scheduler* const scheduler_;
+  std::mutex mutex_;  // guards what follows; taken after a lane's lock
+  std::condition_variable changed_;
+  std::set<TaskId> tasks_;
+  std::atomic<bool> stopping_{false};
+};
+
+}  // namespace carillon

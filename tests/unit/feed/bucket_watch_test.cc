@@ -1,0 +1,102 @@
+#include "feed/bucket_watch.h"
+
+#include <utility>
+
+#include <gtest/gtest.h>
+
+#include "feed/shared_feed.h"
+#include "tests/unit/feed/jobs/shared_bucket.h"
+
+namespace carillon {
+namespace {
+
+class BucketsWithChanges final : public SharedBuckets {
+ public:
+  bool IsUpgraded() const override { return is_upgraded; }
+  StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& /*cursor*/) override {
+    ++polls;
+    next.silent_members = silent_members;
+    return std::exchange(next, {});
+  }
+
+  bool is_upgraded = true;
+  std::uint32_t silent_members = 0;
+  ChangesAnswer next;
+  int polls = 0;
+};
+
+class BucketWatchTest : public testing::Test {
+ protected:
+  // How many of some steps, two seconds apart, read the bucket.
+  int ReadsIn(int steps) {
+    int reads = 0;
+    const auto read = [&] {
+      ++reads;
+      return OkStatus();
+    };
+    for (int i = 0; i < steps; ++i) {
+      store_.now_seconds += 2;
+      EXPECT_TRUE(watch_.ReadIfChanged(read).ok());
+    }
+    return reads;
+  }
+  void Change(const std::string& bucket) { store_.next.changed[bucket].Add(EpochsFrom(0, 1)); }
+
+  BucketsWithChanges store_;
+  SharedFeed feed_{&store_};
+  BucketWatch watch_{{.store = &store_, .feed = &feed_}, "events"};
+};
+
+TEST_F(BucketWatchTest, AnUnchangedBucketIsReadOnceAnHour) {
+  EXPECT_EQ(ReadsIn(1800), 1);
+  EXPECT_EQ(store_.polls, 1800);
+  EXPECT_EQ(ReadsIn(1), 1);
+}
+
+TEST_F(BucketWatchTest, AChangeAGapAndALostMemberEachCostOneRead) {
+  EXPECT_EQ(ReadsIn(1), 1);
+  Change("other");
+  EXPECT_EQ(ReadsIn(3), 0);
+  Change("events");
+  EXPECT_EQ(ReadsIn(3), 1);
+  store_.next.has_gap = true;
+  EXPECT_EQ(ReadsIn(3), 1);
+  store_.silent_members = 1;
+  EXPECT_EQ(ReadsIn(3), 1);
+}
+
+TEST_F(BucketWatchTest, AChangeDuringAReadIsNotLost) {
+  const auto read = [this] {
+    Change("events");
+    return feed_.Poll();
+  };
+  EXPECT_TRUE(watch_.ReadIfChanged(read).ok());
+  EXPECT_EQ(ReadsIn(3), 1);
+}
+
+TEST_F(BucketWatchTest, AFailedReadIsRepeated) {
+  EXPECT_FALSE(watch_.ReadIfChanged([] { return Unavailable("no list"); }).ok());
+  EXPECT_EQ(ReadsIn(3), 1);
+}
+
+TEST_F(BucketWatchTest, EveryStepReadsWhileTheFeedMayMissChanges) {
+  store_.is_upgraded = false;
+  EXPECT_EQ(ReadsIn(3), 3);
+  EXPECT_EQ(store_.polls, 0);
+  store_.is_upgraded = true;
+  store_.silent_members = 2;
+  EXPECT_EQ(ReadsIn(3), 3);
+  store_.silent_members = 0;
+  EXPECT_EQ(ReadsIn(3), 1);
+}
+
+TEST_F(BucketWatchTest, ItPollsNeitherAfterAnotherCallerNorWithoutTheBucket) {
+  ASSERT_TRUE(feed_.Poll().ok());
+  EXPECT_TRUE(watch_.ReadIfChanged([] { return OkStatus(); }).ok());
+  store_.buckets.clear();
+  EXPECT_EQ(ReadsIn(3), 0);
+  EXPECT_EQ(store_.polls, 1);
+}
+
+}  // namespace
+}  // namespace carillon
