@@ -295,12 +295,14 @@ Status DictionaryUpkeep::Refresh() {
     removed_.insert(key);
     removed_ids_.insert(key.number);
   }
-  return OkStatus();
+  return page.partial ? Unavailable("too few nodes respond") : OkStatus();
 }
 
 Status DictionaryUpkeep::Sweep(const std::function<bool()>& is_stopping) {
   if (!store_->IsUpgraded()) return OkStatus();
   ASSIGN_OR_RETURN(const auto stored, FindStored(store_, {}));
+  has_retired_ =
+      std::ranges::any_of(stored, [](const auto& one) { return one.retired_at.has_value(); });
   const BucketStore::IsOwner is_owner = store_->Ownership();
   DictionaryRemover remover(store_, &needed_by_, is_stopping);
   Status failure;

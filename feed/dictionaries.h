@@ -80,18 +80,22 @@ class DictionaryUpkeep {
   // `store` outlives the calls of Refresh and Sweep.
   explicit DictionaryUpkeep(BucketStore* store) : store_(store) {}
 
-  // Learns which dictionaries were removed. Cost: one list.
+  // Learns which dictionaries were removed. Cost: one list. UNAVAILABLE: also if the list was
+  // partial; its removals count nevertheless.
   Status Refresh();
   // Treats the dictionaries that this node owns. One caller at a time. It returns soon
   // after `is_stopping` has become true. Cost: one list; with a dictionary that has been retired
   // for long, one chunk that still needs it is read, or else all small chunks of its type.
   Status Sweep(const std::function<bool()>& is_stopping);
+  // Whether the last Sweep saw a retired dictionary, whichever node owns it.
+  bool has_retired() const { return has_retired_; }
 
   // INVALID_ARGUMENT: `value` needs a removed dictionary, so nobody could read it. Does not wait.
   Status CheckPut(const std::string& bucket, std::string_view key, const Rope& value) const;
 
  private:
   BucketStore* const store_;
+  bool has_retired_ = false;
   std::map<ChunkKey, ChunkInfo> needed_by_;  // by dictionary: the chunk that was found last
   mutable std::mutex mutex_;                 // guards what follows
   std::set<ChunkKey> removed_;

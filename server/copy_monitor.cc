@@ -12,6 +12,8 @@
 namespace carillon {
 namespace {
 
+constexpr Duration kCheckCopiesEvery = std::chrono::seconds(2);
+
 void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
   const bool is_backup = copy.kind() == kBackupKind;
   const std::string subject =
@@ -58,8 +60,12 @@ void AddCopyMetric(Metrics* metrics, const std::shared_ptr<CopyReports>& reports
 
 }  // namespace
 
-CopyMonitor::CopyMonitor(ServerCore* core, BucketStore* store, std::shared_ptr<CopyReports> reports)
-    : store_(store), reports_(std::move(reports)) {
+CopyMonitor::CopyMonitor(ServerCore* core, const Runtime& runtime,
+                         std::shared_ptr<CopyReports> reports)
+    : store_(runtime.store),
+      reports_(std::move(reports)),
+      watch_(runtime, kCopyStatusBucket),
+      tasks_(runtime.scheduler) {
   // Every node shows the problems of all, so one node contributes those of a copy.
   core->AddProblemSource([reports = reports_](const std::string& /*node*/) {
     ClusterProblems problems;
@@ -80,15 +86,20 @@ CopyMonitor::CopyMonitor(ServerCore* core, BucketStore* store, std::shared_ptr<C
                 &v1::Copy::conflicts);
 }
 
-void CopyMonitor::Poll() {
-  constexpr Duration kReadEvery = std::chrono::seconds(2);
-  if (thread_.is_running() || !store_->FindBucket(kCopyStatusBucket)) return;
-  thread_.Start([this, kReadEvery] {
-    do {
-      // A cluster that cannot list has problems of its own. The next round tries again.
-      if (reports_->Read().ok()) (void)reports_->Renew();
-    } while (thread_.Pause(kReadEvery));
+void CopyMonitor::Start() {
+  tasks_.Add({.name = "reports of copies", .first_pause = kCheckCopiesEvery, .step = [this] {
+                return Step();
+              }});
+}
+
+Duration CopyMonitor::Step() {
+  if (!HasSystemBucket(*store_, kCopyStatusBucket)) return kCheckCopiesEvery;
+  // A cluster that cannot list has problems of its own. The next step tries again.
+  (void)watch_.ReadIfChanged([this] {
+    RETURN_IF_ERROR(reports_->Read().status());
+    return reports_->Renew();
   });
+  return kCheckCopiesEvery;
 }
 
 }  // namespace carillon

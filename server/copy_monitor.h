@@ -2,30 +2,32 @@
 
 #include <memory>
 
-#include "base/mailbox_thread.h"
+#include "feed/bucket_watch.h"
+#include "feed/scheduler.h"
 
 namespace carillon {
 
-class BucketStore;
 class CopyReports;
 class ServerCore;
 
 // Follows the reports of replications and backups, and turns them into the node's problems and
-// metrics. It has a thread only in a cluster that has reports. Threads: one caller at a time.
+// metrics. Threads: one caller at a time.
 class CopyMonitor {
  public:
-  // `store` outlives the calls of `core`. Requires: `core` takes no requests yet.
-  CopyMonitor(ServerCore* core, BucketStore* store, std::shared_ptr<CopyReports> reports);
+  // The store outlives the calls of `core`. Requires: `core` takes no requests yet.
+  CopyMonitor(ServerCore* core, const Runtime& runtime, std::shared_ptr<CopyReports> reports);
 
-  // Starts the thread if it is needed. Call every few seconds; it does not wait.
-  void Poll();
-  // Requires: no later Poll.
-  void Stop() { thread_.Stop(); }
+  // Requires: the node has started.
+  void Start();
+  void Stop() { tasks_.Stop(); }
 
  private:
+  Duration Step();
+
   BucketStore* const store_;
   const std::shared_ptr<CopyReports> reports_;
-  MailboxThread<> thread_;
+  BucketWatch watch_;
+  TaskGroup tasks_;
 };
 
 }  // namespace carillon

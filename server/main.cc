@@ -32,6 +32,7 @@
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
+#include "server/local/node_runtime.h"
 #include "server/node_certificates.h"
 #include "server/node_status.h"
 #include "server/peer/peer_server.h"
@@ -157,15 +158,29 @@ void Reload(const ReadConfig& read, ServerConfig* config) {
   LogWarning("SIGHUP: these keys change when the node starts again: {}", fmt::join(others, ", "));
 }
 
-// Until SIGTERM or SIGINT, which it returns. `look` is called every two seconds.
-int AwaitStop(const std::function<void()>& look, const std::function<void()>& reload) {
-  constexpr timespec kLookEvery{.tv_sec = 2, .tv_nsec = 0};
+// Until SIGTERM or SIGINT, which it returns.
+int AwaitStop(const std::function<void()>& reload) {
   const sigset_t signals = SetOf({SIGTERM, SIGINT, SIGHUP});
   while (true) {
-    const int received = ::sigtimedwait(&signals, nullptr, &kLookEvery);
+    const int received = ::sigwaitinfo(&signals, nullptr);
     if (received == SIGTERM || received == SIGINT) return received;
-    received == SIGHUP ? reload() : look();
+    if (received == SIGHUP) reload();
   }
+}
+
+// Keeps addresses, certificates, and the reports of other members up to date.
+TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
+                         MemberReports* members) {
+  static constexpr Duration kCheckEvery = std::chrono::seconds(2);
+  const auto step = [=] {
+    network->LearnAddresses(core->View());
+    certificates->Poll();
+    core->gate()->HearMajority(core->ReachesMajority());
+    network->PollStrangers();
+    members->Poll();
+    return kCheckEvery;
+  };
+  return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
 }
 
 int Fail(const Status& status) {
@@ -289,9 +304,10 @@ FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCor
 }
 
 CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* core,
-                                     QueryService* queries, GroupService* groups) {
+                                     const Runtime& runtime, QueryService* queries,
+                                     GroupService* groups) {
   return {.node = core->node(),
-          .store = queries->parts().store,
+          .runtime = runtime,
           .gate = core->gate(),
           .take_batches = std::bind_front(&GroupService::Take, groups),
           .run_query = AwaitedQueries(queries),
@@ -337,14 +353,15 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   certificates->Register(core.get());
   network.SetSink(core->node());
   RightsWatch rights(core->self(), core->node(), network.peers(), core->gate());
-  QueryService queries(core->node(), &core->store(), &core->clock(), core->self(),
+  NodeRuntime runtime(core->node(), &core->clock());
+  QueryService queries(core->node(), &core->store(), &runtime, core->self(),
                        QueryOptionsOf(config, core_options, core->budgets(), SecurityOf(door)));
   Register(queries, metrics.get());
   FollowerService followers(queries.parts(), FollowerOptionsOf(config, core.get(), &queries));
   GroupService groups(queries.parts(), &followers);
-  DictionaryKeeper dictionaries(core->node(), queries.parts().store);
-  CatalogService catalog(CatalogPartsOf(config, core.get(), &queries, &groups));
-  CopyMonitor copies(core.get(), queries.parts().store, catalog.copies());
+  DictionaryKeeper dictionaries(core->node(), runtime.parts());
+  CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
+  CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   const std::string seed = OtherSeed(config, core_options.address);
   RegisterStatus({core.get(), &members, &followers, &network, seed});
@@ -360,19 +377,15 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   core->node()->Start();
   rights.Start();
   SayReady(config, core.get(), *grpc, http.get());
-  queries.KeepColumns();
+  queries.StartBackgroundWork();
   followers.Start();
-  const auto look = [&] {
-    network.LearnAddresses(core->View());
-    certificates->Poll();
-    core->gate()->HearMajority(core->ReachesMajority());
-    dictionaries.Poll();
-    copies.Poll();
-    network.PollStrangers();
-    members.Poll();
-  };
-  const int received = AwaitStop(look, [&] { Reload(read_again, &config); });
+  dictionaries.Start();
+  copies.Start();
+  TaskGroup checks(&runtime.scheduler);
+  checks.Add(ChecksOf(core.get(), &network, certificates.get(), &members));
+  const int received = AwaitStop([&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
+  checks.Stop();
   catalog.Stop();
   followers.Stop();
   dictionaries.Stop();

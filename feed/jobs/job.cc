@@ -173,11 +173,15 @@ StatusOr<std::vector<Job>> JobScan::Next() {
                    ListChunks(store_, kJobsBucket, range, {.dc = kJobsDc, .type = kJobType}));
   Epoch first(std::max(now_seconds, kClockSlackSeconds + 1) - kClockSlackSeconds);
   const BucketStore::IsOwner is_owner = store_->Ownership();
+  has_unfinished_ = false;
   for (const ChunkInfo& version : versions) {
     if (finished_.contains(version.key)) continue;
     StatusOr<Job> job = ReadJob(store_, version.key.subtype);
     if (job.status().code() == StatusCode::kNotFound) continue;
-    if (!job.ok() || !job->is_finished()) first = std::min(first, version.key.epoch);
+    if (!job.ok() || !job->is_finished()) {
+      first = std::min(first, version.key.epoch);
+      has_unfinished_ = true;
+    }
     if (!job.ok()) continue;  // it hinders no other
     const bool is_ours = is_owner(kJobsBucket, *JobKeyOf(job->name));
     if (!job->is_finished()) {

@@ -67,10 +67,13 @@ class JobScan {
   // ones. Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of
   // each job that is new or unfinished.
   StatusOr<std::vector<Job>> Next();
+  // Whether the last Next saw a job of any node that is unfinished or could not be read.
+  bool has_unfinished() const { return has_unfinished_; }
 
  private:
   BucketStore* const store_;
   bool has_bucket_ = false;
+  bool has_unfinished_ = false;
   std::optional<Instant> scanned_all_at_;
   Epoch first_;                  // no older job is unfinished
   std::set<ChunkKey> finished_;  // versions that need not be read again

@@ -26,7 +26,7 @@ class CatalogService::Host final : public CatalogHost {
  public:
   explicit Host(CatalogService* service) : service_(service), parts_(service->parts_) {}
 
-  BucketStore* store() override { return parts_.store; }
+  BucketStore* store() override { return parts_.runtime.store; }
   std::shared_ptr<const ClusterState> state() const override { return parts_.node->state().state; }
 
   Status CreateBucket(const std::string& name, const BucketChange& properties) override {
@@ -49,7 +49,7 @@ class CatalogService::Host final : public CatalogHost {
       const std::vector<std::string>& names) override {
     constexpr auto kPatience = std::chrono::seconds(4);
     constexpr auto kAgainAfter = std::chrono::milliseconds(100);
-    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    const auto deadline = store()->clock().Now() + kPatience;
     std::vector<StatusOr<v1::GroupStatus>> statuses(
         names.size(), Unavailable("the node that coordinates the group does not respond"));
     while (true) {
@@ -65,7 +65,7 @@ class CatalogService::Host final : public CatalogHost {
         if (answer.wait_until(deadline) == std::future_status::ready) statuses[i] = answer.get();
         are_known = are_known && statuses[i].ok();
       }
-      if (are_known || std::chrono::steady_clock::now() >= deadline || !Pause(kAgainAfter)) {
+      if (are_known || store()->clock().Now() >= deadline || !Pause(kAgainAfter)) {
         return statuses;
       }
     }
@@ -73,8 +73,7 @@ class CatalogService::Host final : public CatalogHost {
 
   bool Pause(Duration time) override {
     const Duration more(RandomSeed() % (static_cast<std::uint64_t>(time.count()) + 1));
-    std::unique_lock lock(service_->mutex_);
-    return !service_->changed_.wait_for(lock, time + more, [this] { return service_->stopping_; });
+    return service_->calls_.Pause(time + more);
   }
 
  private:
@@ -108,79 +107,50 @@ class CatalogService::Host final : public CatalogHost {
 
   CatalogService* const service_;
   const Parts& parts_;
-  JobRunner jobs_{this};
+  JobRunner jobs_{this, parts_.runtime};
 };
 
 CatalogService::CatalogService(Parts parts)
     : parts_(std::move(parts)),
-      copies_(std::make_shared<CopyReports>(parts_.store)),
-      host_(std::make_unique<Host>(this)) {}
+      copies_(std::make_shared<CopyReports>(parts_.runtime.store)),
+      host_(std::make_unique<Host>(this)),
+      calls_(parts_.runtime.scheduler) {}
 
 CatalogService::~CatalogService() {
   Stop();
 }
 
 void CatalogService::Run(CallerRef caller, Work work, std::function<void(const Status&)> done) {
-  std::unique_lock lock(mutex_);
-  if (stopping_ || waiting_.size() >= kMaxWaiting) {
-    const Status refusal =
-        stopping_ ? CatalogStopped()
-                  : ResourceExhausted("too many catalog requests: {} are queued; retry later",
-                                      kMaxWaiting);
-    lock.unlock();
-    return done(refusal);
+  if (calls_.stopping()) return done(CatalogStopped());
+  if (++waiting_ > kMaxWaiting) {
+    --waiting_;
+    return done(
+        ResourceExhausted("too many catalog requests: {} are queued; retry later", kMaxWaiting));
   }
-  waiting_.push_back({std::move(caller), std::move(work), std::move(done)});
-  if (threads_.size() < kMaxThreads) {
-    const auto thread = threads_.emplace(threads_.end());
-    *thread = std::thread([this, thread] { Drain(thread); });
-  }
+  auto call = [this, caller = std::move(caller), work = std::move(work), done] {
+    --waiting_;
+    done(calls_.stopping() ? CatalogStopped() : Call(*caller, work));
+  };
+  if (!calls_.Run(TaskLane::kCalls, std::move(call))) done(CatalogStopped());
 }
 
-// Each thread that ends joins the one that ended before it.
-void CatalogService::Drain(std::list<std::thread>::iterator self) {
-  std::unique_lock lock(mutex_);
-  while (!waiting_.empty()) {
-    {
-      const Task task = std::move(waiting_.front());
-      waiting_.pop_front();
-      const bool is_stopping = stopping_;
-      lock.unlock();
-      const auto require = [&](Right right, const std::string& bucket) {
-        const Need need = right == Right::kRead    ? Need::kRead
-                          : right == Right::kWrite ? Need::kWrite
-                                                   : Need::kAdmin;
-        return parts_.gate->CheckNeed(*task.caller, need, bucket);
-      };
-      const auto is_cancelled = [this] {
-        const std::lock_guard asking(mutex_);
-        return stopping_;
-      };
-      task.done(is_stopping ? CatalogStopped()
-                            : task.work({.host = host_.get(),
-                                         .require = require,
-                                         .user = task.caller->name,
-                                         .run_query = parts_.run_query,
-                                         .is_cancelled = is_cancelled,
-                                         .allowed_hosts = parts_.allowed_hosts}));
-    }
-    lock.lock();
-  }
-  std::list<std::thread> earlier = std::exchange(ended_, {});
-  ended_.splice(ended_.end(), threads_, self);
-  changed_.notify_all();
-  lock.unlock();
-  for (std::thread& thread : earlier) thread.join();
+Status CatalogService::Call(const Caller& caller, const Work& work) {
+  const auto require = [&](Right right, const std::string& bucket) {
+    const Need need = right == Right::kRead    ? Need::kRead
+                      : right == Right::kWrite ? Need::kWrite
+                                               : Need::kAdmin;
+    return parts_.gate->CheckNeed(caller, need, bucket);
+  };
+  return work({.host = host_.get(),
+               .require = require,
+               .user = caller.name,
+               .run_query = parts_.run_query,
+               .is_cancelled = [this] { return calls_.stopping().load(); },
+               .allowed_hosts = parts_.allowed_hosts});
 }
 
 void CatalogService::Stop() {
-  std::unique_lock lock(mutex_);
-  stopping_ = true;
-  changed_.notify_all();
-  changed_.wait(lock, [this] { return threads_.empty(); });
-  std::list<std::thread> ended = std::exchange(ended_, {});
-  lock.unlock();
-  for (std::thread& thread : ended) thread.join();
+  calls_.Stop();
   host_->jobs()->Stop();
 }
 

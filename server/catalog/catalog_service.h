@@ -1,17 +1,15 @@
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <cstddef>
-#include <deque>
 #include <functional>
-#include <list>
 #include <memory>
-#include <mutex>
-#include <thread>
 
 #include "base/status.h"
 #include "feed/alerts/run_query.h"
 #include "feed/hooks/allowed_hosts.h"
+#include "feed/runtime.h"
+#include "feed/scheduler.h"
 #include "server/access/caller.h"
 
 namespace carillon {
@@ -22,18 +20,15 @@ class TakeBatchesResponse;
 }  // namespace v1
 
 class AccessGate;
-class BucketStore;
 class CatalogHost;
 class CopyReports;
 class NodeLoop;
 struct CatalogCall;
 
-// Runs the catalog's calls, which wait for the cluster, away from the threads that serve. Its
-// threads exist only while there is work. It also has the node's JobRunner. Threads: any, at once.
+// Runs the catalog's calls, which wait for the cluster, away from the threads that serve. It also
+// has the node's JobRunner. Threads: any, at once.
 class CatalogService {
  public:
-  // More than the queries that a node runs at once, for which some calls wait.
-  static constexpr std::size_t kMaxThreads = 40;
   static constexpr std::size_t kMaxWaiting = 1024;
 
   // As GroupService::Take.
@@ -41,7 +36,7 @@ class CatalogService {
                                          std::function<void(StatusOr<v1::TakeBatchesResponse>)>)>;
   struct Parts {  // all outlive the service
     NodeLoop* node = nullptr;
-    BucketStore* store = nullptr;
+    Runtime runtime;
     AccessGate* gate = nullptr;
     TakeBatches take_batches;
     RunQuery run_query = {};
@@ -65,22 +60,13 @@ class CatalogService {
 
  private:
   class Host;
-  struct Task {
-    CallerRef caller;
-    Work work;
-    std::function<void(const Status&)> done;
-  };
-  void Drain(std::list<std::thread>::iterator self);
+  Status Call(const Caller& caller, const Work& work);
 
   const Parts parts_;
   const std::shared_ptr<CopyReports> copies_;
   const std::unique_ptr<CatalogHost> host_;
-  std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
-  std::deque<Task> waiting_;
-  std::list<std::thread> threads_;
-  std::list<std::thread> ended_;  // not joined yet
-  bool stopping_ = false;
+  std::atomic<std::size_t> waiting_{0};
+  TaskGroup calls_;
 };
 
 }  // namespace carillon

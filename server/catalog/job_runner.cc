@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
 #include <utility>
+#include <vector>
 
-#include "base/backoff.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "base/system_buckets.h"
@@ -12,23 +13,19 @@
 
 namespace carillon {
 
-JobRunner::JobRunner(CatalogHost* host) : host_(host) {
-  scanner_.Start([this] { Scan(); });
-}
-
-JobRunner::~JobRunner() {
-  Stop();
-}
-
-void JobRunner::Stop() {
-  std::map<std::string, std::thread> threads;
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-    threads.swap(threads_);
-  }
-  scanner_.Stop();
-  for (auto& [name, thread] : threads) thread.join();
+JobRunner::JobRunner(CatalogHost* host, const Runtime& runtime)
+    : host_(host),
+      scheduler_(runtime.scheduler),
+      watch_(runtime, kJobsBucket),
+      scan_(runtime.store),
+      tasks_(scheduler_) {
+  const auto step = [this, cluster = runtime.store]() -> Duration {
+    if (HasSystemBucket(*cluster, kJobsBucket)) {
+      (void)watch_.ReadIfChanged([this] { return Scan(); });  // the next step tries again
+    }
+    return std::chrono::seconds(5);
+  };
+  tasks_.Add({.name = "scan for jobs", .first_pause = std::chrono::seconds(1), .step = step});
 }
 
 std::uint64_t JobRunner::StateVersion() const {
@@ -36,21 +33,18 @@ std::uint64_t JobRunner::StateVersion() const {
 }
 
 void JobRunner::RunAll(std::size_t count, const std::function<void(std::size_t)>& task) {
-  std::vector<std::thread> workers;
-  {
-    const std::lock_guard lock(mutex_);
-    workers.resize(std::min(count - std::min<std::size_t>(count, 1), kMaxWorkers - workers_));
-    workers_ += workers.size();
-  }
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
     for (std::size_t i = next++; i < count; i = next++) task(i);
+    return kTaskDone;
   };
-  for (std::thread& worker : workers) worker = std::thread(work);
+  // The caller works too, so a job advances while other jobs fill the lane.
+  TaskGroup slices(scheduler_);
+  for (std::size_t i = 1; i < count; ++i) {
+    slices.Add({.name = "slice of a job", .lane = TaskLane::kJobSlices, .step = work});
+  }
   work();
-  for (std::thread& worker : workers) worker.join();
-  const std::lock_guard lock(mutex_);
-  workers_ -= workers.size();
+  slices.Stop();
 }
 
 // False: jobs cannot be stored.
@@ -71,7 +65,7 @@ StatusOr<bool> JobRunner::PrepareBucket() {
 StatusOr<Job> JobRunner::Submit(Job job) {
   {
     const std::lock_guard lock(mutex_);
-    if (threads_.size() >= kMaxJobs + ended_.size()) {
+    if (running_.size() >= kMaxJobs) {
       return ResourceExhausted("too many jobs: {} are running on this node; retry later", kMaxJobs);
     }
   }
@@ -95,62 +89,50 @@ StatusOr<Job> JobRunner::Submit(Job job) {
 
 void JobRunner::Start(const Job& job) {
   const std::lock_guard lock(mutex_);
-  if (stopping_) return;
-  for (const std::string& name : std::exchange(ended_, {})) {
-    threads_.at(name).join();  // it has only to return
-    threads_.erase(name);
-  }
-  if (threads_.contains(job.name)) return;
+  if (!running_.insert(job.name).second) return;
   jobs_[job.name] = job;
-  threads_[job.name] = std::thread([this, job] { Run(job); });
+  const auto run = std::make_shared<JobRun>(static_cast<JobHost*>(this), job);
+  tasks_.Add({.name = "job " + job.name, .lane = TaskLane::kJobs, .step = [this, run] {
+                return Step(run.get());
+              }});
 }
 
-void JobRunner::Run(const Job& job) {
-  constexpr Duration kFirstDelay = std::chrono::milliseconds(100);
-  constexpr Duration kMaxDelay = std::chrono::seconds(5);
-  JobRun run(this, job);
-  for (std::uint64_t failures = 0;;) {
-    const StatusOr<bool> done = run.Step();
-    const bool has_ended = done.value_or(false) || done.status().code() == StatusCode::kCancelled;
-    {
-      const std::lock_guard lock(mutex_);
-      Job& shown = jobs_[job.name] = run.job();
-      if (!done.ok()) shown.error = done.status();
-    }
-    if (has_ended) break;
-    failures = done.ok() ? 0 : failures + 1;
-    if (failures == 3) LogWarning("job {} is delayed: {}", job.name, ToString(done.status()));
-    const Duration delay = done.ok() ? Duration() : BackoffAfter(failures, kFirstDelay, kMaxDelay);
-    if (!scanner_.Pause(delay)) return;
-  }
-  const Job& last = run.job();
-  if (last.is_finished()) {
-    LogInfo("job {} ({} {}) is {}: {} events deleted{}{}", last.name, ToString(last.kind),
-            last.request.bucket, ToString(last.state), last.deleted.events,
-            last.error.ok() ? "" : "; ", Message(last.error));
-  }
+StatusOr<Duration> JobRunner::Step(JobRun* run) {
+  const StatusOr<bool> done = run->Step();
+  const Job& job = run->job();
   const std::lock_guard lock(mutex_);
-  if (!last.is_finished() || !last.versions.empty()) jobs_.erase(job.name);
+  Job& shown = jobs_[job.name] = job;
+  if (!done.ok()) shown.error = done.status();
+  if (done.status().code() != StatusCode::kCancelled) {
+    RETURN_IF_ERROR(done.status());
+    if (!*done) return Duration::zero();
+  }
+  if (job.is_finished()) {
+    LogInfo("job {} ({} {}) is {}: {} events deleted{}{}", job.name, ToString(job.kind),
+            job.request.bucket, ToString(job.state), job.deleted.events, job.error.ok() ? "" : "; ",
+            Message(job.error));
+  }
+  if (!job.is_finished() || !job.versions.empty()) jobs_.erase(job.name);
   if (jobs_.size() > kMaxJobs + kMaxRemembered) {
     const auto oldest =
         std::ranges::find_if(jobs_, [](const auto& one) { return one.second.is_finished(); });
     if (oldest != jobs_.end()) jobs_.erase(oldest);
   }
-  ended_.push_back(job.name);
+  running_.erase(job.name);
+  return kTaskDone;
 }
 
-void JobRunner::Scan() {
-  constexpr Duration kFirstScanAfter = std::chrono::seconds(1);
-  constexpr Duration kScanEvery = std::chrono::seconds(5);
-  JobScan scan(store());
-  for (Duration pause = kFirstScanAfter; scanner_.Pause(pause); pause = kScanEvery) {
-    for (const Job& job : scan.Next().value_or(std::vector<Job>())) {
-      if (LocalJobs().contains(job.name)) continue;
-      // It may have ended on this node since the scan read it.
-      const StatusOr<Job> newest = ReadJob(store(), job.name);
-      if (newest.ok() && !newest->is_finished()) Start(*newest);
-    }
+Status JobRunner::Scan() {
+  ASSIGN_OR_RETURN(const std::vector<Job> ours, scan_.Next());
+  // An unfinished job can get another owner without a change of the bucket.
+  if (scan_.has_unfinished()) watch_.Invalidate();
+  for (const Job& job : ours) {
+    if (LocalJobs().contains(job.name)) continue;
+    // It may have ended on this node since the scan read it.
+    const StatusOr<Job> newest = ReadJob(store(), job.name);
+    if (newest.ok() && !newest->is_finished()) Start(*newest);
   }
+  return OkStatus();
 }
 
 std::map<std::string, Job> JobRunner::LocalJobs() const {

@@ -25,12 +25,13 @@ StatusOr<QueryRows> AwaitQuery(QueryService* queries, const std::string& sql,
        .checked_fields = caller.checked_fields,
        .since = caller.since},
       {}, [promise](StatusOr<QueryAnswer> one) { promise->set_value(std::move(one)); });
-  const Instant deadline = SystemClock().Now() + kLongestQuery;
+  const Clock& clock = *queries->parts().clock;
+  const Instant deadline = clock.Now() + kLongestQuery;
   Status ended;
   while (ended.ok() && future.wait_for(kPollEvery) != std::future_status::ready) {
     if (caller.is_cancelled && caller.is_cancelled()) {
       ended = Cancelled("the query was cancelled");
-    } else if (SystemClock().Now() >= deadline) {
+    } else if (clock.Now() >= deadline) {
       ended = DeadlineExceeded("the query took more than {} s", kLongestQuery.count());
     }
   }

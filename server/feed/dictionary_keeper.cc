@@ -8,41 +8,47 @@
 
 namespace carillon {
 
-DictionaryKeeper::DictionaryKeeper(NodeLoop* node, BucketStore* store)
-    : store_(store), upkeep_(std::make_shared<DictionaryUpkeep>(store)) {
+DictionaryKeeper::DictionaryKeeper(NodeLoop* node, const Runtime& runtime)
+    : clock_(&runtime.store->clock()),
+      upkeep_(std::make_shared<DictionaryUpkeep>(runtime.store)),
+      watch_(runtime, kDictionaryBucket),
+      tasks_(runtime.scheduler) {
   node->SetPutCheck([upkeep = upkeep_](const PutChunkInput& put) {
     return upkeep->CheckPut(put.bucket, put.key, put.value);
   });
 }
 
-void DictionaryKeeper::Poll() {
-  if (stopping_ || thread_.is_running() || !store_->FindBucket(kDictionaryBucket)) return;
-  thread_.Start([this] { Loop(); });
+void DictionaryKeeper::Start() {
+  tasks_.Add({.name = "dictionaries", .first_pause = std::chrono::seconds(2), .step = [this] {
+                return Step();
+              }});
 }
 
-void DictionaryKeeper::Stop() {
-  stopping_ = true;
-  thread_.Stop();
-}
-
-void DictionaryKeeper::Loop() {
+Duration DictionaryKeeper::Step() {
   constexpr Duration kShortestPause = std::chrono::seconds(3);
   constexpr Duration kLongestPause = std::chrono::minutes(1);
   constexpr int kPausesPerList = 200;  // a long list is read less often
+  Duration list_time{0};
+  const Status listed = watch_.ReadIfChanged([&] {
+    const Instant began = clock_->Now();
+    RETURN_IF_ERROR(upkeep_->Refresh());
+    list_time = clock_->Now() - began;
+    needs_sweep_ = true;
+    return OkStatus();
+  });
+  if (listed.ok()) SweepIfDue();
+  return std::clamp(list_time * kPausesPerList, kShortestPause, kLongestPause);
+}
+
+void DictionaryKeeper::SweepIfDue() {
   constexpr Duration kSweepEvery = std::chrono::minutes(10);
-  const Clock& clock = store_->clock();
-  Instant sweep_at = clock.Now();
-  for (Duration pause{}; thread_.Pause(pause);) {
-    const Instant began = clock.Now();
-    const bool is_listed = upkeep_->Refresh().ok();
-    pause = is_listed
-                ? std::clamp((clock.Now() - began) * kPausesPerList, kShortestPause, kLongestPause)
-                : kShortestPause;
-    if (!is_listed || clock.Now() < sweep_at) continue;
-    const Status swept = upkeep_->Sweep([this] { return stopping_.load(); });
-    if (!swept.ok() && !stopping_) LogInfo("retired dictionaries stay for now: {}", Message(swept));
-    sweep_at = clock.Now() + kSweepEvery;
+  if (!needs_sweep_ || clock_->Now() < sweep_at_) return;
+  const Status swept = upkeep_->Sweep([this] { return tasks_.stopping().load(); });
+  if (!swept.ok() && !tasks_.stopping()) {
+    LogInfo("retired dictionaries stay for now: {}", Message(swept));
   }
+  needs_sweep_ = !swept.ok() || upkeep_->has_retired();
+  sweep_at_ = clock_->Now() + kSweepEvery;
 }
 
 }  // namespace carillon

@@ -1,35 +1,36 @@
 #pragma once
 
-#include <atomic>
 #include <memory>
 
-#include "base/mailbox_thread.h"
+#include "feed/bucket_watch.h"
+#include "feed/scheduler.h"
 
 namespace carillon {
 
-class BucketStore;
 class DictionaryUpkeep;
 class NodeLoop;
 
 // Runs a node's DictionaryUpkeep, and has the node refuse chunks that need a removed dictionary.
-// It has a thread only in a cluster that has dictionaries. Threads: one caller at a time.
+// Threads: one caller at a time.
 class DictionaryKeeper {
  public:
-  // `store` outlives it. Requires: `node` takes no requests yet.
-  DictionaryKeeper(NodeLoop* node, BucketStore* store);
-  ~DictionaryKeeper() { Stop(); }
+  // Requires: `node` takes no requests yet.
+  DictionaryKeeper(NodeLoop* node, const Runtime& runtime);
 
-  // Starts the thread if it is needed. Call every few seconds; it does not wait.
-  void Poll();
-  void Stop();
+  // Requires: the node has started.
+  void Start();
+  void Stop() { tasks_.Stop(); }
 
  private:
-  void Loop();
+  Duration Step();
+  void SweepIfDue();
 
-  BucketStore* const store_;
+  const Clock* const clock_;
   const std::shared_ptr<DictionaryUpkeep> upkeep_;  // shared with the node
-  std::atomic<bool> stopping_{false};
-  MailboxThread<> thread_;
+  BucketWatch watch_;
+  bool needs_sweep_ = false;
+  Instant sweep_at_;
+  TaskGroup tasks_;
 };
 
 }  // namespace carillon

@@ -58,38 +58,49 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
 
 FollowerService::FollowerService(const NodeContext& parts, const Options& options)
     : computer_(std::make_unique<QueryViewComputer>(parts, stopping_)),
+      clock_(parts.clock),
       followers_({.store = parts.store,
                   .feed = parts.feed,
                   .computer = computer_.get(),
                   .post = std::bind_front(PostToHook, options.allowed_hosts),
-                  .executor = [this](std::function<void()> task) { pool_.Run(std::move(task)); },
-                  .alerts = AlertServicesOf(options, stopping_)}) {}
+                  .executor =
+                      [this](std::function<void()> task) {
+                        turns_.Run(TaskLane::kFollowers, std::move(task));
+                      },
+                  .alerts = AlertServicesOf(options, stopping_)}),
+      reader_(parts.scheduler),
+      turns_(parts.scheduler) {
+  reader_task_ = reader_.Add(
+      {.name = "followers", .first_pause = kUntilWoken, .step = [this] { return Step(); }});
+}
 
 void FollowerService::Start() {
-  thread_.Start([this] { Loop(); });
+  is_started_ = true;
+  reader_.Wake(reader_task_);
 }
 
 void FollowerService::Stop() {
   if (stopping_->exchange(true)) return;
-  for (const GroupCall& call : thread_.Stop()) call.done(ShuttingDown());
+  reader_.Stop();
+  for (const GroupCall& call : calls_.Close()) call.done(ShuttingDown());
   followers_.Close();
-  pool_.Stop();
+  turns_.Stop();
 }
 
 void FollowerService::Take(GroupCall call) {
   const auto done = call.done;
-  if (!thread_.Post(std::move(call))) done(ShuttingDown());
+  if (!calls_.Post(std::move(call))) return done(ShuttingDown());
+  if (is_started_) reader_.Wake(reader_task_);
 }
 
-void FollowerService::Loop() {
-  Instant tick_at = SystemClock().Now();
-  while (auto calls = thread_.Wait(tick_at - SystemClock().Now())) {
-    if (!calls->empty()) followers_.Take(*std::move(calls));
-    if (SystemClock().Now() < tick_at) continue;
+Duration FollowerService::Step() {
+  auto calls = calls_.Wait(Duration::zero());
+  if (calls && !calls->empty()) followers_.Take(*std::move(calls));
+  if (clock_->Now() >= tick_at_) {
     followers_.Tick();
-    pool_.Adjust();
-    tick_at = SystemClock().Now() + Followers::kTickEvery;
+    tick_at_ = clock_->Now() + Followers::kTickEvery;
   }
+  return tick_at_ - clock_->Now();
 }
 
 }  // namespace carillon

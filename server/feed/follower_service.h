@@ -1,15 +1,16 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "base/mailbox_thread.h"
-#include "feed/worker_pool.h"
+#include "feed/scheduler.h"
 #include "server/feed/followers.h"
 #include "server/query/query_service.h"
 
 namespace carillon {
 
-// The threads of a node's Followers: one that reads the feed, and a pool for the turns of all.
+// Runs a node's Followers on the Scheduler: one task reads the feed, and the turns have a lane.
 // Threads: any, at once; Start and Stop one caller.
 class FollowerService {
  public:
@@ -36,13 +37,18 @@ class FollowerService {
   std::vector<FollowerStatus> Statuses() { return followers_.Statuses(); }
 
  private:
-  void Loop();
+  Duration Step();
 
   const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);
   const std::unique_ptr<ViewComputer> computer_;
-  WorkerPool pool_;
+  const Clock* const clock_;
   Followers followers_;
-  MailboxThread<GroupCall> thread_;
+  Mailbox<GroupCall> calls_;
+  std::atomic<bool> is_started_{false};
+  Instant tick_at_;
+  TaskGroup::TaskId reader_task_;
+  TaskGroup reader_;
+  TaskGroup turns_;  // stops after the reader, because closing a follower takes a turn
 };
 
 }  // namespace carillon

@@ -1,6 +1,5 @@
 #include "server/query/column_keeper.h"
 
-#include <sys/resource.h>
 #include <time.h>
 
 #include <utility>
@@ -13,7 +12,6 @@
 namespace carillon {
 namespace {
 
-constexpr int kColumnNice = 19;
 constexpr auto kLookEvery = std::chrono::seconds(3);
 constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothing is written to
 constexpr int kRestsPerLook = 50;  // what a look at all hours takes is so small a part of the time
@@ -34,26 +32,17 @@ ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnF
       store_(store),
       files_(files),
       options_(options),
-      builder_(parts.store, store, files, &stopping_) {
-  thread_.Start([this] { Loop(); });
+      tasks_(parts.scheduler),
+      builder_(parts.store, store, files, &tasks_.stopping()) {
+  tasks_.Add({.name = "column files",
+              .lane = TaskLane::kColumns,
+              .first_pause = kLookEvery,
+              .step = [this] { return Step(); }});
 }
 
-ColumnKeeper::~ColumnKeeper() {
-  Stop();
-}
-
-void ColumnKeeper::Stop() {
-  stopping_ = true;
-  thread_.Stop();
-}
-
-void ColumnKeeper::Loop() {
-  // Of this thread alone, on Linux.
-  (void)::setpriority(PRIO_PROCESS, 0, kColumnNice);
-  for (bool has_more = false; thread_.Pause(has_more ? Duration{} : kLookEvery);) {
-    ReadHours();
-    has_more = knows_hours_ && KeepNext();
-  }
+Duration ColumnKeeper::Step() {
+  ReadHours();
+  return knows_hours_ && KeepNext() ? Duration::zero() : kLookEvery;
 }
 
 // If something was written since the last time, and now and then: hours end and expire.
@@ -62,6 +51,7 @@ void ColumnKeeper::ReadHours() {
   const StoreStats stats = store_->stats();  // before the hours are read
   const bool is_due = stats.appended_bytes != written_ || began - looked_at_ > kExpiryEvery;
   if (knows_hours_ && (!is_due || began < rests_until_)) return;
+  if (!knows_hours_ || stats.appended_bytes != written_) written_at_ = began;
   const Duration used_before = CpuTimeOfThread();
   const StatusOr<ColumnUpkeep::Hours> hours = ListHours();
   const Duration used = CpuTimeOfThread() - used_before;
@@ -80,7 +70,10 @@ void ColumnKeeper::ReadHours() {
 
 StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
   ColumnUpkeep::Hours hours;
-  ASSIGN_OR_RETURN(const sql::Views views, ReadViews(parts_.views, kExpiryEvery));
+  // A new view matters only once this node stores a part of it.
+  const bool is_idle = looked_at_ - written_at_ > kExpiryEvery;
+  ASSIGN_OR_RETURN(const sql::Views views,
+                   ReadViews(parts_.views, is_idle ? std::chrono::hours(1) : kExpiryEvery));
   ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
   for (const PartitionId partition : partitions) {
     ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
@@ -96,7 +89,7 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
 // What was made before the start is looked at again only if the hour has changed.
 void ColumnKeeper::KnowFiles() {
   for (const auto& [hour, size] : files_->List()) {
-    if (stopping_) return;
+    if (tasks_.stopping()) return;
     const auto columns = files_->Find(hour);
     if (columns && columns->stamp()) upkeep_.HandleFile(hour, columns->stamp()->stored);
   }
@@ -114,7 +107,7 @@ bool ColumnKeeper::KeepNext() {
   }
   const Digest state = upkeep_.StateOf(step->hour);
   const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(step->hour, step->goal, state);
-  if (!looked.ok() && !stopping_) {
+  if (!looked.ok() && !tasks_.stopping()) {
     if (step->may_have_removed) files_->Remove(step->hour);
     if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {
       LogInfo("columns of {}, hour {}: {}; queries read the events instead", step->hour.bucket,

@@ -1,8 +1,6 @@
 #pragma once
 
-#include <atomic>
-
-#include "base/mailbox_thread.h"
+#include "feed/scheduler.h"
 #include "server/query/column_builder.h"
 #include "server/query/column_files.h"
 #include "server/query/column_upkeep.h"
@@ -10,7 +8,7 @@
 
 namespace carillon {
 
-// Makes column files from the chunks that this node computes with: one thread that does what
+// Makes column files from the chunks that this node computes with: one task that does what
 // ColumnUpkeep decides, and gives way to all others.
 class ColumnKeeper {
  public:
@@ -22,11 +20,11 @@ class ColumnKeeper {
   // All of `parts`, `store`, and `files` outlive it.
   ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
                const Options& options);
-  ~ColumnKeeper();  // Stop
-  void Stop();
+  ~ColumnKeeper() { Stop(); }
+  void Stop() { tasks_.Stop(); }
 
  private:
-  void Loop();
+  Duration Step();
   void ReadHours();
   StatusOr<ColumnUpkeep::Hours> ListHours() const;
   void KnowFiles();
@@ -38,15 +36,15 @@ class ColumnKeeper {
   ColumnFiles* const files_;
   const Options options_;
   ColumnUpkeep upkeep_;
-  std::atomic<bool> stopping_{false};
-  ColumnBuilder builder_;
   bool knows_hours_ = false;
   Instant looked_at_{};    // at the hours
   Instant rests_until_{};  // does not look before
+  Instant written_at_{};   // when it last saw new bytes in the store
   // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
-  MailboxThread<> thread_;
+  TaskGroup tasks_;
+  ColumnBuilder builder_;
 };
 
 }  // namespace carillon

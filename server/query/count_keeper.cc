@@ -1,7 +1,5 @@
 #include "server/query/count_keeper.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +11,6 @@
 namespace carillon {
 namespace {
 
-constexpr int kCountNice = 10;
 // The threads that serve do most of a list's work, so a low priority here does not spare them.
 constexpr int kRestPerWork = 9;
 constexpr auto kLongestRest = std::chrono::seconds(5);
@@ -80,44 +77,54 @@ class BlockTotals final : public BlockReader {
 }  // namespace
 
 CountKeeper::CountKeeper(const NodeContext& parts, const Store* store, const std::string& directory)
-    : parts_(parts), store_(store), folder_(directory.empty() ? "" : directory + "/counts") {
-  thread_.Start([this] { Loop(); });
+    : parts_(parts),
+      store_(store),
+      folder_(directory.empty() ? "" : directory + "/counts"),
+      tasks_(parts.scheduler) {
+  tasks_.Run(TaskLane::kCounts, [this] { LoadOnce(); });
+  sizes_task_ = tasks_.Add({.name = "bucket sizes", .first_pause = kUntilWoken, .step = [this] {
+                              return AnswerSizes();
+                            }});
 }
 
 CountKeeper::~CountKeeper() {
   Stop();
 }
 
+void CountKeeper::Start() {
+  tasks_.Add({.name = "stored counts",
+              .lane = TaskLane::kCounts,
+              .first_pause = kCountEvery,
+              .step = [this] { return Step(); }});
+}
+
 void CountKeeper::Stop() {
-  stopping_ = true;
-  for (const SizesDone& done : thread_.Stop()) done({.buckets = {}, .partial = true});
+  tasks_.Stop();
+  for (const SizesDone& done : size_requests_.Close()) done({.buckets = {}, .partial = true});
 }
 
 void CountKeeper::AskSizes(SizesDone done) {
-  if (!thread_.Post(SizesDone(done))) done({.buckets = {}, .partial = true});
+  if (!size_requests_.Post(SizesDone(done))) return done({.buckets = {}, .partial = true});
+  tasks_.Wake(sizes_task_);
 }
 
-void CountKeeper::Loop() {
-  // Of this thread alone, on Linux.
-  (void)::setpriority(PRIO_PROCESS, 0, kCountNice);
-  Load();
-  kept_at_ = parts_.clock->Now();
-  bool has_more = false;
-  while (Rest(has_more ? Duration{} : kCountEvery)) {
-    if (has_more || IsDue()) has_more = KeepAll();
-  }
+Duration CountKeeper::Step() {
+  if (has_more_ || IsDue()) has_more_ = KeepAll();
+  return has_more_ ? Duration::zero() : kCountEvery;
 }
 
-// Answers the requests for sizes meanwhile. False: the keeper has stopped.
-bool CountKeeper::Rest(Duration time) {
-  const Instant until = parts_.clock->Now() + time;
-  while (const auto asked = thread_.Wait(until - parts_.clock->Now())) {
-    if (asked->empty()) return true;
-    const BucketSizes sizes = CountSizes();
-    for (const SizesDone& done : *asked) done(sizes);
-    if (parts_.clock->Now() >= until) return true;
-  }
-  return false;
+// One count serves all requests that wait.
+Duration CountKeeper::AnswerSizes() {
+  const auto requests = size_requests_.Wait(Duration::zero());
+  if (!requests || requests->empty()) return kUntilWoken;
+  LoadOnce();
+  const BucketSizes sizes = CountSizes();
+  for (const SizesDone& done : *requests) done(sizes);
+  return kUntilWoken;
+}
+
+void CountKeeper::LoadOnce() {
+  std::call_once(loaded_, [this] { Load(); });
 }
 
 void CountKeeper::Load() {
@@ -138,7 +145,6 @@ void CountKeeper::Load() {
 
 bool CountKeeper::IsDue() {
   const Instant now = parts_.clock->Now();
-  if (!is_started_ || now < kept_at_ + kCountEvery) return false;
   const std::uint64_t written = store_->stats().appended_bytes;
   if (std::exchange(written_, written) == written && now < kept_at_ + kCountIdleEvery) return false;
   kept_at_ = now;
@@ -150,14 +156,14 @@ bool CountKeeper::KeepAll() {
   Instant resumed = parts_.clock->Now();
   const CountIndex::Check check = [&] {
     const Duration worked = parts_.clock->Now() - resumed;
-    const bool goes_on = Rest(std::min<Duration>(worked * kRestPerWork, kLongestRest));
+    const bool goes_on = tasks_.Pause(std::min<Duration>(worked * kRestPerWork, kLongestRest));
     resumed = parts_.clock->Now();
     return goes_on ? OkStatus() : Cancelled("the node is shutting down");
   };
   const SharedState state = parts_.node->state();
   for (const auto& [name, properties] : state->buckets) buckets_.insert(name);
   bool has_made = false;
-  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && !stopping_;) {
+  for (auto bucket = buckets_.begin(); bucket != buckets_.end() && !tasks_.stopping();) {
     const bool exists = state->buckets.contains(*bucket);
     if (!exists) parts_.counts->Forget(*bucket);
     if (exists && parts_.counts->MakeSome(*bucket, check)) has_made = true;
@@ -185,7 +191,7 @@ void CountKeeper::Save(const std::string& bucket) {
 BucketSizes CountKeeper::CountSizes() {
   const Instant deadline = parts_.clock->Now() + kSizesWithin;
   const CountIndex::Check check = [&] {
-    const bool gives_up = stopping_ || parts_.clock->Now() > deadline;
+    const bool gives_up = tasks_.stopping() || parts_.clock->Now() > deadline;
     return gives_up ? DeadlineExceeded("not all hours are counted") : OkStatus();
   };
   BucketSizes sizes;

@@ -1,13 +1,14 @@
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "base/mailbox_thread.h"
+#include "feed/scheduler.h"
 #include "server/query/count_index.h"
 #include "server/query/query_service.h"
 
@@ -20,7 +21,7 @@ struct BucketSizes {
 
 // Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
 // bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
-// Threads: any, at once. It works on one of its own, and pauses between the pages of a list.
+// Threads: any, at once. It works at low priority, and pauses between the pages of a list.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;
@@ -32,14 +33,15 @@ class CountKeeper {
   CountKeeper& operator=(const CountKeeper&) = delete;
 
   // Begins to make blocks. Requires: the node has started.
-  void Start() { is_started_ = true; }
+  void Start();
   // What the committed chunks of each bucket come to. `done` is called once, and must not block.
   void AskSizes(SizesDone done);
   void Stop();
 
  private:
-  void Loop();
-  bool Rest(Duration time);
+  Duration Step();
+  Duration AnswerSizes();
+  void LoadOnce();
   void Load();
   bool IsDue();
   bool KeepAll();
@@ -52,9 +54,11 @@ class CountKeeper {
   std::set<std::string> buckets_;  // that have had blocks
   std::optional<std::uint64_t> written_;
   Instant kept_at_;
-  std::atomic<bool> is_started_{false};
-  std::atomic<bool> stopping_{false};
-  MailboxThread<SizesDone> thread_;
+  bool has_more_ = false;
+  std::once_flag loaded_;
+  Mailbox<SizesDone> size_requests_;
+  TaskGroup::TaskId sizes_task_;
+  TaskGroup tasks_;
 };
 
 }  // namespace carillon

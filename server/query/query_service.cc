@@ -8,6 +8,7 @@
 #include "feed/documents.h"
 #include "query/source_codec.h"
 #include "query/versions.h"
+#include "server/local/node_runtime.h"
 #include "server/query/column_keeper.h"
 #include "server/query/count_keeper.h"
 #include "server/query/query_run.h"
@@ -105,31 +106,30 @@ Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Part
   return partial->Encode(state && state->level >= kLevel3 ? wanted : sql::Encoding::kVersion1);
 }
 
-QueryService::QueryService(NodeLoop* node, const Store* store, const Clock* clock,
+QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runtime,
                            const NodeId& self, const QueryOptions& options)
     : options_(options),
       store_(store),
-      buckets_(node, clock),
       columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories)),
-      computer_(&buckets_, store, options.column_percent == 0 ? nullptr : columns_.get(),
+      computer_(&runtime->store, store, options.column_percent == 0 ? nullptr : columns_.get(),
                 ThreadsOf(options), options.cache_bytes / 3 * 2),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
-      views_(std::make_unique<DefinitionCache>(&buckets_, kViewsBucket)),
-      feed_(std::make_unique<SharedFeed>(&buckets_)),
-      view_checker_(std::make_unique<ViewChecker>(&buckets_, feed_.get())),
-      counts_(std::make_unique<CountIndex>(&buckets_, feed_.get())),
+      views_(std::make_unique<DefinitionCache>(&runtime->store, kViewsBucket)),
+      view_checker_(std::make_unique<ViewChecker>(&runtime->store, &runtime->feed)),
+      counts_(std::make_unique<CountIndex>(&runtime->store, &runtime->feed)),
       days_(options.cache_bytes / 3),
       parts_({.node = node,
-              .store = &buckets_,
+              .store = &runtime->store,
               .computer = &computer_,
               .links = &links_,
               .views = views_.get(),
-              .feed = feed_.get(),
+              .feed = &runtime->feed,
+              .scheduler = &runtime->scheduler,
               .view_checker = view_checker_.get(),
               .counts = counts_.get(),
               .days = &days_,
               .self = self,
-              .clock = clock,
+              .clock = &runtime->store.clock(),
               .limits = options.limits}),
       count_keeper_(std::make_unique<CountKeeper>(
           parts_, store,
@@ -252,7 +252,7 @@ void QueryService::CancelCompute(ByteSpan id) {
   for (auto share = first; share != limit; ++share) *share->second = true;
 }
 
-void QueryService::KeepColumns() {
+void QueryService::StartBackgroundWork() {
   count_keeper_->Start();
   if (options_.column_percent == 0) {
     for (const auto& [hour, size] : columns_->List()) columns_->Remove(hour);

@@ -25,8 +25,10 @@ class ColumnKeeper;
 class CountIndex;
 class CountKeeper;
 class DefinitionCache;
+class Scheduler;
 class SharedFeed;
 class ViewChecker;
+struct NodeRuntime;
 
 // A question in SQL, as it came.
 struct QueryRequest {
@@ -90,6 +92,7 @@ struct NodeContext {
   FrameLinks* links = nullptr;
   DefinitionCache* views = nullptr;  // their definitions
   SharedFeed* feed = nullptr;
+  Scheduler* scheduler = nullptr;
   ViewChecker* view_checker = nullptr;
   CountIndex* counts = nullptr;
   PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
@@ -118,7 +121,7 @@ class QueryService {
   using Progress = std::function<void(const QueryProgress&)>;
 
   // All outlive it.
-  QueryService(NodeLoop* node, const Store* store, const Clock* clock, const NodeId& self,
+  QueryService(NodeLoop* node, const Store* store, NodeRuntime* runtime, const NodeId& self,
                const QueryOptions& options = {});
   ~QueryService();  // Stop
 
@@ -135,7 +138,7 @@ class QueryService {
   void CancelCompute(ByteSpan id);
 
   // Starts to make column files and counts. Requires: the node has started.
-  void KeepColumns();
+  void StartBackgroundWork();
 
   void Stop();
 
@@ -155,12 +158,10 @@ class QueryService {
 
   const QueryOptions options_;
   const Store* const store_;
-  LocalStore buckets_;
   const std::unique_ptr<ColumnFiles> columns_;
   ChunkComputer computer_;
   FrameLinks links_;
   const std::unique_ptr<DefinitionCache> views_;
-  const std::unique_ptr<SharedFeed> feed_;
   const std::unique_ptr<ViewChecker> view_checker_;
   const std::unique_ptr<CountIndex> counts_;
   PartialCache days_;

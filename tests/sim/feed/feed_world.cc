@@ -131,7 +131,7 @@ void FeedWorld::WatchNodes() {
   } while (fibers_.Sleep(100 * kMillisecond));
 }
 
-// As FollowerService::Loop.
+// As FollowerService::Step.
 void FeedWorld::RunLife(Life* life) {
   const auto tick_every = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::microseconds>(Followers::kTickEvery).count());

@@ -1,13 +1,9 @@
 #include "feed/feed.h"
 
-#include <future>
-#include <latch>
-
 #include <gtest/gtest.h>
 
 #include "feed/checkpoint.h"
 #include "feed/subscription.h"
-#include "feed/worker_pool.h"
 
 namespace carillon {
 namespace {
@@ -132,22 +128,6 @@ TEST_F(SubscriptionTest, AfterAFailureNewsWaitAndRequestsDoNot) {
   subscription_.HandleRequest();
   EXPECT_EQ(Turn(std::nullopt).changed, OneSecond(5));
   EXPECT_FALSE(subscription_.IsDue(now_ + Subscription::kFirstPause));
-}
-
-TEST(WorkerPoolTest, TasksThatHangHoldUpNoOther) {
-  constexpr std::ptrdiff_t kHanging = 9;
-  WorkerPool pool;
-  std::latch release(1);
-  std::promise<void> last;
-  for (std::ptrdiff_t i = 0; i < kHanging; ++i) pool.Run([&] { release.wait(); });
-  pool.Run([&] { last.set_value(); });
-  const std::future<void> ran = last.get_future();
-  while (ran.wait_for(WorkerPool::kLongestQueuing / 4) != std::future_status::ready) pool.Adjust();
-  release.count_down();
-  bool has_added = false;
-  pool.Run([&] { pool.Run([&] { has_added = true; }); });
-  pool.Stop();
-  EXPECT_TRUE(has_added);
 }
 
 }  // namespace

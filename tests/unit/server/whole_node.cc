@@ -23,14 +23,15 @@ StatusOr<std::unique_ptr<WholeNode>> WholeNode::Start(std::shared_ptr<RequestLog
   options.threads.scrub_bytes_per_second = 0;
   ASSIGN_OR_RETURN(node->core_, ServerCore::Open(std::move(options)));
   ServerCore* core = node->core_.get();
-  node->queries_ =
-      std::make_unique<QueryService>(core->node(), &core->store(), &core->clock(), core->self());
+  node->runtime_ = std::make_unique<NodeRuntime>(core->node(), &core->clock());
+  node->queries_ = std::make_unique<QueryService>(core->node(), &core->store(),
+                                                  node->runtime_.get(), core->self());
   node->followers_ =
       std::make_unique<FollowerService>(node->queries_->parts(), FollowerService::Options());
   node->groups_ = std::make_unique<GroupService>(node->queries_->parts(), node->followers_.get());
   node->catalog_ = std::make_unique<CatalogService>(CatalogService::Parts{
       .node = core->node(),
-      .store = node->queries_->parts().store,
+      .runtime = node->runtime_->parts(),
       .gate = core->gate(),
       .take_batches = std::bind_front(&GroupService::Take, node->groups_.get())});
   node->members_ = std::make_unique<MemberReports>(core, std::vector{pattern});
@@ -66,6 +67,7 @@ void WholeNode::Stop() {
   groups_.reset();
   followers_.reset();
   queries_.reset();
+  runtime_.reset();
   core_.reset();
 }
 

@@ -8,6 +8,7 @@
 #include "server/api/grpc_server.h"
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
+#include "server/local/node_runtime.h"
 #include "server/members/member_reports.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
@@ -44,6 +45,7 @@ class WholeNode {
   std::unique_ptr<FrameCalls> calls_;
   std::unique_ptr<PeerServer> peers_;
   std::unique_ptr<ServerCore> core_;
+  std::unique_ptr<NodeRuntime> runtime_;
   std::unique_ptr<QueryService> queries_;
   std::unique_ptr<FollowerService> followers_;
   std::unique_ptr<GroupService> groups_;

@@ -134,10 +134,12 @@ TEST_F(JobRunTest, AScanFindsOldJobsThatBecomeOursAndRemovesFinishedOnes) {
   store_.is_owner = false;
   store_.now_seconds += 2000;
   EXPECT_TRUE(scan.Next()->empty());
+  EXPECT_TRUE(scan.has_unfinished());
   store_.is_owner = true;
   ASSERT_EQ(scan.Next()->size(), 1u);
   Finish(job);
   EXPECT_TRUE(scan.Next()->empty());
+  EXPECT_FALSE(scan.has_unfinished());
   EXPECT_EQ(ReadJobs(&store_)->size(), 1u);
   store_.now_seconds += kFinishedJobSeconds + 1;
   EXPECT_TRUE(scan.Next()->empty());

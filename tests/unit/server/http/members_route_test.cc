@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "server/http/tenants_route.h"
+#include "server/local/node_runtime.h"
 #include "server/query/query_service.h"
 #include "tests/unit/server/http/http_fixture.h"
 
@@ -13,7 +14,8 @@ using testing::HasSubstr;
 using testing::Not;
 
 TEST_F(HttpTest, SumsUpWhatEachBucketHolds) {
-  QueryService queries(core_->node(), &core_->store(), &core_->clock(), core_->self());
+  NodeRuntime runtime(core_->node(), &core_->clock());
+  QueryService queries(core_->node(), &core_->store(), &runtime, core_->self());
   auto server = HttpServer::Start({.address = "127.0.0.1:0"}, core_.get(), &queries, nullptr);
   ASSERT_TRUE(server.ok()) << ToString(server.status());
   RawClient client((*server)->port());

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "base/chunk/chunk_codec.h"
+#include "server/local/node_runtime.h"
 #include "tests/unit/server/http/http_fixture.h"
 
 namespace carillon {
@@ -21,7 +22,8 @@ class QuestionTest : public HttpTest {
  protected:
   void SetUp() override {
     HttpTest::SetUp();
-    queries_ = std::make_unique<QueryService>(core_->node(), &core_->store(), &core_->clock(),
+    runtime_ = std::make_unique<NodeRuntime>(core_->node(), &core_->clock());
+    queries_ = std::make_unique<QueryService>(core_->node(), &core_->store(), runtime_.get(),
                                               core_->self());
     auto server = HttpServer::Start({.address = "127.0.0.1:0"}, core_.get(), queries_.get());
     ASSERT_TRUE(server.ok());
@@ -31,8 +33,10 @@ class QuestionTest : public HttpTest {
     queries_->Stop();
     server_.reset();
     queries_.reset();
+    runtime_.reset();
     HttpTest::TearDown();
   }
+  std::unique_ptr<NodeRuntime> runtime_;
   std::unique_ptr<QueryService> queries_;
 };
 

@@ -1,0 +1,48 @@
+"""An idle cluster follows its system buckets by the change feed, and does not list them."""
+
+import json
+import os
+import re
+import time
+
+from harness import support
+
+# Two nodes need longer for so many polls of the feed than any watch pauses between its steps.
+POLLS = 16
+
+
+def metrics(node):
+    with node.client() as client:
+        return client.get("/metrics").body.decode()
+
+
+def peer_requests(nodes, method):
+    pattern = rf'^carillon_requests_total{{.*method="{method}".*}} (\d+)'
+    return sum(int(count) for node in nodes for count in re.findall(pattern, metrics(node), re.M))
+
+
+class IdleTest(support.NodeTest):
+    def test_nodes_list_a_system_bucket_only_after_a_change(self):
+        nodes = self.start_ring(2)
+        first, second = nodes
+        backup = os.path.join(self.root, "backup")
+        event = {"timestamp": int(time.time()) - 10, "type": "WEB"}
+        first.output("load", "-", stdin=json.dumps(event).encode())
+        first.output("delete", "--from", "-1h", "--to", "now", "--yes")
+        first.output("backup", backup, "--once", "--max-lag", "1h")
+        self.wait_until(lambda: 'kind="backup"' in metrics(second), "the report has spread")
+        self.assertGreater(peer_requests(nodes, "ReplicaScan"), 0)
+        polls_at_scans = {}
+
+        def is_quiet():
+            polls = peer_requests(nodes, "ReplicaChanges")
+            scans = peer_requests(nodes, "ReplicaScan")
+            return polls - polls_at_scans.setdefault(scans, polls) >= POLLS
+
+        self.wait_until(is_quiet, "the nodes poll the feed, and list nothing", 120)
+        first.output("backup", "forget", backup)
+        self.wait_until(lambda: 'kind="backup"' not in metrics(second), "the removal has spread")
+
+
+if __name__ == "__main__":
+    support.main()
