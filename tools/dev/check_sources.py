@@ -71,6 +71,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
+        "feed/lane_queue", "feed/bucket_watch",
         "server/query/column_upkeep", "server/query/count_block", "server/query/block_counter",
         "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/failed_logins",
         "client/retry.", "client/commit_ledger", "client/range_cursor",
@@ -93,6 +94,14 @@ FORBIDDEN = [
     (r"#include <(grpc|boost|rocksdb|sys/|unistd|fcntl)", "the outside"),
     (r"\bLog(Info|Warning|Error)\(", "logging"),
 ]
+# These get their threads from the Scheduler, and their clock from the BucketStore.
+SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
+             "server/query/column_keeper", "server/query/count_keeper")
+# Apart from the scheduler itself, S3, and the services that run in the command line.
+NOT_SCHEDULED = ("feed/scheduler.cc", "feed/destination/", "feed/backup/",
+                 "feed/exports/export_service")
+OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until)\b"
+                r"|\bSystemClock\(\)|_clock::now\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"
                  r"|partition|stable_partition)\b")
 MAX_FILE_LINES = 600
@@ -132,6 +141,14 @@ def check_pure(path, lines):
         for pattern, what in FORBIDDEN:
             if re.search(pattern, code):
                 complain(path, number, f"{what} in a pure file: {line.strip()}")
+
+
+def check_scheduled(path: str, lines: list[str]) -> None:
+    if not path.startswith(SCHEDULED) or path.startswith(NOT_SCHEDULED):
+        return
+    for number, line in enumerate(lines, 1):
+        if re.search(OWN_SCHEDULE, line.split("//")[0]):
+            complain(path, number, f"use a TaskGroup, and the store's clock: {line.strip()}")
 
 
 def check_sizes(path, lines):
@@ -175,6 +192,7 @@ def main():
             continue
         check_layers(path, lines)
         check_pure(path, lines)
+        check_scheduled(path, lines)
         check_sizes(path, lines)
         check_habits(path, lines)
     for problem in problems:
