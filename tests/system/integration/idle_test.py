@@ -7,8 +7,8 @@ import time
 
 from harness import support
 
-# Two nodes need longer for so many polls of the feed than any watch pauses between its steps.
-POLLS = 16
+# The nodes need longer for so many polls of the feed than any watch pauses between its steps.
+POLLS = 36
 
 
 def metrics(node):
@@ -23,8 +23,8 @@ def peer_requests(nodes, method):
 
 class IdleTest(support.NodeTest):
     def test_nodes_list_a_system_bucket_only_after_a_change(self):
-        nodes = self.start_ring(2)
-        first, second = nodes
+        nodes = self.start_ring(3)
+        first, second, _ = nodes
         backup = os.path.join(self.root, "backup")
         event = {"timestamp": int(time.time()) - 10, "type": "WEB"}
         first.output("load", "-", stdin=json.dumps(event).encode())
