@@ -10,8 +10,8 @@ namespace carillon {
 
 std::uint64_t Hash64(ByteSpan bytes);
 
-// Of `bucket 0x00 key`: where a key lies on the ring (ring/hash_ring.h). `key`: a chunk key's text,
-// or `epoch-dc` of a manifest.
+// Of `bucket 0x00 key`: where a key lies on the ring (ring/placement/hash_ring.h). `key`: a chunk
+// key's text, or `epoch-dc` of a manifest.
 std::uint64_t HashOfKey(std::string_view bucket, std::string_view key);
 
 struct Hash128Value {

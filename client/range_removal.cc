@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/chunk/dictionary.h"
-#include "client/rewrite_store.h"
+#include "client/write/rewrite_store.h"
 
 namespace carillon {
 namespace {

@@ -1,7 +1,7 @@
 #include "client/retry.h"
 
-#include "base/backoff.h"
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 

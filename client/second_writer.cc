@@ -13,15 +13,15 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/chunk/dictionary_maker.h"
-#include "base/clock.h"
+#include "base/model/removed_chunk.h"
 #include "base/random.h"
-#include "base/removed_chunk.h"
-#include "client/commit_ledger.h"
-#include "client/dictionary_store.h"
+#include "base/time/clock.h"
 #include "client/retry.h"
-#include "client/rewrite_store.h"
-#include "client/second_batcher.h"
-#include "client/writer_seals.h"
+#include "client/write/commit_ledger.h"
+#include "client/write/dictionary_store.h"
+#include "client/write/rewrite_store.h"
+#include "client/write/second_batcher.h"
+#include "client/write/writer_seals.h"
 
 namespace carillon {
 namespace {

@@ -101,12 +101,12 @@ function(carillon_sources result)
   set(${result} ${sources} PARENT_SCOPE)
 endfunction()
 
-# carillon_library([libraries...] [FOLDERS subfolders...]): the sources of this folder, and of these
-# subfolders, as a static library with the name of this folder.
+# carillon_library([libraries...] [FOLDERS subfolders...]): the sources of this folder, of its parts,
+# and of these subfolders, as a static library with the name of this folder.
 function(carillon_library)
   cmake_parse_arguments(PARSE_ARGV 0 with "" "" FOLDERS)
   carillon_target_name(name ${CMAKE_CURRENT_SOURCE_DIR})
-  carillon_sources(sources ${CMAKE_CURRENT_SOURCE_DIR} ${with_FOLDERS})
+  carillon_sources(sources ${CMAKE_CURRENT_SOURCE_DIR} ${CARILLON_PARTS_${name}} ${with_FOLDERS})
   add_library(${name} STATIC ${sources})
   carillon_join(${name})
   carillon_use_precompiled(${name} common_headers)

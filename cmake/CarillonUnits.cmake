@@ -2,6 +2,14 @@
 # header, and instantiates each template, once for all of them. The preset `dev` compiles each alone.
 option(CARILLON_JOIN "unity build: quicker for a whole build, slower for one file" ON)
 
+# The subfolders that are parts of their parent: one library, and one unit.
+set(CARILLON_PARTS_base model process text time)
+set(CARILLON_PARTS_client admin read routing transport write)
+set(CARILLON_PARTS_query aggregates columns events functions parser plan result stages values)
+set(CARILLON_PARTS_ring changes consensus gossip placement report state)
+set(CARILLON_PARTS_server_node membership protocol read repair write)
+set(CARILLON_PARTS_server_query columns compute counts run views)
+
 # carillon_join(TARGET): puts each source of TARGET into the unit of its folder, or into the one
 # that names it below.
 function(carillon_join target)
@@ -13,6 +21,12 @@ function(carillon_join target)
     get_property(unit GLOBAL PROPERTY "CARILLON_UNIT_${path}")
     if(NOT unit)
       cmake_path(GET path PARENT_PATH unit)
+      cmake_path(GET unit FILENAME part)
+      cmake_path(GET unit PARENT_PATH parent)
+      string(MAKE_C_IDENTIFIER "${parent}" parent)
+      if(part IN_LIST CARILLON_PARTS_${parent})
+        set(unit ${parent})
+      endif()
     endif()
     string(MAKE_C_IDENTIFIER ${unit} unit)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
@@ -31,7 +45,7 @@ endfunction()
 
 # Sources with a local name that another source of their folder has too. In new code, choose another
 # name or share the definition, rather than add a line.
-carillon_unit(client ring_conversion)
+carillon_unit(client admin/ring_conversion)
 carillon_unit(collector collector)
 carillon_unit(collector dead_command)
 carillon_unit(collector/copies restore_spool)
@@ -43,10 +57,10 @@ carillon_unit(collector/host disk)
 carillon_unit(collector/pipeline chunk_numbers claim_stage deduplicator)
 carillon_unit(collector/tail line_cutter)
 carillon_unit(collector/tenant event_shaper)
-carillon_unit(ring cluster_state_codec settling)
-carillon_unit(ring ownership ring_register staging)
+carillon_unit(ring state/cluster_state_codec changes/settling)
+carillon_unit(ring changes/ownership consensus/ring_register changes/staging)
 carillon_unit(server/api frame_calls)
-carillon_unit(server/node manifest_reads peer_codec_requests replica_writes)
+carillon_unit(server/node read/manifest_reads protocol/peer_codec_requests write/replica_writes)
 carillon_unit(storage disk_maintain)
 carillon_unit(tests/sim/cluster cluster_workload)
 carillon_unit(tests/sim register_sim_test)

@@ -25,6 +25,7 @@ OURS = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 def public_name(header: str) -> str:
     """Released paths do not follow a move in the source tree."""
+    header = re.sub(r"^base/(model|process|text|time)/", "base/", header)
     return "carillon/" + header.removeprefix("client/").replace("base/chunk/", "crunch/")
 
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "collector/agent_config.h"
 #include "collector/edge/collector_metrics.h"
 #include "collector/host/host_sampler.h"

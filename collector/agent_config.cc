@@ -4,7 +4,7 @@
 #include <functional>
 #include <set>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "collector/tail/tail_paths.h"
 #include "collector/toml_table.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/log.h"
-#include "base/units.h"
+#include "base/process/log.h"
+#include "base/text/units.h"
 #include "client/chunk_decoder.h"
 #include "collector/agent.h"
 #include "feed/destination/aws_settings.h"

@@ -8,7 +8,7 @@
 #include "collector/config.h"
 #include "collector/edge/collector_metrics.h"
 #include "net/tls/certificate_watch.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

@@ -1,7 +1,7 @@
 #include "collector/chunk_client.h"
 
 #include "base/chunk/chunk_codec.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -10,12 +10,12 @@
 #include <mutex>
 
 #include "base/check.h"
-#include "base/chunk_key.h"
 #include "base/loopback.h"
-#include "base/process_tuning.h"
-#include "base/units.h"
+#include "base/model/chunk_key.h"
+#include "base/process/process_tuning.h"
+#include "base/text/units.h"
 #include "client/client.h"
-#include "client/dictionary_store.h"
+#include "client/write/dictionary_store.h"
 #include "collector/agent.h"
 #include "collector/archive_setup.h"
 #include "collector/certificates.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/checksum.h"
-#include "base/epoch_refusal.h"
+#include "base/model/epoch_refusal.h"
 #include "collector/dialects/native_chunk.h"
 
 namespace carillon {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/ack_level.h"
-#include "base/chunk_key.h"
 #include "base/loopback.h"
-#include "base/toml_config.h"
+#include "base/model/ack_level.h"
+#include "base/model/chunk_key.h"
+#include "base/text/toml_config.h"
 #include "collector/tenant/trusted_proxies.h"
 
 namespace carillon {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/status.h"
 #include "collector/agent_config.h"
 #include "collector/peer_config.h"

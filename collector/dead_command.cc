@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
 #include "collector/config.h"

@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "base/log.h"
-#include "base/units.h"
+#include "base/process/log.h"
+#include "base/text/units.h"
 #include "client/client.h"
 #include "collector/copies/copy_slot.h"
 #include "collector/pipeline/pipeline.h"

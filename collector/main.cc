@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <string>
 
-#include "base/process_tuning.h"
+#include "base/process/process_tuning.h"
 #include "collector/collector.h"
 #include "collector/command_line.h"
 #include "collector/drain.h"

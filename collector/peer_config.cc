@@ -5,8 +5,8 @@
 #include <fstream>
 #include <system_error>
 
-#include "base/chunk_key.h"
-#include "base/text_mark.h"
+#include "base/model/chunk_key.h"
+#include "base/text/text_mark.h"
 #include "collector/toml_table.h"
 
 namespace carillon {

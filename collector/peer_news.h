@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

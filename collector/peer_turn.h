@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

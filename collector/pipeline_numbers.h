@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/edge/collector_metrics.h"
 #include "collector/pipeline/pipeline.h"
 

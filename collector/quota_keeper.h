@@ -4,8 +4,8 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/tenant/kept_tenants.h"
 #include "storage/file_system.h"
 

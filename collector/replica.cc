@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "collector/copies/restore_spool.h"
 #include "collector/edge/http_caller.h"
 

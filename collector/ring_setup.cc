@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "collector/collector_client.h"
 #include "collector/forward_client.h"
 #include "collector/no_ring.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/token_file.h"
+#include "client/transport/token_file.h"
 
 namespace carillon {
 

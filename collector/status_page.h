@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/edge/collector_metrics.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/pipeline/pipeline.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

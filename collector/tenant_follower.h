@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/tenant/kept_tenants.h"
-#include "ring/tenant_section.h"
+#include "ring/state/tenant_section.h"
 #include "storage/file_system.h"
 
 namespace carillon {

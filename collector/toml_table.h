@@ -11,8 +11,8 @@
 
 #include <toml++/toml.h>
 
-#include "base/duration_text.h"
 #include "base/status.h"
+#include "base/time/duration_text.h"
 
 // Tables of the collector's configuration. Every reader says INVALID_ARGUMENT of a value that is
 // not as it wants it.

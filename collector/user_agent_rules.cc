@@ -1,7 +1,7 @@
 #include "collector/user_agent_rules.h"
 
-#include "base/backoff.h"
-#include "base/log.h"
+#include "base/process/log.h"
+#include "base/time/backoff.h"
 #include "collector/edge/tenant_directory.h"
 
 namespace carillon {

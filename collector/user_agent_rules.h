@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/tenant/tenant_table.h"
 #include "collector/user_agent/user_agent_parser.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

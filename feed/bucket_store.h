@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket.h"
 #include "base/chunk/dictionary_cache.h"
-#include "base/clock.h"
-#include "base/listings.h"
+#include "base/model/bucket.h"
+#include "base/model/listings.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

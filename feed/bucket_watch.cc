@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/shared_feed.h"
 
 namespace carillon {

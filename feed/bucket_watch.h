@@ -5,8 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "feed/runtime.h"
 
 namespace carillon {

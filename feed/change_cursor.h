@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/bucket_changes.h"
-#include "base/listings.h"
+#include "base/model/bucket_changes.h"
+#include "base/model/listings.h"
 #include "base/status.h"
 
 // A node's answer to ListChanges as its clients see it: for one bucket, with an opaque cursor.

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/chunk_key.h"
-#include "base/listings.h"
+#include "base/model/chunk_key.h"
+#include "base/model/listings.h"
 #include "base/status.h"
 
 namespace carillon {

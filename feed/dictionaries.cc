@@ -9,8 +9,8 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/stored_dictionaries.h"
 #include "base/contains.h"
-#include "base/event_time.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/second_digest.h"
+#include "base/model/second_digest.h"
 
 namespace carillon {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "feed/bucket_store.h"
-#include "query/view.h"
+#include "query/plan/view.h"
 
 // Small documents that are stored as chunks: definitions, and the progress of followers.
 namespace carillon {

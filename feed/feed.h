@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/listings.h"
+#include "base/model/listings.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

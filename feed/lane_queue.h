@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

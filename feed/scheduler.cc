@@ -5,8 +5,8 @@
 #include <optional>
 #include <thread>
 
-#include "base/log.h"
-#include "base/thread_priority.h"
+#include "base/process/log.h"
+#include "base/process/thread_priority.h"
 
 namespace carillon {
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/clock.h"
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/event_origin.h"
-#include "base/event_time.h"
+#include "base/model/event_origin.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/bucket_changes.h"
-#include "base/chunk_info.h"
-#include "base/clock.h"
-#include "base/epoch_set.h"
+#include "base/model/bucket_changes.h"
+#include "base/model/chunk_info.h"
+#include "base/model/epoch_set.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

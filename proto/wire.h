@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 
 // The three messages of carillon/v1/events.proto that carry a chunk's bytes, encoded and decoded

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "query/partial.h"
-#include "query/query.h"
-#include "query/scan.h"
-#include "query/sql.h"
+#include "query/events/scan.h"
+#include "query/parser/sql.h"
+#include "query/plan/query.h"
+#include "query/result/partial.h"
 
 // A question from its text to its answer:
 //

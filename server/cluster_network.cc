@@ -3,9 +3,9 @@
 #include <filesystem>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
-#include "ring/gossip_codec.h"
+#include "ring/gossip/gossip_codec.h"
 #include "storage/file_system.h"
 
 namespace carillon {

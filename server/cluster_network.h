@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "ring/address_probe.h"
-#include "ring/cluster_view.h"
+#include "ring/gossip/address_probe.h"
+#include "ring/report/cluster_view.h"
 #include "server/peer/peer_client.h"
 #include "server/shell/gossip_seal.h"
 #include "server/shell/gossip_socket.h"

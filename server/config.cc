@@ -3,7 +3,7 @@
 #include <bit>
 
 #include "base/loopback.h"
-#include "base/toml_config.h"
+#include "base/text/toml_config.h"
 #include "feed/hooks/allowed_hosts.h"
 #include "net/tls/tls_door.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/status.h"
 
 namespace carillon {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "base/system_buckets.h"
-#include "base/units.h"
-#include "ring/problem.h"
+#include "base/model/system_buckets.h"
+#include "base/text/units.h"
+#include "ring/report/problem.h"
 #include "server/catalog/copy_reports.h"
 #include "server/shell/metrics.h"
 #include "server/shell/server_core.h"

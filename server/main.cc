@@ -16,11 +16,11 @@
 #include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
-#include "base/chunk_key.h"
-#include "base/log.h"
 #include "base/loopback.h"
-#include "base/memory_limit.h"
-#include "base/process_tuning.h"
+#include "base/model/chunk_key.h"
+#include "base/process/log.h"
+#include "base/process/memory_limit.h"
+#include "base/process/process_tuning.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
 #include "server/catalog/alerts.h"

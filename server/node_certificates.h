@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "net/tls/certificate_watch.h"
 #include "net/tls/tls_door.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 #include "server/config.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "ring/member_problems.h"
+#include "ring/report/member_problems.h"
 #include "server/feed/follower_problems.h"
 
 namespace carillon {

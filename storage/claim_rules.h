@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/claim.h"
+#include "base/model/claim.h"
 #include "storage/index.h"
 
 // What a home makes of a claim, given what it has of its id (docs/design/0008-claims.md). Pure.

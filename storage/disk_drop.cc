@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "base/checksum.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 
 namespace carillon {

@@ -10,7 +10,7 @@
 // changes of the index hold write_mutex_. Whatever waits for the disk runs without it.
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <atomic>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 
 namespace carillon {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 #include "storage/index_codec.h"
 

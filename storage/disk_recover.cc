@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 
 namespace carillon {

@@ -1,6 +1,6 @@
 // How much a disk holds. The index keeps the size of each past hour together with the hour's
 // digest. Writes never update a size: any change of the hour changes the digest, which voids it.
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 #include "storage/index_codec.h"
 

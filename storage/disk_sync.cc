@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 #include "storage/index_codec.h"
 

@@ -3,7 +3,7 @@
 // index and log have been opened again, as at a start: the log has all that was acknowledged.
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 
 namespace carillon {

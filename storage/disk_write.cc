@@ -3,9 +3,9 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
-#include "base/event_origin.h"
-#include "base/log.h"
-#include "base/removed_chunk.h"
+#include "base/model/event_origin.h"
+#include "base/model/removed_chunk.h"
+#include "base/process/log.h"
 #include "storage/planned_write.h"
 
 namespace carillon {

@@ -4,7 +4,7 @@
 #include <deque>
 #include <optional>
 
-#include "base/flush_scope.h"
+#include "base/process/flush_scope.h"
 
 namespace carillon {
 namespace {

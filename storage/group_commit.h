@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "storage/store.h"
 
 namespace carillon {

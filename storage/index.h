@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "storage/digest.h"
 #include "storage/index_key.h"
 #include "storage/key_value.h"

@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "base/chunk_key.h"
-#include "base/claim.h"
 #include "base/ids.h"
+#include "base/model/chunk_key.h"
+#include "base/model/claim.h"
 #include "base/status.h"
 
 // Keys of the index (docs/FORMATS.md, "Index"): they sort as

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/checksum.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "storage/file_system.h"
 #include "storage/index.h"
 

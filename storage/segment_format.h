@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/claim.h"
 #include "base/ids.h"
+#include "base/model/claim.h"
 #include "base/status.h"
 
 // The bytes of a segment file (docs/FORMATS.md, "Segment"): a header block of 4 KiB, then records

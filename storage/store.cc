@@ -11,7 +11,7 @@
 #include <tuple>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "storage/disk.h"
 #include "storage/known_directories.h"
 

@@ -9,16 +9,16 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket.h"
 #include "base/bytes.h"
-#include "base/chunk_info.h"
-#include "base/chunk_key.h"
-#include "base/claim.h"
-#include "base/clock.h"
 #include "base/ids.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_info.h"
+#include "base/model/chunk_key.h"
+#include "base/model/claim.h"
+#include "base/model/store_write.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "base/store_write.h"
+#include "base/time/clock.h"
 #include "storage/digest.h"
 #include "storage/file_system.h"
 #include "storage/key_value.h"

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_info.h"
 #include "base/ids.h"
+#include "base/model/chunk_info.h"
 #include "storage/digest.h"
 
 // What two homes of a partition tell each other about what they have: digests of (bucket, hour)

@@ -8,9 +8,9 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/event_origin.h"
-#include "base/removed_chunk.h"
-#include "base/restore_mark.h"
+#include "base/model/event_origin.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/restore_mark.h"
 
 namespace carillon {
 namespace {

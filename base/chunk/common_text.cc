@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 namespace carillon {
 namespace {

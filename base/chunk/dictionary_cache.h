@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/chunk/dictionary.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 
 namespace carillon {

@@ -11,10 +11,10 @@
 #include "base/bytes.h"
 #include "base/chunk/dictionary.h"
 #include "base/chunk/dictionary_trainer.h"
-#include "base/chunk_key.h"
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/model/chunk_key.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

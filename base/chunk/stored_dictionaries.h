@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 
 // What the manifest of kDictionaryBucket lists: dictionaries, and marks that retire them
 // (docs/FORMATS.md). No writer may start to use a retired dictionary. Pure.

@@ -4,9 +4,9 @@
 #include <bit>
 #include <cstring>
 
-#include "base/ascii.h"
 #include "base/byte_vector.h"
 #include "base/ingest/json_text.h"
+#include "base/text/ascii.h"
 
 namespace carillon {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/ingest/json_document.h"
-#include "base/json_writer.h"
-#include "base/utf8.h"
+#include "base/text/json_writer.h"
+#include "base/text/utf8.h"
 
 // Pieces of JSON, written.
 namespace carillon {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/event_name.h"
-#include "base/event_time.h"
-#include "base/json_writer.h"
+#include "base/model/event_name.h"
+#include "base/text/json_writer.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

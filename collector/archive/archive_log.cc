@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/pipeline/spool_format.h"
 
 namespace carillon {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 #include "collector/pipeline/chunk_archive.h"
 #include "collector/pipeline/spool_log.h"

@@ -4,11 +4,11 @@
 #include <climits>
 #include <utility>
 
-#include "base/backoff.h"
 #include "base/checksum.h"
 #include "base/coding.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
+#include "base/time/backoff.h"
 #include "feed/exports/export_directory.h"
 
 namespace carillon {

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
 #include "collector/archive/window_writer.h"

@@ -5,8 +5,8 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/chunk_key.h"
 #include "base/coding.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

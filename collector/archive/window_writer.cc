@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "feed/exports/event_file.h"
 #include "feed/exports/store_events.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"

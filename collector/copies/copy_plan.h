@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/copies/copy_message.h"
 
 namespace carillon {

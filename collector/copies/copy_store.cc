@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/chunk_key.h"
-#include "base/log.h"
+#include "base/model/chunk_key.h"
+#include "base/process/log.h"
 #include "collector/copies/copy_slot.h"
 
 namespace carillon {

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/copies/copy_link.h"
 #include "collector/copies/copy_plan.h"
 #include "storage/segment_reader.h"

@@ -4,7 +4,7 @@
 
 #include <simdjson.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/form.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/dialects/event_batch.h"
 
 namespace carillon {

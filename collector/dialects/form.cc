@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/base64.h"
 #include "base/check.h"
 #include "base/ingest/json_text.h"
+#include "base/text/base64.h"
 
 namespace carillon {
 

@@ -4,11 +4,11 @@
 #include <cmath>
 #include <limits>
 
-#include "base/base64.h"
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
 #include "base/ingest/json_text.h"
+#include "base/text/base64.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/time_values.h"

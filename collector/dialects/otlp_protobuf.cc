@@ -2,7 +2,7 @@
 
 #include <otlp_logs.pb.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/otlp_event.h"
 #include "collector/dialects/time_values.h"

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/event_time.h"
 #include "base/ingest/json_document.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 

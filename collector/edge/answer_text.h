@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/dialects/dialect.h"
 #include "net/http/http_exchange.h"
 

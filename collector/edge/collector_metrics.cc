@@ -7,7 +7,7 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
-#include "base/process_usage.h"
+#include "base/process/process_usage.h"
 
 namespace carillon {
 namespace {

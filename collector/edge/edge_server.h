@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/edge/edge_host.h"
 #include "net/http/socket_server.h"
 

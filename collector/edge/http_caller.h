@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/copies/copy_link.h"
 
 namespace carillon {

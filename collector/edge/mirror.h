@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/edge/exchange.h"
 #include "collector/edge/http_pool.h"
 

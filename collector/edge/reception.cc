@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/edge/large_request.h"
 
 namespace carillon {

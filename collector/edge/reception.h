@@ -8,8 +8,8 @@
 #include <optional>
 #include <string_view>
 
-#include "base/clock.h"
-#include "base/log_pace.h"
+#include "base/process/log_pace.h"
+#include "base/time/clock.h"
 #include "collector/dialects/dialect.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/pipeline/intake.h"

@@ -1,6 +1,6 @@
 #include "collector/edge/stream_server.h"
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/edge/heartbeats.h"
 #include "collector/edge/stream_connection.h"
 #include "collector/edge/syslog_datagrams.h"

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/dialects/syslog_message.h"
 
 namespace carillon {

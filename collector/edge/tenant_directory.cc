@@ -7,7 +7,7 @@
 #include <map>
 #include <sstream>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

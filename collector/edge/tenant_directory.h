@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/edge/collector_metrics.h"
 #include "collector/tenant/kept_tenants.h"
 #include "collector/tenant/tenant_merge.h"

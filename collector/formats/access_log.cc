@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

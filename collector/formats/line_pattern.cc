@@ -7,9 +7,9 @@
 
 #include <re2/re2.h>
 
-#include "base/ascii.h"
 #include "base/check.h"
-#include "base/json_writer.h"
+#include "base/text/ascii.h"
+#include "base/text/json_writer.h"
 #include "collector/formats/access_log.h"
 #include "collector/formats/known_patterns.h"
 

@@ -5,7 +5,7 @@
 
 #include <absl/time/time.h>
 
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "base/ascii.h"
-#include "base/event_time.h"
 #include "base/ids.h"
+#include "base/text/ascii.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <ctime>
 
-#include "base/ascii.h"
-#include "base/event_time.h"
+#include "base/text/ascii.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "base/json_writer.h"
 #include "base/status.h"
+#include "base/text/json_writer.h"
 #include "collector/host/proc_tree.h"
 
 // One sampler a subject. Each writes one JSON object: what /proc says now, and what changed since

@@ -13,8 +13,8 @@
 
 #include "base/bytes.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/clock.h"
 #include "base/ids.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/spool_format.h"
 
 namespace carillon {

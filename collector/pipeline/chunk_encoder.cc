@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/chunk/dictionary.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 

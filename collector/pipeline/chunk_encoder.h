@@ -9,7 +9,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_maker.h"
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/chunk_batcher.h"
 #include "collector/pipeline/outbox_log.h"
 

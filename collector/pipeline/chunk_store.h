@@ -4,13 +4,13 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket.h"
 #include "base/bytes.h"
-#include "base/chunk_info.h"
-#include "base/chunk_key.h"
-#include "base/claim.h"
-#include "base/clock.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_info.h"
+#include "base/model/chunk_key.h"
+#include "base/model/claim.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/pipeline/event_claims.h"
 
 namespace carillon {

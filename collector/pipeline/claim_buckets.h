@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "collector/pipeline/chunk_store.h"
 
 namespace carillon {

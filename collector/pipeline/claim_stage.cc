@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/backoff.h"
 #include "base/check.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 namespace {

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/claim.h"
-#include "base/clock.h"
 #include "base/ids.h"
+#include "base/model/claim.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/call_window.h"
 #include "collector/pipeline/claim_breaker.h"
 #include "collector/pipeline/event_claims.h"

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/event_claims.h"
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/spool_format.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
 #include "collector/pipeline/spool_log.h"
 #include "collector/pipeline/spool_scan.h"

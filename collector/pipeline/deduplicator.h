@@ -10,9 +10,9 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/claim_buckets.h"
 #include "collector/pipeline/claim_stage.h"

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/claim.h"
-#include "base/clock.h"
+#include "base/model/claim.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/intake.h"
 
 // What is claimed for a request: its events' ids, as hashes.

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ack_level.h"
 #include "base/bytes.h"
-#include "base/chunk_info.h"
-#include "base/clock.h"
+#include "base/model/ack_level.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

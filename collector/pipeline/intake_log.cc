@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/bucket.h"
+#include "base/model/bucket.h"
 #include "collector/pipeline/request_check.h"
 
 namespace carillon {

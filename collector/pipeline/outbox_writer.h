@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/chunk_numbers.h"
 #include "collector/pipeline/outbox_log.h"
 

@@ -13,8 +13,8 @@
 #include <thread>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/copies/spool_copier.h"
 #include "collector/pipeline/chunk_archive.h"
 #include "collector/pipeline/chunk_batcher.h"

@@ -5,8 +5,8 @@
 #include <limits>
 #include <utility>
 
-#include "base/chunk_key.h"
-#include "base/log.h"
+#include "base/model/chunk_key.h"
+#include "base/process/log.h"
 #include "base/random.h"
 #include "collector/pipeline/chunk_numbers.h"
 #include "collector/pipeline/commit_watch.h"

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/chunk/dictionary_maker.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/copies/spool_copier.h"
 #include "collector/pipeline/chunk_archive.h"
 #include "collector/pipeline/chunk_store.h"

@@ -1,7 +1,7 @@
 #include "collector/pipeline/request_check.h"
 
 #include "base/chunk/chunk_codec.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/seal_bounds.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/chunk_info.h"
-#include "base/epoch_refusal.h"
-#include "base/removed_chunk.h"
+#include "base/model/chunk_info.h"
+#include "base/model/epoch_refusal.h"
+#include "base/model/removed_chunk.h"
 
 namespace carillon {
 namespace {

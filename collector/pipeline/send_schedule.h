@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/ids.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/stale_budget.h"
 

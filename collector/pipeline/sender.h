@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/send_schedule.h"

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_info.h"
-#include "base/claim.h"
+#include "base/model/chunk_info.h"
+#include "base/model/claim.h"
 #include "base/status.h"
 #include "collector/pipeline/intake.h"
 

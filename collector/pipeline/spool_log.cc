@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/pipeline/spool_scan.h"
 #include "storage/segment_reader.h"
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/spool_format.h"
 #include "storage/data_directory.h"
 #include "storage/log_stream.h"

@@ -8,8 +8,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/claim.h"
-#include "base/clock.h"
+#include "base/model/claim.h"
+#include "base/time/clock.h"
 #include "collector/pipeline/spool_format.h"
 
 namespace carillon {

@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "base/checksum.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "collector/tail/tail_paths.h"
 
 namespace carillon {

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
+#include "base/time/clock.h"
 #include "collector/dialects/dialect.h"
 #include "collector/tail/file_scan.h"
 #include "collector/tail/packed_files.h"

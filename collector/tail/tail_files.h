@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "collector/tail/tail_file_copies.h"
 #include "collector/tail/tail_state.h"
 

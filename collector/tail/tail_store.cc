@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
 
 namespace carillon {

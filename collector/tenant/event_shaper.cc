@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
 #include "base/ingest/json_text.h"
+#include "base/model/event_name.h"
 
 namespace carillon {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/status.h"
 #include "collector/tenant/tenant_quota.h"
-#include "ring/tenant_section.h"
+#include "ring/state/tenant_section.h"
 
 // What a collector keeps beside its spool from one start to the next (docs/FORMATS.md, "Spool").
 namespace carillon {

@@ -5,8 +5,8 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/epoch_refusal.h"
 #include "base/ingest/json_document.h"
+#include "base/model/epoch_refusal.h"
 #include "collector/dialects/event_batch.h"
 
 namespace carillon {

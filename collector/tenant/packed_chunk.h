@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 #include "collector/tenant/tenant.h"
 

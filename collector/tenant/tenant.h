@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ack_level.h"
+#include "base/model/ack_level.h"
 #include "collector/tenant/event_rules.h"
 #include "collector/tenant/tenant_quota.h"
 #include "collector/tenant/write_key.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "collector/tenant/tenant_table.h"
-#include "ring/tenant_section.h"
+#include "ring/state/tenant_section.h"
 
 namespace carillon {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

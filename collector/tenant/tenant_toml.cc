@@ -7,11 +7,11 @@
 
 #include <toml++/toml.h>
 
-#include "base/bucket.h"
-#include "base/duration_text.h"
 #include "base/ingest/json_document.h"
 #include "base/ingest/json_text.h"
-#include "base/text_mark.h"
+#include "base/model/bucket.h"
+#include "base/text/text_mark.h"
+#include "base/time/duration_text.h"
 #include "collector/tenant/tenant_table.h"
 
 namespace carillon {

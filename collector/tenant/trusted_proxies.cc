@@ -6,7 +6,7 @@
 #include <cstring>
 #include <optional>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <sodium.h>
 
-#include "base/base64.h"
 #include "base/check.h"
+#include "base/text/base64.h"
 
 namespace carillon {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

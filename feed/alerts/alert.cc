@@ -1,7 +1,7 @@
 #include "feed/alerts/alert.h"
 
-#include "base/chunk_key.h"
-#include "base/json_writer.h"
+#include "base/model/chunk_key.h"
+#include "base/text/json_writer.h"
 #include "feed/alerts/json_members.h"
 #include "feed/hooks/allowed_hosts.h"
 

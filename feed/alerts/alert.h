@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/model/system_buckets.h"
 #include "base/status.h"
-#include "base/system_buckets.h"
 
 // An alert runs a query at intervals, and reports each row of the result (docs/using/ALERTS.md).
 // Pure.

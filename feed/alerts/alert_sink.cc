@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/notification.h"
-#include "query/warnings.h"
+#include "query/functions/warnings.h"
 
 namespace carillon {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "base/budget.h"
+#include "base/process/budget.h"
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/run_query.h"
 #include "feed/follower.h"

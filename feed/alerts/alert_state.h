@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "feed/alerts/alert.h"
 
 // What an alert remembers from one round to the next. Times are seconds since 1970. Pure.

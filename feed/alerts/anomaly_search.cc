@@ -8,10 +8,10 @@
 
 #include <fmt/ranges.h>
 
-#include "base/epoch_set.h"
-#include "query/expired_range.h"
-#include "query/field_check.h"
-#include "query/sql.h"
+#include "base/model/epoch_set.h"
+#include "query/events/expired_range.h"
+#include "query/events/field_check.h"
+#include "query/parser/sql.h"
 
 namespace carillon {
 namespace {

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <set>
 
-#include "base/epoch_set.h"
-#include "base/utf8.h"
+#include "base/model/epoch_set.h"
+#include "base/text/utf8.h"
 #include "feed/alerts/anomaly_search.h"
 
 namespace carillon {

@@ -6,7 +6,7 @@
 #include <re2/re2.h>
 
 #include "base/hash.h"
-#include "query/value.h"
+#include "query/values/value.h"
 
 namespace carillon {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "query/partial.h"
+#include "query/result/partial.h"
 
 // The node's query service, as alerts and the search for anomalies see it.
 namespace carillon {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "feed/backup/packs.h"
 #include "feed/backup/repository.h"
 #include "feed/copy/side.h"

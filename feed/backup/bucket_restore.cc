@@ -6,9 +6,9 @@
 #include <future>
 #include <utility>
 
-#include "base/backoff.h"
-#include "base/restore_mark.h"
-#include "base/system_buckets.h"
+#include "base/model/restore_mark.h"
+#include "base/model/system_buckets.h"
+#include "base/time/backoff.h"
 #include "feed/copy/copier.h"
 #include "feed/copy/difference.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/backup/bucket_restore.h"
 #include "feed/copy/divergence.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/chunk/dictionary.h"
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 
 namespace carillon::backup {
 namespace {

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <array>
 
-#include "base/bucket.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "base/epoch_set.h"
+#include "base/model/bucket.h"
+#include "base/model/epoch_set.h"
 #include "feed/backup/catalog.h"
 #include "feed/backup/envelope.h"
 

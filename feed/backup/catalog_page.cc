@@ -1,7 +1,7 @@
 #include "feed/backup/catalog_page.h"
 
-#include "base/epoch_set.h"
-#include "base/second_digest.h"
+#include "base/model/epoch_set.h"
+#include "base/model/second_digest.h"
 
 namespace carillon::backup {
 

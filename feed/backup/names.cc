@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 
 namespace carillon::backup {
 namespace {

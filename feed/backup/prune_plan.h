@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "feed/backup/catalog.h"
 #include "feed/backup/state.h"
 

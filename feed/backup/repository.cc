@@ -5,8 +5,8 @@
 #include <thread>
 #include <type_traits>
 
-#include "base/backoff.h"
 #include "base/random.h"
+#include "base/time/backoff.h"
 
 namespace carillon::backup {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "feed/backup/catalog.h"
 #include "feed/backup/state.h"
 #include "feed/destination/destination.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "base/event_origin.h"
-#include "base/restore_mark.h"
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
 #include "feed/backup/state.h"
 
 namespace carillon::backup {

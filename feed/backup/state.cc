@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/chunk/dictionary.h"
-#include "base/chunk_key.h"
 #include "base/coding.h"
-#include "base/system_buckets.h"
+#include "base/model/chunk_key.h"
+#include "base/model/system_buckets.h"
 #include "feed/backup/envelope.h"
-#include "query/view.h"
+#include "query/plan/view.h"
 
 namespace carillon::backup {
 namespace {

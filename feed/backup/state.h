@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket.h"
 #include "base/bytes.h"
-#include "base/chunk_key.h"
 #include "base/ids.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "feed/backup/names.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/event_origin.h"
-#include "base/removed_chunk.h"
+#include "base/model/event_origin.h"
+#include "base/model/removed_chunk.h"
 #include "feed/copy/difference.h"
 #include "feed/copy/divergence.h"
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
+#include "base/time/clock.h"
 #include "feed/copy/hour_schedule.h"
 #include "feed/copy/side.h"
 

@@ -6,8 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "base/event_origin.h"
-#include "base/restore_mark.h"
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
 
 namespace carillon {
 namespace {

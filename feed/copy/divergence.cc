@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 
 namespace carillon {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 
 namespace carillon {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "feed/copy/side.h"
 
 namespace carillon {

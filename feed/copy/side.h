@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket.h"
-#include "base/bucket_changes.h"
 #include "base/bytes.h"
-#include "base/chunk_info.h"
+#include "base/model/bucket.h"
+#include "base/model/bucket_changes.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 
 // One end of a copy: a bucket of a cluster, or of a backup. Design: docs/design/0023-copier.md.

@@ -6,8 +6,8 @@
 
 #include <simdjson.h>
 
-#include "base/event_time.h"
 #include "base/loopback.h"
+#include "base/time/event_time.h"
 #include "feed/destination/aws_request.h"
 #include "feed/destination/xml_text.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/backoff.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 namespace {

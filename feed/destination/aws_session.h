@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "feed/destination/aws_settings.h"
 
 namespace carillon {

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <string>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

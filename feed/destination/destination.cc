@@ -13,8 +13,8 @@
 
 #include <simdjson.h>
 
-#include "base/ascii.h"
 #include "base/random.h"
+#include "base/text/ascii.h"
 #include "feed/destination/s3.h"
 #include "feed/destination/sha256.h"
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -9,10 +9,10 @@
 
 #include <curl/curl.h>
 
-#include "base/base64.h"
 #include "base/check.h"
-#include "base/chunk_key.h"
-#include "base/clock.h"
+#include "base/model/chunk_key.h"
+#include "base/text/base64.h"
+#include "base/time/clock.h"
 #include "feed/destination/aws_request.h"
 #include "feed/destination/aws_session.h"
 #include "feed/destination/sha256.h"

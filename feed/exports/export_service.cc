@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/backoff.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_key.h"
 #include "base/ids.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 
 namespace carillon {

@@ -5,13 +5,13 @@
 
 #include <fmt/ranges.h>
 
-#include "base/epoch_set.h"
-#include "base/units.h"
+#include "base/model/epoch_set.h"
+#include "base/text/units.h"
 #include "feed/exports/export_directory.h"
 #include "feed/exports/key_fields.h"
 #include "feed/exports/store_events.h"
 #include "feed/groups/window.h"
-#include "query/event_lines.h"
+#include "query/events/event_lines.h"
 
 namespace carillon {
 namespace {

@@ -7,8 +7,8 @@
 #include <simdjson.h>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
-#include "base/event_time.h"
+#include "base/model/event_name.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 

@@ -8,12 +8,12 @@
 #include <fmt/ranges.h>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
-#include "base/event_time.h"
-#include "base/utf8.h"
-#include "query/json_number.h"
-#include "query/json_text.h"
-#include "query/scan.h"
+#include "base/model/event_name.h"
+#include "base/text/utf8.h"
+#include "base/time/event_time.h"
+#include "query/events/scan.h"
+#include "query/values/json_number.h"
+#include "query/values/json_text.h"
 
 namespace carillon {
 namespace {

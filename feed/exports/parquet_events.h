@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "feed/exports/parquet_writer.h"
-#include "query/event_reader.h"
+#include "query/events/event_reader.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "query/value.h"
+#include "query/values/value.h"
 
 namespace carillon {
 

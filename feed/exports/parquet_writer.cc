@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "feed/exports/thrift_struct.h"
 
 // The numbers of fields and constants are those of parquet.thrift in Apache's parquet-format.

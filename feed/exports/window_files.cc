@@ -9,7 +9,7 @@
 #include <simdjson.h>
 
 #include "base/hash.h"
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

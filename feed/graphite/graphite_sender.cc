@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "feed/graphite/carbon.h"
 #include "feed/graphite/graphite_source.h"
 #include "feed/graphite/series.h"

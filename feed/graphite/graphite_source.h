@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "base/bucket_changes.h"
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/model/bucket_changes.h"
 #include "base/status.h"
 #include "feed/graphite/series.h"
 

@@ -5,9 +5,9 @@
 #include <absl/strings/str_replace.h>
 #include <fmt/ranges.h>
 
-#include "base/event_time.h"
-#include "query/sql.h"
-#include "query/view.h"
+#include "base/time/event_time.h"
+#include "query/parser/sql.h"
+#include "query/plan/view.h"
 
 namespace carillon {
 namespace {

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/model/system_buckets.h"
 #include "base/status.h"
-#include "base/system_buckets.h"
 
 // A consumer group has each chunk of a bucket once: its members share them as batches.
 namespace carillon {

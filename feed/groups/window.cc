@@ -7,10 +7,10 @@
 
 #include <simdjson.h>
 
-#include "base/event_origin.h"
 #include "base/hash.h"
-#include "base/json_writer.h"
-#include "base/restore_mark.h"
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 #include "feed/groups/group.h"
 

@@ -1,6 +1,6 @@
 #include "feed/hooks/backoff.h"
 
-#include "base/backoff.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 namespace {

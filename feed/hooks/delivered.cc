@@ -2,7 +2,7 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 

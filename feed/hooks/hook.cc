@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "feed/hooks/allowed_hosts.h"
 
 namespace carillon {

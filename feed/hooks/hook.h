@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
+#include "base/model/system_buckets.h"
 #include "base/status.h"
-#include "base/system_buckets.h"
 
 // A hook hands each second of a bucket to a program that listens for HTTP.
 namespace carillon {

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/contains.h"
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "feed/dictionaries.h"
-#include "query/event_filter.h"
+#include "query/events/event_filter.h"
 
 namespace carillon {
 namespace {

@@ -1,7 +1,7 @@
 #include "feed/jobs/deletion_check.h"
 
-#include "base/moment.h"
-#include "query/condition_check.h"
+#include "base/time/moment.h"
+#include "query/events/condition_check.h"
 
 namespace carillon {
 namespace {

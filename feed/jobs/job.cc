@@ -5,8 +5,8 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
+#include "base/text/json_writer.h"
 #include "feed/documents.h"
 
 namespace carillon {

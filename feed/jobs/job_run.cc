@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/dictionaries.h"
 
 namespace carillon {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "feed/copy/bandwidth.h"
 #include "feed/copy/copier.h"
 

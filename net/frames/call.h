@@ -22,7 +22,8 @@ enum class CallMethod : std::uint8_t {
   // and message) is told from how the call went.
   kGetChunk = 3,
   kPutChunks = 4,  // one batch
-  // Of nodes: a query over chunks that the other one holds (server/query/compute_messages.h).
+  // Of nodes: a query over chunks that the other one holds
+  // (server/query/compute/compute_messages.h).
   kComputeChunks = 5,
   // Of nodes: what the other one says of itself (server/members/member_reports.h).
   kDescribeMember = 6,

@@ -15,9 +15,9 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/bytes.h"
-#include "base/clock.h"
-#include "base/flush_scope.h"
+#include "base/process/flush_scope.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/frames/frame.h"
 #include "net/tls/tls_stream.h"
 

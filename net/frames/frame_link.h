@@ -13,8 +13,8 @@
 #include <boost/asio/ip/tcp.hpp>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/frames/frame_connection.h"
 #include "net/frames/frame_security.h"
 

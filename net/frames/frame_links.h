@@ -10,8 +10,8 @@
 #include <thread>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/frames/frame.h"
 #include "net/frames/frame_security.h"
 

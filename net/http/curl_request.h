@@ -8,7 +8,7 @@
 
 #include <curl/curl.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 // What all our requests by libcurl have in common: no proxy, no signals, no other protocol than
 // HTTP, a path that goes as it is, times, and an answer that has a bound.

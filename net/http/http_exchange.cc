@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <boost/beast/http/status.hpp>
 
-#include "base/http_date.h"
+#include "base/time/http_date.h"
 #include "net/http/http_connection.h"
 
 namespace carillon {

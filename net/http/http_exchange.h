@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "net/http/body_stream.h"
 #include "net/http/incoming_request.h"
 

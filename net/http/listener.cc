@@ -7,7 +7,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

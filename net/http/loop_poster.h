@@ -6,7 +6,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

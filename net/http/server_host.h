@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "base/budget.h"
+#include "base/process/budget.h"
 #include "net/http/server_limits.h"
 #include "net/tls/tls_context.h"
 

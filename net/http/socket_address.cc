@@ -7,7 +7,7 @@
 #include <cstring>
 #include <limits>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

@@ -7,7 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "net/http/loop_poster.h"
 
 namespace carillon {

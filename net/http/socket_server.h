@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/http/server_host.h"
 #include "net/http/socket_address.h"
 #include "net/http/socket_loop.h"

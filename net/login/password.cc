@@ -5,9 +5,9 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
-#include "base/base64.h"
 #include "base/check.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
+#include "base/text/base64.h"
 
 namespace carillon {
 namespace {

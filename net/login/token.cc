@@ -4,9 +4,9 @@
 
 #include <openssl/sha.h>
 
-#include "base/base64.h"
 #include "base/check.h"
-#include "base/text_mark.h"
+#include "base/text/base64.h"
+#include "base/text/text_mark.h"
 
 namespace carillon {
 

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/contains.h"
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 #include "net/tls/tls_door.h"
 #include "net/tls/x509.h"
 

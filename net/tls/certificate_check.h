@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/tls/pem_files.h"
 
 // Whether peers will accept our own certificate, and for how long. Pure.

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/contains.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/tls/certificate_check.h"
 #include "net/tls/pem_files.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/loopback.h"
-#include "base/retry_hint.h"
-#include "base/system_buckets.h"
+#include "base/model/retry_hint.h"
+#include "base/model/system_buckets.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"

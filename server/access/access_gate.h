@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/chunk_info.h"
-#include "base/clock.h"
-#include "ring/cluster_state.h"
+#include "base/model/chunk_info.h"
+#include "base/time/clock.h"
+#include "ring/state/cluster_state.h"
 #include "server/access/audit_log.h"
 #include "server/access/caller.h"
 #include "server/access/failed_logins.h"

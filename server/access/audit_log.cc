@@ -8,8 +8,8 @@
 
 #include <fmt/chrono.h>
 
-#include "base/json_writer.h"
-#include "base/log.h"
+#include "base/process/log.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/clock.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/chunk_key.h"
-#include "base/system_buckets.h"
+#include "base/model/chunk_key.h"
+#include "base/model/system_buckets.h"
 
 namespace carillon {
 namespace {

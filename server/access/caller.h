@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "ring/user_section.h"
+#include "ring/state/user_section.h"
 #include "server/access/access_table.h"
 
 // Who asks, and whether it may. Pure. Threads: any.

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "server/access/caller.h"
 
 namespace carillon {

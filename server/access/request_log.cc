@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/log_pace.h"
+#include "base/process/log_pace.h"
+#include "base/time/clock.h"
 #include "server/access/request_trace.h"
 #include "server/access/request_uses.h"
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/ids.h"
+#include "base/time/clock.h"
 #include "server/access/caller.h"
 
 namespace carillon {

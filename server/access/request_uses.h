@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

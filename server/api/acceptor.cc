@@ -17,7 +17,7 @@
 #include <system_error>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "net/frames/frame.h"
 #include "net/http/socket_address.h"
 

@@ -11,10 +11,10 @@
 #include <thread>
 #include <vector>
 
-#include "base/budget.h"
 #include "base/bytes.h"
-#include "base/clock.h"
+#include "base/process/budget.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "net/tls/tls_door.h"
 #include "server/api/connection_watch.h"
 #include "server/peer/peer_server.h"

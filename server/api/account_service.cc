@@ -1,7 +1,7 @@
 #include "server/api/account_service.h"
 
 #include "net/login/password.h"
-#include "ring/account_import.h"
+#include "ring/changes/account_import.h"
 #include "server/api/ring_change_call.h"
 #include "server/api/unary_call.h"
 

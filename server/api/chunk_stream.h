@@ -8,7 +8,7 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "server/access/standing_right.h"
 #include "server/api/reader_watch.h"
 #include "server/shell/metrics.h"

@@ -4,8 +4,8 @@
 
 #include "base/checksum.h"
 #include "base/contains.h"
-#include "base/event_name.h"
-#include "base/second_digest.h"
+#include "base/model/event_name.h"
+#include "base/model/second_digest.h"
 
 namespace carillon {
 namespace {

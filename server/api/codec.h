@@ -1,12 +1,12 @@
 #pragma once
 
-#include "base/bucket.h"
-#include "base/chunk_info.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_info.h"
 #include "carillon/v1/cluster.pb.h"
 #include "carillon/v1/events.pb.h"
 #include "proto/wire.h"
-#include "server/node/effects.h"
-#include "server/node/input.h"
+#include "server/node/protocol/effects.h"
+#include "server/node/protocol/input.h"
 
 // Between messages of carillon/v1 and the node's plain data. From: INVALID_ARGUMENT names the
 // field.

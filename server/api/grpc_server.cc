@@ -5,7 +5,7 @@
 #include <grpcpp/health_check_service_interface.h>
 #include <unistd.h>
 
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "proto/transport.h"
 #include "proto/wire.h"
 #include "server/api/acceptor.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/checksum.h"
-#include "base/error_reason.h"
+#include "base/model/error_reason.h"
 #include "server/api/codec.h"
 
 namespace carillon {

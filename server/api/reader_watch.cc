@@ -7,7 +7,7 @@
 #include <grpc/grpc.h>
 #include <grpcpp/support/byte_buffer.h>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "net/http/server_limits.h"
 #include "server/api/status_codec.h"
 

@@ -9,8 +9,8 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_interceptor.h>
 
-#include "base/budget.h"
-#include "base/clock.h"
+#include "base/process/budget.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

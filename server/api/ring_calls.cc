@@ -2,12 +2,12 @@
 #include <fmt/ranges.h>
 
 #include "base/random.h"
-#include "ring/bucket_change.h"
-#include "ring/change_plan.h"
-#include "ring/readmission.h"
-#include "ring/ring_upgrade.h"
-#include "ring/staged_order.h"
-#include "ring/staging.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/changes/change_plan.h"
+#include "ring/changes/readmission.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/changes/staged_order.h"
+#include "ring/changes/staging.h"
 #include "server/api/cluster_service.h"
 #include "server/api/ring_change_call.h"
 #include "server/api/ring_codec.h"

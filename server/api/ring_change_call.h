@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 #include "server/api/unary_call.h"
 #include "server/shell/node_loop.h"
 

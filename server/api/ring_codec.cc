@@ -1,7 +1,7 @@
 #include "server/api/ring_codec.h"
 
-#include "base/clock.h"
-#include "ring/staged_order.h"
+#include "base/time/clock.h"
+#include "ring/changes/staged_order.h"
 #include "server/api/codec.h"
 
 namespace carillon {

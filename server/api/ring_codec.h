@@ -1,9 +1,9 @@
 #pragma once
 
 #include "carillon/v1/cluster.pb.h"
-#include "ring/change_plan.h"
-#include "ring/cluster_view.h"
-#include "ring/problem.h"
+#include "ring/changes/change_plan.h"
+#include "ring/report/cluster_view.h"
+#include "ring/report/problem.h"
 
 // Between messages of carillon/v1 and the ring's plain data.
 namespace carillon {

@@ -1,7 +1,7 @@
 // The calls about tenants and their keys: translation to changes of the cluster state.
 #include <algorithm>
 
-#include "ring/tenant_change.h"
+#include "ring/changes/tenant_change.h"
 #include "server/api/cluster_service.h"
 #include "server/api/ring_change_call.h"
 #include "server/api/unary_call.h"

@@ -10,8 +10,8 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
 
-#include "base/clock.h"
-#include "base/error_reason.h"
+#include "base/model/error_reason.h"
+#include "base/time/clock.h"
 #include "server/api/grpc_caller.h"
 #include "server/api/status_codec.h"
 #include "server/shell/metrics.h"

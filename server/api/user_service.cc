@@ -5,7 +5,7 @@
 #include <google/protobuf/repeated_field.h>
 
 #include "net/login/password.h"
-#include "ring/user_change.h"
+#include "ring/changes/user_change.h"
 #include "server/api/ring_change_call.h"
 #include "server/api/unary_call.h"
 

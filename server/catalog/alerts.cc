@@ -6,7 +6,7 @@
 
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/evaluation.h"
-#include "query/warnings.h"
+#include "query/functions/warnings.h"
 
 namespace carillon {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "server/catalog/catalog_host.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/jobs.h"

@@ -7,9 +7,9 @@
 #include <toml++/toml.h>
 
 #include "base/chunk/dictionary.h"
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/groups/group.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "feed/bucket_store.h"
-#include "ring/tenant_section.h"
+#include "ring/state/tenant_section.h"
 
 // The changes of buckets that the catalog forbids, whoever asks for them.
 // Threads: any that may wait for the cluster.

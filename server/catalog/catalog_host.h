@@ -9,7 +9,7 @@
 #include "feed/alerts/run_query.h"
 #include "feed/bucket_store.h"
 #include "feed/hooks/allowed_hosts.h"
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 
 namespace carillon {
 
@@ -26,7 +26,7 @@ class CatalogHost {
   // The newest that the node knows. Does not wait.
   virtual std::shared_ptr<const ClusterState> state() const = 0;
 
-  // Errors: as of ring/bucket_change.h.
+  // Errors: as of ring/changes/bucket_change.h.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
   virtual Status CloseBucket(const std::string& name) = 0;
   virtual Status ForgetBucket(const std::string& name) = 0;  // only a job may: see JobRun

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/random.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "server/access/access_gate.h"
 #include "server/catalog/catalog_host.h"
 #include "server/catalog/copy_reports.h"

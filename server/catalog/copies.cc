@@ -8,11 +8,11 @@
 #include <fmt/ranges.h>
 
 #include "base/hash.h"
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/jobs/job.h"
 #include "proto/replicated_dc.h"
-#include "query/fingerprint.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
+#include "query/plan/fingerprint.h"
 #include "server/catalog/copy_reports.h"
 
 namespace carillon {

@@ -5,7 +5,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "feed/documents.h"
 
 namespace carillon {

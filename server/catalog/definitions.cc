@@ -8,8 +8,8 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/system_buckets.h"
-#include "ring/bucket_change.h"
+#include "base/model/system_buckets.h"
+#include "ring/changes/bucket_change.h"
 
 namespace carillon {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/model/system_buckets.h"
+#include "base/process/log.h"
 #include "base/random.h"
-#include "base/system_buckets.h"
 #include "server/catalog/definitions.h"
 
 namespace carillon {

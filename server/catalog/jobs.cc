@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "base/chunk/dictionary.h"
-#include "base/event_name.h"
-#include "base/system_buckets.h"
+#include "base/model/event_name.h"
+#include "base/model/system_buckets.h"
 #include "feed/dictionaries.h"
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/copies.h"

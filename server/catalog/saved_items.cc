@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/json_writer.h"
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
+#include "base/text/json_writer.h"
 #include "feed/alerts/json_members.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "query/warnings.h"
+#include "query/functions/warnings.h"
 #include "server/catalog/alerts.h"
 
 namespace carillon {

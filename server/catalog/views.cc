@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/system_buckets.h"
-#include "query/fingerprint.h"
-#include "query/sql.h"
-#include "ring/bucket_change.h"
+#include "base/model/system_buckets.h"
+#include "query/parser/sql.h"
+#include "query/plan/fingerprint.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/unknown_fields.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "feed/dictionaries.h"
 #include "server/shell/node_loop.h"
 

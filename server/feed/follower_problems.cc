@@ -1,6 +1,6 @@
 #include "server/feed/follower_problems.h"
 
-#include "base/units.h"
+#include "base/text/units.h"
 
 namespace carillon {
 

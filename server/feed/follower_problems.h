@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "feed/follower_set.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

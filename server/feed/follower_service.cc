@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/random.h"
-#include "server/query/query_run.h"
+#include "server/query/run/query_run.h"
 
 namespace carillon {
 namespace {

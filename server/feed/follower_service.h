@@ -3,7 +3,7 @@
 #include <atomic>
 #include <memory>
 
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 #include "feed/scheduler.h"
 #include "server/feed/followers.h"
 #include "server/query/query_service.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "query/sql.h"
+#include "query/parser/sql.h"
 
 namespace carillon {
 

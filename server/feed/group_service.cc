@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "net/frames/call.h"
-#include "server/query/query_run.h"
+#include "server/query/run/query_run.h"
 
 namespace carillon {
 namespace {

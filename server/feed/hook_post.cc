@@ -3,7 +3,7 @@
 #include <chrono>
 
 #include "net/http/curl_request.h"
-#include "query/value.h"
+#include "query/values/value.h"
 
 namespace carillon {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/event_origin.h"
 #include "base/hash.h"
+#include "base/model/event_origin.h"
 #include "feed/documents.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "server/feed/hook_results.h"
 
 namespace carillon {

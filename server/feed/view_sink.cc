@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "feed/follower.h"
-#include "server/query/view_pieces.h"
+#include "server/query/views/view_pieces.h"
 
 namespace carillon {
 

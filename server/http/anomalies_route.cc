@@ -3,7 +3,7 @@
 #include <atomic>
 #include <memory>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "feed/alerts/anomaly_search.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/catalog_service.h"

@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "base/byte_size.h"
-#include "base/json_writer.h"
+#include "base/text/byte_size.h"
+#include "base/text/json_writer.h"
 #include "server/http/json_reader.h"
 
 namespace carillon {

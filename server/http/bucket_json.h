@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/bucket.h"
 #include "base/bytes.h"
+#include "base/model/bucket.h"
 #include "base/status.h"
 
 namespace carillon {

@@ -2,8 +2,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/json_writer.h"
-#include "ring/bucket_change.h"
+#include "base/text/json_writer.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/bucket_checks.h"
 #include "server/catalog/views.h"
 #include "server/http/bucket_json.h"

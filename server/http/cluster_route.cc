@@ -1,6 +1,6 @@
 #include "server/http/cluster_route.h"
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 #include "server/members/member_reports.h"

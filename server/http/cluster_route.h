@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "ring/cluster_view.h"
+#include "ring/report/cluster_view.h"
 #include "server/http/router.h"
 
 // GET /v1/cluster: what this node sees of the cluster.

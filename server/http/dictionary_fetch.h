@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "server/shell/node_loop.h"
 

@@ -9,8 +9,8 @@
 #include <variant>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/log.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
+#include "base/process/log.h"
 #include "server/http/warning_header.h"
 
 namespace carillon {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/chunk/dictionary_cache.h"
-#include "query/event_lines.h"
+#include "query/events/event_lines.h"
 #include "server/http/dictionary_fetch.h"
 #include "server/http/http_message.h"
 #include "server/http/router.h"

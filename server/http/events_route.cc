@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "query/expired_range.h"
+#include "query/events/expired_range.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"

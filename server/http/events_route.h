@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "query/event_lines.h"
+#include "query/events/event_lines.h"
 #include "server/http/router.h"
 
 // GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices: the events of

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/json_writer.h"
-#include "base/moment.h"
+#include "base/text/json_writer.h"
+#include "base/time/moment.h"
 #include "feed/change_cursor.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"

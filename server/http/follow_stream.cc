@@ -3,8 +3,8 @@
 #include <mutex>
 #include <utility>
 
-#include "base/json_writer.h"
-#include "base/log.h"
+#include "base/process/log.h"
+#include "base/text/json_writer.h"
 #include "feed/change_cursor.h"
 #include "net/http/loop_poster.h"
 

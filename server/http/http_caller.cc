@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 #include "server/access/standing_right.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"

@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "server/access/request_trace.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 #include "server/members/member_reports.h"
-#include "server/query/count_keeper.h"
+#include "server/query/counts/count_keeper.h"
 
 namespace carillon {
 namespace {

@@ -3,8 +3,8 @@
 #include <limits>
 #include <set>
 
-#include "base/bucket.h"
-#include "base/moment.h"
+#include "base/model/bucket.h"
+#include "base/time/moment.h"
 #include "server/http/json_reader.h"
 
 namespace carillon {

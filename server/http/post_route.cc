@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/event_name.h"
-#include "base/json_writer.h"
+#include "base/model/event_name.h"
+#include "base/text/json_writer.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/warning_header.h"

@@ -3,9 +3,9 @@
 #include <chrono>
 
 #include "base/check.h"
-#include "base/error_reason.h"
-#include "base/json_writer.h"
-#include "base/retry_hint.h"
+#include "base/model/error_reason.h"
+#include "base/model/retry_hint.h"
+#include "base/text/json_writer.h"
 #include "net/http/http_exchange.h"
 #include "server/http/http_status.h"
 

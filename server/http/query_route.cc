@@ -6,8 +6,8 @@
 #include <fmt/ranges.h>
 
 #include "base/ingest/body_unpacker.h"
-#include "base/json_writer.h"
-#include "query/render.h"
+#include "base/text/json_writer.h"
+#include "query/result/render.h"
 #include "server/http/accept_header.h"
 #include "server/http/http_status.h"
 #include "server/http/json_reader.h"

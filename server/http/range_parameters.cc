@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/event_name.h"
-#include "base/moment.h"
-#include "ring/cluster_state.h"
+#include "base/model/event_name.h"
+#include "base/time/moment.h"
+#include "ring/state/cluster_state.h"
 #include "server/http/events_route.h"
 
 namespace carillon {

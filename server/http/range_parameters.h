@@ -3,7 +3,7 @@
 #include <string>
 
 #include "server/http/query_string.h"
-#include "server/node/input.h"
+#include "server/node/protocol/input.h"
 
 namespace carillon {
 

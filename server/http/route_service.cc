@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "net/http/http_connection.h"
 #include "server/http/problem_json.h"
 

@@ -6,9 +6,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/budget.h"
 #include "base/chunk/dictionary_cache.h"
-#include "base/clock.h"
+#include "base/process/budget.h"
+#include "base/time/clock.h"
 #include "server/http/http_message.h"
 #include "server/shell/server_core.h"
 

@@ -3,7 +3,7 @@
 #include <limits>
 #include <span>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "server/http/commit_json.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"

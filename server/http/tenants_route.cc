@@ -2,8 +2,8 @@
 
 #include <toml++/toml.h>
 
-#include "base/json_writer.h"
-#include "ring/write_key_json.h"
+#include "base/text/json_writer.h"
+#include "ring/report/write_key_json.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "ring/tenant_section.h"
+#include "ring/state/tenant_section.h"
 #include "server/http/router.h"
 
 // Whose events come in, as far as the ring knows.

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "server/http/http_message.h"
-#include "server/node/effects.h"
+#include "server/node/protocol/effects.h"
 
 namespace carillon {
 

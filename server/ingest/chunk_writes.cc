@@ -6,10 +6,10 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/epoch_refusal.h"
-#include "base/error_reason.h"
-#include "base/removed_chunk.h"
-#include "base/retry_hint.h"
+#include "base/model/epoch_refusal.h"
+#include "base/model/error_reason.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/retry_hint.h"
 
 namespace carillon {
 namespace {

@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "server/ingest/event_cutter.h"
 
 namespace carillon {

@@ -6,10 +6,10 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
-#include "base/event_time.h"
 #include "base/ingest/body_events.h"
 #include "base/ingest/native_event.h"
+#include "base/model/event_name.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/budget.h"
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
+#include "base/process/budget.h"
 #include "server/ingest/post_terms.h"
 
 namespace carillon {

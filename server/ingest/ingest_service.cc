@@ -11,12 +11,12 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
-#include "base/log.h"
-#include "base/log_pace.h"
+#include "base/model/retry_hint.h"
+#include "base/model/system_buckets.h"
+#include "base/process/log.h"
+#include "base/process/log_pace.h"
 #include "base/random.h"
-#include "base/retry_hint.h"
-#include "base/system_buckets.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "server/ingest/chunk_writes.h"
 #include "server/shell/server_core.h"
 

@@ -7,9 +7,9 @@
 #include <mutex>
 #include <string>
 
-#include "base/budget.h"
-#include "base/clock.h"
 #include "base/ingest/body_unpacker.h"
+#include "base/process/budget.h"
+#include "base/time/clock.h"
 #include "server/ingest/event_cutter.h"
 
 namespace carillon {

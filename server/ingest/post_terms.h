@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/claim.h"
 #include "base/ids.h"
 #include "base/ingest/native_event.h"
+#include "base/model/claim.h"
 
 // What makes a repeated POST /v1/events yield the same chunks on any node
 // (docs/design/0026-posted-events.md). Pure. Threads: any.

@@ -2,8 +2,8 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
-#include "ring/hash_ring.h"
-#include "ring/preference_list.h"
+#include "ring/placement/hash_ring.h"
+#include "ring/placement/preference_list.h"
 
 namespace carillon {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "base/chunk_key.h"
-#include "ring/cluster_view.h"
+#include "base/model/chunk_key.h"
+#include "ring/report/cluster_view.h"
 
 namespace carillon {
 

@@ -5,7 +5,7 @@
 
 #include "feed/bucket_store.h"
 #include "server/local/chunk_owners.h"
-#include "server/node/input.h"
+#include "server/node/protocol/input.h"
 
 // The calls of a BucketStore as inputs of a node, without a request id. Pure.
 namespace carillon {

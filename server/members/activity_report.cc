@@ -2,7 +2,7 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "server/access/request_log.h"
 #include "server/members/process_use.h"
 #include "server/node/node.h"

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <utility>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

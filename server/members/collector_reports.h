@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
-#include "ring/problem.h"
+#include "base/time/clock.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

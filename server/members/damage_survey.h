@@ -4,7 +4,7 @@
 #include <memory>
 #include <tuple>
 
-#include "ring/member_problems.h"
+#include "ring/report/member_problems.h"
 #include "server/members/cached_value.h"
 #include "storage/store.h"
 

@@ -7,9 +7,9 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "net/frames/call.h"
-#include "ring/ring_json.h"
+#include "ring/report/ring_json.h"
 #include "server/members/activity_report.h"
 #include "server/members/problem_reports.h"
 #include "server/node/node.h"

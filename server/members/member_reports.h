@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "net/frames/frame_links.h"
-#include "ring/cluster_problems.h"
+#include "ring/report/cluster_problems.h"
 #include "server/members/cached_value.h"
 #include "server/members/collector_reports.h"
 #include "server/members/damage_survey.h"

@@ -2,8 +2,8 @@
 
 #include <simdjson.h>
 
-#include "ring/member_problems.h"
-#include "ring/ring_summary.h"
+#include "ring/report/member_problems.h"
+#include "ring/report/ring_summary.h"
 
 namespace carillon {
 namespace {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "ring/cluster_view.h"
-#include "ring/problem.h"
+#include "ring/report/cluster_view.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 

@@ -4,9 +4,9 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
-#include "ring/placement.h"
-#include "ring/ring_summary.h"
+#include "base/text/json_writer.h"
+#include "ring/placement/placement.h"
+#include "ring/report/ring_summary.h"
 
 namespace carillon {
 namespace {

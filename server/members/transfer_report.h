@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ring/ring_json.h"
+#include "ring/report/ring_json.h"
 
 // What moves in a ring, put together from what its members say. Pure.
 namespace carillon {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
 #include "server/node/node_run.h"
-#include "server/node/request_checks.h"
+#include "server/node/protocol/request_checks.h"
 
 namespace carillon {
 

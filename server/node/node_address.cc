@@ -1,6 +1,6 @@
 // Where this node is, when it was started at another address than the ring knows; and where others
 // are, until the ring knows it.
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "server/node/node.h"
 
 namespace carillon {

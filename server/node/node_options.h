@@ -5,12 +5,12 @@
 #include <string>
 
 #include "base/ids.h"
-#include "ring/boot_id.h"
-#include "ring/ring_register.h"
-#include "ring/swim.h"
-#include "server/node/admission.h"
+#include "ring/consensus/ring_register.h"
+#include "ring/gossip/swim.h"
+#include "ring/state/boot_id.h"
 #include "server/node/node_mutations.h"
-#include "server/node/sync_schedule.h"
+#include "server/node/repair/sync_schedule.h"
+#include "server/node/write/admission.h"
 
 namespace carillon {
 

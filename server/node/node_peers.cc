@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <limits>
 
-#include "ring/address_probe.h"
-#include "ring/ring_upgrade.h"
-#include "ring/staging.h"
-#include "ring/unfinished_join.h"
-#include "server/node/fence.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/changes/staging.h"
+#include "ring/changes/unfinished_join.h"
+#include "ring/gossip/address_probe.h"
 #include "server/node/node.h"
 #include "server/node/node_run.h"
+#include "server/node/protocol/fence.h"
 
 namespace carillon {
 namespace {

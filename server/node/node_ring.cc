@@ -1,13 +1,13 @@
 // The ring: changes that admins and members ask for, and what a change sets in motion.
 #include <algorithm>
 
-#include "ring/bucket_change.h"
-#include "ring/change_plan.h"
-#include "ring/force_recover.h"
-#include "ring/ownership.h"
-#include "ring/readmission.h"
-#include "ring/settling.h"
-#include "ring/staging.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/changes/change_plan.h"
+#include "ring/changes/ownership.h"
+#include "ring/changes/readmission.h"
+#include "ring/changes/settling.h"
+#include "ring/changes/staging.h"
+#include "ring/consensus/force_recover.h"
 #include "server/node/node.h"
 #include "server/node/node_run.h"
 #include "server/node/node_view.h"

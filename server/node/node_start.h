@@ -6,9 +6,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
-#include "ring/register_messages.h"
+#include "base/time/clock.h"
+#include "ring/consensus/register_messages.h"
 
 namespace carillon {
 

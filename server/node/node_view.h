@@ -1,7 +1,7 @@
 #pragma once
 
-#include "ring/change_plan.h"
-#include "ring/cluster_view.h"
+#include "ring/changes/change_plan.h"
+#include "ring/report/cluster_view.h"
 
 namespace carillon {
 

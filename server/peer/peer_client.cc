@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "ring/gossip_codec.h"
-#include "server/node/peer_codec.h"
+#include "ring/gossip/gossip_codec.h"
+#include "server/node/protocol/peer_codec.h"
 
 namespace carillon {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "net/frames/frame_links.h"
 #include "net/tls/tls_door.h"
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 #include "server/shell/gossip_socket.h"
 #include "server/shell/peer_transport.h"
 

@@ -10,10 +10,10 @@
 #include <boost/asio/post.hpp>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "net/frames/call.h"
 #include "net/frames/frame_connection.h"
-#include "server/node/peer_codec.h"
+#include "server/node/protocol/peer_codec.h"
 #include "server/peer/socket_owner.h"
 
 namespace carillon {

@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 #include "feed/documents.h"
-#include "query/source_codec.h"
-#include "query/versions.h"
+#include "query/plan/source_codec.h"
+#include "query/plan/versions.h"
 #include "server/local/node_runtime.h"
-#include "server/query/column_keeper.h"
-#include "server/query/count_keeper.h"
-#include "server/query/query_run.h"
-#include "server/query/staged_run.h"
-#include "server/query/view_checker.h"
+#include "server/query/columns/column_keeper.h"
+#include "server/query/counts/count_keeper.h"
+#include "server/query/run/query_run.h"
+#include "server/query/run/staged_run.h"
+#include "server/query/views/view_checker.h"
 
 namespace carillon {
 namespace {

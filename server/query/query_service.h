@@ -12,11 +12,11 @@
 #include <thread>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "net/frames/frame_links.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
 #include "server/local/local_store.h"
-#include "server/query/chunk_computer.h"
+#include "server/query/compute/chunk_computer.h"
 
 namespace carillon {
 

@@ -3,7 +3,7 @@
 #include <functional>
 #include <vector>
 
-#include "server/node/effects.h"
+#include "server/node/protocol/effects.h"
 #include "storage/store.h"
 
 // One effect that stores claims, as the writes that it takes: one for each set and disk.

@@ -5,7 +5,7 @@
 #include <tuple>
 
 #include "base/contains.h"
-#include "ring/cluster_problems.h"
+#include "ring/report/cluster_problems.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/member_problems.h"
+#include "ring/report/member_problems.h"
 #include "server/shell/node_loop.h"
 #include "storage/store.h"
 

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/status.h"
-#include "ring/gossip_codec.h"
+#include "ring/gossip/gossip_codec.h"
 
 namespace carillon {
 

@@ -13,8 +13,8 @@
 #include <thread>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "server/shell/gossip_seal.h"
 
 namespace carillon {

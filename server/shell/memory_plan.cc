@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/retry_hint.h"
-#include "server/node/ordered_reads.h"
+#include "base/model/retry_hint.h"
+#include "server/node/read/ordered_reads.h"
 #include "server/shell/metrics.h"
 
 namespace carillon {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/budget.h"
+#include "base/process/budget.h"
 
 namespace carillon {
 

@@ -9,7 +9,7 @@
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
 
-#include "base/process_usage.h"
+#include "base/process/process_usage.h"
 
 namespace carillon {
 namespace {

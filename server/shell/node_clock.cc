@@ -1,6 +1,6 @@
 #include "server/shell/node_clock.h"
 
-#include "server/node/member_clocks.h"
+#include "server/node/membership/member_clocks.h"
 
 namespace carillon {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <mutex>
 
-#include "base/clock.h"
-#include "server/node/effects.h"
-#include "server/node/input.h"
+#include "base/time/clock.h"
+#include "server/node/protocol/effects.h"
+#include "server/node/protocol/input.h"
 
 namespace carillon {
 

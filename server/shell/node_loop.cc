@@ -4,11 +4,11 @@
 #include <future>
 #include <utility>
 
-#include "base/flush_scope.h"
-#include "base/log.h"
-#include "base/thread_priority.h"
+#include "base/process/flush_scope.h"
+#include "base/process/log.h"
+#include "base/process/thread_priority.h"
 #include "server/node/node.h"
-#include "server/node/own_chunk.h"
+#include "server/node/read/own_chunk.h"
 #include "server/shell/claim_writes.h"
 
 namespace carillon {

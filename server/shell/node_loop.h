@@ -13,10 +13,10 @@
 #include <variant>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "server/access/request_trace.h"
-#include "server/node/effects.h"
-#include "server/node/input.h"
+#include "server/node/protocol/effects.h"
+#include "server/node/protocol/input.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/peer_sink.h"
 #include "server/shell/peer_transport.h"
@@ -46,8 +46,8 @@ using SaveRingState =
 // their order. Whoever posts while nobody runs the node runs it, until the queue is empty; one
 // thread more posts a tick when the node's deadline comes. Decides nothing.
 //
-// A thread of low priority (base/thread_priority.h) could lose the CPU while all others wait for
-// the node. So the timer's thread runs the node for it, and also its calls of Look.
+// A thread of low priority (base/process/thread_priority.h) could lose the CPU while all others
+// wait for the node. So the timer's thread runs the node for it, and also its calls of Look.
 //
 // Work that costs by the byte is done outside that turn. After each batch of inputs the thread lets
 // go of the node, and only then writes the frames that the batch has queued and reads the chunks

@@ -3,8 +3,8 @@
 #include <functional>
 #include <string>
 
-#include "ring/gossip_message.h"
-#include "server/node/peer_messages.h"
+#include "ring/gossip/gossip_message.h"
+#include "server/node/protocol/peer_messages.h"
 
 namespace carillon {
 

@@ -3,8 +3,8 @@
 #include <functional>
 #include <string>
 
-#include "server/node/effects.h"
-#include "server/node/input.h"
+#include "server/node/protocol/effects.h"
+#include "server/node/protocol/input.h"
 
 namespace carillon {
 

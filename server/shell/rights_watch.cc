@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

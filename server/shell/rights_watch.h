@@ -4,8 +4,8 @@
 #include <mutex>
 #include <thread>
 
-#include "base/clock.h"
 #include "base/ids.h"
+#include "base/time/clock.h"
 #include "server/access/access_gate.h"
 #include "server/access/state_check.h"
 #include "server/shell/node_loop.h"

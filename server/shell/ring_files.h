@@ -5,8 +5,8 @@
 #include <variant>
 #include <vector>
 
-#include "ring/gossip_message.h"
-#include "server/node/ring_control.h"
+#include "ring/gossip/gossip_message.h"
+#include "server/node/membership/ring_control.h"
 #include "server/shell/state_file.h"
 #include "storage/file_system.h"
 

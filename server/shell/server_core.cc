@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/log.h"
-#include "ring/cluster_problems.h"
-#include "ring/ring_summary.h"
+#include "base/process/log.h"
+#include "ring/report/cluster_problems.h"
+#include "ring/report/ring_summary.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
 #include "server/shell/core_problems.h"

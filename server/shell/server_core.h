@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
-#include "ring/cluster_view.h"
-#include "ring/problem.h"
+#include "base/time/clock.h"
+#include "ring/report/cluster_view.h"
+#include "ring/report/problem.h"
 #include "server/access/access_gate.h"
 #include "server/node/node_options.h"
 #include "server/shell/memory_plan.h"

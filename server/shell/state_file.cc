@@ -2,7 +2,7 @@
 
 #include "base/checksum.h"
 #include "base/coding.h"
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 #include "storage/file_system.h"
 
 namespace carillon {

@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-#include "server/node/effects.h"
-#include "server/node/watermarks.h"
+#include "server/node/protocol/effects.h"
+#include "server/node/write/watermarks.h"
 #include "storage/store.h"
 
 namespace carillon {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "base/process/log.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/process_usage.h"
+#include "base/process/process_usage.h"
 #include "client/client.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
-#include "ring/user_change.h"
+#include "ring/changes/user_change.h"
 #include "tests/unit/server/whole_node.h"
 
 namespace carillon {

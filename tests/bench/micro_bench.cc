@@ -3,10 +3,10 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_trainer.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/random.h"
 #include "proto/wire.h"
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 #include "storage/index_key.h"
 #include "storage/segment_format.h"
 

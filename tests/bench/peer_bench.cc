@@ -10,8 +10,8 @@
 #include <boost/asio/ip/tcp.hpp>
 
 #include "base/checksum.h"
-#include "base/process_tuning.h"
-#include "base/process_usage.h"
+#include "base/process/process_tuning.h"
+#include "base/process/process_usage.h"
 #include "server/peer/peer_client.h"
 #include "server/peer/peer_server.h"
 #include "tests/unit/server/peer/peer_samples.h"

@@ -6,9 +6,9 @@
 #include <cstdint>
 
 #include "base/check.h"
-#include "query/column_maker.h"
-#include "query/event_reader.h"
-#include "query/pattern.h"
+#include "query/columns/column_maker.h"
+#include "query/events/event_reader.h"
+#include "query/functions/pattern.h"
 
 namespace carillon::sql {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "ring/gossip_codec.h"
-#include "ring/swim.h"
+#include "ring/gossip/gossip_codec.h"
+#include "ring/gossip/swim.h"
 
 namespace carillon {
 namespace {

@@ -2,11 +2,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/bucket.h"
 #include "base/check.h"
-#include "base/chunk_info.h"
-#include "base/chunk_key.h"
 #include "base/ids.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_info.h"
+#include "base/model/chunk_key.h"
 #include "storage/index_key.h"
 
 using namespace carillon;  // NOLINT: the function below must be global

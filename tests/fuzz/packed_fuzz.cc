@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/epoch_refusal.h"
 #include "base/ingest/json_document.h"
+#include "base/model/epoch_refusal.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/tenant/packed_chunk.h"
 

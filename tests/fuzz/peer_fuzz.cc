@@ -6,12 +6,12 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/claim.h"
+#include "base/model/claim.h"
 #include "net/frames/call.h"
 #include "net/frames/frame.h"
-#include "ring/register_codec.h"
-#include "server/node/peer_codec.h"
-#include "server/node/peer_fields.h"
+#include "ring/consensus/register_codec.h"
+#include "server/node/protocol/peer_codec.h"
+#include "server/node/protocol/peer_fields.h"
 #include "storage/index_codec.h"
 #include "storage/segment_format.h"
 

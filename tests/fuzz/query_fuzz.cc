@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "query/compute.h"
-#include "query/source_codec.h"
+#include "query/plan/source_codec.h"
 
 namespace carillon::sql {
 namespace {

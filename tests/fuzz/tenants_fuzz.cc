@@ -10,8 +10,8 @@
 #include "collector/tenant/kept_tenants.h"
 #include "collector/tenant/tenant_merge.h"
 #include "collector/tenant/tenant_table.h"
-#include "ring/cluster_state.h"
-#include "ring/tenant_section.h"
+#include "ring/state/cluster_state.h"
+#include "ring/state/tenant_section.h"
 
 namespace carillon {
 namespace {

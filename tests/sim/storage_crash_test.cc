@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <optional>
 
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
 #include "tests/sim/support/quiet_log.h"
 #include "tests/sim/support/store_workload.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

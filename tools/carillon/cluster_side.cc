@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <thread>
 
-#include "base/backoff.h"
-#include "base/epoch_set.h"
-#include "base/listings.h"
-#include "base/second_digest.h"
-#include "client/catalog.h"
-#include "client/dictionary_store.h"
+#include "base/model/epoch_set.h"
+#include "base/model/listings.h"
+#include "base/model/second_digest.h"
+#include "base/time/backoff.h"
+#include "client/admin/catalog.h"
+#include "client/write/dictionary_store.h"
 
 namespace carillon {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "base/byte_size.h"
-#include "base/duration_text.h"
+#include "base/text/byte_size.h"
+#include "base/time/duration_text.h"
 #include "tools/carillon/output/typing_advice.h"
 
 namespace carillon {

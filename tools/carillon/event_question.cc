@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/event_name.h"
+#include "base/model/event_name.h"
 
 namespace carillon {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/system_buckets.h"
-#include "client/catalog.h"
+#include "base/model/system_buckets.h"
+#include "client/admin/catalog.h"
 #include "client/chunk_decoder.h"
 #include "feed/groups/group_message.h"
 #include "feed/groups/window.h"

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

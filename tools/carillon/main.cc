@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "base/process_tuning.h"
+#include "base/process/process_tuning.h"
 #include "tools/carillon/command.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/table.h"

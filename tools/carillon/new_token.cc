@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "net/login/token.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "client/user_admin.h"
+#include "client/admin/user_admin.h"
 
 namespace carillon {
 

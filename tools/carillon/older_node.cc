@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/system_buckets.h"
-#include "query/event_filter.h"
+#include "base/model/system_buckets.h"
+#include "query/events/event_filter.h"
 #include "tools/carillon/second_list.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 
 namespace carillon {
 

@@ -7,13 +7,13 @@
 
 #include <fmt/ranges.h>
 
-#include "base/backoff.h"
 #include "base/chunk/dictionary.h"
 #include "base/chunk/stored_dictionaries.h"
 #include "base/contains.h"
 #include "base/hash.h"
+#include "base/model/system_buckets.h"
 #include "base/random.h"
-#include "base/system_buckets.h"
+#include "base/time/backoff.h"
 #include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_text.h"

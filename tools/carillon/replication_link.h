@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "client/catalog.h"
+#include "client/admin/catalog.h"
 #include "feed/replication/replicator.h"
 #include "tools/carillon/cluster_side.h"
 

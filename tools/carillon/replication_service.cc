@@ -4,8 +4,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/backoff.h"
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
+#include "base/time/backoff.h"
 #include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/replication_link.h"
 #include "tools/carillon/session.h"

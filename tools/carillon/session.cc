@@ -12,12 +12,12 @@
 
 #include <fmt/ranges.h>
 
-#include "base/backoff.h"
-#include "base/clock.h"
 #include "base/random.h"
-#include "client/accounts.h"
-#include "client/catalog.h"
-#include "client/jobs.h"
+#include "base/time/backoff.h"
+#include "base/time/clock.h"
+#include "client/admin/accounts.h"
+#include "client/admin/catalog.h"
+#include "client/admin/jobs.h"
 #include "net/tls/tls_door.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/input/time_argument.h"

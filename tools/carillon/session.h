@@ -3,11 +3,11 @@
 #include <memory>
 #include <string>
 
-#include "base/bucket.h"
 #include "base/ids.h"
+#include "base/model/bucket.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/user_admin.h"
 #include "client/client.h"
-#include "client/cluster_admin.h"
-#include "client/user_admin.h"
 #include "tools/carillon/output/output.h"
 
 namespace carillon {
@@ -54,7 +54,7 @@ class Session {
   // The same for changes of the ring.
   StatusOr<ClusterAdmin*> admin();
   StatusOr<UserAdmin*> users();
-  // Views, hooks, groups, and exports (client/catalog.h).
+  // Views, hooks, groups, and exports (client/admin/catalog.h).
   StatusOr<Catalog*> catalog();
   StatusOr<Jobs*> jobs();
   StatusOr<std::unique_ptr<Accounts>> ConnectAccounts() const;

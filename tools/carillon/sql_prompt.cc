@@ -13,7 +13,7 @@
 
 #include <fmt/ranges.h>
 
-#include "query/letters.h"
+#include "query/values/letters.h"
 
 namespace carillon {
 namespace {

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 // gRPC reports every failed handshake alike. These functions name the cause. `certs` is a user's
 // directory of certificates.

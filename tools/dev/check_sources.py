@@ -69,13 +69,13 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "feed/backup/catalog", "feed/backup/envelope", "feed/backup/names", "feed/backup/state",
         "feed/backup/prune_plan", "feed/backup/restore_plan",
         "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
-        "server/local/chunk_owners", "server/local/local_inputs", "server/query/view_pieces",
+        "server/local/chunk_owners", "server/local/local_inputs", "server/query/views/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
         "feed/lane_queue", "feed/bucket_watch",
-        "server/query/column_upkeep", "server/query/count_block", "server/query/block_counter",
+        "server/query/columns/column_upkeep", "server/query/counts/count_block", "server/query/counts/block_counter",
         "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/failed_logins",
-        "client/retry.", "client/commit_ledger", "client/range_cursor",
-        "client/second_batcher", "client/router.", "client/node_health.", "client/throttle.", "net/frames/frame.", "net/frames/call.",
+        "client/retry.", "client/write/commit_ledger", "client/read/range_cursor",
+        "client/write/second_batcher", "client/routing/router.", "client/routing/node_health.", "client/routing/throttle.", "net/frames/frame.", "net/frames/call.",
         "collector/dialects/", "collector/formats/", "collector/user_agent/user_agent_cache", "collector/tenant/",
         "collector/peer_turn", "collector/peer_news", "collector/copies/copy_message", "collector/copies/copy_plan",
         "collector/pipeline/call_window", "collector/pipeline/chunk_batcher",
@@ -96,7 +96,7 @@ FORBIDDEN = [
 ]
 # These get their threads from the Scheduler, and their clock from the BucketStore.
 SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
-             "server/query/column_keeper", "server/query/count_keeper")
+             "server/query/columns/column_keeper", "server/query/counts/count_keeper")
 # Apart from the scheduler itself, S3, and the services that run in the command line.
 NOT_SCHEDULED = ("feed/scheduler.cc", "feed/destination/", "feed/backup/",
                  "feed/exports/export_service")

@@ -40,9 +40,14 @@ def units(sources: list[str]) -> list[list[str]]:
     for entry in re.findall(r"^carillon_unit\(([^)]*)\)", table, re.M):
         folder, *names = entry.split()
         apart |= {f"{folder}/{name}.cc": entry for name in names}
+    parents: dict[str, str] = {}
+    for target, parts in re.findall(r"^set\(CARILLON_PARTS_(\w+) ([^)]*)\)", table, re.M):
+        parent = target.replace("_", "/")
+        parents |= {f"{parent}/{part}": parent for part in parts.split()}
     grouped = defaultdict(list)
     for name in sources:
-        grouped[apart.get(name, str(Path(name).parent))].append(name)
+        folder = str(Path(name).parent)
+        grouped[apart.get(name, parents.get(folder, folder))].append(name)
     return list(grouped.values())
 
 

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "base/hash.h"
-#include "query/sketches.h"
-#include "query/value.h"
+#include "query/aggregates/sketches.h"
+#include "query/values/value.h"
 // After the headers of C++
 #include "tools/postgres/protected.h"
 

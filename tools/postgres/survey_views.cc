@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/postgres/rows/answer_text.h"
 #include "tools/postgres/rows/cells.h"
 #include "tools/postgres/rows/node_rows.h"

@@ -5,7 +5,7 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

@@ -15,7 +15,7 @@
 #include <sstream>
 #include <thread>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "tests/bench/peers/tcp_stream.h"
 
 namespace carillon {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <thread>
 
-#include "base/clock.h"
-#include "base/process_usage.h"
+#include "base/process/process_usage.h"
 #include "base/random.h"
+#include "base/time/clock.h"
 #include "tests/bench/peers/server_process.h"
 #include "tools/carillon/bench/benches.h"
 #include "tools/carillon/bench/latency_histogram.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "tests/sim/cluster/first_start.h"
 
 namespace carillon {

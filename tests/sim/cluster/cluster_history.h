@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 
 namespace carillon {
 

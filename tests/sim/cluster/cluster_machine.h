@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/node/ring_control.h"
+#include "server/node/membership/ring_control.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/store_effects.h"
 #include "storage/store.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/cluster_peers.h"
 
-#include "ring/member_index.h"
-#include "server/node/peer_codec.h"
+#include "ring/state/member_index.h"
+#include "server/node/protocol/peer_codec.h"
 
 namespace carillon {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/chunk/chunk_rewrite.h"
 #include "feed/follower.h"
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 #include "server/node/node_mutations.h"
 #include "server/node/node_start.h"
 

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/cluster_workload.h"
 
 #include "base/checksum.h"
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 
 namespace carillon {
 namespace {

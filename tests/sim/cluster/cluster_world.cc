@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "ring/hash_ring.h"
-#include "ring/placement.h"
+#include "ring/placement/hash_ring.h"
+#include "ring/placement/placement.h"
 #include "tests/sim/cluster/checkers/replica_checker.h"
 
 namespace carillon {

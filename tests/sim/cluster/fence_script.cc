@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "base/check.h"
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "tests/sim/cluster/cluster_history.h"
 
 namespace carillon {

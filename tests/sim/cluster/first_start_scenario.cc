@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/first_start_scenario.h"
 
-#include "ring/cluster_view.h"
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
+#include "ring/report/cluster_view.h"
 #include "tests/sim/cluster/cluster_scenario.h"
 #include "tests/sim/cluster/first_start.h"
 #include "tests/sim/support/quiet_log.h"

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/checksum.h"
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 

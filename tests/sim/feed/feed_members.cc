@@ -5,7 +5,7 @@
 
 #include <fmt/ranges.h>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 

@@ -7,10 +7,10 @@
 
 #include "base/hash.h"
 #include "query/compute.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
 #include "server/feed/followers.h"
-#include "server/query/count_index.h"
-#include "server/query/view_checker.h"
+#include "server/query/counts/count_index.h"
+#include "server/query/views/view_checker.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 

@@ -1,6 +1,6 @@
 #include "tests/sim/feed/sim_side.h"
 
-#include "base/second_digest.h"
+#include "base/model/second_digest.h"
 
 namespace carillon {
 

@@ -5,7 +5,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "query/compute.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
 #include "server/local/local_inputs.h"
 
 namespace carillon {

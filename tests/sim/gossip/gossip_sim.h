@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "ring/swim.h"
+#include "base/time/clock.h"
+#include "ring/gossip/swim.h"
 
 // How well and how cheaply a cluster of up to 1,024 members notices who lives: real Swim machines
 // on a simulated network. One thread; the same options and seed are the same run.

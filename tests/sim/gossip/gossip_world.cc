@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "ring/gossip_codec.h"
+#include "ring/gossip/gossip_codec.h"
 
 namespace carillon {
 namespace {

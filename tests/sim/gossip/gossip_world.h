@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "ring/swim.h"
+#include "ring/gossip/swim.h"
 #include "tests/sim/gossip/gossip_sim.h"
 
 namespace carillon {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/ring_register.h"
+#include "ring/consensus/ring_register.h"
 
 namespace carillon {
 

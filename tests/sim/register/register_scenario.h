@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "ring/register_mutations.h"
+#include "ring/consensus/register_mutations.h"
 #include "tests/sim/scenario/scenario.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "ring/register_codec.h"
+#include "ring/consensus/register_codec.h"
 
 namespace carillon {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "ring/ring_register.h"
+#include "ring/consensus/ring_register.h"
 #include "tests/sim/register/register_checker.h"
 #include "tests/sim/register/register_network.h"
 #include "tests/sim/scenario/scenario.h"

@@ -2,7 +2,7 @@
 
 #include <cstdio>
 
-#include "base/log.h"
+#include "base/process/log.h"
 
 namespace carillon {
 

@@ -6,7 +6,7 @@ from harness import cluster, network
 LARGE_BYTES = 600
 RING_RATE = 100  # puts, and gets, a second of the client of C++
 GRAY_SECONDS = 8
-# A client waits 500 ms for one home before it asks another (client/node_health.h).
+# A client waits 500 ms for one home before it asks another (client/routing/node_health.h).
 MAX_GRAY_P99_MS = 1500
 
 

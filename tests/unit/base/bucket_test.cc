@@ -1,4 +1,4 @@
-#include "base/bucket.h"
+#include "base/model/bucket.h"
 
 #include <gtest/gtest.h>
 

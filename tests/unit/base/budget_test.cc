@@ -1,4 +1,4 @@
-#include "base/budget.h"
+#include "base/process/budget.h"
 
 #include <gtest/gtest.h>
 

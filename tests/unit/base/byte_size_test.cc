@@ -1,4 +1,4 @@
-#include "base/byte_size.h"
+#include "base/text/byte_size.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -1,4 +1,4 @@
-#include "base/claim.h"
+#include "base/model/claim.h"
 
 #include <gtest/gtest.h>
 

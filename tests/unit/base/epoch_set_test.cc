@@ -1,4 +1,4 @@
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 
 #include <set>
 

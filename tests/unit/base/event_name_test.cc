@@ -1,8 +1,8 @@
-#include "base/event_name.h"
+#include "base/model/event_name.h"
 
 #include <gtest/gtest.h>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 namespace {

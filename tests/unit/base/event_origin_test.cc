@@ -1,4 +1,4 @@
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 
 #include <limits>
 

@@ -1,4 +1,4 @@
-#include "base/flush_scope.h"
+#include "base/process/flush_scope.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "base/http_date.h"
+#include "base/time/http_date.h"
 
 #include <gtest/gtest.h>
 

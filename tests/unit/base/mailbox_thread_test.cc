@@ -1,4 +1,4 @@
-#include "base/mailbox_thread.h"
+#include "base/process/mailbox_thread.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

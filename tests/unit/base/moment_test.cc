@@ -1,4 +1,4 @@
-#include "base/moment.h"
+#include "base/time/moment.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 
 namespace carillon {
 namespace {

@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
 #include "tests/unit/client/map_server.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "client/commit_ledger.h"
+#include "client/write/commit_ledger.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "client/dictionary_store.h"
+#include "client/write/dictionary_store.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -13,8 +13,8 @@
 #include "carillon/v1/cluster.grpc.pb.h"
 #include "carillon/v1/events.grpc.pb.h"
 
-#include "base/chunk_info.h"
-#include "base/claim.h"
+#include "base/model/chunk_info.h"
+#include "base/model/claim.h"
 
 namespace carillon {
 

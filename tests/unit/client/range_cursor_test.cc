@@ -1,4 +1,4 @@
-#include "client/range_cursor.h"
+#include "client/read/range_cursor.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
 #include "client/client.h"
 
 namespace carillon {

@@ -7,9 +7,9 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
-#include "client/chunk_feed.h"
 #include "client/client.h"
-#include "ring/hash_ring.h"
+#include "client/read/chunk_feed.h"
+#include "ring/placement/hash_ring.h"
 #include "tests/unit/client/map_server.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "client/ring_conversion.h"
+#include "client/admin/ring_conversion.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

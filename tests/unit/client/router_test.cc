@@ -1,11 +1,11 @@
-#include "client/router.h"
+#include "client/routing/router.h"
 
 #include <chrono>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 
 namespace carillon {
 namespace {

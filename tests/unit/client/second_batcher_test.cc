@@ -1,4 +1,4 @@
-#include "client/second_batcher.h"
+#include "client/write/second_batcher.h"
 
 #include <memory>
 #include <string>

@@ -12,7 +12,7 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_trainer.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 #include "client/chunk_decoder.h"
 #include "tests/unit/client/map_server.h"
 

@@ -1,4 +1,4 @@
-#include "client/security.h"
+#include "client/transport/security.h"
 
 #include <filesystem>
 #include <fstream>
@@ -6,9 +6,9 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/user_admin.h"
 #include "client/client.h"
-#include "client/cluster_admin.h"
-#include "client/user_admin.h"
 #include "net/tls/authority.h"
 
 namespace carillon {

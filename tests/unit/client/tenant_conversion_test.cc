@@ -1,4 +1,4 @@
-#include "client/tenant_conversion.h"
+#include "client/admin/tenant_conversion.h"
 
 #include <gtest/gtest.h>
 

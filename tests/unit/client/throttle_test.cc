@@ -1,4 +1,4 @@
-#include "client/throttle.h"
+#include "client/routing/throttle.h"
 
 #include <gtest/gtest.h>
 

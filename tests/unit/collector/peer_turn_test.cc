@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/epoch_refusal.h"
+#include "base/model/epoch_refusal.h"
 #include "collector/collector_client.h"
 
 namespace carillon {

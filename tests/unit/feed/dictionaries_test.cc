@@ -6,7 +6,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary_trainer.h"
 #include "base/chunk/stored_dictionaries.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 
 namespace carillon {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/thread_priority.h"
+#include "base/process/thread_priority.h"
 
 namespace carillon {
 namespace {

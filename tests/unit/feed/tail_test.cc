@@ -5,7 +5,7 @@
 
 #include <gmock/gmock.h>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "base/random.h"
 #include "feed/change_cursor.h"
 

@@ -1,8 +1,8 @@
 #include "tests/unit/query/answer.h"
 
 #include "query/compute.h"
-#include "query/source_codec.h"
-#include "query/stages.h"
+#include "query/plan/source_codec.h"
+#include "query/stages/stages.h"
 
 namespace carillon::sql {
 namespace {

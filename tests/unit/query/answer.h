@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_key.h"
-#include "query/query.h"
+#include "base/model/chunk_key.h"
+#include "query/plan/query.h"
 
 // Asks the engine about events in memory, as nodes do.
 namespace carillon::sql {

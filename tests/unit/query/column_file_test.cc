@@ -1,4 +1,4 @@
-#include "query/column_file.h"
+#include "query/columns/column_file.h"
 
 #include <cstdlib>
 #include <fstream>
@@ -7,7 +7,7 @@
 
 #include "base/checksum.h"
 #include "base/hash.h"
-#include "query/column_maker.h"
+#include "query/columns/column_maker.h"
 #include "query/compute.h"
 #include "tests/unit/query/made_block.h"
 

@@ -1,4 +1,4 @@
-#include "query/column_scan.h"
+#include "query/columns/column_scan.h"
 
 #include <array>
 
@@ -7,7 +7,7 @@
 #include "base/checksum.h"
 #include "base/hash.h"
 #include "base/random.h"
-#include "query/column_maker.h"
+#include "query/columns/column_maker.h"
 #include "query/compute.h"
 #include "tests/unit/query/answer.h"
 

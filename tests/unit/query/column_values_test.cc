@@ -1,4 +1,4 @@
-#include "query/column_values.h"
+#include "query/columns/column_values.h"
 
 #include <algorithm>
 #include <array>
@@ -7,11 +7,11 @@
 
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/event_time.h"
 #include "base/random.h"
+#include "base/time/event_time.h"
 #include "query/compute.h"
-#include "query/substring.h"
-#include "query/warnings.h"
+#include "query/functions/warnings.h"
+#include "query/values/substring.h"
 #include "tests/unit/query/made_block.h"
 
 namespace carillon::sql {

@@ -1,4 +1,4 @@
-#include "query/event_lines.h"
+#include "query/events/event_lines.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "query/event_reader.h"
+#include "query/events/event_reader.h"
 
 #include <array>
 #include <map>

@@ -1,12 +1,12 @@
-#include "query/field_check.h"
+#include "query/events/field_check.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "query/column_scan.h"
-#include "query/expired_range.h"
-#include "query/scan.h"
-#include "query/sql.h"
+#include "query/columns/column_scan.h"
+#include "query/events/expired_range.h"
+#include "query/events/scan.h"
+#include "query/parser/sql.h"
 #include "tests/unit/query/made_block.h"
 
 namespace carillon::sql {

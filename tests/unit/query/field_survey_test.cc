@@ -1,4 +1,4 @@
-#include "query/field_survey.h"
+#include "query/events/field_survey.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "query/json_number.h"
+#include "query/values/json_number.h"
 
 #include <gtest/gtest.h>
 

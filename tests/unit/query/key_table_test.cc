@@ -1,4 +1,4 @@
-#include "query/key_table.h"
+#include "query/values/key_table.h"
 
 #include <map>
 #include <string>

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "query/column_maker.h"
+#include "query/columns/column_maker.h"
 
 namespace carillon::sql {
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "query/column_file.h"
+#include "query/columns/column_file.h"
 
 namespace carillon::sql {
 

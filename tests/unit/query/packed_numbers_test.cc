@@ -1,4 +1,4 @@
-#include "query/packed_numbers.h"
+#include "query/columns/packed_numbers.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "query/partial.h"
+#include "query/result/partial.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

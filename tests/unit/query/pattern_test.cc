@@ -1,4 +1,4 @@
-#include "query/pattern.h"
+#include "query/functions/pattern.h"
 
 #include <array>
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "query/compute.h"
-#include "query/functions.h"
-#include "query/render.h"
+#include "query/functions/functions.h"
+#include "query/result/render.h"
 #include "tests/unit/query/answer.h"
 
 namespace carillon::sql {

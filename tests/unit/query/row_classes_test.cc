@@ -1,4 +1,4 @@
-#include "query/row_classes.h"
+#include "query/columns/row_classes.h"
 
 #include <array>
 #include <set>

@@ -1,4 +1,4 @@
-#include "query/sketches.h"
+#include "query/aggregates/sketches.h"
 
 #include <algorithm>
 #include <cmath>

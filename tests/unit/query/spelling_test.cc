@@ -6,12 +6,12 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "base/utf8.h"
-#include "query/column_scan.h"
+#include "base/text/utf8.h"
+#include "query/columns/column_scan.h"
 #include "query/compute.h"
-#include "query/event_filter.h"
-#include "query/json_number.h"
-#include "query/json_text.h"
+#include "query/events/event_filter.h"
+#include "query/values/json_number.h"
+#include "query/values/json_text.h"
 #include "tests/unit/query/answer.h"
 #include "tests/unit/query/made_block.h"
 

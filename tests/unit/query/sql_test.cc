@@ -1,4 +1,4 @@
-#include "query/sql.h"
+#include "query/parser/sql.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,11 +1,11 @@
-#include "query/stages.h"
+#include "query/stages/stages.h"
 
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "query/compute.h"
-#include "query/source_codec.h"
+#include "query/plan/source_codec.h"
 #include "tests/unit/query/answer.h"
 
 namespace carillon::sql {

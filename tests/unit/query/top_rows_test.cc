@@ -1,4 +1,4 @@
-#include "query/top_rows.h"
+#include "query/result/top_rows.h"
 
 #include <algorithm>
 #include <string>

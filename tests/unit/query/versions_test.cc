@@ -1,9 +1,9 @@
-#include "query/versions.h"
+#include "query/plan/versions.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "query/sql.h"
+#include "query/parser/sql.h"
 
 namespace carillon::sql {
 namespace {

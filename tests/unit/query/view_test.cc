@@ -1,8 +1,8 @@
-#include "query/view.h"
+#include "query/plan/view.h"
 
 #include <gtest/gtest.h>
 
-#include "base/event_time.h"
+#include "base/time/event_time.h"
 #include "query/compute.h"
 
 namespace carillon::sql {

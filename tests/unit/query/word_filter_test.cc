@@ -1,4 +1,4 @@
-#include "query/word_filter.h"
+#include "query/columns/word_filter.h"
 
 #include <vector>
 

@@ -1,11 +1,11 @@
-#include "ring/account_import.h"
+#include "ring/changes/account_import.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/ring_upgrade.h"
-#include "ring/tenant_change.h"
-#include "ring/user_change.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/changes/tenant_change.h"
+#include "ring/changes/user_change.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

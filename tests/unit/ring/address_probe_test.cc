@@ -1,8 +1,8 @@
-#include "ring/address_probe.h"
+#include "ring/gossip/address_probe.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/gossip_codec.h"
+#include "ring/gossip/gossip_codec.h"
 
 namespace carillon {
 namespace {

@@ -1,9 +1,9 @@
-// A bucket goes in steps: ring/bucket_change.h.
+// A bucket goes in steps: ring/changes/bucket_change.h.
 #include <gtest/gtest.h>
 
-#include "ring/bucket_change.h"
-#include "ring/ring_upgrade.h"
-#include "ring/user_change.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/changes/user_change.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -1,8 +1,8 @@
-#include "ring/change_plan.h"
+#include "ring/changes/change_plan.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -1,11 +1,11 @@
-#include "ring/cluster_problems.h"
+#include "ring/report/cluster_problems.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <functional>
 
-#include "ring/member_problems.h"
+#include "ring/report/member_problems.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

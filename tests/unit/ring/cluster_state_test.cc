@@ -1,9 +1,9 @@
-#include "ring/cluster_state.h"
+#include "ring/state/cluster_state.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/bucket_change.h"
-#include "ring/hash_ring.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/placement/hash_ring.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

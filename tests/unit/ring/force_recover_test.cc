@@ -1,4 +1,4 @@
-#include "ring/force_recover.h"
+#include "ring/consensus/force_recover.h"
 
 #include <gtest/gtest.h>
 

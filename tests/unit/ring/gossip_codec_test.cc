@@ -1,4 +1,4 @@
-#include "ring/gossip_codec.h"
+#include "ring/gossip/gossip_codec.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "ring/member_table.h"
+#include "ring/gossip/member_table.h"
 
 #include <gtest/gtest.h>
 

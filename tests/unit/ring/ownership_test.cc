@@ -1,4 +1,4 @@
-#include "ring/ownership.h"
+#include "ring/changes/ownership.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "ring/placement.h"
+#include "ring/placement/placement.h"
 
 #include <gtest/gtest.h>
 

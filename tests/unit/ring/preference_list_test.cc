@@ -1,4 +1,4 @@
-#include "ring/preference_list.h"
+#include "ring/placement/preference_list.h"
 
 #include <gtest/gtest.h>
 

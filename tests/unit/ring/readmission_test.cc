@@ -1,9 +1,9 @@
-#include "ring/readmission.h"
+#include "ring/changes/readmission.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "ring/register_codec.h"
+#include "ring/consensus/register_codec.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "ring/register_acceptor.h"
+#include "ring/consensus/register_acceptor.h"
 #include "tests/unit/ring/register_fixture.h"
 
 namespace carillon {

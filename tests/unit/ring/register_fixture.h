@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/ring_register.h"
+#include "ring/consensus/ring_register.h"
 
 namespace carillon {
 

@@ -1,8 +1,8 @@
-#include "ring/ring_register.h"
+#include "ring/consensus/ring_register.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/register_codec.h"
+#include "ring/consensus/register_codec.h"
 #include "tests/unit/ring/register_fixture.h"
 
 namespace carillon {

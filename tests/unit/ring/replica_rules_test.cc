@@ -1,4 +1,4 @@
-#include "ring/replica_rules.h"
+#include "ring/placement/replica_rules.h"
 
 #include <gtest/gtest.h>
 

@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "ring/change_plan.h"
-#include "ring/cluster_state.h"
-#include "ring/ownership.h"
-#include "ring/staging.h"
+#include "ring/changes/change_plan.h"
+#include "ring/changes/ownership.h"
+#include "ring/changes/staging.h"
+#include "ring/state/cluster_state.h"
 
 // Small rings for tests.
 namespace carillon {

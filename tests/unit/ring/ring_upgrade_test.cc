@@ -1,12 +1,12 @@
-#include "ring/ring_upgrade.h"
+#include "ring/changes/ring_upgrade.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/coding.h"
-#include "ring/bucket_change.h"
-#include "ring/gossip_codec.h"
-#include "ring/member_table.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/gossip/gossip_codec.h"
+#include "ring/gossip/member_table.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

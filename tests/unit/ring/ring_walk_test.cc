@@ -6,8 +6,8 @@
 #include <cstdlib>
 
 #include "base/random.h"
-#include "ring/plan_risks.h"
-#include "ring/tenant_change.h"
+#include "ring/changes/plan_risks.h"
+#include "ring/changes/tenant_change.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -1,9 +1,9 @@
-#include "ring/rumors.h"
+#include "ring/gossip/rumors.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/gossip_codec.h"
-#include "ring/suspicion.h"
+#include "ring/gossip/gossip_codec.h"
+#include "ring/gossip/suspicion.h"
 
 namespace carillon {
 namespace {

@@ -1,14 +1,14 @@
-#include "ring/settling.h"
+#include "ring/changes/settling.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 #include <set>
 
-#include "ring/bucket_change.h"
-#include "ring/force_recover.h"
-#include "ring/preference_list.h"
-#include "ring/replica_rules.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/consensus/force_recover.h"
+#include "ring/placement/preference_list.h"
+#include "ring/placement/replica_rules.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

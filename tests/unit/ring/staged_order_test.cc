@@ -1,4 +1,4 @@
-#include "ring/staged_order.h"
+#include "ring/changes/staged_order.h"
 
 #include <gtest/gtest.h>
 

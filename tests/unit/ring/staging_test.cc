@@ -1,8 +1,8 @@
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 
 #include <gtest/gtest.h>
 
-#include "ring/unfinished_join.h"
+#include "ring/changes/unfinished_join.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/swim.h"
+#include "ring/gossip/swim.h"
 
 namespace carillon {
 

@@ -1,4 +1,4 @@
-#include "ring/swim.h"
+#include "ring/gossip/swim.h"
 
 #include <set>
 

@@ -1,10 +1,10 @@
-#include "ring/tenant_change.h"
+#include "ring/changes/tenant_change.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/change_plan.h"
-#include "ring/force_recover.h"
+#include "ring/changes/change_plan.h"
+#include "ring/consensus/force_recover.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

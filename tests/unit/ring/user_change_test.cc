@@ -1,10 +1,10 @@
-#include "ring/user_change.h"
+#include "ring/changes/user_change.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "ring/ring_upgrade.h"
+#include "ring/changes/ring_upgrade.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -17,7 +17,7 @@
 #include "net/frames/frame_links.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
-#include "ring/user_change.h"
+#include "ring/changes/user_change.h"
 #include "server/access/access_table.h"
 #include "server/http/router.h"
 #include "tests/unit/net/http/raw_client.h"

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "tests/unit/storage/segment_fixture.h"
 
 namespace carillon {

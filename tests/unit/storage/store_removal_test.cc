@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "storage/check.h"
 #include "tests/unit/storage/store_fixture.h"
 

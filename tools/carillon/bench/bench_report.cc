@@ -4,7 +4,7 @@
 
 #include <simdjson.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/bench/ring_bench.h"
 
 namespace carillon {

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "base/checksum.h"
-#include "client/rewrite_store.h"
+#include "client/write/rewrite_store.h"
 #include "feed/backup/bucket_restore.h"
 #include "feed/copy/copier.h"
 #include "tools/carillon/bench/benches.h"

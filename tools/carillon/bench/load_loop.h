@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 #include "tools/carillon/bench/latency_histogram.h"
 
 // Drives one workload in one process.

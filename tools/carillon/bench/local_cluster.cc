@@ -4,8 +4,8 @@
 #include <fstream>
 #include <thread>
 
-#include "base/clock.h"
-#include "client/cluster_admin.h"
+#include "base/time/clock.h"
+#include "client/admin/cluster_admin.h"
 #include "tools/carillon/bench/other_program.h"
 #include "tools/carillon/one_ring.h"
 

@@ -6,7 +6,7 @@
 #include "base/checksum.h"
 #include "base/random.h"
 #include "client/client.h"
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 #include "storage/rocksdb_key_value.h"
 #include "storage/store.h"
 #include "tools/carillon/bench/benches.h"

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/process_usage.h"
+#include "base/process/process_usage.h"
 #include "base/status.h"
+#include "base/time/clock.h"
 
 // What one workload came to, and how to drive one.
 namespace carillon {

@@ -6,7 +6,7 @@
 
 #include <fstream>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 
 namespace carillon {
 

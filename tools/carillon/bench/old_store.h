@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "tools/carillon/bench/steady_bench.h"
 
 namespace carillon {

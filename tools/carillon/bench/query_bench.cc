@@ -7,8 +7,8 @@
 
 #include <absl/strings/str_split.h>
 
-#include "base/chunk_key.h"
-#include "base/epoch_set.h"
+#include "base/model/chunk_key.h"
+#include "base/model/epoch_set.h"
 #include "tools/carillon/bench/child_node.h"
 #include "tools/carillon/bench/measurement.h"
 #include "tools/carillon/bench/query_engines.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bucket.h"
+#include "base/model/bucket.h"
 #include "tools/carillon/bench/load_loop.h"
 #include "tools/carillon/bench/node_meter.h"
 #include "tools/carillon/bench/ring_loads.h"

@@ -7,7 +7,7 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 
 namespace carillon {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
-#include "base/units.h"
-#include "client/cluster_admin.h"
+#include "base/process/log.h"
+#include "base/text/units.h"
+#include "client/admin/cluster_admin.h"
 #include "storage/file_system.h"
 #include "tools/carillon/bench/local_cluster.h"
 #include "tools/carillon/bench/measurement.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_info.h"
+#include "base/model/chunk_info.h"
 #include "base/status.h"
 
 // `carillon bench steady`: the workload that Carillon is made for, on an old store that expires.

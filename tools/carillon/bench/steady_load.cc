@@ -7,9 +7,9 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/log.h"
+#include "base/process/log.h"
 #include "base/random.h"
-#include "client/catalog.h"
+#include "client/admin/catalog.h"
 #include "client/group_member.h"
 #include "tools/carillon/bench/second_load.h"
 

@@ -4,8 +4,8 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
-#include "base/event_time.h"
+#include "base/model/event_name.h"
+#include "base/time/event_time.h"
 #include "tools/carillon/input/long_numbers.h"
 #include "tools/carillon/input/stream_buffer.h"
 

@@ -39,7 +39,7 @@ Status CheckJsonPointer(std::string_view option, std::string_view pointer);
 // "/a,/b" -> "/a", "/b". A comma that no '/' follows is a part of its pointer.
 std::vector<std::string> SplitPointers(std::string_view pointers);
 
-// `text` as a type or subtype (base/event_name.h).
+// `text` as a type or subtype (base/model/event_name.h).
 void MapToName(std::string_view text, std::string* name);
 
 struct EventPlace {

@@ -6,8 +6,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/ascii.h"
-#include "base/json_writer.h"
+#include "base/text/ascii.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/input/time_field.h"
 
 namespace carillon {

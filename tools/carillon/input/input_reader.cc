@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "tools/carillon/input/time_field.h"
 
 namespace carillon {

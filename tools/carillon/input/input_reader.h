@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "tools/carillon/input/event_parser.h"
 #include "tools/carillon/input/input_plan.h"

@@ -5,7 +5,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 #include "tools/carillon/input/stored_form.h"
 
 namespace carillon {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "client/client.h"
 #include "tools/carillon/input/event_parser.h"
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/ingest/json_document.h"
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/input/table_number.h"
 
 namespace carillon {

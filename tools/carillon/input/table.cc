@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/json_writer.h"
-#include "base/utf8.h"
+#include "base/text/json_writer.h"
+#include "base/text/utf8.h"
 
 namespace carillon {
 namespace {

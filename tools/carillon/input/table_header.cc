@@ -2,7 +2,7 @@
 #include <array>
 #include <set>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "collector/formats/time_reader.h"
 #include "tools/carillon/input/table.h"
 

@@ -1,8 +1,8 @@
 #include "tools/carillon/input/time_argument.h"
 
-#include "base/ascii.h"
-#include "base/duration_text.h"
-#include "base/moment.h"
+#include "base/text/ascii.h"
+#include "base/time/duration_text.h"
+#include "base/time/moment.h"
 #include "tools/carillon/input/time_text.h"
 
 namespace carillon {

@@ -6,8 +6,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/ascii.h"
-#include "base/event_time.h"
+#include "base/text/ascii.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {

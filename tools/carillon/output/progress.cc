@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 
 namespace carillon {
 namespace {

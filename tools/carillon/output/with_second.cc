@@ -3,7 +3,7 @@
 #include <simdjson.h>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/event_name.h"
+#include "base/model/event_name.h"
 #include "tools/carillon/input/long_numbers.h"
 
 namespace carillon {

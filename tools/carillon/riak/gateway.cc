@@ -7,15 +7,15 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
-#include "base/removed_chunk.h"
-#include "base/units.h"
+#include "base/model/removed_chunk.h"
+#include "base/text/units.h"
 #include "carillon/v1/catalog.pb.h"
-#include "client/admin_calls.h"
-#include "client/conversion.h"
-#include "client/rewrite_store.h"
+#include "client/admin/admin_calls.h"
+#include "client/transport/conversion.h"
+#include "client/write/rewrite_store.h"
 #include "proto/replicated_dc.h"
-#include "ring/hash_ring.h"
-#include "ring/preference_list.h"
+#include "ring/placement/hash_ring.h"
+#include "ring/placement/preference_list.h"
 
 namespace carillon::riak {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "base/budget.h"
-#include "base/log_pace.h"
+#include "base/process/budget.h"
+#include "base/process/log_pace.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
 #include "tools/carillon/riak/recent_puts.h"

@@ -7,11 +7,11 @@
 
 #include <curl/curl.h>
 
-#include "base/base64.h"
-#include "base/bucket.h"
-#include "base/http_date.h"
-#include "base/json_writer.h"
 #include "base/loopback.h"
+#include "base/model/bucket.h"
+#include "base/text/base64.h"
+#include "base/text/json_writer.h"
+#include "base/time/http_date.h"
 #include "tools/carillon/riak/json_forms.h"
 #include "tools/carillon/riak/properties.h"
 

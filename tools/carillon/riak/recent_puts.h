@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/chunk_info.h"
-#include "base/clock.h"
+#include "base/model/chunk_info.h"
+#include "base/time/clock.h"
 
 namespace carillon::riak {
 

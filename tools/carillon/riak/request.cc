@@ -1,7 +1,7 @@
 #include "tools/carillon/riak/request.h"
 
 #include "base/hash.h"
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 
 namespace carillon::riak {
 namespace {

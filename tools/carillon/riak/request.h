@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
 #include "base/status.h"
 #include "tools/carillon/riak/values.h"
 

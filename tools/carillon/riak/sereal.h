@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <string>
 
-#include "base/budget.h"
 #include "base/bytes.h"
+#include "base/process/budget.h"
 #include "base/status.h"
 
 // Sereal, the binary serialization of Perl programs, to and from JSON. Pure; threads: any.

@@ -12,8 +12,8 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "base/json_writer.h"
-#include "base/utf8.h"
+#include "base/text/json_writer.h"
+#include "base/text/utf8.h"
 #include "tools/carillon/riak/sereal.h"
 #include "tools/carillon/riak/sereal_tags.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
-#include "query/json_scanner.h"
-#include "query/value.h"
+#include "query/values/json_scanner.h"
+#include "query/values/value.h"
 #include "tools/carillon/riak/sereal.h"
 #include "tools/carillon/riak/sereal_tags.h"
 

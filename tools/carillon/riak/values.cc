@@ -4,12 +4,12 @@
 #include <optional>
 #include <utility>
 
-#include "base/base64.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/json_document.h"
-#include "base/json_writer.h"
-#include "base/utf8.h"
-#include "query/json_scanner.h"
+#include "base/text/base64.h"
+#include "base/text/json_writer.h"
+#include "base/text/utf8.h"
+#include "query/values/json_scanner.h"
 #include "tools/carillon/riak/json_forms.h"
 #include "tools/carillon/riak/sereal.h"
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "base/budget.h"
 #include "base/bytes.h"
-#include "base/chunk_key.h"
+#include "base/model/chunk_key.h"
+#include "base/process/budget.h"
 #include "base/status.h"
 
 // Riak's keys and values as chunk keys and events, and back. The bytes of a value decide what it

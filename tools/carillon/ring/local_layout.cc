@@ -4,8 +4,8 @@
 
 #include <simdjson.h>
 
-#include "base/chunk_key.h"
-#include "base/json_writer.h"
+#include "base/model/chunk_key.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 namespace {

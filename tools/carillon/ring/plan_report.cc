@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

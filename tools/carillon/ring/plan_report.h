@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/plan_json.h"
+#include "ring/report/plan_json.h"
 
 // What `ring plan` says: every move, what each member gains and loses, the cost, the risks. Pure.
 namespace carillon {

@@ -1,9 +1,9 @@
 // What happened to the ring, and where a key lives.
 #include <algorithm>
 
-#include "base/json_writer.h"
-#include "ring/hash_ring.h"
-#include "ring/preference_list.h"
+#include "base/text/json_writer.h"
+#include "ring/placement/hash_ring.h"
+#include "ring/placement/preference_list.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/ring/ring_status.h"

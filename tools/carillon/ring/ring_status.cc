@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "base/units.h"
-#include "ring/ring_summary.h"
-#include "ring/settling.h"
-#include "ring/staged_order.h"
+#include "base/text/units.h"
+#include "ring/changes/settling.h"
+#include "ring/changes/staged_order.h"
+#include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/ring/ring_picture.h"
 #include "tools/carillon/ring/upgrade_report.h"

@@ -2,10 +2,10 @@
 
 #include <string>
 
-#include "ring/cluster_problems.h"
+#include "ring/report/cluster_problems.h"
 
 // What `ring status`, `ring members`, `ring history`, and `ring where` say to people;
-// ring/ring_json.h has the same for programs. Pure.
+// ring/report/ring_json.h has the same for programs. Pure.
 namespace carillon {
 
 struct StatusStyle {

@@ -8,9 +8,9 @@
 
 #include <simdjson.h>
 
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "ring/ring_json.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "ring/report/ring_json.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "ring/problem.h"
+#include "ring/report/problem.h"
 
 // What `carillon top` shows: who is busy, with what, for whom, and what is slow. Pure.
 namespace carillon {

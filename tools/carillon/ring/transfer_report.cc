@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/units.h"
-#include "ring/ring_summary.h"
+#include "base/text/units.h"
+#include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/ring_json.h"
+#include "ring/report/ring_json.h"
 
 // What `ring transfers` and `ring commit --wait` say: bars, rates, time left. Pure.
 namespace carillon {

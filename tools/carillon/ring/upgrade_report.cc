@@ -1,9 +1,9 @@
 #include "tools/carillon/ring/upgrade_report.h"
 
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "ring/ring_summary.h"
-#include "ring/ring_upgrade.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {

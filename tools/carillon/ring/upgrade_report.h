@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "ring/cluster_view.h"
+#include "ring/report/cluster_view.h"
 
 // What `carillon ring upgrade` says: who runs which version, and what is missing. Pure.
 namespace carillon {

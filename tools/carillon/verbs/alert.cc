@@ -5,8 +5,8 @@
 #include <absl/strings/str_split.h>
 #include <fmt/ranges.h>
 
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/units.h"
+#include "client/admin/catalog.h"
 #include "proto/json_of_message.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"

@@ -3,10 +3,10 @@
 #include <optional>
 #include <string>
 
-#include "base/backoff.h"
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/backoff.h"
+#include "client/admin/catalog.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/backup_passes.h"

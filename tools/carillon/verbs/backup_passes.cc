@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/accounts.h"
-#include "client/catalog.h"
+#include "client/admin/accounts.h"
+#include "client/admin/catalog.h"
 #include "feed/backup/backup_side.h"
 #include "feed/copy/copier.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "tools/carillon/cluster_side.h"
 
 namespace carillon {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/input/time_argument.h"
 
 namespace carillon {

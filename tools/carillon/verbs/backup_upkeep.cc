@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "client/admin/catalog.h"
 #include "feed/backup/prune.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"

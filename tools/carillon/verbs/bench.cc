@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "tools/carillon/bench/benches.h"
 #include "tools/carillon/bench/ring_bench.h"
 #include "tools/carillon/output/table.h"

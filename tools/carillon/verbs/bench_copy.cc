@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "tools/carillon/bench/copy_bench.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bench_verbs.h"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <span>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/bench/query_bench.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bench_verbs.h"

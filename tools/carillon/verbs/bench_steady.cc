@@ -1,6 +1,6 @@
 #include <memory>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/bench/steady_bench.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bench_verbs.h"

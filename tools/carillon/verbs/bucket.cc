@@ -1,9 +1,9 @@
 #include <limits>
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "client/admin/catalog.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/units.h"
-#include "client/jobs.h"
+#include "base/text/units.h"
+#include "client/admin/jobs.h"
 #include "tools/carillon/older_node.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/bucket_verbs.h"

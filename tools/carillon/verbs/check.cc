@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "storage/check.h"
 #include "storage/rocksdb_key_value.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -2,13 +2,13 @@
 #include <memory>
 #include <thread>
 
-#include "base/backoff.h"
-#include "base/moment.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/units.h"
+#include "base/time/backoff.h"
+#include "base/time/moment.h"
+#include "client/admin/catalog.h"
 #include "client/group_member.h"
 #include "feed/groups/group_message.h"
-#include "query/event_lines.h"
+#include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"

@@ -2,14 +2,14 @@
 #include <memory>
 #include <utility>
 
-#include "base/backoff.h"
-#include "base/event_name.h"
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "client/jobs.h"
+#include "base/model/event_name.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/backoff.h"
+#include "client/admin/jobs.h"
 #include "feed/jobs/deletion_check.h"
-#include "query/event_filter.h"
-#include "query/warnings.h"
+#include "query/events/event_filter.h"
+#include "query/functions/warnings.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/input/time_text.h"

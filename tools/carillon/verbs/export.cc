@@ -8,9 +8,9 @@
 #include <fmt/ranges.h>
 
 #include "base/hash.h"
-#include "base/moment.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/units.h"
+#include "base/time/moment.h"
+#include "client/admin/catalog.h"
 #include "feed/exports/export_service.h"
 #include "feed/groups/group_message.h"
 #include "tools/carillon/export_member.h"

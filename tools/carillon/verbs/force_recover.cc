@@ -2,8 +2,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "tools/carillon/ring/plan_report.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/verbs/verbs.h"

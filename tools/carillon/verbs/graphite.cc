@@ -2,13 +2,13 @@
 #include <memory>
 #include <utility>
 
-#include "base/event_time.h"
-#include "base/moment.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/units.h"
+#include "base/time/event_time.h"
+#include "base/time/moment.h"
+#include "client/admin/catalog.h"
 #include "client/sql.h"
 #include "feed/graphite/graphite_sender.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
 

@@ -1,10 +1,10 @@
 #include <memory>
 
-#include "base/event_name.h"
-#include "base/json_writer.h"
-#include "base/moment.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/model/event_name.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/moment.h"
+#include "client/admin/catalog.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -6,8 +6,8 @@
 
 #include <unistd.h>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "client/second_writer.h"
 #include "collector/host/host_sampler.h"
 #include "tools/carillon/input/time_argument.h"

@@ -1,8 +1,8 @@
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
-#include "client/jobs.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "client/admin/jobs.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -2,10 +2,10 @@
 
 #include <sodium.h>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "collector/tenant/write_key.h"
-#include "ring/write_key_json.h"
+#include "ring/report/write_key_json.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"

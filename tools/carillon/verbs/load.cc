@@ -6,12 +6,12 @@
 #include <thread>
 
 #include "base/hash.h"
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "client/retry.h"
-#include "client/rewrite_store.h"
 #include "client/second_writer.h"
-#include "ring/bucket_change.h"
+#include "client/write/rewrite_store.h"
+#include "ring/changes/bucket_change.h"
 #include "tools/carillon/input/loader.h"
 #include "tools/carillon/input/reject_file.h"
 #include "tools/carillon/input/stored_before.h"

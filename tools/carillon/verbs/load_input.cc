@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "feed/exports/export_directory.h"
 #include "tools/carillon/output/output.h"
 #include "tools/carillon/session.h"

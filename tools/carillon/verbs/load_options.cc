@@ -2,9 +2,9 @@
 
 #include <absl/strings/str_split.h>
 
-#include "base/chunk_key.h"
-#include "base/event_name.h"
-#include "base/moment.h"
+#include "base/model/chunk_key.h"
+#include "base/model/event_name.h"
+#include "base/time/moment.h"
 
 namespace carillon {
 namespace {

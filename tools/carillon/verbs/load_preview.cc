@@ -1,7 +1,7 @@
 #include "tools/carillon/verbs/load_preview.h"
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "tools/carillon/input/input_files.h"
 #include "tools/carillon/input/loader.h"
 #include "tools/carillon/input/time_text.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <thread>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/bench/child_node.h"
 #include "tools/carillon/one_ring.h"
 #include "tools/carillon/replication_link.h"

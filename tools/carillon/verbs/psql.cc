@@ -9,7 +9,7 @@
 
 #include <fmt/ranges.h>
 
-#include "client/security.h"
+#include "client/transport/security.h"
 #include "net/login/token.h"
 #include "tools/carillon/bench/child_node.h"
 #include "tools/carillon/verbs/verbs.h"

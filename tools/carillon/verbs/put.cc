@@ -2,7 +2,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/input/byte_source.h"
 #include "tools/carillon/verbs/verbs.h"
 

@@ -1,7 +1,7 @@
 #include "tools/carillon/verbs/range_hint.h"
 
-#include "base/units.h"
-#include "query/expired_range.h"
+#include "base/text/units.h"
+#include "query/events/expired_range.h"
 #include "tools/carillon/input/time_text.h"
 
 namespace carillon {

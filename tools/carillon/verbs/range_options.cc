@@ -1,7 +1,7 @@
 #include "tools/carillon/verbs/range_options.h"
 
-#include "base/chunk_key.h"
-#include "base/event_name.h"
+#include "base/model/chunk_key.h"
+#include "base/model/event_name.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/session.h"
 

@@ -1,9 +1,9 @@
 #include <memory>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "client/chunk_decoder.h"
-#include "query/event_filter.h"
+#include "query/events/event_filter.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/verbs/range_hint.h"

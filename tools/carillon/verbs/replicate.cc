@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/moment.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/moment.h"
 #include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"

@@ -5,11 +5,11 @@
 
 #include <absl/strings/str_split.h>
 
-#include "base/event_name.h"
-#include "base/json_writer.h"
-#include "base/moment.h"
-#include "base/system_buckets.h"
-#include "base/units.h"
+#include "base/model/event_name.h"
+#include "base/model/system_buckets.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/moment.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"

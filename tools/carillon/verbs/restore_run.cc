@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/system_buckets.h"
-#include "client/accounts.h"
-#include "client/catalog.h"
-#include "client/rewrite_store.h"
+#include "base/model/system_buckets.h"
+#include "client/admin/accounts.h"
+#include "client/admin/catalog.h"
+#include "client/write/rewrite_store.h"
 #include "feed/documents.h"
 #include "proto/replicated_dc.h"
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "tools/carillon/cluster_side.h"
 #include "tools/carillon/input/time_text.h"
 

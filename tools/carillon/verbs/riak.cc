@@ -1,6 +1,6 @@
 #include <memory>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "tools/carillon/riak/gateway.h"
 #include "tools/carillon/riak/server.h"
 #include "tools/carillon/stop_signal.h"

@@ -2,7 +2,7 @@
 #include <limits>
 #include <memory>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/ring_verbs.h"
 

@@ -1,7 +1,7 @@
 #include <chrono>
 #include <memory>
 
-#include "ring/ring_json.h"
+#include "ring/report/ring_json.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/ring/transfer_report.h"
 #include "tools/carillon/stop_signal.h"

@@ -4,9 +4,9 @@
 
 #include <fmt/ranges.h>
 
-#include "ring/plan_json.h"
-#include "ring/ring_summary.h"
-#include "ring/staged_order.h"
+#include "ring/changes/staged_order.h"
+#include "ring/report/plan_json.h"
+#include "ring/report/ring_summary.h"
 #include "tools/carillon/ring/plan_report.h"
 #include "tools/carillon/ring/transfer_report.h"
 #include "tools/carillon/verbs/ring_verbs.h"

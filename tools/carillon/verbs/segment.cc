@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/chunk_info.h"
-#include "base/json_writer.h"
+#include "base/model/chunk_info.h"
+#include "base/text/json_writer.h"
 #include "storage/offline_store.h"
 #include "storage/rocksdb_key_value.h"
 #include "storage/segment_reader.h"

@@ -7,12 +7,12 @@
 
 #include <fmt/ranges.h>
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "client/sql.h"
 #include "feed/exports/parquet_rows.h"
-#include "query/field_survey.h"
-#include "query/render.h"
-#include "query/sql.h"
+#include "query/events/field_survey.h"
+#include "query/parser/sql.h"
+#include "query/result/render.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/sql_prompt.h"

@@ -3,11 +3,11 @@
 #include <deque>
 #include <memory>
 
-#include "base/moment.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
+#include "base/time/moment.h"
 #include "client/chunk_decoder.h"
 #include "feed/tail.h"
-#include "query/event_filter.h"
+#include "query/events/event_filter.h"
 #include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/stop_signal.h"

@@ -2,8 +2,8 @@
 #include <iostream>
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "collector/tenant/tenant_table.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"

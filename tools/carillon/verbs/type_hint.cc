@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/event_name.h"
-#include "base/spelling.h"
+#include "base/model/event_name.h"
+#include "base/text/spelling.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

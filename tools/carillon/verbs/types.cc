@@ -2,8 +2,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/units.h"
-#include "query/field_survey.h"
+#include "base/text/units.h"
+#include "query/events/field_survey.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "base/json_writer.h"
-#include "base/units.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
 #include "tools/carillon/input/time_text.h"

@@ -3,10 +3,10 @@
 
 #include <fmt/ranges.h>
 
-#include "base/json_writer.h"
-#include "base/moment.h"
-#include "base/units.h"
-#include "client/catalog.h"
+#include "base/text/json_writer.h"
+#include "base/text/units.h"
+#include "base/time/moment.h"
+#include "client/admin/catalog.h"
 #include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 // The text of a node's answer to POST /v1/query: rows are JSON lists, each on a line of its own
-// (query/render.h). Pure.
+// (query/result/render.h). Pure.
 namespace carillon::postgres {
 
 // The row that `line` (without its line break) holds: "[1,\"a\"]". Empty: none, there are no rows.

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/json_writer.h"
-#include "query/warnings.h"
+#include "base/text/json_writer.h"
+#include "query/functions/warnings.h"
 #include "tools/postgres/rows/answer_text.h"
 
 namespace carillon::postgres {

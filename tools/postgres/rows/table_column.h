@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "query/field_survey.h"
+#include "query/events/field_survey.h"
 
 // How types and fields of events are called in PostgreSQL. Pure.
 namespace carillon::postgres {

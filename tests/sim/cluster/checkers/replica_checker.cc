@@ -4,8 +4,8 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/system_buckets.h"
-#include "ring/hash_ring.h"
+#include "base/model/system_buckets.h"
+#include "ring/placement/hash_ring.h"
 
 namespace carillon {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "ring/cluster_state.h"
-#include "ring/register_messages.h"
+#include "ring/consensus/register_messages.h"
+#include "ring/state/cluster_state.h"
 
 namespace carillon {
 

@@ -1,5 +1,5 @@
 // PostHog, Snowplow, Mixpanel, Amplitude.
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
 #include "tests/unit/collector/dialects/msgpack_samples.h"

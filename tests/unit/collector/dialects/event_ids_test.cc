@@ -1,6 +1,6 @@
 // What an id is unique for, protocol by protocol: what is sent again has the same, and no other
 // event has it.
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"
 

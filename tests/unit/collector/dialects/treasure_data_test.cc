@@ -1,5 +1,5 @@
 #include "collector/dialects/treasure_data.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/dialects/dialect_fixture.h"

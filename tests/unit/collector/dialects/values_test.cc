@@ -1,8 +1,8 @@
 // Times, forms, base64.
 #include <gtest/gtest.h>
 
-#include "base/base64.h"
 #include "base/ingest/json_text.h"
+#include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/time_values.h"
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <zlib.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "tests/unit/collector/edge/edge_fixture.h"
 

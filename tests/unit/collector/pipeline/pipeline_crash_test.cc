@@ -1,6 +1,6 @@
 #include <set>
 
-#include "base/epoch_refusal.h"
+#include "base/model/epoch_refusal.h"
 #include "base/random.h"
 #include "tests/unit/collector/pipeline/pipeline_fixture.h"
 

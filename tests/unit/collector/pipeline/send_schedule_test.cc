@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 
-#include "base/epoch_refusal.h"
+#include "base/model/epoch_refusal.h"
 
 namespace carillon {
 namespace {

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/chunk/dictionary.h"
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "base/random.h"
 #include "feed/backup/catalog_page.h"
 #include "feed/backup/envelope.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 
 namespace carillon::backup {
 namespace {

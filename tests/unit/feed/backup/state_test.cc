@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
+#include "base/model/system_buckets.h"
 #include "base/random.h"
-#include "base/system_buckets.h"
 #include "feed/backup/envelope.h"
 
 namespace carillon::backup {

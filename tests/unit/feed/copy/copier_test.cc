@@ -4,7 +4,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/dictionary.h"
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
 #include "base/random.h"
 #include "tests/unit/feed/copy/memory_side.h"
 

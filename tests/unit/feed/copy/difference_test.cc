@@ -2,9 +2,9 @@
 
 #include <gmock/gmock.h>
 
-#include "base/event_origin.h"
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
 #include "base/random.h"
-#include "base/restore_mark.h"
 
 namespace carillon {
 namespace {

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/checksum.h"
-#include "base/clock.h"
-#include "base/epoch_set.h"
-#include "base/removed_chunk.h"
-#include "base/second_digest.h"
+#include "base/model/epoch_set.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/second_digest.h"
+#include "base/time/clock.h"
 #include "feed/copy/side.h"
 
 namespace carillon {

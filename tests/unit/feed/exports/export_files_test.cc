@@ -4,7 +4,7 @@
 
 #include <gmock/gmock.h>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 #include "feed/exports/key_fields.h"
 
 namespace carillon {

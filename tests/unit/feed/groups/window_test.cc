@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "base/event_origin.h"
-#include "base/restore_mark.h"
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
 #include "feed/groups/leases.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/moment.h"
+#include "base/time/moment.h"
 
 namespace carillon {
 namespace {

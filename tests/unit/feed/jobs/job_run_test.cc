@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "tests/unit/feed/jobs/shared_bucket.h"
 
 namespace carillon {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/checksum.h"
-#include "base/event_origin.h"
-#include "base/removed_chunk.h"
+#include "base/model/event_origin.h"
+#include "base/model/removed_chunk.h"
 #include "feed/bucket_store.h"
 
 namespace carillon {

@@ -1,5 +1,5 @@
 #include "net/login/authorization.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 #include <gtest/gtest.h>
 

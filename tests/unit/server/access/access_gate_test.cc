@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "base/retry_hint.h"
-#include "base/system_buckets.h"
+#include "base/model/retry_hint.h"
+#include "base/model/system_buckets.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"

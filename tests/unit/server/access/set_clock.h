@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace carillon {
 

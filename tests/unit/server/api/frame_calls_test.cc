@@ -11,10 +11,10 @@
 #include <thread>
 
 #include "base/checksum.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 #include "carillon/v1/events.pb.h"
 #include "client/client.h"
-#include "client/node_frames.h"
+#include "client/transport/node_frames.h"
 #include "net/frames/call.h"
 #include "proto/wire.h"
 #include "server/api/acceptor.h"

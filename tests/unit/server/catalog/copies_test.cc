@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "base/system_buckets.h"
+#include "base/model/system_buckets.h"
 #include "server/catalog/bucket_rules.h"
 #include "tests/unit/server/catalog/memory_host.h"
 

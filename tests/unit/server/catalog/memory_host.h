@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/catalog_host.h"
 #include "server/catalog/copy_reports.h"
 

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
-#include "base/json_writer.h"
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
+#include "base/text/json_writer.h"
 #include "server/http/bucket_json.h"
 #include "server/http/chunks_route.h"
 #include "server/http/cluster_route.h"

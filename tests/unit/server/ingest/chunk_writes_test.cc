@@ -8,9 +8,9 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/retry_hint.h"
 #include "base/random.h"
-#include "base/removed_chunk.h"
-#include "base/retry_hint.h"
 
 namespace carillon {
 namespace {

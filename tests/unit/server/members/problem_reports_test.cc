@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/json_writer.h"
-#include "ring/ring_json.h"
+#include "base/text/json_writer.h"
+#include "ring/report/ring_json.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "server/node/node_view.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 

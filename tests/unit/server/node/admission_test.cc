@@ -1,8 +1,8 @@
-#include "server/node/admission.h"
+#include "server/node/write/admission.h"
 
 #include <gtest/gtest.h>
 
-#include "base/retry_hint.h"
+#include "base/model/retry_hint.h"
 
 namespace carillon {
 namespace {

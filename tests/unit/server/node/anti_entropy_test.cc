@@ -1,5 +1,5 @@
 // When a difference of digests makes a node list an hour.
-#include "server/node/sync_target.h"
+#include "server/node/repair/sync_target.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "server/node/bucket_quota.h"
+#include "server/node/write/bucket_quota.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "server/node/claim_coordinator.h"
+#include "server/node/write/claim_coordinator.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

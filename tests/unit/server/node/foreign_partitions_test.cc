@@ -1,4 +1,4 @@
-#include "server/node/foreign_partitions.h"
+#include "server/node/read/foreign_partitions.h"
 
 #include "tests/unit/server/node/three_nodes_fixture.h"
 

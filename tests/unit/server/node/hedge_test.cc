@@ -1,4 +1,4 @@
-#include "server/node/candidates.h"
+#include "server/node/protocol/candidates.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

@@ -1,5 +1,5 @@
-#include "ring/address_probe.h"
-#include "server/node/identity_guard.h"
+#include "ring/gossip/address_probe.h"
+#include "server/node/membership/identity_guard.h"
 #include "server/node/node_view.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 

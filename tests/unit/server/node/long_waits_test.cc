@@ -1,6 +1,6 @@
 #include <gmock/gmock.h>
 
-#include "server/node/outbox.h"
+#include "server/node/protocol/outbox.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/node/member_clocks.h"
+#include "server/node/membership/member_clocks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/checksum.h"
-#include "ring/hash_ring.h"
+#include "ring/placement/hash_ring.h"
 #include "server/node/node.h"
 
 namespace carillon {

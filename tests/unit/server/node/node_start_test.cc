@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {

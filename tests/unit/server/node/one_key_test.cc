@@ -1,6 +1,6 @@
 // Two writers that put other bytes under one key: docs/design/0012-one-key-one-value.md.
 #include "base/checksum.h"
-#include "server/node/conflict_repair.h"
+#include "server/node/repair/conflict_repair.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

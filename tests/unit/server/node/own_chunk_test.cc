@@ -1,11 +1,11 @@
-#include "server/node/own_chunk.h"
+#include "server/node/read/own_chunk.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
 #include <vector>
 
-#include "server/node/request_checks.h"
+#include "server/node/protocol/request_checks.h"
 
 namespace carillon {
 namespace {

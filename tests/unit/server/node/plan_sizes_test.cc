@@ -1,5 +1,5 @@
 // What members hold and have room for is asked before a plan is made.
-#include "ring/staging.h"
+#include "ring/changes/staging.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

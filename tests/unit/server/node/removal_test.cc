@@ -1,6 +1,6 @@
 // Chunks that are removed: by a commit, for readers, and after a crash in the middle.
 #include "base/checksum.h"
-#include "base/removed_chunk.h"
+#include "base/model/removed_chunk.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {

@@ -1,6 +1,6 @@
 // A node whose ring gets more partitions: its store has them before it goes by them.
-#include "ring/change_plan.h"
-#include "ring/staging.h"
+#include "ring/changes/change_plan.h"
+#include "ring/changes/staging.h"
 #include "tests/unit/server/node/node_fixture.h"
 
 namespace carillon {

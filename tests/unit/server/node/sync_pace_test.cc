@@ -1,4 +1,4 @@
-#include "server/node/sync_pace.h"
+#include "server/node/repair/sync_pace.h"
 
 #include <gtest/gtest.h>
 

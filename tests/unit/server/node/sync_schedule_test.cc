@@ -1,4 +1,4 @@
-#include "server/node/sync_schedule.h"
+#include "server/node/repair/sync_schedule.h"
 
 #include <gtest/gtest.h>
 

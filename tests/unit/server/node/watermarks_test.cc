@@ -1,4 +1,4 @@
-#include "server/node/watermarks.h"
+#include "server/node/write/watermarks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

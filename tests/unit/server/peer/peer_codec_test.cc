@@ -1,4 +1,4 @@
-#include "server/node/peer_codec.h"
+#include "server/node/protocol/peer_codec.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/checksum.h"
-#include "ring/register_messages.h"
-#include "server/node/peer_codec.h"
+#include "ring/consensus/register_messages.h"
+#include "server/node/protocol/peer_codec.h"
 
 // One of each of what nodes say to each other, and some at the edges.
 namespace carillon {

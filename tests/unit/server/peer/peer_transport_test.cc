@@ -19,7 +19,7 @@
 #include <boost/asio/write.hpp>
 
 #include "base/checksum.h"
-#include "server/node/peer_codec.h"
+#include "server/node/protocol/peer_codec.h"
 #include "server/peer/peer_client.h"
 #include "server/peer/peer_server.h"
 #include "tests/unit/server/peer/peer_samples.h"

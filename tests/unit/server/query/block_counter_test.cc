@@ -1,10 +1,10 @@
-#include "server/query/block_counter.h"
+#include "server/query/counts/block_counter.h"
 
 #include <gtest/gtest.h>
 
 #include "base/random.h"
 #include "query/compute.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
 
 namespace carillon {
 namespace {

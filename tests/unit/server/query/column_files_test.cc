@@ -1,10 +1,10 @@
-#include "server/query/column_files.h"
+#include "server/query/columns/column_files.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/checksum.h"
-#include "query/column_maker.h"
+#include "query/columns/column_maker.h"
 #include "tests/sim/support/simulated_file_system.h"
 
 namespace carillon {

@@ -1,4 +1,4 @@
-#include "server/query/column_plan.h"
+#include "server/query/columns/column_plan.h"
 
 #include <gtest/gtest.h>
 

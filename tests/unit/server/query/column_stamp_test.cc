@@ -1,8 +1,8 @@
-#include "server/query/column_stamp.h"
+#include "server/query/columns/column_stamp.h"
 
 #include <gtest/gtest.h>
 
-#include "server/query/compute_messages.h"
+#include "server/query/compute/compute_messages.h"
 
 namespace carillon {
 namespace {

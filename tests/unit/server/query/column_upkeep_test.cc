@@ -1,4 +1,4 @@
-#include "server/query/column_upkeep.h"
+#include "server/query/columns/column_upkeep.h"
 
 #include <gtest/gtest.h>
 

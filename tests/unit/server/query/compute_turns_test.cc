@@ -1,4 +1,4 @@
-#include "server/query/compute_turns.h"
+#include "server/query/compute/compute_turns.h"
 
 #include <gtest/gtest.h>
 

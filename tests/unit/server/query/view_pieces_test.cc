@@ -1,10 +1,10 @@
-#include "server/query/view_pieces.h"
+#include "server/query/views/view_pieces.h"
 
 #include <gmock/gmock.h>
 
 #include "base/hash.h"
 
-#include "base/second_digest.h"
+#include "base/model/second_digest.h"
 
 namespace carillon {
 namespace {

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "base/flush_scope.h"
-#include "base/thread_priority.h"
+#include "base/process/flush_scope.h"
+#include "base/process/thread_priority.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {

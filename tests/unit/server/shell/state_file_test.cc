@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ring/bucket_change.h"
+#include "ring/changes/bucket_change.h"
 #include "tests/sim/support/quiet_log.h"
 #include "tests/sim/support/simulated_file_system.h"
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/epoch_set.h"
+#include "base/model/epoch_set.h"
 
 namespace carillon {
 namespace {

@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 #include <simdjson.h>
 
-#include "base/json_writer.h"
+#include "base/text/json_writer.h"
 #include "tests/unit/tools/carillon/support.h"
 
 namespace carillon {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "query/compute.h"
-#include "query/fingerprint.h"
-#include "query/sql.h"
+#include "query/parser/sql.h"
+#include "query/plan/fingerprint.h"
 
 namespace carillon {
 namespace {

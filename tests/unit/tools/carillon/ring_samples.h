@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "ring/cluster_view.h"
+#include "ring/report/cluster_view.h"
 
 namespace carillon {
 

@@ -5,8 +5,8 @@
 
 #include <sstream>
 
-#include "ring/ring_json.h"
-#include "ring/ring_summary.h"
+#include "ring/report/ring_json.h"
+#include "ring/report/ring_summary.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/ring_summary.h"
+#include "ring/report/ring_summary.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/spelling.h"
+#include "base/text/spelling.h"
 
 namespace carillon {
 namespace {

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/json_writer.h"
-#include "base/utf8.h"
+#include "base/text/json_writer.h"
+#include "base/text/utf8.h"
 #include "tools/carillon/riak/recent_puts.h"
 #include "tools/carillon/riak/sereal.h"
 

@@ -1,0 +1,100 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/model/chunk_key.h"
+
+// What a manifest says of its chunks, and what a commit adds.
+namespace carillon {
+
+struct ChunkInfo {
+  ChunkKey key = {};
+  std::uint64_t events = 0;
+  std::uint64_t raw_bytes = 0;  // of the events before compression
+  std::uint32_t value_bytes = 0;
+  std::uint32_t value_crc = 0;  // CRC32C
+  friend bool operator==(const ChunkInfo&, const ChunkInfo&) = default;
+};
+
+// The line that removes a chunk (IsRemoval): it has a key, and nothing else.
+inline ChunkInfo RemovalLine(ChunkKey chunk) {
+  return {.key = RemovalOf(std::move(chunk))};
+}
+
+// A writer's promise that it adds nothing at or before `epoch` any more, but for late events. Its
+// first seal announces the writer, its last one says that it has gone.
+struct Seal {
+  // A number that no other live writer of the dc has, below kMarks, and marks that change what the
+  // seal says.
+  std::uint64_t writer = 0;
+  Epoch epoch;
+
+  std::uint64_t number() const { return writer & (kMarks - 1); }
+  // The writer has ended: no second waits for it. Its number is not used again.
+  bool leaves() const { return (writer & kLeaves) != 0; }
+  // It counts for every bucket that the writer has sealed a second of.
+  bool of_all_buckets() const { return (writer & kOfAllBuckets) != 0; }
+
+  // In `writer`, so that disks and nodes of every version keep them.
+  static constexpr std::uint64_t kLeaves = std::uint64_t{1} << 63;
+  static constexpr std::uint64_t kOfAllBuckets = std::uint64_t{1} << 62;
+  static constexpr std::uint64_t kMarks = kOfAllBuckets;
+  // The epoch of a writer that has not sealed anything yet, where nobody else has either.
+  static constexpr Epoch kNothing{1};
+  friend bool operator==(const Seal&, const Seal&) = default;
+};
+
+inline constexpr std::size_t kMaxChunksPerCommit = 4096;
+
+// One CommitSecond: all of it becomes visible, or none. Every chunk is of `epoch` and `dc`. Chunks
+// may be RemovalLines: what they name is not listed any more, is NOT_FOUND, and cannot come back.
+struct Commit {
+  std::string bucket = {};
+  Epoch epoch = {};
+  std::string dc = {};
+  std::vector<ChunkInfo> chunks = {};  // at most kMaxChunksPerCommit; may be empty with a seal
+  std::optional<Seal> seal = {};
+  friend bool operator==(const Commit&, const Commit&) = default;
+};
+
+// INVALID_ARGUMENT: a name, an epoch, or a chunk that does not belong to this second.
+Status Validate(const Commit& commit);
+
+// The value of a manifest record (docs/FORMATS.md): chunks and seal; bucket, epoch, and dc are in
+// the record's key. Order of chunks is kept.
+Bytes EncodeCommitValue(const Commit& commit);
+// Fills chunks and seal of a commit whose bucket, epoch, and dc are given.
+// DATA_LOSS: not what EncodeCommitValue writes.
+Status DecodeCommitValue(ByteSpan value, Commit* commit);
+
+// The manifest of one (bucket, epoch, dc), as far as it was asked for.
+struct Second {
+  Epoch epoch;
+  std::string dc;
+  std::vector<ChunkInfo> chunks;  // by cell, type, subtype, number
+  // Every live writer of its dc had sealed it before its manifest was read. Late events may still
+  // be added: then `revision` changes.
+  bool complete = false;
+  // RevisionOf all its lines, also those of removed chunks and those that a filter took out.
+  std::uint64_t revision = 0;
+};
+
+// A digest of what a second holds: it changes with every chunk that is added or removed, and is the
+// same wherever the same lines are listed, in any order. Cost: a hash of 100 bytes a chunk.
+std::uint64_t RevisionOf(const std::vector<ChunkInfo>& chunks);
+
+// The CRCs that removed chunks had. A key that was removed without ever being listed has none.
+using RemovedCrcs = std::map<ChunkKey, std::uint32_t>;
+
+// Takes out removed chunks and the lines that remove them; the order of the others is kept.
+// Adds the removed chunks to `crcs`, unless that is null.
+void LeaveOutRemoved(std::vector<ChunkInfo>* chunks, RemovedCrcs* crcs = nullptr);
+
+}  // namespace carillon

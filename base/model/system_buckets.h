@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/model/bucket.h"
+
+// The buckets in which the cluster keeps its own data. Their names are reserved, but earlier
+// versions let users take them: a bucket with such a name and another ttl is a user's. Pure.
+namespace carillon {
+
+// kViewsBucket is in query/plan/view.h, and kDictionaryBucket in base/chunk/dictionary.h.
+inline constexpr char kHooksBucket[] = "hooks";
+inline constexpr char kGroupsBucket[] = "groups";
+inline constexpr char kAlertRulesBucket[] = "alert-rules";
+inline constexpr char kSavedItemsBucket[] = "saved-items";
+// What each alert has found in its last rounds. Only nodes write it.
+inline constexpr char kAlertStateBucket[] = "alert-state";
+inline constexpr std::uint64_t kAlertStateTtlSeconds = std::uint64_t{3} * 86'400;
+inline constexpr char kJobsBucket[] = "jobs";
+// Users of 0.2.0 could have a bucket `jobs` without a ttl, and write to it without being its admin.
+// This unusual max_chunk_bytes tells the system's bucket from theirs.
+inline constexpr std::uint32_t kJobsMaxChunkBytes = 1'048'573;
+// The reports of replications and backups. Only nodes write it.
+inline constexpr char kCopyStatusBucket[] = "copy-status";
+inline constexpr std::uint64_t kCopyStatusTtlSeconds = std::uint64_t{15} * 86'400;
+// "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
+inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
+
+// Whether second 0 of the bucket has documents that only nodes may write. Such a bucket has no ttl.
+constexpr bool HasDefinitions(std::string_view bucket) {
+  return bucket == "views" || bucket == kHooksBucket || bucket == kGroupsBucket ||
+         bucket == kJobsBucket || bucket == kAlertRulesBucket || bucket == kSavedItemsBucket;
+}
+
+// Whether nodes act on what the bucket holds, so that writing to it needs the right `admin`.
+constexpr bool SteersNodes(std::string_view bucket) {
+  return HasDefinitions(bucket) || bucket == kCopyStatusBucket || bucket == kAlertStateBucket;
+}
+
+// Whether the name is reserved.
+constexpr bool IsSystemBucket(std::string_view name) {
+  const bool is_claims =
+      name.starts_with(kClaimsBucketPrefix) && name.ends_with('s') &&
+      name.find_first_not_of("0123456789", kClaimsBucketPrefix.size()) == name.size() - 1;
+  return SteersNodes(name) || name == "dictionaries" || is_claims;
+}
+
+// Whether the system would create the bucket `name` with this ttl.
+inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
+  if (HasDefinitions(name)) return ttl_seconds == 0;
+  if (name == "dictionaries") return ttl_seconds == 0 || ttl_seconds == kMaxTtlSeconds;
+  if (name == kCopyStatusBucket) return ttl_seconds == kCopyStatusTtlSeconds;
+  if (name == kAlertStateBucket) return ttl_seconds == kAlertStateTtlSeconds;
+  return name == fmt::format("{}{}s", kClaimsBucketPrefix, ttl_seconds);
+}
+
+// Whether an existing bucket is the system's, as far as its properties show.
+inline bool IsSystemBucket(std::string_view name, const BucketProperties& properties) {
+  if (name == kJobsBucket && properties.max_chunk_bytes != kJobsMaxChunkBytes) return false;
+  return IsSystemTtl(name, properties.ttl_seconds);
+}
+
+}  // namespace carillon

@@ -1,0 +1,19 @@
+#include "base/time/clock.h"
+
+namespace carillon {
+namespace {
+
+class MachineClock final : public Clock {
+ public:
+  Instant Now() const override { return std::chrono::steady_clock::now(); }
+  WallTime WallNow() const override { return std::chrono::system_clock::now(); }
+};
+
+}  // namespace
+
+const Clock& SystemClock() {
+  static const MachineClock clock;
+  return clock;
+}
+
+}  // namespace carillon

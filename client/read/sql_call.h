@@ -1,0 +1,14 @@
+#pragma once
+
+#include "base/status.h"
+#include "client/client.h"
+#include "client/routing/ring_view.h"
+#include "client/sql.h"
+
+namespace carillon {
+
+// Asks one node after another, as ClientOptions says, until one has answered to the end.
+StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
+                           const SqlQuestion& question, const SqlProgressCallback& progress);
+
+}  // namespace carillon

@@ -1,0 +1,113 @@
+#include "client/transport/channel_pool.h"
+
+#include <grpc/grpc.h>
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/support/channel_arguments.h>
+#include <grpcpp/support/client_interceptor.h>
+
+#include "proto/transport.h"
+
+namespace carillon {
+namespace {
+
+using grpc::experimental::ClientInterceptorFactoryInterface;
+using grpc::experimental::ClientRpcInfo;
+using grpc::experimental::InterceptionHookPoints;
+using grpc::experimental::Interceptor;
+using grpc::experimental::InterceptorBatchMethods;
+
+// gRPC's own defaults (1 s, growing to 120 s) would outlast every retry of ours.
+constexpr int kInitialReconnectMs = 50;
+constexpr int kMaxReconnectMs = 1000;
+
+grpc::ChannelArguments Arguments() {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(kMaxReceivedMessageBytes);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kInitialReconnectMs);
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // we retry, and know what may be retried
+  // A node is spoken to directly: http_proxy is for the web.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  // Connections of one process's clients are their own: one that is shut down takes none along.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  for (const TransportArgument& argument : kTransportArguments) {
+    arguments.SetInt(argument.name, argument.value);
+  }
+  return arguments;
+}
+
+// Says with each call who asks.
+class Introduction final : public Interceptor {
+ public:
+  explicit Introduction(const ClientSecurity* security) : security_(security) {}
+  void Intercept(InterceptorBatchMethods* methods) override {
+    if (methods->QueryInterceptionHookPoint(InterceptionHookPoints::PRE_SEND_INITIAL_METADATA)) {
+      methods->GetSendInitialMetadata()->emplace("authorization", security_->authorization());
+    }
+    methods->Proceed();
+  }
+
+ private:
+  const ClientSecurity* const security_;
+};
+
+class IntroductionFactory final : public ClientInterceptorFactoryInterface {
+ public:
+  explicit IntroductionFactory(ClientSecurity security) : security_(std::move(security)) {}
+  Interceptor* CreateClientInterceptor(ClientRpcInfo* /*info*/) override {
+    return new Introduction(&security_);  // gRPC deletes it
+  }
+
+ private:
+  const ClientSecurity security_;
+};
+
+// `tls` is null without TLS.
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const TlsContext* tls) {
+  if (tls == nullptr) return grpc::InsecureChannelCredentials();
+  const PemFiles& files = tls->files();
+  return grpc::SslCredentials({.pem_root_certs = files.authority,
+                               .pem_private_key = files.key,
+                               .pem_cert_chain = files.certificate});
+}
+
+}  // namespace
+
+// gRPC is held for the life of the process: when the last that uses it goes, its shutdown may wait
+// 10 s for a thread of its own that polls (seen with 1.51, after large writes).
+ChannelPool::ChannelPool(const ClientSecurity& security)
+    : security_(security), tls_(security.CurrentTls()), credentials_(CredentialsOf(tls_.get())) {
+  static const bool held = (grpc_init(), true);
+  (void)held;  // never given back
+}
+
+// A channel keeps its credentials, so new certificates need new channels. Requires: the lock.
+void ChannelPool::FollowCertificates() {
+  constexpr auto kReadEvery = std::chrono::seconds(2);
+  const Instant now = SystemClock().Now();
+  if (now < next_read_) return;
+  next_read_ = now + kReadEvery;
+  std::shared_ptr<const TlsContext> current = security_.CurrentTls();
+  if (current == tls_) return;
+  tls_ = std::move(current);
+  credentials_ = CredentialsOf(tls_.get());
+  replaced_ = std::exchange(channels_, {});
+}
+
+std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {
+  const std::lock_guard lock(mutex_);
+  if (tls_ != nullptr) FollowCertificates();
+  std::shared_ptr<grpc::Channel>& channel = channels_[endpoint];
+  if (!channel) {
+    std::vector<std::unique_ptr<ClientInterceptorFactoryInterface>> interceptors;
+    if (!security_.authorization().empty() && security_.MayTell(endpoint)) {
+      interceptors.push_back(std::make_unique<IntroductionFactory>(security_));
+    }
+    channel = grpc::experimental::CreateCustomChannelWithInterceptors(
+        endpoint, credentials_, Arguments(), std::move(interceptors));
+  }
+  return channel;
+}
+
+}  // namespace carillon

@@ -1,0 +1,426 @@
+#include "query/aggregates/aggregate.h"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+
+#include "base/time/event_time.h"
+#include "query/values/compound.h"
+
+namespace carillon::sql {
+namespace {
+
+std::string DigitsOf(Int128 value) {
+  std::string digits;
+  const bool negative = value < 0;
+  for (; value != 0; value /= 10) {
+    const int digit = static_cast<int>(value % 10);
+    digits.insert(digits.begin(), static_cast<char>('0' + (negative ? -digit : digit)));
+  }
+  return negative ? "-" + digits : digits;
+}
+
+// Integers of events are far from overflowing it; bytes of another node may say anything.
+Int128 Sum(Int128 a, Int128 b) {
+  Int128 sum = 0;
+  (void)__builtin_add_overflow(a, b, &sum);
+  return sum;
+}
+
+bool HasRoom(Int128 value) {
+  return value >= INT64_MIN && value <= INT64_MAX;
+}
+
+Value ValueOf(const Bytes& encoded) {
+  Decoder decoder(encoded);
+  return Decode(&decoder);
+}
+
+bool IsVariance(AggregateKind kind) {
+  return kind == AggregateKind::kVariance || kind == AggregateKind::kDeviation ||
+         kind == AggregateKind::kPopulationVariance || kind == AggregateKind::kPopulationDeviation;
+}
+bool IsSum(AggregateKind kind) {
+  return kind == AggregateKind::kSum || kind == AggregateKind::kAverage;
+}
+bool IsExtreme(AggregateKind kind) {
+  return kind == AggregateKind::kMin || kind == AggregateKind::kMax ||
+         kind == AggregateKind::kFirst;
+}
+bool IsOfPairs(AggregateKind kind) {
+  return kind >= AggregateKind::kCorrelation && kind <= AggregateKind::kIntercept;
+}
+
+constexpr LongSum PairSums::*kPairSums[] = {&PairSums::x, &PairSums::y, &PairSums::xx,
+                                            &PairSums::yy, &PairSums::xy};
+
+// Requires: `count` is not 0. Value::Double turns a division by zero into null.
+Value StatisticOf(AggregateKind kind, const PairSums& sums, std::uint64_t count) {
+  const auto n = static_cast<double>(count);
+  // What rounding leaves of the spread of equal values is no spread.
+  const auto spread = [count](const LongSum& squares, const LongSum& sum) {
+    const double distances = squares.DistancesTo(sum, count);
+    return distances > squares.value() * 1e-28 ? distances : 0;
+  };
+  const double xx = spread(sums.xx, sums.x);
+  const double yy = spread(sums.yy, sums.y);
+  const double xy = xx == 0 || yy == 0 ? 0 : sums.xy.Centered(sums.x, sums.y, count);
+  if (kind == AggregateKind::kCovariance) return Value::Double(xy / (n - 1));
+  if (kind == AggregateKind::kPopulationCovariance) return Value::Double(xy / n);
+  if (kind == AggregateKind::kSlope) return Value::Double(xy / xx);
+  if (kind == AggregateKind::kCorrelation) return Value::Double(xy / std::sqrt(xx * yy));
+  return Value::Double((sums.y.value() - sums.x.value() * xy / xx) / n);
+}
+
+Value ListOf(const Aggregate& aggregate, const Tally& tally, Scratch* scratch) {
+  const bool is_array = aggregate.kind == AggregateKind::kArray;
+  const std::size_t texts = scratch->size();
+  std::string* text = scratch->New();
+  bool is_empty = true;
+  for (const auto& [row, count] : tally.SortedRows()) {
+    const Value value = PartOfPacked(row.text, 0);
+    const std::string_view between = is_array ? "," : PartOfPacked(row.text, 1).text;
+    if (value.is_null() && !is_array) continue;
+    // Also bounded for empty strings, whatever count another node has sent.
+    const std::uint64_t times =
+        std::min<std::uint64_t>(count, aggregate.distinct ? 1 : scratch->room());
+    for (std::uint64_t i = 0; i < times && text->size() <= scratch->room(); ++i) {
+      text->append(!is_empty ? between : is_array ? "[" : "");
+      is_empty = false;
+      (is_array ? AppendJson : AppendText)(value, text);
+    }
+  }
+  if (is_array) text->push_back(']');
+  if (is_empty || !scratch->Admit(texts)) return Value::Null();
+  return is_array ? Value::Json(*text) : Value::Text(*text);
+}
+
+Value ResultOfTally(const Aggregate& aggregate, const Tally& tally, Scratch* scratch) {
+  if (aggregate.kind <= AggregateKind::kJoined) return ListOf(aggregate, tally, scratch);
+  const std::vector<Tally::Entry> sorted = tally.Sorted();
+  if (sorted.empty()) return Value::Null();
+  if (aggregate.kind == AggregateKind::kMode) {
+    return std::ranges::max_element(sorted, {}, &Tally::Entry::second)->first;
+  }
+  if (aggregate.kind == AggregateKind::kDiscreteQuantile) {
+    double all = 0;
+    for (const auto& [value, count] : sorted) all += static_cast<double>(count);
+    double rank = std::ceil(all * aggregate.fraction);
+    for (const auto& [value, count] : sorted) {
+      rank -= static_cast<double>(count);
+      if (rank <= 0) return value;
+    }
+    return sorted.back().first;
+  }
+  Aggregate plain;
+  plain.kind =
+      aggregate.kind == AggregateKind::kDistinctSum ? AggregateKind::kSum : AggregateKind::kAverage;
+  AggregateState sum;
+  for (const auto& [value, count] : sorted) (void)sum.Add(plain.kind, value);  // Add has checked it
+  return sum.Result(plain, scratch);
+}
+
+}  // namespace
+
+Kind KindOf(const Aggregate& aggregate) {
+  switch (aggregate.kind) {
+    case AggregateKind::kCount:
+    case AggregateKind::kDistinct:
+    case AggregateKind::kSketchedDistinct:
+      return Kind::kInteger;
+    case AggregateKind::kMin:
+    case AggregateKind::kMax:
+    case AggregateKind::kMode:
+    case AggregateKind::kDiscreteQuantile:
+      return aggregate.argument->kind;
+    case AggregateKind::kFirst:
+    case AggregateKind::kJoined:
+      return Kind::kText;
+    case AggregateKind::kArray:
+      return Kind::kJson;
+    case AggregateKind::kDistinctSum:
+    case AggregateKind::kDistinctAverage:
+    case AggregateKind::kSum:
+    case AggregateKind::kAverage:
+      return aggregate.argument->kind == Kind::kInterval ? Kind::kInterval : Kind::kNull;
+    case AggregateKind::kVariance:
+    case AggregateKind::kDeviation:
+    case AggregateKind::kPopulationVariance:
+    case AggregateKind::kPopulationDeviation:
+    case AggregateKind::kQuantile:
+    case AggregateKind::kCorrelation:
+    case AggregateKind::kCovariance:
+    case AggregateKind::kPopulationCovariance:
+    case AggregateKind::kSlope:
+    case AggregateKind::kIntercept:
+      return Kind::kDouble;
+  }
+  return Kind::kNull;
+}
+
+void LongSum::AddPart(double value) {
+  // Knuth's two-sum: `sum` and `error` are together exactly what was added.
+  const double sum = high_ + value;
+  const double part = sum - high_;
+  const double error = (high_ - (sum - part)) + (value - part);
+  const double low = low_ + error;
+  high_ = sum + low;
+  low_ = low - (high_ - sum);
+}
+
+void LongSum::Add(double value) {
+  AddPart(value);
+}
+void LongSum::AddProduct(double a, double b) {
+  const double product = a * b;
+  AddPart(product);
+  AddPart(std::fma(a, b, -product));
+}
+void LongSum::Merge(const LongSum& other) {
+  AddPart(other.high_);
+  AddPart(other.low_);
+}
+
+double LongSum::DistancesTo(const LongSum& sum, std::uint64_t count) const {
+  return std::max(Centered(sum, sum, count), 0.0);
+}
+
+double LongSum::Centered(const LongSum& a, const LongSum& b, std::uint64_t count) const {
+  // products - a * b / count, with the digits that cancel.
+  const auto n = static_cast<double>(count);
+  const double mean = b.value() / n;
+  LongSum rest = *this;
+  // a * mean as two parts; what the mean lacks of b / n is added by the second.
+  rest.AddProduct(-a.high_, mean);
+  rest.AddPart(-a.low_ * mean);
+  const double lacking = (std::fma(-mean, n, b.high_) + b.low_) / n;
+  rest.AddPart(-a.value() * lacking);
+  return rest.value();
+}
+
+void LongSum::Encode(Bytes* out) const {
+  PutFixed(out, std::bit_cast<std::uint64_t>(high_));
+  PutFixed(out, std::bit_cast<std::uint64_t>(low_));
+}
+void LongSum::Decode(Decoder* decoder) {
+  high_ = std::bit_cast<double>(decoder->Fixed<std::uint64_t>());
+  low_ = std::bit_cast<double>(decoder->Fixed<std::uint64_t>());
+}
+
+void AggregateState::AddNumber(const Value& value) {
+  if (value.kind == Kind::kInteger || value.kind == Kind::kInterval) {
+    integers_ = Sum(integers_, value.integer + Int128{value.months} * 30 * kDayUs);
+    if (sums_ == Kind::kNull) sums_ = value.kind;
+  } else {
+    sum_.Add(value.number);
+    sums_ = Kind::kDouble;
+  }
+  ++count_;
+}
+
+void AggregateState::AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles) {
+  if (count == 0) return;
+  count_ += count;
+  integers_ = Sum(integers_, integers);
+  if (sums_ == Kind::kNull) sums_ = Kind::kInteger;
+  if (doubles == nullptr) return;
+  sum_.Merge(*doubles);
+  sums_ = Kind::kDouble;
+}
+
+void AggregateState::AddPair(std::string_view row) {
+  const std::optional<double> y = ToDouble(PartOfPacked(row, 0));
+  const std::optional<double> x = ToDouble(PartOfPacked(row, 1));
+  if (!x || !y) return;
+  ++count_;
+  PairSums* const sums = pairs();
+  sums->x.Add(*x);
+  sums->y.Add(*y);
+  sums->xx.AddSquare(*x);
+  sums->yy.AddSquare(*y);
+  sums->xy.AddProduct(*x, *y);
+}
+
+void AggregateState::AddExtreme(AggregateKind kind, const Value& value) {
+  if (count_++ > 0) {
+    const Value best = ValueOf(more()->extreme);
+    const int order =
+        kind == AggregateKind::kFirst ? ComparePacked(value.text, best.text) : Order(value, best);
+    if (kind == AggregateKind::kMax ? order <= 0 : order >= 0) return;
+  }
+  more()->extreme.clear();
+  sql::Encode(value, &more()->extreme);
+}
+
+bool AggregateState::Add(AggregateKind kind, const Value& value) {
+  if (value.is_null()) return true;
+  if (kind == AggregateKind::kCount) {
+    ++count_;
+  } else if (IsExtreme(kind)) {
+    AddExtreme(kind, value);
+  } else if (IsDistinct(kind)) {
+    more()->distinct.Add(DistinctCounter::HashOf(value));
+    if (kind == AggregateKind::kSketchedDistinct) Shrink();
+  } else if (IsSum(kind) && (value.is_number() || value.kind == Kind::kInterval)) {
+    AddNumber(value);
+  } else if (IsOfPairs(kind)) {
+    AddPair(value.text);
+  } else if (NeedsAllValues(kind)) {
+    const bool is_summable = value.is_number() || value.kind == Kind::kInterval;
+    if (kind >= AggregateKind::kDistinctSum && !is_summable) return false;
+    ++count_;
+    tally()->Add(value);
+  } else if (!value.is_number()) {
+    return false;
+  } else if (kind == AggregateKind::kQuantile) {
+    quantiles()->Add(*ToDouble(value));
+  } else {
+    ++count_;
+    sum_.Add(*ToDouble(value));
+    more()->squares.AddSquare(*ToDouble(value));
+  }
+  return true;
+}
+
+void AggregateState::Merge(AggregateKind kind, const AggregateState& other) {
+  if (IsExtreme(kind)) {
+    if (other.count_ == 0) return;
+    AddExtreme(kind, ValueOf(other.more_->extreme));
+    count_ += other.count_ - 1;
+    return;
+  }
+  count_ += other.count_;
+  integers_ = Sum(integers_, other.integers_);
+  sum_.Merge(other.sum_);
+  if (sums_ != Kind::kDouble && other.sums_ != Kind::kNull) sums_ = other.sums_;
+  if (other.more_ == nullptr) return;
+  more()->squares.Merge(other.more_->squares);
+  more()->distinct.Merge(other.more_->distinct);
+  if (kind == AggregateKind::kSketchedDistinct) Shrink();
+  if (other.more_->quantiles) quantiles()->Merge(*other.more_->quantiles);
+  if (other.more_->tally) tally()->Merge(*other.more_->tally);
+  if (other.more_->pairs == nullptr) return;
+  for (const auto sum : kPairSums) (pairs()->*sum).Merge(*other.more_->pairs.*sum);
+}
+
+Value AggregateState::SumOf(Scratch* scratch) const {
+  if (sums_ == Kind::kInterval) {
+    return HasRoom(integers_) ? Value::Interval(0, static_cast<std::int64_t>(integers_))
+                              : Value::Null();
+  }
+  if (sums_ == Kind::kDouble) {
+    LongSum all = sum_;
+    all.Add(static_cast<double>(integers_));
+    return Value::Double(all.value());
+  }
+  if (HasRoom(integers_)) return Value::Integer(static_cast<std::int64_t>(integers_));
+  std::string* digits = scratch->New();
+  *digits = DigitsOf(integers_);
+  return Value::Double(static_cast<double>(integers_), *digits);
+}
+
+Value AggregateState::Result(const Aggregate& aggregate, Scratch* scratch) const {
+  const auto n = static_cast<double>(count_);
+  switch (aggregate.kind) {
+    case AggregateKind::kCount:
+      return Value::Integer(static_cast<std::int64_t>(count_));
+    case AggregateKind::kDistinct:
+    case AggregateKind::kSketchedDistinct:
+      return Value::Integer(more_ ? static_cast<std::int64_t>(more_->distinct.Count())
+                                  : std::int64_t{0});
+    case AggregateKind::kQuantile:
+      if (more_ == nullptr || more_->quantiles->count() == 0) return Value::Null();
+      return Value::Double(more_->quantiles->At(aggregate.fraction));
+    case AggregateKind::kMin:
+    case AggregateKind::kMax:
+    case AggregateKind::kFirst:
+      return count_ == 0 ? Value::Null() : ValueOf(more_->extreme);
+    case AggregateKind::kCorrelation:
+    case AggregateKind::kCovariance:
+    case AggregateKind::kPopulationCovariance:
+    case AggregateKind::kSlope:
+    case AggregateKind::kIntercept:
+      return count_ == 0 ? Value::Null() : StatisticOf(aggregate.kind, *more_->pairs, count_);
+    case AggregateKind::kArray:
+    case AggregateKind::kJoined:
+    case AggregateKind::kMode:
+    case AggregateKind::kDiscreteQuantile:
+    case AggregateKind::kDistinctSum:
+    case AggregateKind::kDistinctAverage:
+      return count_ == 0 ? Value::Null() : ResultOfTally(aggregate, *more_->tally, scratch);
+    case AggregateKind::kSum:
+      return count_ == 0 ? Value::Null() : SumOf(scratch);
+    case AggregateKind::kAverage: {
+      if (count_ == 0) return Value::Null();
+      const Value sum = SumOf(scratch);
+      if (sum.is_null()) return sum;
+      if (sum.kind == Kind::kInterval) return Value::Interval(0, std::llround(sum.integer / n));
+      return Value::Double(*ToDouble(sum) / n);
+    }
+    case AggregateKind::kVariance:
+    case AggregateKind::kDeviation:
+    case AggregateKind::kPopulationVariance:
+    case AggregateKind::kPopulationDeviation: {
+      const bool of_sample =
+          aggregate.kind == AggregateKind::kVariance || aggregate.kind == AggregateKind::kDeviation;
+      if (count_ < (of_sample ? 2 : 1)) return Value::Null();
+      const double variance = more_->squares.DistancesTo(sum_, count_) / (of_sample ? n - 1 : n);
+      const bool is_variance = aggregate.kind == AggregateKind::kVariance ||
+                               aggregate.kind == AggregateKind::kPopulationVariance;
+      return Value::Double(is_variance ? variance : std::sqrt(variance));
+    }
+  }
+  return Value::Null();
+}
+
+void AggregateState::Encode(AggregateKind kind, Encoding encoding, Bytes* out) const {
+  if (HasSketch(kind) && more_ == nullptr) return PutVarint(out, 0);  // no values
+  if (IsDistinct(kind)) return more_->distinct.Encode(encoding != Encoding::kFull, out);
+  if (HasSketch(kind)) return more_->quantiles->Encode(encoding != Encoding::kVersion1, out);
+  PutVarint(out, count_);
+  if (kind == AggregateKind::kCount || count_ == 0) return;
+  if (IsExtreme(kind)) return PutString(out, more_->extreme);
+  if (NeedsAllValues(kind)) return more_->tally->Encode(out);
+  if (IsOfPairs(kind)) {
+    for (const auto sum : kPairSums) (*more_->pairs.*sum).Encode(out);
+    return;
+  }
+  sum_.Encode(out);
+  if (IsVariance(kind)) return more_->squares.Encode(out);
+  out->push_back(static_cast<char>(sums_));
+  PutFixed(out, static_cast<std::uint64_t>(integers_));
+  PutFixed(out, static_cast<std::uint64_t>(integers_ >> 64));
+}
+
+void AggregateState::Decode(AggregateKind kind, Encoding encoding, Decoder* decoder) {
+  if (IsDistinct(kind)) return more()->distinct.Decode(decoder);
+  if (HasSketch(kind)) return quantiles()->Decode(encoding != Encoding::kVersion1, decoder);
+  count_ = decoder->Varint();
+  if (kind == AggregateKind::kCount || count_ == 0) return;
+  if (IsExtreme(kind)) {
+    more()->extreme = decoder->String();
+    return;
+  }
+  if (NeedsAllValues(kind)) return tally()->Decode(decoder);
+  if (IsOfPairs(kind)) {
+    for (const auto sum : kPairSums) (pairs()->*sum).Decode(decoder);
+    return;
+  }
+  sum_.Decode(decoder);
+  if (IsVariance(kind)) return more()->squares.Decode(decoder);
+  sums_ = static_cast<Kind>(decoder->Fixed<std::uint8_t>());
+  const auto low = decoder->Fixed<std::uint64_t>();
+  const auto high = static_cast<std::int64_t>(decoder->Fixed<std::uint64_t>());
+  integers_ = Int128{high} * (Int128{1} << 64) + low;
+}
+
+std::size_t AggregateState::memory() const {
+  if (more_ == nullptr) return 0;
+  const std::size_t quantiles =
+      more_->quantiles ? sizeof(Quantiles) + more_->quantiles->memory() : 0;
+  const std::size_t values = more_->tally ? sizeof(Tally) + more_->tally->memory() : 0;
+  return sizeof(More) + more_->distinct.memory() + quantiles + more_->extreme.capacity() + values +
+         (more_->pairs ? sizeof(PairSums) : 0);
+}
+
+}  // namespace carillon::sql

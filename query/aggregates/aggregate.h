@@ -1,0 +1,169 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "query/aggregates/sketches.h"
+#include "query/aggregates/tally.h"
+#include "query/functions/expression.h"
+#include "query/values/value.h"
+
+// What is summed up of many rows. Pure; one caller at a time.
+namespace carillon::sql {
+
+enum class AggregateKind : std::uint8_t {
+  kCount,
+  kSum,
+  kAverage,
+  kMin,
+  kMax,
+  kVariance,
+  kDeviation,
+  kPopulationVariance,
+  kPopulationDeviation,
+  kDistinct,
+  kQuantile,
+  kSketchedDistinct,  // never keeps more than DistinctCounter::kExact hashes
+  // The argument of these is a packed row (query/values/compound.h).
+  kFirst,        // yields the row that sorts first
+  kCorrelation,  // of the parts y and x, as the next four
+  kCovariance,
+  kPopulationCovariance,
+  kSlope,
+  kIntercept,
+  kArray,   // of the first parts, in the order of the rows
+  kJoined,  // the same as a string; the second part stands between them
+  // These take a plain value.
+  kMode,
+  kDiscreteQuantile,
+  kDistinctSum,
+  kDistinctAverage,
+};
+inline constexpr AggregateKind kLastAggregateKind = AggregateKind::kDistinctAverage;
+
+// How a partial result is written. Bytes: docs/FORMATS.md, "Partial results".
+enum class Encoding : std::uint8_t {
+  kFull,
+  kSmall,     // to be stored: large sets of distinct values become sketches
+  kVersion1,  // as kSmall, for version 0.2: without warnings and the bounds of percentiles
+};
+
+inline bool IsDistinct(AggregateKind kind) {
+  return kind == AggregateKind::kDistinct || kind == AggregateKind::kSketchedDistinct;
+}
+// Whether its state keeps each different value.
+inline bool NeedsAllValues(AggregateKind kind) {
+  return kind >= AggregateKind::kArray;
+}
+// Whether its state grows with the values.
+inline bool HasSketch(AggregateKind kind) {
+  return IsDistinct(kind) || kind == AggregateKind::kQuantile;
+}
+
+struct Aggregate {
+  AggregateKind kind = AggregateKind::kCount;
+  std::optional<Expression> argument;  // none: count(*)
+  std::optional<Expression> filter;
+  double fraction = 0;    // kQuantile, kDiscreteQuantile
+  bool distinct = false;  // kArray, kJoined: equal rows count once
+  friend bool operator==(const Aggregate&, const Aggregate&) = default;
+};
+
+// The kind of what an aggregate yields; kNull: it depends.
+Kind KindOf(const Aggregate& aggregate);
+
+// A sum without the error of doubles: about 30 digits, so that the order of rows does not matter.
+class LongSum {
+ public:
+  void Add(double value);
+  void AddSquare(double value) { AddProduct(value, value); }
+  void AddProduct(double a, double b);
+  void Merge(const LongSum& other);
+  double value() const { return high_ + low_; }
+  // Of `count` values with this sum of squares and `sum`: the sum of squared distances to the mean.
+  double DistancesTo(const LongSum& sum, std::uint64_t count) const;
+  // The same for a sum of products: of the distances of both factors to their means.
+  double Centered(const LongSum& a, const LongSum& b, std::uint64_t count) const;
+  void Encode(Bytes* out) const;
+  void Decode(Decoder* decoder);
+
+ private:
+  void AddPart(double value);
+  double high_ = 0;
+  double low_ = 0;
+};
+
+// The sums of pairs of numbers, for correlations and regressions.
+struct PairSums {
+  LongSum x, y, xx, yy, xy;
+};
+
+// One aggregate of one group.
+class AggregateState {
+ public:
+  // `value`: of the argument; for count(*), anything but null. False: the value has a type that the
+  // aggregate is not made for, as a string for a sum, and is skipped.
+  bool Add(AggregateKind kind, const Value& value);
+  // As Add of `count` numbers to a sum or an average. `doubles`: null if all are integers.
+  void AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles);
+  // For callers that add many values at once.
+  Quantiles* quantiles() {
+    if (more()->quantiles == nullptr) more_->quantiles = std::make_unique<Quantiles>();
+    return more_->quantiles.get();
+  }
+  DistinctCounter* distinct() { return &more()->distinct; }
+  void Merge(AggregateKind kind, const AggregateState& other);
+  // Its text is that of this state, or of `scratch`.
+  Value Result(const Aggregate& aggregate, Scratch* scratch) const;
+
+  bool is_estimate() const {
+    return more_ != nullptr &&
+           (more_->quantiles ? more_->quantiles->is_estimate() : more_->distinct.is_estimate());
+  }
+  // As DistinctCounter::Shrink.
+  void Shrink() {
+    if (more_ != nullptr) more_->distinct.Shrink();
+  }
+
+  void Encode(AggregateKind kind, Encoding encoding, Bytes* out) const;
+  void Decode(AggregateKind kind, Encoding encoding, Decoder* decoder);
+  std::size_t memory() const;  // beyond sizeof
+
+ private:
+  // What few aggregates need.
+  struct More {
+    LongSum squares;
+    DistinctCounter distinct;
+    std::unique_ptr<Quantiles> quantiles;
+    Bytes extreme;  // encoded
+    std::unique_ptr<PairSums> pairs;
+    std::unique_ptr<Tally> tally;
+  };
+  PairSums* pairs() {
+    if (more()->pairs == nullptr) more_->pairs = std::make_unique<PairSums>();
+    return more_->pairs.get();
+  }
+  Tally* tally() {
+    if (more()->tally == nullptr) more_->tally = std::make_unique<Tally>();
+    return more_->tally.get();
+  }
+  More* more() {
+    if (more_ == nullptr) more_ = std::make_unique<More>();
+    return more_.get();
+  }
+  void AddNumber(const Value& value);
+  void AddExtreme(AggregateKind kind, const Value& value);
+  void AddPair(std::string_view row);
+  Value SumOf(Scratch* scratch) const;
+
+  std::uint64_t count_ = 0;
+  Int128 integers_ = 0;      // of integers, and of intervals in microseconds
+  LongSum sum_;              // of doubles
+  Kind sums_ = Kind::kNull;  // what was summed up: kInteger, kDouble if there was one, kInterval
+  std::unique_ptr<More> more_;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,430 @@
+#include "query/aggregates/aggregate_column.h"
+
+#include <algorithm>
+#include <bit>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace carillon::sql {
+namespace {
+
+// A loop that jumps around in memory prefetches for the step that lies so far ahead.
+constexpr std::size_t kLookAhead = 16;
+
+template <typename T>
+void ResizeAndCount(std::size_t size, std::vector<T>* array, std::size_t* memory) {
+  const std::size_t before = array->capacity();
+  array->resize(size);
+  *memory += (array->capacity() - before) * sizeof(T);
+}
+
+// Calls a checkpoint whenever the memory has grown by a step.
+class GrowthWatch {
+ public:
+  GrowthWatch(const std::size_t* memory, const Checkpoint* checkpoint)
+      : memory_(memory), checkpoint_(checkpoint), next_(*memory + kStep) {}
+
+  bool is_due() const { return *memory_ > next_; }
+  Status Check() {
+    RETURN_IF_ERROR((*checkpoint_)());
+    next_ = *memory_ + kStep;
+    return OkStatus();
+  }
+
+ private:
+  static constexpr std::size_t kStep = 64 << 10;
+  const std::size_t* const memory_;
+  const Checkpoint* const checkpoint_;
+  std::size_t next_;
+};
+
+// Calls `step` for each number below `count`, and the checkpoint as the memory grows.
+template <typename Step>
+Status RepeatWatched(std::size_t count, GrowthWatch watch, const Step& step) {
+  for (std::size_t i = 0; i < count; ++i) {
+    step(i);
+    if (watch.is_due()) RETURN_IF_ERROR(watch.Check());
+  }
+  return OkStatus();
+}
+
+bool HasOnlyNumbers(const ValueVector& values) {
+  if (values.scale) return !values.scale->is_time;
+  return std::ranges::all_of(values.values,
+                             [](const Value& one) { return one.is_null() || one.is_number(); });
+}
+
+class CountColumn final : public AggregateColumn {
+ public:
+  explicit CountColumn(std::size_t* memory) : memory_(memory) {}
+
+  void Resize(std::size_t groups) override { ResizeAndCount(groups, &counts_, memory_); }
+
+  bool Add(std::uint32_t group, const Value& value, std::uint64_t times) override {
+    if (!value.is_null()) counts_[group] += times;
+    return true;
+  }
+
+  Status AddAll(const Rows& rows, const ValueVector* values, const Skip& /*skip*/,
+                const Checkpoint& /*checkpoint*/) override {
+    if (values == nullptr) {
+      Count(rows, [](std::size_t) { return true; });
+    } else if (values->scale) {
+      Count(rows, [&](std::size_t i) { return values->numbers[i] != 0; });
+    } else {
+      Count(rows, [&](std::size_t i) { return !values->values[values->codes[i]].is_null(); });
+    }
+    return OkStatus();
+  }
+
+  Status Merge(const AggregateColumn& other, std::size_t first,
+               std::span<const std::uint32_t> groups, const Checkpoint& /*checkpoint*/) override {
+    const auto& from = static_cast<const CountColumn&>(other).counts_;
+    for (std::size_t i = 0; i < groups.size(); ++i) counts_[groups[i]] += from[first + i];
+    return OkStatus();
+  }
+
+  void Encode(std::size_t group, Encoding /*encoding*/, Bytes* out) const override {
+    PutVarint(out, counts_[group]);
+  }
+  void MergeEncoded(std::uint32_t group, Encoding /*encoding*/, Decoder* decoder) override {
+    counts_[group] += decoder->Varint();
+  }
+
+  Value Result(std::size_t group, Scratch* /*scratch*/) const override {
+    return Value::Integer(static_cast<std::int64_t>(counts_[group]));
+  }
+
+ private:
+  template <typename Counts>
+  void Count(const Rows& rows, const Counts& counts) {
+    std::vector<std::uint32_t> of_classes(rows.groups.size());
+    for (std::size_t i = 0; i < rows.classes.size(); ++i) {
+      of_classes[rows.classes[i]] += counts(i) ? 1 : 0;
+    }
+    for (std::size_t i = 0; i < of_classes.size(); ++i) counts_[rows.groups[i]] += of_classes[i];
+  }
+
+  std::size_t* const memory_;
+  std::vector<std::uint64_t> counts_;
+};
+
+// min and max.
+class ExtremeColumn final : public AggregateColumn {
+ public:
+  ExtremeColumn(bool is_max, std::size_t* memory) : is_max_(is_max), memory_(memory) {}
+
+  void Resize(std::size_t groups) override { ResizeAndCount(groups, &cells_, memory_); }
+
+  bool Add(std::uint32_t group, const Value& value, std::uint64_t times) override {
+    if (value.is_null() || times == 0) return true;
+    Cell& cell = cells_[group];
+    cell.count += times;
+    if (cell.kind == value.kind && (value.kind == Kind::kTime || value.kind == Kind::kInteger)) {
+      cell.bits = is_max_ ? std::max(cell.bits, value.integer) : std::min(cell.bits, value.integer);
+      return true;
+    }
+    if (cell.kind != Kind::kNull) {
+      const int order = Order(value, ValueOf(group));
+      if (is_max_ ? order <= 0 : order >= 0) return true;
+    }
+    Store(group, value);
+    return true;
+  }
+
+  Status AddAll(const Rows& rows, const ValueVector* values, const Skip& /*skip*/,
+                const Checkpoint& checkpoint) override {
+    if (!values->scale) {
+      return RepeatWatched(rows.classes.size(), {memory_, &checkpoint}, [&](std::size_t i) {
+        Add(rows.groups[rows.classes[i]], values->At(i), 1);
+      });
+    }
+    // Negation reverses the order of all numbers but 0, so null loses in both directions.
+    const std::uint64_t sign = is_max_ ? 1 : ~std::uint64_t{0};
+    struct Best {
+      std::uint64_t number = 0;
+      std::uint64_t count = 0;
+    };
+    std::vector<Best> bests(rows.groups.size());
+    for (std::size_t i = 0; i < rows.classes.size(); ++i) {
+      Best& best = bests[rows.classes[i]];
+      best.number = std::max(best.number, values->numbers[i] * sign);
+      best.count += values->numbers[i] != 0 ? 1 : 0;
+    }
+    for (std::size_t i = 0; i < bests.size(); ++i) {
+      if (i + kLookAhead < bests.size()) __builtin_prefetch(&cells_[rows.groups[i + kLookAhead]]);
+      Add(rows.groups[i], values->scale->ValueOf(bests[i].number * sign), bests[i].count);
+    }
+    return OkStatus();
+  }
+
+  Status Merge(const AggregateColumn& other, std::size_t first,
+               std::span<const std::uint32_t> groups, const Checkpoint& checkpoint) override {
+    const auto& from = static_cast<const ExtremeColumn&>(other);
+    return RepeatWatched(groups.size(), {memory_, &checkpoint}, [&](std::size_t i) {
+      Add(groups[i], from.ValueOf(first + i), from.cells_[first + i].count);
+    });
+  }
+
+  void Encode(std::size_t group, Encoding /*encoding*/, Bytes* out) const override {
+    PutVarint(out, cells_[group].count);
+    if (cells_[group].count == 0) return;
+    Bytes value;
+    sql::Encode(ValueOf(group), &value);
+    PutString(out, value);
+  }
+  void MergeEncoded(std::uint32_t group, Encoding /*encoding*/, Decoder* decoder) override {
+    const std::uint64_t count = decoder->Varint();
+    if (count == 0) return;
+    Decoder value(decoder->String());
+    Add(group, Decode(&value), count);
+  }
+
+  Value Result(std::size_t group, Scratch* /*scratch*/) const override { return ValueOf(group); }
+
+ private:
+  // A Value without its string.
+  struct Cell {
+    Kind kind = Kind::kNull;
+    bool has_text = false;
+    std::int32_t months = 0;
+    std::int64_t bits = 0;
+    std::uint64_t count = 0;  // of the values that were not null
+  };
+
+  Value ValueOf(std::size_t group) const {
+    const Cell& cell = cells_[group];
+    Value value;
+    value.kind = cell.kind;
+    value.months = cell.months;
+    if (cell.kind == Kind::kDouble) {
+      value.number = std::bit_cast<double>(cell.bits);
+    } else {
+      value.integer = cell.bits;
+    }
+    if (cell.has_text) value.text = texts_[group];
+    return value;
+  }
+
+  void Store(std::size_t group, Value value) {
+    // As in Encode, so that a result is the same whether or not it has crossed the network.
+    if (value.kind == Kind::kDouble) {
+      if (const auto whole = ToInteger(value)) value = Value::Integer(*whole);
+    }
+    Cell& cell = cells_[group];
+    cell.kind = value.kind;
+    cell.months = value.months;
+    cell.bits =
+        value.kind == Kind::kDouble ? std::bit_cast<std::int64_t>(value.number) : value.integer;
+    cell.has_text = !value.text.empty();
+    if (!cell.has_text) return;
+    if (texts_.size() <= group) ResizeAndCount(cells_.size(), &texts_, memory_);
+    const std::size_t before = texts_[group].capacity();
+    texts_[group] = value.text;
+    *memory_ += texts_[group].capacity() - before;
+  }
+
+  const bool is_max_;
+  std::size_t* const memory_;
+  std::vector<Cell> cells_;
+  std::vector<std::string> texts_;  // grows only when a value has a string
+};
+
+// Any aggregate, as an AggregateState for each group. The most common ones have typed loops.
+class StateColumn final : public AggregateColumn {
+ public:
+  StateColumn(const Aggregate* aggregate, std::size_t* memory)
+      : aggregate_(aggregate), kind_(aggregate->kind), memory_(memory) {}
+
+  void Resize(std::size_t groups) override { ResizeAndCount(groups, &states_, memory_); }
+
+  bool Add(std::uint32_t group, const Value& value, std::uint64_t times) override {
+    bool is_used = true;
+    Change(&states_[group], [&](AggregateState* state) {
+      for (; times > 0; --times) is_used = state->Add(kind_, value);
+    });
+    return is_used;
+  }
+
+  Status AddAll(const Rows& rows, const ValueVector* values, const Skip& skip,
+                const Checkpoint& checkpoint) override {
+    const GrowthWatch watch(memory_, &checkpoint);
+    if (IsDistinct(kind_)) return AddDistinct(rows, *values, watch);
+    if (kind_ == AggregateKind::kQuantile && HasOnlyNumbers(*values)) {
+      return AddQuantiles(rows, *values, watch);
+    }
+    const bool is_sum = kind_ == AggregateKind::kSum || kind_ == AggregateKind::kAverage;
+    if (is_sum && HasOnlyNumbers(*values)) {
+      AddSums(rows, *values);
+      return OkStatus();
+    }
+    return RepeatWatched(rows.classes.size(), watch, [&](std::size_t i) {
+      const Value value = values->At(i);
+      if (!Add(rows.groups[rows.classes[i]], value, 1)) skip(value);
+    });
+  }
+
+  Status Merge(const AggregateColumn& other, std::size_t first,
+               std::span<const std::uint32_t> groups, const Checkpoint& checkpoint) override {
+    const auto& from = static_cast<const StateColumn&>(other).states_;
+    return RepeatWatched(groups.size(), {memory_, &checkpoint},
+                         [&](std::size_t i) { MergeState(groups[i], from[first + i]); });
+  }
+
+  void Encode(std::size_t group, Encoding encoding, Bytes* out) const override {
+    states_[group].Encode(aggregate_->kind, encoding, out);
+  }
+  void MergeEncoded(std::uint32_t group, Encoding encoding, Decoder* decoder) override {
+    AggregateState state;
+    state.Decode(aggregate_->kind, encoding, decoder);
+    if (!decoder->failed()) MergeState(group, state);
+  }
+
+  Value Result(std::size_t group, Scratch* scratch) const override {
+    return states_[group].Result(*aggregate_, scratch);
+  }
+  bool HasEstimate() const override {
+    return std::ranges::any_of(states_, &AggregateState::is_estimate);
+  }
+  void Shrink() override {
+    if (!IsDistinct(kind_)) return;
+    kind_ = AggregateKind::kSketchedDistinct;
+    for (AggregateState& one : states_)
+      Change(&one, [](AggregateState* state) { state->Shrink(); });
+  }
+
+ private:
+  // Counts the memory that `change` adds or frees.
+  template <typename T, typename Changer>
+  void Change(T* target, const Changer& change) {
+    const std::size_t before = target->memory();
+    change(target);
+    *memory_ += target->memory() - before;
+  }
+
+  void MergeState(std::uint32_t group, const AggregateState& other) {
+    Change(&states_[group], [&](AggregateState* state) { state->Merge(kind_, other); });
+  }
+
+  // The sketch of a class's group. `sketches` remembers it.
+  template <typename Sketch>
+  Sketch* SketchOf(const Rows& rows, std::uint32_t of_class, Sketch* (AggregateState::*get)(),
+                   std::vector<Sketch*>* sketches) {
+    Sketch*& sketch = (*sketches)[of_class];
+    if (sketch != nullptr) return sketch;
+    Change(&states_[rows.groups[of_class]],
+           [&](AggregateState* state) { sketch = (state->*get)(); });
+    return sketch;
+  }
+
+  Status AddDistinct(const Rows& rows, const ValueVector& values, const GrowthWatch& watch) {
+    struct Entry {
+      DistinctCounter* counter = nullptr;
+      std::uint64_t hash = 0;
+    };
+    std::vector<Entry> entries;
+    entries.reserve(rows.classes.size());
+    std::vector<DistinctCounter*> counters(rows.groups.size());
+    const auto append = [&](std::size_t row, std::uint64_t hash) {
+      Entry& entry = entries.emplace_back();
+      entry.counter = SketchOf(rows, rows.classes[row], &AggregateState::distinct, &counters);
+      entry.hash = hash;
+    };
+    for (std::size_t i = 0; i < values.numbers.size(); ++i) {
+      if (values.numbers[i] != 0) append(i, DistinctCounter::HashOf(values.At(i)));
+    }
+    std::vector<std::uint64_t> hashes(values.values.size());
+    std::ranges::transform(values.values, hashes.begin(), DistinctCounter::HashOf);
+    // A value often occurs in one group only, or in one group several times in a row.
+    std::vector<std::uint32_t> last_groups(hashes.size(), UINT32_MAX);
+    for (std::size_t i = 0; i < values.codes.size(); ++i) {
+      const std::uint32_t code = values.codes[i];
+      const std::uint32_t group = rows.groups[rows.classes[i]];
+      if (std::exchange(last_groups[code], group) == group) continue;
+      if (!values.values[code].is_null()) append(i, hashes[code]);
+    }
+    return RepeatWatched(entries.size(), watch, [&](std::size_t i) {
+      // The counter says where its slot is, so it is fetched first.
+      if (i + 2 * kLookAhead < entries.size()) {
+        __builtin_prefetch(entries[i + 2 * kLookAhead].counter);
+        entries[i + kLookAhead].counter->Prefetch(entries[i + kLookAhead].hash);
+      }
+      Change(entries[i].counter, [&](DistinctCounter* counter) {
+        counter->Add(entries[i].hash);
+        if (kind_ == AggregateKind::kSketchedDistinct) counter->Shrink();
+      });
+    });
+  }
+
+  Status AddQuantiles(const Rows& rows, const ValueVector& values, const GrowthWatch& watch) {
+    std::vector<Quantiles*> sketches(rows.groups.size());
+    const auto add = [&](std::size_t i, double number) {
+      Change(SketchOf(rows, rows.classes[i], &AggregateState::quantiles, &sketches),
+             [&](Quantiles* quantiles) { quantiles->Add(number); });
+    };
+    return RepeatWatched(rows.classes.size(), watch, [&](std::size_t i) {
+      if (!values.scale) {
+        if (const auto number = ToDouble(values.At(i))) add(i, *number);
+      } else if (values.numbers[i] != 0) {
+        add(i, values.scale->scaling.DoubleOf(values.numbers[i]));
+      }
+    });
+  }
+
+  void AddSums(const Rows& rows, const ValueVector& values) {
+    struct Sums {
+      Int128 integers = 0;
+      LongSum doubles;
+      std::uint64_t count = 0;
+      bool has_doubles = false;
+
+      void Add(const Value& value) {
+        if (value.kind == Kind::kInteger) {
+          integers += value.integer;
+          ++count;
+        } else if (value.kind == Kind::kDouble) {
+          doubles.Add(value.number);
+          has_doubles = true;
+          ++count;
+        }
+      }
+    };
+    std::vector<Sums> sums(rows.groups.size());
+    const auto add_all = [&](const auto& value_at) {
+      for (std::size_t i = 0; i < rows.classes.size(); ++i) sums[rows.classes[i]].Add(value_at(i));
+    };
+    if (values.scale) {
+      const Scaling scaling = values.scale->scaling;
+      add_all([&](std::size_t i) { return scaling.ValueOf(values.numbers[i]); });
+    } else {
+      add_all([&](std::size_t i) -> const Value& { return values.values[values.codes[i]]; });
+    }
+    for (std::size_t i = 0; i < sums.size(); ++i) {
+      if (i + kLookAhead < sums.size()) __builtin_prefetch(&states_[rows.groups[i + kLookAhead]]);
+      const Sums& one = sums[i];
+      if (one.count == 0) continue;
+      states_[rows.groups[i]].AddSums(one.count, one.integers,
+                                      one.has_doubles ? &one.doubles : nullptr);
+    }
+  }
+
+  const Aggregate* const aggregate_;
+  AggregateKind kind_;  // as the aggregate's, until Shrink
+  std::size_t* const memory_;
+  std::vector<AggregateState> states_;
+};
+
+}  // namespace
+
+std::unique_ptr<AggregateColumn> AggregateColumn::Make(const Aggregate* aggregate,
+                                                       std::size_t* memory) {
+  const AggregateKind kind = aggregate->kind;
+  if (kind == AggregateKind::kCount) return std::make_unique<CountColumn>(memory);
+  if (kind == AggregateKind::kMin || kind == AggregateKind::kMax) {
+    return std::make_unique<ExtremeColumn>(kind == AggregateKind::kMax, memory);
+  }
+  return std::make_unique<StateColumn>(aggregate, memory);
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,93 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/coding.h"
+#include "query/values/hash_set.h"
+#include "query/values/value.h"
+
+// What stands for many values in little memory, merges, and does not depend on the order in which
+// values came. Pure; one caller at a time. Bytes: docs/FORMATS.md, "Partial results".
+namespace carillon::sql {
+
+// How many different values there were. It keeps a hash of each value, and is exact, until it is
+// shrunk to a HyperLogLog sketch of 16 KiB, whose standard error is 0.81 %.
+class DistinctCounter {
+ public:
+  // So many hashes are never replaced by a sketch.
+  static constexpr std::size_t kExact = 4096;
+
+  // Values that group together have one hash. Stored results contain it, so it never changes.
+  static std::uint64_t HashOf(const Value& value);
+
+  // `hash`: 64 good bits of the value.
+  void Add(std::uint64_t hash) { is_estimate() ? Register(hash) : hashes_.Insert(hash); }
+  void Prefetch(std::uint64_t hash) const { hashes_.Prefetch(hash); }  // announces an Add
+  void Merge(const DistinctCounter& other);
+  // Becomes a sketch if it has more than kExact hashes.
+  void Shrink();
+  std::uint64_t Count() const;
+  bool is_estimate() const { return !registers_.empty(); }
+  std::size_t memory() const { return hashes_.memory() + registers_.capacity(); }
+
+  // `shrunk`: as after Shrink.
+  void Encode(bool shrunk, Bytes* out) const;
+  void Decode(Decoder* decoder);  // malformed: the decoder fails
+
+ private:
+  static constexpr int kBits = 14;
+  void Register(std::uint64_t hash);
+  void RegisterHashes();
+
+  HashSet hashes_;
+  std::vector<std::uint8_t> registers_;  // 2^kBits of a sketch, else none
+};
+
+// The values at given ranks: exact up to kExact values. Beyond, each value is known within 0.4 %,
+// and the least and the greatest exactly.
+class Quantiles {
+ public:
+  static constexpr std::size_t kExact = 1024;
+
+  void Add(double value);  // finite
+  void Merge(const Quantiles& other);
+  // Of the values in order, as percentile_cont: between two of them if need be. `fraction`: 0..1.
+  // Requires: there is one.
+  double At(double fraction) const;
+  std::uint64_t count() const { return count_; }
+  bool is_estimate() const { return count_ > kExact && least_ != greatest_; }
+  std::size_t memory() const {
+    return (values_.capacity() + negative_.counts.capacity() + positive_.counts.capacity()) * 8;
+  }
+
+  // `with_bounds`: the least and the greatest value, which format 1 lacks.
+  void Encode(bool with_bounds, Bytes* out) const;
+  void Decode(bool with_bounds, Decoder* decoder);
+
+ private:
+  // Consecutive buckets of one sign.
+  struct Buckets {
+    std::int32_t first = 0;
+    std::vector<std::uint64_t> counts;
+  };
+  void AddToBucket(std::int32_t bucket, std::uint64_t count);
+  void Spill();
+  // Calls `visit(bucket, count)` for those that have values, in ascending order.
+  template <typename Visit>
+  void ForEachBucket(const Visit& visit) const;
+  double AtRank(std::uint64_t rank) const;
+
+  std::uint64_t count_ = 0;
+  double least_ = std::numeric_limits<double>::infinity();
+  double greatest_ = -std::numeric_limits<double>::infinity();
+  std::vector<double> values_;  // while there are at most kExact
+  Buckets negative_;
+  std::uint64_t zeros_ = 0;
+  Buckets positive_;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "query/values/value.h"
+
+namespace carillon::sql {
+
+// How often each value occurred: the state of aggregates that need all values. Its memory grows
+// with the different values. Pure; one caller at a time. Bytes: docs/FORMATS.md, "Partial results".
+class Tally {
+ public:
+  using Entry = std::pair<Value, std::uint64_t>;
+
+  void Add(const Value& value);
+  void Merge(const Tally& other);
+  // In ascending order. The texts are those of this, until it changes.
+  std::vector<Entry> Sorted() const;
+  // The same of values that are packed rows (query/values/compound.h).
+  std::vector<Entry> SortedRows() const;
+
+  void Encode(Bytes* out) const;
+  void Decode(Decoder* decoder);  // adds what Encode wrote; malformed: the decoder fails
+  std::size_t memory() const;
+
+ private:
+  void Count(const Bytes& encoded, std::uint64_t count);
+  std::vector<Entry> Entries() const;
+
+  absl::flat_hash_map<Bytes, std::uint64_t> counts_;
+  std::size_t bytes_ = 0;  // of the keys
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,97 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "query/columns/column_file.h"
+#include "query/columns/row_classes.h"
+#include "query/columns/value_vector.h"
+#include "query/plan/query.h"
+#include "query/result/top_rows.h"
+
+namespace carillon::sql {
+
+// The numbers of some rows of a block, ascending.
+using RowSpan = std::span<const std::uint32_t>;
+
+// The columns of a query in one block of a column file. It reads a column when it is first needed,
+// and of a dictionary only the pages of the rows at hand. Errors: those of ColumnValues. One caller
+// at a time.
+class BlockColumns {
+ public:
+  // The slots that an expression reads.
+  struct Inputs {
+    std::vector<std::uint32_t> slots;
+    bool ignores_fractions = false;  // the start of the second can stand in for `time`
+  };
+  // A slot whose values are all numbers, or all times.
+  struct Numbers {
+    NumberScale scale;
+    std::uint64_t least = 0;  // bounds of the numbers other than 0
+    std::uint64_t greatest = 0;
+  };
+
+  // All three outlive it.
+  BlockColumns(const Query* query, const ColumnBlock* block, const ReadPart* read);
+
+  // Whether the block has the values of all slots of `expression`. InputsOf and all functions that
+  // take a slot require that; FieldOf does not.
+  bool Has(const Expression& expression) const;
+  Inputs InputsOf(const Expression& expression) const;
+  // The FieldIdOf each field of the query that no event of the block has.
+  std::vector<std::uint32_t> MissingFields() const;
+
+  // The column of a field, of which only the head is read. Null: the block has none for this slot.
+  StatusOr<ColumnValues*> FieldOf(std::uint32_t slot);
+  // Reads only a head. nullopt: the slot has other values.
+  StatusOr<std::optional<Numbers>> NumbersOf(std::uint32_t slot);
+  // The number of each row of the block. Requires: NumbersOf has a value.
+  StatusOr<std::span<const std::uint64_t>> LoadNumbers(std::uint32_t slot);
+  // The time of each row of the block, as a number of time_scale().
+  StatusOr<std::span<const std::uint64_t>> LoadTimes();
+  NumberScale time_scale() const;
+
+  // Prepares Classify and Fill for these rows.
+  Status Load(const Inputs& inputs, RowSpan rows);
+  // Reads all that any later call for `expression` could read.
+  Status LoadAll(const Expression& expression);
+  RowClasses Classify(const Inputs& inputs, RowSpan rows) const;
+  // The query's row in which the slots of `inputs` have their values. Valid until the next call.
+  std::span<const Value> Fill(const Inputs& inputs, std::uint32_t row);
+  // `rows` may have any order.
+  std::vector<Value> ValuesOf(std::uint32_t slot, std::span<const std::uint32_t> rows) const;
+
+  // The index of the row's chunk in the block. Requires: LoadChunks.
+  std::uint32_t ChunkOf(std::uint32_t row) const { return chunks_[row]; }
+  Place PlaceOf(std::uint32_t row) const;
+  void LoadChunks();
+
+ private:
+  struct Slot {
+    FieldPlace place;
+    std::optional<ColumnValues> values;
+  };
+  Column::Source SourceOf(std::uint32_t slot) const { return query_->columns[slot].source; }
+  const ColumnBlock::Chunk& ChunkAt(std::uint32_t row) const {
+    return block_->chunks[chunks_[row]];
+  }
+  Value At(std::uint32_t slot, std::uint32_t row) const;
+  Value SecondAt(std::uint32_t row) const;
+
+  const Query* const query_;
+  const ColumnBlock* const block_;
+  const ReadPart* const read_;
+  std::uint64_t first_epoch_ = UINT64_MAX;
+  std::uint64_t last_epoch_ = 0;
+  std::vector<Slot> slots_;
+  std::vector<Value> row_;
+  // These are empty until they are needed.
+  std::vector<ChunkKey> names_;        // of the block, as queries show them
+  std::vector<std::uint32_t> chunks_;  // of each row
+  std::vector<std::uint64_t> times_;   // of each row
+};
+
+}  // namespace carillon::sql

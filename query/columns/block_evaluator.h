@@ -1,0 +1,83 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "query/columns/block_columns.h"
+#include "query/columns/value_vector.h"
+#include "query/result/partial.h"
+
+namespace carillon::sql {
+
+// Computes expressions for many rows of a block at once, with the results of Evaluate. It calls
+// Evaluate once for each class of equal rows, and compares numbers with constants as integers.
+//
+// Warnings count rows, and the caller may yet decide to read some rows from their events. So the
+// evaluator only notes the rows that raise a warning, and ReportWarnings evaluates them again.
+//
+// Requires: the block has every expression. Errors: those of BlockColumns and Partial::Poll. One
+// caller at a time.
+class BlockEvaluator {
+ public:
+  // Bytes for the results that a caller holds at once.
+  static constexpr std::size_t kRoom = 32 << 20;
+
+  // Both outlive it.
+  BlockEvaluator(BlockColumns* columns, Partial* partial) : columns_(columns), partial_(partial) {}
+
+  // The positions in `rows` at which `condition` is true.
+  StatusOr<std::vector<std::uint32_t>> Select(const Expression& condition, RowSpan rows);
+  // Subtracts the bytes of the result from `*room`. nullopt: they are more than that.
+  StatusOr<std::optional<ValueVector>> Compute(const Expression& expression, RowSpan rows,
+                                               std::size_t* room);
+  // As Compute, but the values only show whether `expression` is null.
+  StatusOr<std::optional<ValueVector>> ComputePresence(const Expression& expression, RowSpan rows,
+                                                       std::size_t* room);
+
+  // Grows when a call notes warnings.
+  std::size_t notes() const { return notes_.size(); }
+  std::size_t BytesOfNotes() const;
+  // Drops the warnings that were noted since notes() was `size`.
+  void DropNotes(std::size_t size) { notes_.resize(size); }
+  // Counts the noted warnings in the partial result, except those of these chunks, which ascend.
+  Status ReportWarnings(std::span<const std::uint32_t> except_chunks);
+
+ private:
+  // A condition's value in one row: kFalse, kTrue, or kUnknown, perhaps with the bit kWarns.
+  enum Truth : std::uint8_t { kFalse = 0, kTrue = 1, kUnknown = 2, kWarns = 4 };
+  using Truths = std::vector<std::uint8_t>;
+  // Whether the caller needs to tell null from false.
+  enum class Nulls : std::uint8_t { kExact, kMayBeFalse };
+  struct Note {
+    const Expression* expression = nullptr;
+    std::vector<std::uint32_t> rows;
+  };
+
+  StatusOr<Truths> Test(const Expression& condition, RowSpan rows, Nulls nulls);
+  StatusOr<Truths> TestLogic(const Expression& condition, RowSpan rows, Nulls nulls);
+  StatusOr<Truths> TestByClasses(const Expression& condition, RowSpan rows);
+  // These return nullopt for a condition or a column of another form.
+  StatusOr<std::optional<Truths>> TestBySearch(const Expression& condition, RowSpan rows,
+                                               Nulls nulls);
+  StatusOr<std::optional<Truths>> TestByRange(const Expression& condition, RowSpan rows,
+                                              Nulls nulls);
+  StatusOr<std::optional<Truths>> TestIsNull(const Expression& operand, RowSpan rows);
+
+  // Calls `visit(value, warns)` for each class, until it returns false.
+  template <typename Visit>
+  StatusOr<RowClasses> ForEachClass(const Expression& expression, RowSpan rows, const Visit& visit);
+  Status AddNote(const Expression& expression, std::vector<std::uint32_t> rows);
+
+  BlockColumns* const columns_;
+  Partial* const partial_;
+  std::vector<Note> notes_;
+  Warnings trial_;  // only shows whether an evaluation warns
+  Scratch scratch_{&trial_};
+};
+
+// The elements of `rows` at `positions`.
+std::vector<std::uint32_t> RowsAt(RowSpan rows, std::span<const std::uint32_t> positions);
+
+}  // namespace carillon::sql

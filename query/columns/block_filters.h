@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "query/columns/word_page.h"
+#include "query/functions/expression.h"
+
+// Finds the pages of a column, and the words in a page, that can satisfy a condition. A filter
+// never hides a match. docs/FORMATS.md, "Column file", has the bytes. Pure; threads: any, at once.
+namespace carillon::sql {
+
+// The filters of one page. An empty filter rules out nothing.
+struct PageFilter {
+  ByteSpan values;    // a Bloom filter of whole values
+  ByteSpan trigrams;  // a bitmap of the three-byte substrings, without case
+};
+// Empty: some word is neither a string nor a number.
+Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word);
+// Empty: a useful filter needs more than `max_bytes`, or the words are not all plain strings.
+Bytes EncodeTrigramFilter(std::span<const Word> words, std::size_t max_bytes);
+// Whether both filters have possible sizes.
+bool IsWellFormed(const PageFilter& filter);
+
+// What a condition on one field demands of its value. It knows =, IN, LIKE, ILIKE, and regular
+// expressions, patterns also over lower() and upper(), and OR of all these.
+class WordSearch {
+ public:
+  // nullopt: the condition has another form, or demands nothing that can be searched for.
+  static std::optional<WordSearch> Of(const Expression& condition);
+
+  std::uint32_t slot() const { return slot_; }  // of the field
+
+  // False: the condition is neither true nor a cause of a warning for any word of the page.
+  bool MayMatch(const PageFilter& filter) const;
+  // Appends `first` plus the index of each word for which it may be, in no order, perhaps twice.
+  void AppendMatches(const WordPage& page, std::uint32_t first,
+                     std::vector<std::uint32_t>* codes) const;
+  // The only numbers for which it may be, as doubles, ascending. nullopt: not known.
+  std::optional<std::span<const double>> numbers() const;
+
+ private:
+  // Substrings that a value must all contain.
+  struct Substrings {
+    std::vector<std::string> all;  // the longest first
+    bool ignores_case = false;
+  };
+  bool Add(const Expression& condition);
+  bool AddField(const Expression& field);
+  bool AddConstant(const Expression& constant);
+  bool AddPattern(const Expression& match);
+  static void AppendMatches(const Substrings& pattern, const WordPage& page, std::uint32_t first,
+                            std::vector<std::uint32_t>* codes);
+
+  std::uint32_t slot_ = 0;
+  bool has_slot_ = false;
+  // The alternatives.
+  std::vector<std::uint64_t> hashes_;  // of whole values; sorted
+  std::vector<double> numbers_;        // those of the whole values that are or spell numbers
+  std::vector<Substrings> patterns_;
+};
+
+}  // namespace carillon::sql

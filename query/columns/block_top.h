@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "query/columns/block_columns.h"
+#include "query/columns/block_evaluator.h"
+#include "query/result/partial.h"
+
+namespace carillon::sql {
+
+// For a query with LIMIT that does not group: drops from `rows` those that cannot be among the
+// first, given the other rows and those that `partial` has. It reads only the sort keys, so that
+// the outputs are read for the remaining rows alone. It drops nothing if a sort key raises a
+// warning, which must count every row. Requires: the block has the sort keys, and all `rows` meet
+// the conditions. Errors: those of `evaluator`.
+Status KeepFirstRows(const Query& query, const Partial& partial, BlockColumns* columns,
+                     BlockEvaluator* evaluator, std::vector<std::uint32_t>* rows);
+
+// For AggregateKind::kFirst with the argument `packed`: narrows `*passed`, as of RowBatch::Input,
+// to the positions in `rows` that can be the first of their class. It does so if the first sort key
+// is a column of numbers or times, and no part of the row can raise a warning.
+Status KeepFirstOfClasses(const Expression& packed, const RowClasses& classes, RowSpan rows,
+                          BlockColumns* columns, std::optional<std::vector<std::uint32_t>>* passed);
+
+}  // namespace carillon::sql

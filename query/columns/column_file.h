@@ -1,0 +1,89 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/model/chunk_info.h"
+#include "base/status.h"
+#include "query/columns/column_values.h"
+#include "query/events/event_reader.h"
+
+// A column file holds what the events of an hour have in their fields, field by field. It is made
+// of blocks, each with the events of some chunks, and ends with a directory that says where all of
+// it stands. docs/FORMATS.md, "Column file", has the bytes. Pure.
+namespace carillon::sql {
+
+inline constexpr std::size_t kMaxBlockChunks = 65'536;
+
+struct ColumnBlock {
+  struct Chunk {
+    std::uint64_t key_hash = 0;  // Hash64 of the key's text
+    std::uint32_t value_crc = 0;
+    std::uint32_t events = 0;
+    std::uint64_t epoch = 0;
+    std::uint64_t number = 0;     // of its key
+    std::uint32_t name = 0;       // index in `names`
+    std::uint32_t first_row = 0;  // the events of all chunks before it
+    std::uint32_t value_bytes = 0;
+    std::uint32_t raw_bytes = 0;
+  };
+  struct Field {
+    std::vector<std::string> path;  // names of objects within each other
+    ColumnValues::Form form = ColumnValues::Form::kLeftOut;
+    bool has_objects = false;  // these are not kept, but the fields in them are fields, too
+    bool has_lists = false;    // these are kept as JSON
+    FilePart part;             // the column's head; of kLeftOut it may have no size
+  };
+
+  std::vector<Chunk> chunks;    // in the order in which they were added
+  std::vector<ChunkKey> names;  // the different dc, cell, type, and subtype; the rest is 0
+  std::vector<Field> fields;    // every one that an event of these chunks has
+  FilePart times;               // kNumbers: microseconds since the begin of the event's second
+  // All parts lie in these bytes of the file.
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+
+  std::size_t events() const {
+    return chunks.empty() ? 0 : std::size_t{chunks.back().first_row} + chunks.back().events;
+  }
+  ChunkKey KeyOf(const Chunk& chunk) const;
+  ChunkInfo InfoOf(const Chunk& chunk) const;
+  // Corrects the parts after the block's bytes were copied to `new_offset`, of any file.
+  void MoveTo(std::uint64_t new_offset);
+};
+
+// What a query's field is in a block.
+struct FieldPlace {
+  enum class Kind : std::uint8_t {
+    kNowhere,  // null in every event
+    kKept,     // `field` has its values
+    kLeftOut,  // `field` has at most filters of them
+    kUnsure,   // only the events tell
+  };
+  Kind kind = Kind::kUnsure;
+  std::size_t field = 0;
+};
+FieldPlace Find(const ColumnBlock& block, const FieldPath& path);
+
+struct ColumnFile {
+  std::string bucket;
+  std::uint64_t hour = 0;      // since 1970
+  Bytes state;                 // of the hour when it was read; the maker knows what it means
+  std::uint64_t left_out = 0;  // bytes of the hour's chunks that are in no block
+  std::vector<ColumnBlock> blocks;
+};
+
+// The file's end, after `offset` bytes of blocks.
+inline constexpr std::size_t kColumnTrailerBytes = 16;
+Bytes EncodeColumnDirectory(const ColumnFile& file);
+
+// Where the directory stands, by the last kColumnTrailerBytes of a file of `file_bytes`.
+// DATA_LOSS: it is no column file, one of another version, or cut off.
+StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_bytes);
+// DATA_LOSS: malformed, or a part lies outside of the file.
+StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, std::uint64_t file_bytes);
+
+}  // namespace carillon::sql

@@ -1,0 +1,311 @@
+#include "query/columns/column_maker.h"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <map>
+
+#include "base/hash.h"
+#include "base/time/event_time.h"
+#include "query/columns/field_column.h"
+#include "query/events/scan.h"
+#include "query/values/json_scanner.h"
+
+namespace carillon::sql {
+namespace {
+
+constexpr std::size_t kMostFields = 2000;  // of a block, objects included
+constexpr int kMaxDepth = 32;
+constexpr std::size_t kFlushRows = 1024;  // their words fit the processor's cache
+constexpr std::size_t kCostPercent = 45;  // of what the chunks take
+constexpr std::size_t kRecordBytes = 48;  // of a chunk on disk, beside its key and value
+constexpr std::size_t kChunkBytes = 10;   // of a chunk in the directory
+
+// A member of objects at one place. It is a field, unless only objects stand there.
+struct Member {
+  std::string name;
+  std::string written;                       // as it stands in events, with quotes and colon
+  std::size_t told = std::size(kTimeNames);  // place in kTimeNames, if it tells the time
+  std::vector<std::string> path;
+  std::vector<Member*> inside;  // members of the objects that stand there
+  std::size_t next = 0;         // of `inside`: events of one writer name them in one order
+  std::uint64_t met_in = 0;     // the last event that has it
+  bool is_met = false;          // in this block
+  bool has_objects = false;
+  bool has_lists = false;
+  FieldColumn column;
+};
+
+struct Stored {
+  const Member* member = nullptr;
+  EncodedColumn column;
+};
+
+}  // namespace
+
+struct ColumnMaker::State {
+  std::deque<Member> members{1};  // the first is the event itself
+  std::uint64_t event = 0;        // counts all that were begun
+  std::size_t rows = 0;
+  std::size_t flushed_rows = 0;
+  std::uint64_t stored_bytes = 0;
+  std::size_t raw_bytes = 0;
+  std::vector<ColumnBlock::Chunk> chunks;
+  std::vector<ChunkKey> names;
+  std::map<ChunkKey, std::uint32_t> name_indexes;
+  std::vector<std::int64_t> times;
+  Scratch scratch;
+  std::array<std::string_view, std::size(kTimeNames)> told;  // tokens of this event
+  std::array<std::string, std::size(kTimeNames)> last_told;
+  std::int64_t last_second = -1;
+  std::int64_t last_time = 0;
+
+  Member* TakeName(JsonScanner* json, Member* outer);
+  bool ReadValue(JsonScanner* json, Member* member);
+  bool ReadObject(JsonScanner* json, Member* object, int depth);
+  bool ReadEvent(std::string_view line, std::size_t readable, std::int64_t second);
+  std::int64_t Time(std::int64_t second);
+  std::uint32_t IndexOfName(ChunkKey key);
+  std::vector<Stored> EncodeFields(std::size_t room) const;
+  void Flush();
+  void Clear();
+};
+
+ColumnMaker::ColumnMaker() : state_(std::make_unique<State>()) {}
+ColumnMaker::~ColumnMaker() = default;
+ColumnMaker& ColumnMaker::operator=(ColumnMaker&&) noexcept = default;
+
+// The member whose name comes next. nullptr: none does, or there are too many.
+Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
+  std::vector<Member*>& inside = outer->inside;
+  if (outer->next < inside.size()) {
+    Member* const expected = inside[outer->next];
+    if (json->Take(expected->written)) {
+      ++outer->next;
+      return expected;
+    }
+  }
+  std::string_view name;
+  bool has_escapes = false;
+  if (!json->TakeString(&name, &has_escapes) || !json->Take(':')) return nullptr;
+  const std::string_view written = name;
+  if (has_escapes) {
+    std::string* const plain = scratch.New();
+    AppendUnescaped(name, plain);
+    name = *plain;
+  }
+  for (std::size_t i = 0; i < inside.size(); ++i) {
+    const std::size_t at = (outer->next + i) % inside.size();
+    if (inside[at]->name != name) continue;
+    outer->next = at + 1;
+    return inside[at];
+  }
+  if (members.size() > kMostFields) return nullptr;
+  Member& member = members.emplace_back();
+  inside.push_back(&member);
+  outer->next = inside.size();
+  member.name = name;
+  member.written = fmt::format("\"{}\":", written);
+  member.path = outer->path;
+  member.path.emplace_back(name);
+  if (member.path.size() == 1) {
+    const auto* const told = std::find(std::begin(kTimeNames), std::end(kTimeNames), name);
+    member.told = static_cast<std::size_t>(told - std::begin(kTimeNames));
+  }
+  return &member;
+}
+
+// Of anything but an object.
+bool ColumnMaker::State::ReadValue(JsonScanner* json, Member* member) {
+  const char* const begin = json->at();
+  Word word{.bytes = {}, .is_string = json->Peek() == '"'};
+  if (word.is_string) {
+    bool has_escapes = false;
+    if (!json->TakeString(&word.bytes, &has_escapes)) return false;
+    if (has_escapes) {
+      std::string* const plain = scratch.New();
+      AppendUnescaped(word.bytes, plain);
+      word.bytes = *plain;
+    }
+  } else {
+    if (!json->Skip()) return false;
+    word.bytes = {begin, json->at()};
+  }
+  if (*begin == '[') {
+    member->has_lists = true;
+  } else if (member->told < told.size()) {
+    told[member->told] = {begin, json->at()};
+  }
+  return member->column.Add(rows, word);
+}
+
+bool ColumnMaker::State::ReadObject(JsonScanner* json, Member* object, int depth) {
+  if (!json->Take('{') || depth > kMaxDepth) return false;
+  if (json->Take('}')) return true;
+  object->next = 0;
+  do {
+    if (json->Peek() != '"') return false;
+    Member* const member = TakeName(json, object);
+    if (member == nullptr || member->met_in == event) return false;
+    member->met_in = event;
+    member->is_met = true;
+    const bool is_object = json->Peek() == '{';
+    member->has_objects = member->has_objects || is_object;
+    if (!(is_object ? ReadObject(json, member, depth + 1) : ReadValue(json, member))) return false;
+  } while (json->Take(','));
+  return json->Take('}');
+}
+
+// Many events in a row tell the same.
+std::int64_t ColumnMaker::State::Time(std::int64_t second) {
+  if (second == last_second && std::equal(told.begin(), told.end(), last_told.begin())) {
+    return last_time;
+  }
+  std::array<Value, std::size(kTimeNames)> values;
+  for (std::size_t i = 0; i < told.size(); ++i) {
+    last_told[i] = told[i];
+    JsonScanner json(told[i], told[i].size());
+    if (!told[i].empty()) (void)TakeScalar(&json, &scratch, &values[i]);  // it was read before
+  }
+  last_second = second;
+  last_time = TimeOfEvent(values, second) - second;
+  return last_time;
+}
+
+bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
+                                   std::int64_t second) {
+  ++event;
+  scratch.Clear();
+  told = {};
+  JsonScanner json(line, readable);
+  if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0' ||
+      json.at() != line.data() + line.size()) {
+    return false;
+  }
+  times.push_back(Time(second));
+  ++rows;
+  return true;
+}
+
+std::uint32_t ColumnMaker::State::IndexOfName(ChunkKey key) {
+  key.epoch = {};
+  key.number = 0;
+  const auto [found, is_new] =
+      name_indexes.try_emplace(key, static_cast<std::uint32_t>(names.size()));
+  if (is_new) names.push_back(std::move(key));
+  return found->second;
+}
+
+void ColumnMaker::State::Flush() {
+  for (Member& member : members) member.column.Flush();
+  flushed_rows = rows;
+}
+
+bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
+  if (ndjson.size() > kMaxRawBytes) return false;
+  const std::size_t raw_bytes = ndjson.size();
+  const std::size_t before = state_->rows;
+  const auto second = static_cast<std::int64_t>(chunk.key.epoch.value()) * kSecondUs;
+  while (!ndjson.empty()) {
+    const std::string_view line = ndjson.substr(0, ndjson.find('\n'));
+    if (!line.empty() && !state_->ReadEvent(line, ndjson.size(), second)) {
+      for (Member& member : state_->members) member.column.CutTo(before);
+      state_->times.resize(before);
+      state_->rows = before;
+      return false;
+    }
+    ndjson.remove_prefix(std::min(ndjson.size(), line.size() + 1));
+  }
+  const std::string key = ToString(chunk.key);
+  state_->chunks.push_back({.key_hash = Hash64(key),
+                            .value_crc = chunk.value_crc,
+                            .events = static_cast<std::uint32_t>(state_->rows - before),
+                            .epoch = chunk.key.epoch.value(),
+                            .number = chunk.key.number,
+                            .name = state_->IndexOfName(chunk.key),
+                            .first_row = static_cast<std::uint32_t>(before),
+                            .value_bytes = chunk.value_bytes,
+                            .raw_bytes = static_cast<std::uint32_t>(raw_bytes)});
+  state_->raw_bytes += raw_bytes;
+  if (state_->rows >= state_->flushed_rows + kFlushRows) state_->Flush();
+  state_->stored_bytes += kRecordBytes + key.size() + chunk.value_bytes;
+  return true;
+}
+
+bool ColumnMaker::IsFull() const {
+  return state_->rows >= kBlockEvents || state_->chunks.size() >= kMaxBlockChunks ||
+         state_->raw_bytes >= kBlockRawBytes;
+}
+bool ColumnMaker::empty() const {
+  return state_->chunks.empty();
+}
+
+std::size_t ColumnMaker::events() const {
+  return state_->rows;
+}
+
+// One for each member that was met; together they take at most `room` bytes.
+std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room) const {
+  std::vector<Stored> all;
+  std::size_t bytes = 0;
+  for (const Member& member : members) {
+    if (!member.is_met) continue;
+    all.push_back({&member, member.has_objects ? EncodedColumn() : member.column.Encode(rows)});
+    bytes += all.back().column.bytes.size();
+  }
+  while (bytes > room) {
+    Stored& largest = *std::ranges::max_element(
+        all, {}, [](const Stored& one) { return one.column.bytes.size(); });
+    const std::size_t before = largest.column.bytes.size();
+    const bool was_kept = largest.column.form != ColumnValues::Form::kLeftOut;
+    largest.column = was_kept ? largest.member->column.EncodeFilters(rows) : EncodedColumn();
+    if (largest.column.bytes.size() >= before) largest.column = EncodedColumn();
+    bytes -= before - largest.column.bytes.size();
+  }
+  return all;
+}
+
+void ColumnMaker::State::Clear() {
+  rows = 0;
+  flushed_rows = 0;
+  stored_bytes = 0;
+  raw_bytes = 0;
+  chunks.clear();
+  names.clear();
+  name_indexes.clear();
+  times.clear();
+  if (members.size() > kMostFields / 2) {
+    members.clear();
+    members.emplace_back();
+  }
+  for (Member& member : members) {
+    member.is_met = member.has_objects = member.has_lists = false;
+    member.column = FieldColumn();
+  }
+}
+
+ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
+  state_->Flush();
+  ColumnBlock block{.offset = offset};
+  const auto append = [&](const EncodedColumn& column) {
+    file->append(column.bytes);
+    block.size += column.bytes.size();
+    return HeadOf(column, offset + block.size - column.bytes.size());
+  };
+  block.times = append(EncodeIntegers(state_->times));
+  const std::size_t limit = state_->stored_bytes * kCostPercent / 100;
+  const std::size_t taken = block.size + state_->chunks.size() * kChunkBytes;
+  for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken))) {
+    block.fields.push_back({.path = one.member->path,
+                            .form = one.column.form,
+                            .has_objects = one.member->has_objects,
+                            .has_lists = one.member->has_lists,
+                            .part = append(one.column)});
+  }
+  block.chunks = std::move(state_->chunks);
+  block.names = std::move(state_->names);
+  state_->Clear();
+  return block;
+}
+
+}  // namespace carillon::sql

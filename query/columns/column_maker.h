@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "base/model/chunk_info.h"
+#include "query/columns/column_file.h"
+
+namespace carillon::sql {
+
+// Makes blocks of a column file of the events of chunks. One caller at a time.
+//
+// Every field is kept, as long as a block takes at most 0.45 of what its chunks take on disk.
+// Beyond that the largest columns are replaced by their filters, and then the largest filters are
+// dropped.
+//
+// Memory: the different values of a block, and 8 bytes for each value that is not null.
+class ColumnMaker {
+ public:
+  // A block ends with the chunk that makes it so large.
+  static constexpr std::size_t kBlockEvents = 65'536;
+  static constexpr std::size_t kBlockRawBytes = std::size_t{64} << 20;
+  // Larger chunks are not taken, so that the memory is bounded.
+  static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
+
+  ColumnMaker();
+  ~ColumnMaker();
+  ColumnMaker& operator=(ColumnMaker&&) noexcept;
+
+  // Adds a chunk: all its events, or none. Requires: the block is not full. False: it is too
+  // large, has a line that is no JSON object or names something twice, has a number beyond the
+  // range of a double, or has more fields than are kept count of; queries read such a chunk itself.
+  bool Add(const ChunkInfo& chunk, ByteSpan ndjson);
+
+  bool IsFull() const;
+  bool empty() const;
+  std::size_t events() const;  // of the block at hand
+
+  // The block of all that was added since the last call. Its bytes are appended to `file`, whose
+  // end is at `offset` of the column file.
+  ColumnBlock Finish(std::uint64_t offset, Bytes* file);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace carillon::sql

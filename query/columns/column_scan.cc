@@ -1,0 +1,263 @@
+#include "query/columns/column_scan.h"
+
+#include <algorithm>
+#include <iterator>
+#include <numeric>
+#include <optional>
+#include <utility>
+
+#include "base/time/event_time.h"
+#include "query/columns/block_columns.h"
+#include "query/columns/block_evaluator.h"
+#include "query/columns/block_filters.h"
+#include "query/columns/block_top.h"
+
+namespace carillon::sql {
+namespace {
+
+// The expressions over events, other than the conditions.
+std::vector<const Expression*> ExpressionsBehindWhere(const Query& query) {
+  std::vector<const Expression*> all;
+  for (const Expression& key : query.keys) all.push_back(&key);
+  for (const Aggregate& aggregate : query.aggregates) {
+    if (aggregate.argument) all.push_back(&*aggregate.argument);
+    if (aggregate.filter) all.push_back(&*aggregate.filter);
+  }
+  if (query.groups) return all;
+  for (const Output& output : query.outputs) all.push_back(&output.value);
+  for (const SortKey& key : query.order) all.push_back(&key.value);
+  return all;
+}
+
+RowClasses ClassesOfKeys(std::span<const ValueVector> keys, std::size_t rows) {
+  RowClassifier classifier(rows);
+  for (const ValueVector& key : keys) {
+    if (key.scale) {
+      classifier.SplitByNumbers([&](std::size_t i) { return key.numbers[i]; });
+    } else {
+      classifier.Split(key.values.size(), [&](std::size_t i) { return key.codes[i]; });
+    }
+  }
+  return classifier.Finish();
+}
+
+// The scan of one block.
+class BlockScan {
+ public:
+  BlockScan(const Query* query, Partial* partial, const ColumnBlock* block, const ReadPart* read)
+      : query_(*query),
+        partial_(partial),
+        block_(*block),
+        columns_(query, block, read),
+        evaluator_(&columns_, partial) {}
+
+  // As ColumnScan::Add. Adds the events that it answers for to `*events`.
+  StatusOr<std::vector<std::uint32_t>> Run(std::span<const std::uint32_t> asked,
+                                           std::uint64_t* events);
+
+ private:
+  StatusOr<std::vector<std::uint32_t>> SelectChunks(std::span<const std::uint32_t> asked);
+  Status SelectTimes(std::span<const std::uint32_t> chunks);
+  Status Select(const Expression& condition);
+  std::vector<std::uint32_t> ChunksOfRows();
+  Status AddEachRow();
+  Status AddToGroups();
+  StatusOr<std::optional<RowBatch>> ComputeBatch(RowSpan rows);
+
+  const Query& query_;
+  Partial* const partial_;
+  const ColumnBlock& block_;
+  BlockColumns columns_;
+  BlockEvaluator evaluator_;
+  std::vector<std::uint32_t> rows_;  // that may still count
+};
+
+StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_t> asked,
+                                                    std::uint64_t* events) {
+  ASSIGN_OR_RETURN(const std::vector<std::uint32_t> chunks, SelectChunks(asked));
+  RETURN_IF_ERROR(SelectTimes(chunks));
+  const bool has_events = !rows_.empty();
+  const auto conditions =
+      std::span(query_.conditions).first(query_.conditions.size() - query_.chunk_conditions);
+  for (const Expression& condition : conditions) {
+    RETURN_IF_ERROR(Select(condition));
+    if (evaluator_.BytesOfNotes() > BlockEvaluator::kRoom) return chunks;
+  }
+  const bool are_rows_exact =
+      std::ranges::all_of(conditions, [&](const Expression& one) { return columns_.Has(one); });
+  if (are_rows_exact && !query_.groups && query_.limit != Query::kNoLimit &&
+      std::ranges::all_of(query_.order,
+                          [&](const SortKey& key) { return columns_.Has(key.value); })) {
+    RETURN_IF_ERROR(KeepFirstRows(query_, *partial_, &columns_, &evaluator_, &rows_));
+  }
+  std::vector<std::uint32_t> left;
+  if (!are_rows_exact || !std::ranges::all_of(ExpressionsBehindWhere(query_), [&](const auto* one) {
+        return columns_.Has(*one);
+      })) {
+    left = ChunksOfRows();
+  } else if (!rows_.empty()) {
+    RETURN_IF_ERROR(query_.groups ? AddToGroups() : AddEachRow());
+  }
+  RETURN_IF_ERROR(evaluator_.ReportWarnings(left));
+  if (has_events) partial_->warnings()->NoteMissingFields(columns_.MissingFields());
+  for (const std::uint32_t chunk : chunks) *events += block_.chunks[chunk].events;
+  for (const std::uint32_t chunk : left) *events -= block_.chunks[chunk].events;
+  return left;
+}
+
+// As MayCount. The first row of each chunk stands for it, also in warnings.
+StatusOr<std::vector<std::uint32_t>> BlockScan::SelectChunks(std::span<const std::uint32_t> asked) {
+  const EpochRange seconds = SecondsOf(query_.times);
+  std::vector<std::uint32_t> chunks;
+  chunks.reserve(asked.size());
+  std::ranges::copy_if(asked, std::back_inserter(chunks), [&](std::uint32_t index) {
+    const ColumnBlock::Chunk& chunk = block_.chunks[index];
+    return chunk.events > 0 && chunk.epoch >= seconds.first.value() &&
+           chunk.epoch < seconds.limit.value();
+  });
+  for (const Expression& condition : std::span(query_.conditions).last(query_.chunk_conditions)) {
+    std::vector<std::uint32_t> rows(chunks.size());
+    std::ranges::transform(chunks, rows.begin(),
+                           [&](std::uint32_t index) { return block_.chunks[index].first_row; });
+    ASSIGN_OR_RETURN(const std::vector<std::uint32_t> passed, evaluator_.Select(condition, rows));
+    chunks = RowsAt(chunks, passed);
+  }
+  return chunks;
+}
+
+// Starts with the rows of `chunks` that lie in the query's time range.
+Status BlockScan::SelectTimes(std::span<const std::uint32_t> chunks) {
+  rows_.resize(chunks.empty() ? 0 : block_.events());
+  auto end = rows_.begin();
+  for (const std::uint32_t index : chunks) {
+    const ColumnBlock::Chunk& chunk = block_.chunks[index];
+    const auto begin = std::exchange(end, end + chunk.events);
+    std::iota(begin, end, chunk.first_row);
+    const auto second = static_cast<std::int64_t>(chunk.epoch) * kSecondUs;
+    if (second >= query_.times.first && second + kSecondUs <= query_.times.limit) continue;
+    ASSIGN_OR_RETURN(const std::span<const std::uint64_t> times, columns_.LoadTimes());
+    end = std::remove_if(begin, end, [&, scale = columns_.time_scale()](std::uint32_t row) {
+      const std::int64_t time = scale.scaling.Scaled(times[row]);
+      return time < query_.times.first || time >= query_.times.limit;
+    });
+  }
+  rows_.erase(end, rows_.end());
+  return OkStatus();
+}
+
+// If the block lacks a field of the condition, it may still have filters that rule out rows.
+Status BlockScan::Select(const Expression& condition) {
+  if (rows_.empty()) return OkStatus();
+  if (columns_.Has(condition)) {
+    ASSIGN_OR_RETURN(const std::vector<std::uint32_t> passed, evaluator_.Select(condition, rows_));
+    rows_ = RowsAt(rows_, passed);
+    return OkStatus();
+  }
+  const std::optional<WordSearch> search = WordSearch::Of(condition);
+  if (!search) return OkStatus();
+  ASSIGN_OR_RETURN(ColumnValues* const values, columns_.FieldOf(search->slot()));
+  if (values == nullptr) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::uint32_t> candidates, values->Find(*search));
+  std::vector<std::uint32_t> both;
+  std::ranges::set_intersection(rows_, candidates, std::back_inserter(both));
+  rows_ = std::move(both);
+  return OkStatus();
+}
+
+std::vector<std::uint32_t> BlockScan::ChunksOfRows() {
+  std::vector<std::uint32_t> chunks;
+  if (!rows_.empty()) columns_.LoadChunks();
+  for (const std::uint32_t row : rows_) {
+    const std::uint32_t chunk = columns_.ChunkOf(row);
+    if (chunks.empty() || chunks.back() != chunk) chunks.push_back(chunk);
+  }
+  return chunks;
+}
+
+Status BlockScan::AddEachRow() {
+  BlockColumns::Inputs inputs;
+  for (const Expression* expression : ExpressionsBehindWhere(query_)) {
+    ForEachSlot(*expression, [&](std::uint32_t slot) { inputs.slots.push_back(slot); });
+  }
+  std::ranges::sort(inputs.slots);
+  inputs.slots.erase(std::unique(inputs.slots.begin(), inputs.slots.end()), inputs.slots.end());
+  RETURN_IF_ERROR(columns_.Load(inputs, rows_));
+  columns_.LoadChunks();
+  for (const std::uint32_t row : rows_) {
+    RETURN_IF_ERROR(partial_->AddPassed(columns_.Fill(inputs, row), columns_.PlaceOf(row)));
+  }
+  return OkStatus();
+}
+
+// All rows are one batch, unless their values take too much memory.
+Status BlockScan::AddToGroups() {
+  std::size_t size = rows_.size();
+  for (RowSpan rest = rows_; !rest.empty();) {
+    const std::size_t notes = evaluator_.notes();
+    ASSIGN_OR_RETURN(const auto batch, ComputeBatch(rest.first(std::min(size, rest.size()))));
+    if (batch) {
+      RETURN_IF_ERROR(partial_->AddBatch(*batch));
+      RETURN_IF_ERROR(evaluator_.ReportWarnings({}));
+      rest = rest.subspan(batch->classes.of_rows.size());
+      continue;
+    }
+    evaluator_.DropNotes(notes);
+    size = (std::min(size, rest.size()) + 1) / 2;
+    // Damage must show before the first batch is added.
+    for (const Expression* expression : ExpressionsBehindWhere(query_)) {
+      RETURN_IF_ERROR(columns_.LoadAll(*expression));
+    }
+  }
+  return OkStatus();
+}
+
+// nullopt: the rows are too many.
+StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
+  std::size_t room = BlockEvaluator::kRoom;
+  const auto too_many = [&]() -> StatusOr<std::optional<RowBatch>> {
+    if (rows.size() > 1) return std::nullopt;
+    return InvalidArgument("functions build strings of more than {} MiB for one row",
+                           BlockEvaluator::kRoom >> 20);
+  };
+  RowBatch batch;
+  for (const Expression& key : query_.keys) {
+    ASSIGN_OR_RETURN(std::optional<ValueVector> values, evaluator_.Compute(key, rows, &room));
+    if (!values) return too_many();
+    batch.keys.push_back(*std::move(values));
+  }
+  batch.classes = ClassesOfKeys(batch.keys, rows.size());
+  for (const Aggregate& aggregate : query_.aggregates) {
+    auto& [passed, argument] = batch.aggregates.emplace_back();
+    if (aggregate.filter) {
+      ASSIGN_OR_RETURN(passed, evaluator_.Select(*aggregate.filter, rows));
+    }
+    if (aggregate.kind == AggregateKind::kFirst) {
+      RETURN_IF_ERROR(
+          KeepFirstOfClasses(*aggregate.argument, batch.classes, rows, &columns_, &passed));
+    }
+    const std::size_t bytes = passed ? passed->capacity() * sizeof(std::uint32_t) : 0;
+    if (bytes > room) return too_many();
+    room -= bytes;
+    if (!aggregate.argument) continue;
+    const std::vector<std::uint32_t> some =
+        passed ? RowsAt(rows, *passed) : std::vector<std::uint32_t>();
+    const RowSpan own = passed ? RowSpan(some) : rows;
+    ASSIGN_OR_RETURN(argument, aggregate.kind == AggregateKind::kCount
+                                   ? evaluator_.ComputePresence(*aggregate.argument, own, &room)
+                                   : evaluator_.Compute(*aggregate.argument, own, &room));
+    if (!argument) return too_many();
+  }
+  return batch;
+}
+
+}  // namespace
+
+ColumnScan::ColumnScan(const Query* query, Partial* partial, ReadPart read)
+    : query_(query), partial_(partial), read_(std::move(read)) {}
+
+StatusOr<std::vector<std::uint32_t>> ColumnScan::Add(const ColumnBlock& block,
+                                                     std::span<const std::uint32_t> chunks) {
+  return BlockScan(query_, partial_, &block, &read_).Run(chunks, &events_);
+}
+
+}  // namespace carillon::sql

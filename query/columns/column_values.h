@@ -1,0 +1,166 @@
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/status.h"
+#include "query/columns/block_filters.h"
+#include "query/columns/word_page.h"
+#include "query/values/value.h"
+
+// Reads one column of a block (docs/FORMATS.md, "Column file"). FieldColumn writes it. Pure.
+namespace carillon::sql {
+
+// Bytes of a file that are read together.
+struct FilePart {
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+  std::uint32_t crc = 0;
+};
+// Returns the bytes of a part, whose CRC it has checked.
+using ReadPart = std::function<StatusOr<Bytes>(const FilePart&)>;
+
+// Maps the unsigned numbers of a column to values. A greater number is a greater value; 0 is null.
+struct Scaling {
+  static constexpr std::uint8_t kMaxScale = 9;
+  // In `scale`: the numbers are the bits of doubles, in an order-preserving form.
+  static constexpr std::uint8_t kBinary = 255;
+  static constexpr std::int64_t kPowers[kMaxScale + 1] = {
+      1, 10, 100, 1'000, 10'000, 100'000, 1'000'000, 10'000'000, 100'000'000, 1'000'000'000};
+
+  std::uint8_t scale = 0;           // digits behind the point; 0: all values are integers
+  bool wholes_are_integers = true;  // else they are doubles: 12.0
+  std::int64_t least = 0;
+  std::uint64_t step = 1;
+
+  // The value times 10^scale. Requires: `number` is not 0, and `scale` is not kBinary.
+  std::int64_t Scaled(std::uint64_t number) const {
+    return static_cast<std::int64_t>(static_cast<std::uint64_t>(least) + step * (number - 1));
+  }
+  // The value as ToDouble returns it. Requires: `number` is not 0.
+  double DoubleOf(std::uint64_t number) const {
+    if (scale != kBinary) {
+      return static_cast<double>(Scaled(number)) / static_cast<double>(kPowers[scale]);
+    }
+    constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
+    return std::bit_cast<double>((number & kSign) != 0 ? number ^ kSign : ~number);
+  }
+  Value ValueOf(std::uint64_t number) const {
+    if (number == 0) return Value::Null();
+    if (scale == 0) return Value::Integer(Scaled(number));
+    constexpr double kMaxWhole = 0x1p63;
+    const double value = DoubleOf(number);
+    if (wholes_are_integers && value >= -kMaxWhole && value < kMaxWhole) {
+      const auto whole = static_cast<std::int64_t>(value);
+      if (static_cast<double>(whole) == value) return Value::Integer(whole);
+    }
+    return Value::Double(value);
+  }
+};
+
+// The values of a field in the rows of a block, exactly as EventReader returns them. Open reads
+// only the column's head. The Load functions read and decode the rest, each piece at most once.
+//
+// Errors: those of `read`, and DATA_LOSS for malformed bytes. One caller at a time.
+class ColumnValues {
+ public:
+  enum class Form : std::uint8_t {
+    kLeftOut = 0,  // no values, at most filters: only Find works
+    kWords = 1,    // a dictionary of any values, and the code of each row
+    kNumbers = 2,  // numbers with many different values
+  };
+
+  // How the codes of kWords are stored. But for kPlain, 0 is null and 1 is the next new word.
+  enum class CodeLayout : std::uint8_t {
+    kPlain = 0,
+    kFromFirst = 1,  // the code plus 1: for values of which some are frequent
+    kFromLast = 2,   // the next new code minus the code, plus 1: for values that recur soon
+  };
+
+  // `read` outlives the result.
+  static StatusOr<ColumnValues> Open(const ReadPart* read, Form form, const FilePart& head,
+                                     std::size_t rows);
+
+  Form form() const { return form_; }
+  std::size_t rows() const { return rows_; }
+
+  // Loads codes() or numbers(). Cost: 1 to 3 ns a row.
+  Status LoadRows();
+  // LoadRows, and all words. Cost: 1 to 2 ns for each byte of the words.
+  Status Load();
+  // LoadRows, and only the pages of words that `rows` use.
+  Status Load(std::span<const std::uint32_t> rows);
+
+  // The rows for which the condition of `search` may be true or raise a warning, ascending. The
+  // caller evaluates the condition for them; they are loaded. Pages that the filters rule out are
+  // not read, and if no word matches, neither are the codes.
+  StatusOr<std::vector<std::uint32_t>> Find(const WordSearch& search);
+
+  // Requires: the row is loaded. Strings live as long as this object, also if it is moved.
+  Value At(std::size_t row) const {
+    return form_ == Form::kWords ? word(codes_[row]) : scaling_.ValueOf(numbers_[row]);
+  }
+
+  // Of kWords. Code 0 is null, and no other is. The other codes ascend with their first row. Two
+  // words are equal only if events spell one value in two ways, such as 1 and 1.0.
+  std::size_t word_count() const { return word_count_; }  // with null; known after Open
+  std::span<const std::uint32_t> codes() const { return codes_; }
+  // Requires: the word is loaded.
+  Value word(std::uint32_t code) const {
+    if (code == 0) return Value::Null();
+    return pages_[(code - 1) >> page_bits_].words.At((code - 1) & ((1U << page_bits_) - 1));
+  }
+
+  // Of kNumbers. The bounds leave out null, and are known after Open; 0: all rows are null.
+  std::span<const std::uint64_t> numbers() const { return numbers_; }
+  const Scaling& scaling() const { return scaling_; }
+  std::uint64_t least_number() const { return least_number_; }
+  std::uint64_t greatest_number() const { return greatest_number_; }
+  Value OfNumber(std::uint64_t number) const { return scaling_.ValueOf(number); }
+
+ private:
+  // Bytes that stand in the head, or in a part of their own.
+  struct Piece {
+    FilePart part;
+    ByteSpan in_head;
+  };
+  struct Page {
+    Piece piece;
+    PageFilter filter;
+    WordPage words;  // empty: not loaded
+  };
+
+  class HeadReader;
+
+  Status TakeHead(const FilePart& head);
+  Status LoadCodes(ByteSpan bytes);
+  StatusOr<ByteSpan> BytesOf(const Piece& piece, Bytes* buffer) const;
+  std::size_t SizeOfPage(std::size_t page) const;
+  Status LoadPage(std::size_t page);
+  StatusOr<std::vector<std::uint32_t>> FindWords(const WordSearch& search);
+  StatusOr<std::vector<std::uint32_t>> FindNumbers(const WordSearch& search);
+
+  const ReadPart* read_ = nullptr;
+  Form form_ = Form::kLeftOut;
+  std::size_t rows_ = 0;
+  SharedBytes head_;
+  Piece of_rows_;  // codes or numbers
+  bool has_rows_ = false;
+
+  std::size_t word_count_ = 0;
+  unsigned page_bits_ = 0;  // a page has 2^page_bits_ words; of kLeftOut: rows
+  std::vector<Page> pages_;
+  std::vector<std::uint32_t> codes_;
+
+  Scaling scaling_;
+  std::uint64_t least_number_ = 0;
+  std::uint64_t greatest_number_ = 0;
+  std::vector<std::uint64_t> numbers_;
+};
+
+}  // namespace carillon::sql

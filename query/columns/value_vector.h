@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "query/columns/column_values.h"
+#include "query/columns/row_classes.h"
+#include "query/values/value.h"
+
+// The values of expressions in many rows at once. Plain data.
+namespace carillon::sql {
+
+// `*to = value`, member by member. A value that was just built is still on its way to the cache in
+// small pieces, and the wide loads of a plain copy would wait for all of them.
+inline void Assign(const Value& value, Value* to) {
+  to->kind = value.kind;
+  to->months = value.months;
+  std::memcpy(&to->integer, &value.integer, sizeof value.integer);
+  to->text = {value.text.data(), value.text.size()};
+}
+
+// Maps unsigned numbers to values. A greater number is a greater value; 0 is null.
+struct NumberScale {
+  Scaling scaling;
+  bool is_time = false;  // the scaled numbers are microseconds since 1970
+
+  Value ValueOf(std::uint64_t number) const {
+    return is_time && number != 0 ? Value::Time(scaling.Scaled(number)) : scaling.ValueOf(number);
+  }
+};
+
+// Either a number for each row, or a code for each row and a value for each code.
+struct ValueVector {
+  std::optional<NumberScale> scale;  // set: it has numbers
+  std::vector<std::uint64_t> numbers;
+
+  std::vector<std::uint32_t> codes;
+  std::vector<Value> values;  // two may be equal
+  // The strings that functions built. Other strings belong to the columns or the query.
+  std::unique_ptr<std::deque<std::string>> texts;
+
+  Value At(std::size_t row) const {
+    return scale ? scale->ValueOf(numbers[row]) : values[codes[row]];
+  }
+};
+
+// Rows that meet the conditions of a query that groups.
+struct RowBatch {
+  struct Input {
+    std::optional<std::vector<std::uint32_t>> passed;  // the rows to add; none: all
+    std::optional<ValueVector> argument;               // in these rows; none: count(*)
+  };
+  std::vector<ValueVector> keys;
+  RowClasses classes;  // the rows of a class have equal keys
+  std::vector<Input> aggregates;
+};
+
+}  // namespace carillon::sql

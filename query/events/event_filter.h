@@ -1,0 +1,46 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/model/chunk_key.h"
+#include "base/status.h"
+#include "base/time/clock.h"
+#include "query/events/field_check.h"
+#include "query/plan/query.h"
+
+namespace carillon {
+
+// A condition in SQL over events, as it stands behind WHERE. Threads: one caller at a time.
+class EventFilter {
+ public:
+  using Warn = std::function<void(const std::string& warning)>;
+
+  // INVALID_ARGUMENT: no condition; the message has the position. Relative times count from `now`.
+  // `warn` gets the warnings of the first chunk that has any; it may be null.
+  static StatusOr<std::unique_ptr<EventFilter>> Make(const std::string& condition, WallTime now,
+                                                     Warn warn = {});
+
+  // The lines of a chunk that meet it, in their order. INVALID_ARGUMENT: a name means two fields.
+  StatusOr<Bytes> Choose(const ChunkKey& key, ByteSpan events) const;
+  // For the end of a range: warnings of the fields that no event so far had. Requires: a `warn`.
+  // `is_filtered`: the range has left out chunks for their keys.
+  std::vector<std::string> UnknownFields(bool is_filtered) const;
+
+ private:
+  EventFilter(std::shared_ptr<const sql::Query> query, Warn warn)
+      : query_(std::move(query)),
+        warn_(std::move(warn)),
+        fields_(query_.get(), warn_ ? sql::FieldsOf(*query_) : std::vector<sql::FieldPath>()) {}
+  const std::shared_ptr<const sql::Query> query_;
+  mutable Warn warn_;  // null once it has been called
+  mutable sql::FieldCheck fields_;
+};
+
+inline constexpr char kWhereHelp[] =
+    "only events that meet a condition in SQL: \"ms > 100 AND page = 'home'\"";
+
+}  // namespace carillon

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "base/ids.h"
+#include "base/model/bucket.h"
+
+namespace carillon {
+
+inline constexpr std::string_view kExpiredRange = "the range begins before the ttl of ";
+
+// The warning for a range that reaches further back than the bucket `name` keeps events; otherwise
+// empty. `epoch >= 0` and `epoch > 0` mean all that is kept, and get none. Pure.
+inline std::string ExpiredRangeWarning(std::string_view name, const BucketProperties& bucket,
+                                       const EpochRange& range, std::uint64_t now_seconds) {
+  // A client that asks for exactly the ttl has its own clock, and may round the start down.
+  const std::uint64_t margin = 2 + bucket.ttl_seconds / 1000;
+  if (bucket.ttl_seconds == 0 || range.first.value() <= 1 || range.first >= range.limit ||
+      range.first.value() + bucket.ttl_seconds + margin >= now_seconds) {
+    return "";
+  }
+  return fmt::format("{}{}, which keeps only the last {}", kExpiredRange, name,
+                     FormatTtl(bucket.ttl_seconds));
+}
+
+}  // namespace carillon

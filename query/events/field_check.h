@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "query/events/field_survey.h"
+#include "query/plan/query.h"
+
+// Finds the fields of a query that no event has, and the names that may have been meant. Pure.
+namespace carillon::sql {
+
+// Stands for a field in Warnings::missing_fields. It is stored, so it must never change.
+std::uint32_t FieldIdOf(const FieldPath& path);
+
+// The fields of events that a query reads.
+std::vector<FieldPath> FieldsOf(const Query& source);
+
+// Looks for fields in events, until it has found them all. One caller at a time.
+class FieldCheck {
+ public:
+  // `missing`: the fields of `source` that were not found so far. `source` outlives this.
+  FieldCheck(const Query* source, std::vector<FieldPath> missing);
+
+  // `absent`: the FieldIdOf fields that a scan has not met in these events. It saves a second scan.
+  void Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent = {});
+
+  bool has_events() const { return survey_.events() > 0; }
+  // No field is left to report. The arguments of coalesce are alternatives: one of them is enough.
+  bool is_done() const { return missing_.empty(); }
+  // One warning for each field that is left. `is_filtered`: chunks were skipped for their keys.
+  std::vector<std::string> Texts(bool is_filtered) const;
+
+ private:
+  void DropAlternatives();
+  std::string HintFor(const FieldPath& path) const;
+
+  const Query* const source_;
+  std::vector<FieldPath> missing_;
+  FieldSurvey survey_;  // of the first events of each chunk
+};
+
+}  // namespace carillon::sql

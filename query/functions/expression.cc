@@ -1,0 +1,595 @@
+#include "query/functions/expression.h"
+
+#include <algorithm>
+
+#include <absl/container/inlined_vector.h>
+
+#include "base/text/ascii.h"
+#include "base/time/event_time.h"
+#include "query/functions/functions.h"
+#include "query/functions/pattern.h"
+#include "query/functions/warnings.h"
+#include "query/values/compound.h"
+#include "query/values/lookup_table.h"
+#include "query/values/time_text.h"
+
+namespace carillon::sql {
+namespace {
+
+constexpr std::size_t kDateBytes = 10;  // "2026-11-01"
+
+// A value and the expression that it comes from.
+struct Operand {
+  const Expression& of;
+  const Value& value;
+
+  bool is_literal() const { return value.kind == Kind::kText && of.is_constant(); }
+  // A literal that begins as '2026-11-01' does.
+  bool is_date_literal() const {
+    return is_literal() && of.as_time && value.text.size() >= 10 && value.text[4] == '-';
+  }
+  // JSON has no type for times: a string in a field that spells a time is that time.
+  bool may_be_time() const {
+    return of.is_constant() ? of.as_time.has_value() : of.kind == Kind::kNull;
+  }
+  std::optional<std::int64_t> time() const {
+    if (value.kind == Kind::kTime) return value.integer;
+    if (value.kind != Kind::kText) return std::nullopt;
+    return of.is_constant() ? of.as_time : TimeOfText(value.text);
+  }
+  // Whether a field may have made it a date. Requires: it has a time().
+  bool may_be_date() const {
+    return of.kind == Kind::kNull && (value.kind == Kind::kTime ? value.integer % kDayUs == 0
+                                                                : value.text.size() <= kDateBytes);
+  }
+};
+
+// What stands for an element of an array, or a key of a lookup table, in a comparison.
+const Expression& AnyField() {
+  static const auto* const field = new Expression(Expression::Slot(0, Kind::kNull));
+  return *field;
+}
+
+void CountMismatch(Warnings* warnings, Mismatch mismatch) {
+  if (warnings == nullptr) return;
+  if (mismatch.has == Kind::kInteger) mismatch.has = Kind::kDouble;
+  if (mismatch.wants == Kind::kInteger) mismatch.wants = Kind::kDouble;
+  warnings->Count(mismatch);
+}
+
+// The number, interval, or boolean that a string spells, if `kind` is one of these. Not '1' or
+// 'yes' for a boolean: a field may hold numbers and strings, too.
+std::optional<Value> SpelledAs(Kind kind, std::string_view text) {
+  if (kind == Kind::kInteger || kind == Kind::kDouble) return NumberOf(text);
+  if (kind == Kind::kInterval) return ParseInterval(text);
+  if (kind != Kind::kBool || text.empty()) return std::nullopt;
+  const char first = AsciiLower(text[0]);
+  return first == 't' || first == 'f' ? ParseBool(text) : std::nullopt;
+}
+
+// A string in a query has no type of its own: beside a number it is the number that it spells.
+std::optional<int> CompareWithLiteral(const Value& value, std::string_view literal) {
+  const std::optional<Value> spelled = SpelledAs(value.kind, literal);
+  return spelled && !HasLeadingZero(literal) ? Compare(value, *spelled) : std::nullopt;
+}
+
+// Of values that do not compare. They certainly differ, unless a cast would make them equal.
+bool MayBeMeantEqual(const Value& a, const Value& b) {
+  if (a.kind == Kind::kJson || b.kind == Kind::kJson || a.kind == Kind::kTime ||
+      b.kind == Kind::kTime) {
+    return true;
+  }
+  if (a.kind != Kind::kText) return b.kind != Kind::kText || MayBeMeantEqual(b, a);
+  const std::optional<Value> spelled =
+      b.kind == Kind::kBool ? ParseBool(a.text) : SpelledAs(b.kind, a.text);
+  return spelled && Compare(*spelled, b) == 0;
+}
+
+// The time of `other` as `side` sees it: beside a date, a literal is a date. Only a bare field is
+// known to be a date, since an expression may have times of day in other rows.
+std::int64_t TimeBeside(const Operand& side, const Operand& other, std::int64_t time,
+                        Warnings* warnings) {
+  if (!side.may_be_date() || !other.is_date_literal() || other.of.kind != Kind::kText) return time;
+  const std::int64_t date = TimeOfText(other.value.text.substr(0, kDateBytes)).value_or(time);
+  if (side.of.op == Op::kSlot && side.value.kind == Kind::kText) return date;
+  if (warnings != nullptr && (*side.time() <=> date) != (*side.time() <=> time)) {
+    warnings->Add(
+        "a date from a field is compared with a time of day, which PostgreSQL ignores "
+        "beside a date; write ::date or ::timestamptz",
+        1);
+  }
+  return time;
+}
+
+bool IsJsonOperand(const Operand& one) {
+  return one.value.kind == Kind::kJson ||
+         (one.is_literal() && (one.value.text.starts_with('{') || one.value.text.starts_with('[')));
+}
+
+int CompareJson(const Operand& a, const Operand& b, bool for_equality, Warnings* warnings) {
+  const int order = a.value.text.compare(b.value.text);
+  if (order == 0 || CanonicalJson(a.value.text) == CanonicalJson(b.value.text)) return 0;
+  if (!for_equality && warnings != nullptr && !a.of.element) warnings->Add(kOrderOfJson, 1);
+  return order;
+}
+
+// As Compare, by the rules for fields and literals.
+std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_equality,
+                                   Warnings* warnings) {
+  const bool are_texts = a.value.kind == Kind::kText && b.value.kind == Kind::kText;
+  const bool has_time = (a.value.kind == Kind::kTime) != (b.value.kind == Kind::kTime);
+  if (has_time || (are_texts && a.may_be_time() && b.may_be_time())) {
+    const std::optional<std::int64_t> first = a.time();
+    const std::optional<std::int64_t> second = first ? b.time() : std::nullopt;
+    if (second) {
+      return Compare(Value::Time(TimeBeside(b, a, *first, warnings)),
+                     Value::Time(TimeBeside(a, b, *second, warnings)));
+    }
+    if (!for_equality && are_texts && (a.is_date_literal() || b.is_date_literal())) {
+      CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
+                               .operand = a.is_literal() ? &b.of : &a.of,
+                               .operation = {},
+                               .has = Kind::kText,
+                               .wants = Kind::kTime});
+      return std::nullopt;
+    }
+  }
+  if (!are_texts && IsJsonOperand(a) && IsJsonOperand(b)) {
+    return CompareJson(a, b, for_equality, warnings);
+  }
+  std::optional<int> order = Compare(a.value, b.value);
+  if (order || a.value.is_null() || b.value.is_null()) return order;
+  if (b.is_literal()) order = CompareWithLiteral(a.value, b.value.text);
+  if (a.is_literal() && (order = CompareWithLiteral(b.value, a.value.text))) order = -*order;
+  if (order || (for_equality && !MayBeMeantEqual(a.value, b.value))) return order;
+  const bool has_name = !b.of.is_constant() && &b.of != &AnyField();
+  const bool blames_b = a.of.is_constant() || (a.of.kind != Kind::kNull && has_name);
+  CountMismatch(warnings, {.problem = Mismatch::Problem::kComparison,
+                           .operand = blames_b ? &b.of : &a.of,
+                           .operation = {},
+                           .has = (blames_b ? b : a).value.kind,
+                           .wants = (blames_b ? a : b).value.kind});
+  return std::nullopt;
+}
+
+// AND stops at what is false, OR at what is true; otherwise null if any is.
+Value EvaluateLogic(const Expression& expression, bool stop, std::span<const Value> row,
+                    Scratch* scratch) {
+  bool has_null = false;
+  for (const Expression& argument : expression.arguments) {
+    const Value value = Evaluate(argument, row, scratch);
+    if (value.kind != Kind::kBool) {
+      has_null = true;
+    } else if ((value.integer != 0) == stop) {
+      return value;
+    }
+  }
+  return has_null ? Value::Null() : Value::Bool(!stop);
+}
+
+Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const Value wanted = Evaluate(expression.arguments[0], row, scratch);
+  if (wanted.is_null()) return Value::Null();
+  if (const auto has = expression.set ? expression.set->Has(wanted) : std::nullopt) {
+    return Value::Bool(*has);
+  }
+  bool has_null = false;
+  Warnings* warnings = scratch->warnings();
+  const std::uint64_t counted = warnings == nullptr ? 0 : warnings->values();
+  for (std::size_t i = 1; i < expression.arguments.size(); ++i) {
+    const Value one = Evaluate(expression.arguments[i], row, scratch);
+    has_null = has_null || one.is_null();
+    const std::optional<int> order = CompareOperands(
+        {expression.arguments[0], wanted}, {expression.arguments[i], one}, true, warnings);
+    if (warnings != nullptr && warnings->values() > counted) warnings = nullptr;  // once a value
+    if (order == 0) return Value::Bool(true);
+  }
+  return has_null ? Value::Null() : Value::Bool(false);
+}
+
+Value EvaluateCase(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const std::vector<Expression>& parts = expression.arguments;
+  for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
+    if (Evaluate(parts[i], row, scratch).is_true()) return Evaluate(parts[i + 1], row, scratch);
+  }
+  return Evaluate(parts.back(), row, scratch);
+}
+
+Value EvaluateComparison(const Expression& expression, std::span<const Value> row,
+                         Scratch* scratch) {
+  const Value a = Evaluate(expression.arguments[0], row, scratch);
+  const Value b = Evaluate(expression.arguments[1], row, scratch);
+  const std::optional<int> order = CompareOperands(
+      {expression.arguments[0], a}, {expression.arguments[1], b},
+      expression.op != Op::kLess && expression.op != Op::kLessOrEqual, scratch->warnings());
+  if (expression.op == Op::kNullIf) return order == 0 ? Value::Null() : a;
+  if (expression.op == Op::kDistinct) {
+    return Value::Bool(order ? *order != 0 : !(a.is_null() && b.is_null()));
+  }
+  if (!order) {
+    // A number is no text: they differ, and neither comes first.
+    return expression.op == Op::kEqual && !a.is_null() && !b.is_null() ? Value::Bool(false)
+                                                                       : Value::Null();
+  }
+  if (expression.op == Op::kEqual) return Value::Bool(*order == 0);
+  return Value::Bool(expression.op == Op::kLess ? *order < 0 : *order <= 0);
+}
+
+// PostgreSQL prints a time by its type, which a field does not declare.
+void WarnOfPrintedTime(const Operand& printed, const Scratch& scratch) {
+  if (printed.value.kind != Kind::kTime || printed.of.kind != Kind::kNull) return;
+  scratch.Warn(
+      "a time that is computed from a field becomes a string of ISO 8601, unlike in "
+      "PostgreSQL; write ::date or ::timestamptz first",
+      1);
+}
+
+// The subject of a pattern. An object or array stays one within a cast to text and within lower().
+Value EvaluateSubject(const Expression& subject, std::span<const Value> row, Scratch* scratch) {
+  const auto calls = [](const Expression& one, std::string_view name) {
+    return one.op == Op::kCall && one.function->name == name;
+  };
+  if (calls(subject, "::text")) return EvaluateSubject(subject.arguments[0], row, scratch);
+  Value value = Evaluate(subject, row, scratch);
+  WarnOfPrintedTime({subject, value}, *scratch);
+  if (!value.is_null() && calls(subject, "lower") && calls(subject.arguments[0], "::text")) {
+    const Expression& inner = subject.arguments[0].arguments[0];
+    if (inner.op == Op::kSlot && row[inner.slot].kind == Kind::kJson) value.kind = Kind::kJson;
+  }
+  return value;
+}
+
+// A value of any type is matched as its text.
+Value EvaluateMatch(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  Value value = EvaluateSubject(expression.arguments[0], row, scratch);
+  if (value.is_null()) return value;
+  if (value.kind == Kind::kJson) return Value::Bool(expression.pattern->MatchesJson(value.text));
+  if (value.kind != Kind::kText) {
+    std::string* text = scratch->New();
+    AppendText(value, text);
+    value.text = *text;
+  }
+  return Value::Bool(expression.pattern->Matches(value.text));
+}
+
+// From the year 1 to the last that the calendar of C++ has.
+bool IsInCalendar(std::int64_t time) {
+  return time >= -719'162 * kDayUs && time < 11'248'000 * kDayUs;
+}
+
+bool IsTaken(char letter, const Value& value) {
+  if (letter == 'm') {
+    return value.is_number() || value.kind == Kind::kTime || value.kind == Kind::kInterval;
+  }
+  return letter == 'a' || (letter == 'n' ? value.is_number() : value.kind == KindTaken(letter));
+}
+
+// Counts the argument that is to blame for the null that a function has returned.
+void CountFailure(const Expression& call, std::span<const Value> values, Warnings* warnings) {
+  const Function& function = *call.function;
+  // Variants have the name of their function, and more words.
+  std::string_view name = function.name.substr(0, function.name.find(" of "));
+  if (name.starts_with("::")) name = "a cast";
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    if (values[i].is_null() || IsTaken(function.Takes(i), values[i])) continue;
+    return CountMismatch(warnings, {.problem = Mismatch::Problem::kWrongType,
+                                    .operand = &call.arguments[i],
+                                    .operation = name,
+                                    .has = values[i].kind,
+                                    .wants = KindTaken(function.Takes(i))});
+  }
+  if (function.nulls != Function::Nulls::kStrict) return;
+  const auto varying = std::ranges::find_if_not(call.arguments, &Expression::is_constant);
+  CountMismatch(warnings, {.problem = Mismatch::Problem::kNoResult,
+                           .operand = varying == call.arguments.end() ? &call : &*varying,
+                           .operation = name});
+}
+
+Value CallWith(const Expression& call, std::span<const Value> values, Scratch* scratch) {
+  const bool is_in_range = std::ranges::all_of(values, [](const Value& value) {
+    return value.kind != Kind::kTime || IsInCalendar(value.integer);
+  });
+  const std::size_t texts = scratch->size();
+  Value result = is_in_range ? call.function->call(values, scratch) : Value::Null();
+  if (scratch->size() != texts && !scratch->Admit(texts)) {
+    result = Value::Null();
+    return result;
+  }
+  if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
+  if (result.is_null()) CountFailure(call, values, scratch->warnings());
+  return result;
+}
+
+Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  constexpr std::size_t kMaxArguments = 8;
+  const Function& function = *expression.function;
+  // The arguments are built in place: to clear and copy them costs more than most functions.
+  alignas(Value) std::byte room[kMaxArguments * sizeof(Value)];
+  auto* const values = reinterpret_cast<Value*>(room);
+  const std::size_t count = std::min(expression.arguments.size(), kMaxArguments);
+  bool has_date = false;
+  std::size_t midnights = 0;
+  for (std::size_t i = 0; i < count; ++i) {
+    Value& value = *new (values + i) Value(Evaluate(expression.arguments[i], row, scratch));
+    if (value.is_null() && function.nulls != Function::Nulls::kTaken) return Value::Null();
+    if (value.kind != Kind::kText && value.kind != Kind::kTime) continue;
+    const Operand argument{expression.arguments[i], value};
+    const char takes = function.Takes(i);
+    if (takes == 'a' && function.kind == Kind::kText) WarnOfPrintedTime(argument, *scratch);
+    if (takes != 't' && takes != 'm') continue;
+    const auto time = value.kind == Kind::kTime ? value.integer : TimeOfText(value.text);
+    if (!time) continue;
+    has_date = has_date || argument.may_be_date();
+    midnights += *time % kDayUs == 0 ? 1 : 0;
+    value = Value::Time(*time);
+  }
+  if (has_date && midnights == 2 && function.name == "-") {
+    scratch->Warn(
+        "the difference of dates from fields is an interval, where PostgreSQL counts "
+        "days; write ::date or ::timestamptz on both sides",
+        1);
+  }
+  return CallWith(expression, {values, count}, scratch);
+}
+
+using SomeValues = absl::InlinedVector<Value, 8>;
+
+SomeValues EvaluateArguments(const Expression& expression, std::span<const Value> row,
+                             Scratch* scratch) {
+  SomeValues values;
+  for (const Expression& argument : expression.arguments) {
+    values.push_back(Evaluate(argument, row, scratch));
+  }
+  return values;
+}
+
+Value EvaluateCompound(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues values = EvaluateArguments(expression, row, scratch);
+  const std::size_t texts = scratch->size();
+  const Value made =
+      expression.op == Op::kRow ? PackRow(values, scratch) : ArrayOf(values, scratch);
+  return scratch->Admit(texts) ? made : Value::Null();
+}
+
+Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues values = EvaluateArguments(expression, row, scratch);
+  if (values[1].is_null()) return Value::Null();
+  if (!IsArray(values[1])) {
+    CountMismatch(scratch->warnings(), {.problem = Mismatch::Problem::kWrongType,
+                                        .operand = &expression.arguments[1],
+                                        .operation = "ANY or ALL",
+                                        .has = values[1].kind,
+                                        .wants = Kind::kJson});
+    return Value::Null();
+  }
+  const bool for_equality =
+      ((expression.slot & kIfLess) != 0) == ((expression.slot & kIfGreater) != 0);
+  bool has_null = false;
+  for (Members members(values[1], scratch); members.Next();) {
+    const Value& element = members.value();
+    std::optional<int> order =
+        CompareOperands({expression.arguments[0], values[0]}, {AnyField(), element}, for_equality,
+                        scratch->warnings());
+    // Values of different types differ.
+    if (!order && for_equality && !element.is_null() && !values[0].is_null()) order = 1;
+    has_null = has_null || !order;
+    if (order && (expression.slot & OrderingOf(*order)) != 0) return Value::Bool(true);
+  }
+  return has_null ? Value::Null() : Value::Bool(false);
+}
+
+// Like OR over the elements.
+Value EvaluateAnyElement(const Expression& expression, std::span<const Value> row,
+                         Scratch* scratch) {
+  const Value value = Evaluate(expression.arguments[0], row, scratch);
+  const Expression& condition = expression.arguments[1];
+  if (!IsArray(value)) return Evaluate(condition, {&value, 1}, scratch);
+  bool has_null = false;
+  for (Members members(value, scratch); members.Next();) {
+    const Value holds = Evaluate(condition, {&members.value(), 1}, scratch);
+    if (holds.is_true()) return holds;
+    has_null = has_null || holds.is_null();
+  }
+  return has_null ? Value::Null() : Value::Bool(false);
+}
+
+// The index misses keys of a wrong type, such as times among numbers. One row stands for all.
+void WarnOfKeyTypes(const Expression& lookup, std::span<const Value> keys, Warnings* warnings) {
+  Decoder decoder(lookup.table->bytes());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const Value other = Decode(&decoder);
+    if (other.kind == keys[i].kind) continue;
+    CompareOperands({lookup.arguments[i], keys[i]}, {AnyField(), other}, true, warnings);
+  }
+}
+
+Value EvaluateLookup(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const SomeValues keys = EvaluateArguments(expression, row, scratch);
+  if (std::ranges::any_of(keys, &Value::is_null)) return Value::Null();
+  const KeyIndex& index = expression.table->index();
+  const std::uint32_t first = index.First(HashOfKeys(keys));
+  if (first == KeyIndex::kEnd) WarnOfKeyTypes(expression, keys, scratch->warnings());
+  for (std::uint32_t at = first; at != KeyIndex::kEnd; at = index.Next(at)) {
+    Decoder decoder(expression.table->RowAt(at));
+    Value wanted;
+    bool matches = true;
+    for (std::size_t i = 0; matches && (i < keys.size() || i <= expression.slot); ++i) {
+      const Value value = Decode(&decoder);
+      if (i == expression.slot) wanted = value;
+      matches =
+          i >= keys.size() || CompareOperands({expression.arguments[i], keys[i]},
+                                              {AnyField(), value}, true, scratch->warnings()) == 0;
+    }
+    if (matches) return wanted;
+  }
+  return Value::Null();
+}
+
+Bytes EncodedValue(const Value& value) {
+  Bytes bytes;
+  Encode(value, &bytes);
+  return bytes;
+}
+
+}  // namespace
+
+ValueSet::ValueSet(const std::vector<Expression>& constants) {
+  for (const Expression& one : constants) {
+    const Value& value = one.constant;
+    values_.insert(EncodedValue(value));
+    has_spelled_times_ = has_spelled_times_ || one.as_time;
+    has_times_ = has_times_ || one.as_time || value.kind == Kind::kTime;
+    if (value.kind != Kind::kText) {
+      std::string text;
+      AppendText(value, &text);
+      lookalikes_.insert(EncodedValue(Value::Text(text)));
+    } else if (const auto number = NumberOf(value.text)) {
+      (HasLeadingZero(value.text) ? lookalikes_ : values_).insert(EncodedValue(*number));
+    }
+  }
+}
+
+std::optional<bool> ValueSet::Has(const Value& value) const {
+  thread_local Bytes bytes;
+  bytes.clear();
+  Encode(value, &bytes);
+  if (values_.contains(bytes)) return true;
+  const bool is_plain = value.is_number() || (value.kind == Kind::kTime && !has_spelled_times_) ||
+                        (value.kind == Kind::kText && !has_times_);
+  return is_plain && !lookalikes_.contains(bytes) ? std::optional(false) : std::nullopt;
+}
+
+Expression Expression::Constant(const Value& value) {
+  Expression expression;
+  expression.kind = value.kind;
+  expression.constant = value;
+  if (!value.text.empty()) {
+    expression.text = std::make_shared<const std::string>(value.text);
+    expression.constant.text = *expression.text;
+  }
+  return expression;
+}
+
+Expression Expression::Slot(std::uint32_t slot, Kind kind) {
+  Expression expression;
+  expression.op = Op::kSlot;
+  expression.kind = kind;
+  expression.slot = slot;
+  return expression;
+}
+
+Expression Expression::SlotLike(std::uint32_t slot, const Expression& like) {
+  Expression expression = Slot(slot, like.kind);
+  expression.TakeTypeOf(like);
+  if (like.op == Op::kSlot) expression.text = like.text;
+  return expression;
+}
+
+Expression Expression::ConstantLike(const Value& value, const Expression& like) {
+  Expression expression = Constant(value);
+  expression.time_type = like.time_type;
+  expression.element = like.element;
+  // A number that is whole by chance must not make a division one of integers.
+  if (value.is_number() && like.kind != Kind::kInteger) expression.kind = Kind::kDouble;
+  if (value.is_null()) expression.kind = like.kind;
+  // The string of a field still counts as the time that it spells.
+  if (value.kind == Kind::kText && like.kind == Kind::kNull) {
+    expression.as_time = TimeOfText(value.text);
+    if (expression.as_time) expression.kind = Kind::kNull;  // unlike a literal
+  }
+  return expression;
+}
+
+Expression Opaque(Expression expression, std::uint32_t identity) {
+  Expression opaque = Expression::SlotLike(identity, expression);
+  opaque.op = Op::kCoalesce;
+  opaque.arguments.push_back(std::move(expression));
+  return opaque;
+}
+
+bool HasOp(const Expression& expression, Op op) {
+  return expression.op == op ||
+         std::ranges::any_of(expression.arguments,
+                             [op](const Expression& one) { return HasOp(one, op); });
+}
+
+Expression Expression::Of(Op op, Kind kind, std::vector<Expression> arguments) {
+  Expression expression;
+  expression.op = op;
+  expression.kind = kind;
+  expression.arguments = std::move(arguments);
+  return expression;
+}
+
+bool operator==(const Expression& a, const Expression& b) {
+  const bool same_pattern =
+      a.pattern == b.pattern || (a.pattern && b.pattern && *a.pattern == *b.pattern);
+  const bool same_table =
+      a.table == b.table || (a.table && b.table && a.table->digest() == b.table->digest());
+  // Aggregates that differ only in an ignored time of day have separate states in stored views.
+  if (a.constant.kind == Kind::kTime && a.as_time != b.as_time) return false;
+  return a.op == b.op && a.slot == b.slot && a.function == b.function && same_pattern &&
+         same_table && a.constant.kind == b.constant.kind && Order(a.constant, b.constant) == 0 &&
+         a.constant.months == b.constant.months && a.arguments == b.arguments;
+}
+
+Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const auto first = [&] { return Evaluate(expression.arguments[0], row, scratch); };
+  switch (expression.op) {
+    case Op::kConstant:
+      return expression.constant;
+    case Op::kSlot:
+    case Op::kAggregate:
+    case Op::kWindow:
+      return row[expression.slot];
+    case Op::kAnd:
+      return EvaluateLogic(expression, false, row, scratch);
+    case Op::kOr:
+      return EvaluateLogic(expression, true, row, scratch);
+    case Op::kNot: {
+      const Value value = first();
+      return value.kind == Kind::kBool ? Value::Bool(value.integer == 0) : Value::Null();
+    }
+    case Op::kIsNull:
+      return Value::Bool(first().is_null());
+    case Op::kIsTrue:
+      return Value::Bool(first().is_true());
+    case Op::kIsFalse: {
+      const Value value = first();
+      return Value::Bool(value.kind == Kind::kBool && value.integer == 0);
+    }
+    case Op::kEqual:
+    case Op::kLess:
+    case Op::kLessOrEqual:
+    case Op::kDistinct:
+    case Op::kNullIf:
+      return EvaluateComparison(expression, row, scratch);
+    case Op::kIn:
+      return EvaluateIn(expression, row, scratch);
+    case Op::kMatches:
+      return EvaluateMatch(expression, row, scratch);
+    case Op::kCase:
+      return EvaluateCase(expression, row, scratch);
+    case Op::kCoalesce:
+      for (const Expression& argument : expression.arguments) {
+        if (const Value value = Evaluate(argument, row, scratch); !value.is_null()) return value;
+      }
+      return Value::Null();
+    case Op::kCall:
+      return EvaluateCall(expression, row, scratch);
+    case Op::kRow:
+    case Op::kArray:
+      return EvaluateCompound(expression, row, scratch);
+    case Op::kAny:
+      return EvaluateAny(expression, row, scratch);
+    case Op::kAnyElement:
+      return EvaluateAnyElement(expression, row, scratch);
+    case Op::kElement:
+      return row.empty() ? Value::Null() : row[0];
+    case Op::kLookup:
+      return EvaluateLookup(expression, row, scratch);
+  }
+  return Value::Null();
+}
+
+}  // namespace carillon::sql

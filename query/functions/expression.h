@@ -1,0 +1,137 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "query/values/value.h"
+
+// What is computed from the values of a row. Pure; threads: any, at once.
+namespace carillon::sql {
+
+struct Function;    // query/functions/functions.h
+class LookupTable;  // query/values/lookup_table.h
+class Pattern;      // query/functions/pattern.h
+
+enum class Op : std::uint8_t {
+  kConstant,
+  kSlot,       // a value of the row
+  kAggregate,  // only while a query is planned: `slot` is the aggregate's number
+  kAnd,
+  kOr,
+  kNot,
+  kIsNull,
+  kIsTrue,  // never null
+  kIsFalse,
+  kEqual,
+  kLess,
+  kLessOrEqual,
+  kDistinct,  // IS DISTINCT FROM: never null
+  kIn,        // the first argument is one of the others
+  kMatches,   // LIKE, or a regular expression
+  kCase,      // condition, value, condition, value, ..., else
+  kCoalesce,
+  kCall,
+  kNullIf,
+  kRow,     // its arguments as a packed row (query/values/compound.h)
+  kArray,   // its arguments as an array
+  kAny,     // the first argument has an Ordering in `slot` with some element of the second
+  kLookup,  // column `slot` of the row of `table` whose keys are the arguments; null: no such row
+  kWindow,  // only while a query is planned: `slot` is the window function's number
+  // The second argument holds for the first, or for one of its elements if it is an array. The
+  // second has no kSlot, and reads that value as kElement.
+  kAnyElement,
+  kElement,
+};
+
+// Bits for the results of a comparison.
+enum Ordering : std::uint8_t { kIfLess = 1, kIfEqual = 2, kIfGreater = 4 };
+constexpr Ordering OrderingOf(int order) {
+  return order < 0 ? kIfLess : order == 0 ? kIfEqual : kIfGreater;
+}
+
+// PostgreSQL's timestamptz, timestamp, and date. All have values of Kind::kTime; a local time is
+// kept as if it were UTC. kClock is a time of day, whose value is the interval since midnight.
+enum class TimeType : std::uint8_t { kInstant, kLocal, kDate, kClock };
+
+struct Expression;
+
+// Constants that a value is looked for among: IN with many of them.
+class ValueSet {
+ public:
+  explicit ValueSet(const std::vector<Expression>& constants);
+  // nullopt: the value must be compared with each constant, because its type may be a mistake.
+  std::optional<bool> Has(const Value& value) const;
+
+ private:
+  absl::flat_hash_set<std::string> values_;      // encoded
+  absl::flat_hash_set<std::string> lookalikes_;  // the same spelling in another type
+  bool has_times_ = false;
+  bool has_spelled_times_ = false;  // strings for times
+};
+
+// A tree. `arguments` are as `op` wants them; the rest is of some kinds only.
+struct Expression {
+  Op op = Op::kConstant;
+  Kind kind = Kind::kNull;  // what it yields, if that is known; kNull: whatever an event holds
+  TimeType time_type = TimeType::kInstant;  // if `kind` or `element` is kTime
+  bool may_compute_time = false;  // of Kind::kNull: it may be a time, not only a string for one
+  std::optional<Kind> element;    // of an array of SQL, which counts from 1, unlike one of JSON
+  std::uint32_t slot = 0;         // kSlot, kAggregate
+  Value constant;                 // its text is that of `text`
+  // kSlot: its name, for warnings. Of a constant that was written as a string: that string.
+  std::shared_ptr<const std::string> text;
+  // Of a string constant beside a field: the time that it spells. Of a string that was read as a
+  // date: the same, if it has a time of day.
+  std::optional<std::int64_t> as_time;
+  const Function* function = nullptr;        // kCall
+  std::shared_ptr<const Pattern> pattern;    // kMatches
+  std::shared_ptr<const ValueSet> set;       // kIn: all arguments but the first, if there are many
+  std::shared_ptr<const LookupTable> table;  // kLookup
+  std::vector<Expression> arguments;
+  int location = -1;  // in the query's text, in bytes
+
+  static Expression Constant(const Value& value);  // copies its text
+  static Expression Slot(std::uint32_t slot, Kind kind);
+  static Expression Of(Op op, Kind kind, std::vector<Expression> arguments);
+
+  // Of a value that has the type of `like`.
+  static Expression SlotLike(std::uint32_t slot, const Expression& like);
+  static Expression ConstantLike(const Value& value, const Expression& like);
+
+  void TakeTypeOf(const Expression& other) {
+    kind = other.kind;
+    time_type = other.time_type;
+    may_compute_time = other.may_compute_time;
+    element = other.element;
+  }
+  bool is_constant() const { return op == Op::kConstant; }
+  // They say the same, wherever they stand.
+  friend bool operator==(const Expression& a, const Expression& b);
+};
+
+// Null wherever the values make no sense for it: an event may hold anything. Such values are
+// counted in the warnings of `scratch`. Texts of the result are those of `row`, of the expression,
+// or of `scratch`.
+Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch);
+
+// Calls `visit` with the number of every slot that is read.
+template <typename Visit>
+void ForEachSlot(const Expression& expression, const Visit& visit) {
+  if (expression.op == Op::kSlot) visit(expression.slot);
+  for (const Expression& argument : expression.arguments) ForEachSlot(argument, visit);
+}
+
+// The value of `expression`, which is not computed early, and equals only those with its
+// `identity`.
+Expression Opaque(Expression expression, std::uint32_t identity);
+
+// Whether it, or a part of it, is an `op`.
+bool HasOp(const Expression& expression, Op op);
+
+}  // namespace carillon::sql

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/coding.h"
+#include "query/values/value.h"
+
+namespace carillon::sql {
+
+struct Expression;  // query/functions/expression.h
+
+// A value that an operation could not use.
+struct Mismatch {
+  enum class Problem : std::uint8_t {
+    kWrongType,   // `operation` needs a value of the type `wants`
+    kComparison,  // it was compared with a value of the type `wants`
+    kNoResult,    // the types were right, as in a division by zero or a cast of 'abc'
+  };
+  Problem problem = Problem::kWrongType;
+  const Expression* operand = nullptr;
+  std::string_view operation;  // a name that lives as long as the program
+  Kind has = Kind::kNull;
+  Kind wants = Kind::kNull;  // kNull: several types would do
+  friend bool operator==(const Mismatch&, const Mismatch&) = default;
+};
+
+// The start of each warning of a FieldCheck.
+inline constexpr std::string_view kUnknownField = "no event in the range has the field ";
+// A part of the warning of Scratch::Admit.
+inline constexpr std::string_view kStringsTooLong = "would build strings of more than";
+
+// Reasons why a result may not be what its query meant, each with the number of values concerned.
+// Keeps at most kMaxWarnings different ones. Pure; one caller at a time.
+class Warnings {
+ public:
+  static constexpr std::size_t kMaxWarnings = 16;
+
+  // Builds no string. The operand must outlive this, but not the Warnings that this is merged into.
+  void Count(const Mismatch& mismatch);
+  // `values`: 0 for a warning about the query itself.
+  void Add(std::string_view text, std::uint64_t values = 0);
+  void Merge(const Warnings& other);
+
+  // Notes that events were read, and that none of them has these fields of the query (FieldIdOf).
+  void NoteMissingFields(const std::vector<std::uint32_t>& ids);
+  // The fields that all such notes name, also those that were merged. nullopt: no event was read.
+  const std::optional<std::vector<std::uint32_t>>& missing_fields() const { return missing_; }
+  // Further notes change nothing.
+  bool has_all_fields() const { return missing_ && missing_->empty(); }
+
+  // The sum of all counts.
+  std::uint64_t values() const { return values_; }
+  // One sentence each, in alphabetical order.
+  std::vector<std::string> Texts() const;
+
+  void Encode(Bytes* out) const;
+  // Adds what Encode wrote.
+  void Decode(Decoder* decoder);
+
+ private:
+  using Counts = std::map<std::string, std::uint64_t, std::less<>>;
+  Counts All() const;
+
+  std::vector<std::pair<Mismatch, std::uint64_t>> mismatches_;
+  Counts texts_;
+  std::uint64_t values_ = 0;
+  std::optional<std::vector<std::uint32_t>> missing_;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,93 @@
+#include "query/parser/sql.h"
+
+#include <pg_query.h>
+
+#include "query/parser/long_names.h"
+#include "query/parser/sql_select.h"
+
+namespace carillon::sql {
+namespace {
+
+constexpr std::size_t kMaxSqlBytes = 256 << 10;
+
+// EXPLAIN, EXPLAIN ANALYZE, EXPLAIN (ANALYZE, VERBOSE).
+Explain ExplainOf(const Node& statement) {
+  for (const Node& option : statement.List("options")) {
+    if (option.Text("defname") == "analyze") return Explain::kAnalyze;
+  }
+  return Explain::kPlan;
+}
+
+// The parser counts characters in its errors, from 1, and bytes in its tree.
+int ByteOfCharacter(std::string_view sql, int character) {
+  int byte = 0;
+  for (const char c : sql) {
+    if ((static_cast<unsigned char>(c) & 0xc0) != 0x80 && --character <= 0) break;
+    ++byte;
+  }
+  return byte;
+}
+
+struct ParseTree {
+  explicit ParseTree(const std::string& sql) : result(pg_query_parse(sql.c_str())) {}
+  ~ParseTree() { pg_query_free_parse_result(result); }
+  ParseTree(const ParseTree&) = delete;
+  ParseTree& operator=(const ParseTree&) = delete;
+  PgQueryParseResult result;
+};
+
+StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stages* stages) {
+  if (sql.size() > kMaxSqlBytes)
+    return InvalidArgument("the SQL has more than {} bytes", kMaxSqlBytes);
+  if (sql.find('\0') != std::string_view::npos)
+    return InvalidArgument("the SQL contains a zero byte");
+  const LongNames names(sql);
+  const ParseTree tree(names.sql());
+  if (tree.result.error != nullptr) {
+    return RefuseAt(sql, ByteOfCharacter(names.sql(), tree.result.error->cursorpos),
+                    names.Restore(tree.result.error->message));
+  }
+  simdjson::dom::parser parser;
+  simdjson::dom::array statements;
+  if (parser.parse(names.Restore(tree.result.parse_tree))["stmts"].get(statements) !=
+      simdjson::SUCCESS) {
+    return InvalidArgument("the SQL is nested too deeply, or is not valid UTF-8");
+  }
+  if (statements.size() != 1)
+    return InvalidArgument("expected one SELECT, got {} statements", statements.size());
+  Node statement = Node::Of(statements.at(0)["stmt"]);
+  if (statement.type == "ExplainStmt") {
+    options.explain = ExplainOf(statement);
+    statement = statement.Get("query");
+  }
+  std::size_t bytes = 0;
+  return SelectReader({.sql = sql, .options = &options, .stages = stages, .bytes = &bytes})
+      .Read(statement);
+}
+
+}  // namespace
+
+StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options) {
+  ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, nullptr));
+  if (relation.query->groups) return std::move(relation.query);
+  Query query = *relation.query;
+  for (Output& output : query.outputs) {
+    output.is_as_stored = output.value.op == Op::kSlot &&
+                          query.columns[output.value.slot].source == Column::Source::kField;
+  }
+  return std::make_shared<const Query>(std::move(query));
+}
+
+StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
+                                const Sources& sources, const Limits& limits) {
+  Stages stages(&sources, &limits);
+  ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages));
+  return stages.Answer(&relation);
+}
+
+bool NeedsStages(const Status& refusal) {
+  return refusal.code() == StatusCode::kInvalidArgument &&
+         Message(refusal).find(kNeedsStages) != std::string_view::npos;
+}
+
+}  // namespace carillon::sql

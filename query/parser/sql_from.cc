@@ -1,0 +1,500 @@
+// The tables of a SELECT: WITH, FROM, VALUES, and UNION.
+#include <algorithm>
+
+#include "base/time/event_time.h"
+#include "query/parser/sql_select.h"
+#include "query/plan/query_edits.h"
+#include "query/plan/versions.h"
+#include "query/result/result_memory.h"
+#include "query/stages/set_operations.h"
+
+namespace carillon::sql {
+
+// A query of WITH. It is read at its first use, and runs at most once if all uses need its rows.
+struct NamedQuery {
+  std::string name;
+  Node definition;
+  SelectContext context;
+  std::shared_ptr<Relation> relation;
+};
+
+namespace {
+
+constexpr int kMaxInner = 8;  // SELECTs within each other in one query for the nodes
+constexpr std::size_t kMaxNamedQueries = 200;
+
+struct RowFunction {
+  std::string_view name;
+  std::string_view members;  // the function that yields the array or object
+  bool has_keys = false;     // the columns are `key` and `value`
+  bool has_value = false;    // the column is `value`
+};
+constexpr std::string_view kOverArray = "a function over an array";
+constexpr std::string_view kOverObject = "a function over an object";
+constexpr RowFunction kRowFunctions[] = {
+    {"unnest", kOverArray},
+    {"array_elements", kOverArray, false, true},
+    {"array_elements_text", kOverArray, false, true},
+    {"each", kOverObject, true, true},
+    {"each_text", kOverObject, true, true},
+    {"object_keys", "jsonb_object_keys of an object"},
+    {"string_to_table", "string_to_array"},
+    {"generate_series", "generate_series of values"},
+};
+
+const RowFunction* FindRowFunction(std::string_view name) {
+  if (name.starts_with("json_") || name.starts_with("jsonb_"))
+    name.remove_prefix(name.find('_') + 1);
+  const auto* const found = std::ranges::find(kRowFunctions, name, &RowFunction::name);
+  return found == std::end(kRowFunctions) ? nullptr : found;
+}
+
+JoinKind JoinKindOf(const Node& join) {
+  const std::string_view type = join.Text("jointype");
+  return type == "JOIN_LEFT"    ? JoinKind::kLeft
+         : type == "JOIN_RIGHT" ? JoinKind::kRight
+         : type == "JOIN_FULL"  ? JoinKind::kFull
+                                : JoinKind::kInner;
+}
+
+// False: there are more names than columns.
+bool Rename(const std::vector<std::string>& names, Table* table) {
+  for (std::size_t i = 0; i < std::min(names.size(), table->columns.size()); ++i) {
+    table->columns[i].name = names[i];
+  }
+  return names.size() <= table->columns.size();
+}
+
+// A SELECT that only chooses events and names their fields can become a part of its reader. Behind
+// an outer join its columns must also be null where there is no event.
+bool CanPullUp(const Query& inner, bool is_nullable) {
+  const std::vector<Value> nulls(inner.columns.size());
+  return !inner.groups && !inner.bucket.empty() && inner.limit == Query::kNoLimit &&
+         inner.offset == 0 && std::ranges::all_of(inner.outputs, [&](const Output& output) {
+           Scratch scratch;
+           return !is_nullable || Evaluate(output.value, nulls, &scratch).is_null();
+         });
+}
+
+Node AsSelect(Node part) {
+  part.type = "SelectStmt";
+  return part;
+}
+
+}  // namespace
+
+Status SelectReader::ReadWith(const Node& select) {
+  if (!select.Has("withClause")) return OkStatus();
+  const Node with = select.Part("withClause");
+  if (with.Flag("recursive")) return ReferToPsql(with, "WITH RECURSIVE is not supported");
+  for (const Node& one : with.List("ctes")) {
+    if (context_.named.size() == kMaxNamedQueries) {
+      return ReferToPsql(one, fmt::format("WITH has more than {} queries", kMaxNamedQueries));
+    }
+    context_.named.push_back(
+        std::make_shared<NamedQuery>(NamedQuery{.name = std::string(one.Text("ctename")),
+                                                .definition = one,
+                                                .context = context_,
+                                                .relation = {}}));
+  }
+  return OkStatus();
+}
+
+// The functions below fill the last table.
+Status SelectReader::AddTable(const Node& item, JoinKind kind) {
+  if (inputs_.size() == kMaxJoinedTables) {
+    return ReferToPsql(item, fmt::format("FROM has more than {} tables", kMaxJoinedTables));
+  }
+  inputs_.emplace_back().step.kind = kind;
+  scope_.tables().emplace_back();
+  return OkStatus();
+}
+
+Expression SelectReader::AddColumn(std::uint32_t number, const Output& like) {
+  Expression slot =
+      Expression::SlotLike(static_cast<std::uint32_t>(query_.columns.size()), like.value);
+  slot.text = std::make_shared<const std::string>(like.name);
+  query_.columns.push_back({.source = Column::Source::kResult,
+                            .number = number,
+                            .table = static_cast<std::uint32_t>(inputs_.size() - 1)});
+  return slot;
+}
+
+Status SelectReader::PullUp(const Query& inner) {
+  Table& table = scope_.tables().back();
+  JoinInput& input = inputs_.back();
+  const auto first_slot = static_cast<std::uint32_t>(query_.columns.size());
+  for (const Column& column : inner.columns) {
+    query_.columns.emplace_back(column).table = static_cast<std::uint32_t>(inputs_.size() - 1);
+  }
+  Query copy = inner;
+  for (Expression* root : ReadersOfColumns(&copy)) {
+    RETURN_IF_ERROR(reader_.CountCopy(*root));
+    ReplaceParts(root, [&](Expression* part) {
+      if (part->op == Op::kSlot) part->slot += first_slot;
+      return false;
+    });
+  }
+  for (const Output& output : copy.outputs) {
+    if (reader_.IsEvent(output.value)) table.bucket = inner.bucket;
+  }
+  table.columns = std::move(copy.outputs);
+  table.order = std::move(copy.order);
+  input.bucket = inner.bucket;
+  input.times = inner.times;
+  input.filters = std::move(copy.conditions);
+  query_.warnings.insert(query_.warnings.end(), inner.warnings.begin(), inner.warnings.end());
+  if (inner.needs_version_4) query_.needs_version_4 = true;
+  if (!inner.corrected.empty()) query_.corrected = inner.corrected;
+  return OkStatus();
+}
+
+Status SelectReader::AddRelation(std::shared_ptr<Relation> relation, bool is_nullable) {
+  if (relation->rows == nullptr && relation->depth > kMaxInner) {
+    RETURN_IF_ERROR(NeedStages({}, "such a depth of SELECTs"));
+    RETURN_IF_ERROR(context_.stages->Run(relation.get()));
+  }
+  const Query& inner = *relation->query;
+  if (relation->rows == nullptr) depth_ = std::max(depth_, relation->depth);
+  if (relation->rows == nullptr && CanPullUp(inner, is_nullable)) return PullUp(inner);
+  Table& table = scope_.tables().back();
+  for (std::uint32_t number = 0; number < inner.outputs.size(); ++number) {
+    const Output& output = inner.outputs[number];
+    table.columns.push_back({.name = output.name, .value = AddColumn(number, output)});
+  }
+  if (relation->rows != nullptr || !inner.order.empty()) {
+    table.order = {
+        {.value = AddColumn(kRowNumber, {"ordinality", Expression::Slot(0, Kind::kInteger)})}};
+  }
+  inputs_.back().relation = std::move(relation);
+  return OkStatus();
+}
+
+// `outputs`: the names and types of the columns.
+Status SelectReader::AddRows(std::vector<Output> outputs, StatusOr<Result> rows) {
+  const auto shape = std::make_shared<Query>();
+  shape->outputs = std::move(outputs);
+  const auto relation = std::make_shared<Relation>(Relation{.query = shape});
+  ASSIGN_OR_RETURN(relation->rows, context_.stages->Keep(std::move(rows)));
+  return AddRelation(relation, false);
+}
+
+Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nullable) {
+  if (item.type == "JoinExpr") return ReadJoin(item, is_nullable);
+  RETURN_IF_ERROR(AddTable(item, kind));
+  if (item.type == "RangeVar") {
+    RETURN_IF_ERROR(ReadNamedTable(item, is_nullable));
+  } else if (item.type == "RangeFunction") {
+    RETURN_IF_ERROR(ReadFunctionTable(item));
+  } else if (item.type == "RangeSubselect") {
+    // With LATERAL, the names of the tables before it must not be taken for its own fields.
+    SelectContext nested = Nested();
+    if (item.Flag("lateral") && context_.stages != nullptr) nested.outer = &scope_;
+    ASSIGN_OR_RETURN(Relation inner, SelectReader(nested).Read(item.Get("subquery")));
+    RETURN_IF_ERROR(AddRelation(std::make_shared<Relation>(std::move(inner)), is_nullable));
+  } else {
+    return ReferToPsql(item, "FROM takes a bucket, a view, a SELECT, or a function");
+  }
+  Table& table = scope_.tables().back();
+  const Node alias = item.Part("alias");
+  if (item.Has("alias")) table.name = alias.Text("aliasname");
+  if (!Rename(NamesOf(alias, "colnames"), &table)) {
+    return Refuse(item, fmt::format("{} has fewer columns than names", table.name));
+  }
+  if (!table.name.empty() && std::ranges::count(scope_.tables(), table.name, &Table::name) > 1) {
+    return Refuse(item, fmt::format("two tables are named {}: give one an alias", table.name));
+  }
+  return OkStatus();
+}
+
+// Each table is joined to all tables before it. Other shapes are refused where that would matter.
+Status SelectReader::ReadJoin(const Node& join, bool is_nullable) {
+  const Node right = join.Get("rarg");
+  const JoinKind kind = JoinKindOf(join);
+  RETURN_IF_ERROR(NeedStages(right, "a join"));
+  if (join.Flag("isNatural"))
+    return ReferToPsql(right, "NATURAL JOIN is not supported: write USING");
+  if (right.type == "JoinExpr" || join.Has("alias") || join.Has("join_using_alias") ||
+      (KeepsRightRows(kind) && !inputs_.empty())) {
+    return ReferToPsql(
+        right, "joins in parentheses, and RIGHT or FULL JOIN after a comma, are not supported");
+  }
+  RETURN_IF_ERROR(
+      ReadFromItem(join.Get("larg"), JoinKind::kInner, is_nullable || KeepsRightRows(kind)));
+  std::vector<Output> left;
+  for (const std::string& name : NamesOf(join, "usingClause")) {
+    ASSIGN_OR_RETURN(Expression column, reader_.ReadName({.parts = {name}}, right.FirstLocation()));
+    left.push_back({.name = name, .value = std::move(column)});
+  }
+  RETURN_IF_ERROR(ReadFromItem(right, kind, is_nullable || KeepsLeftRows(kind)));
+  if (KeepsRightRows(kind) && inputs_.back().step.members) {
+    return ReferToPsql(right, "RIGHT or FULL JOIN with such a function is not supported");
+  }
+  if (!join.Has("quals")) return ReadUsing(join, kind, left);
+  return ReadCondition(join.Get("quals"), "ON", &inputs_.back().step.on);
+}
+
+Status SelectReader::ReadUsing(const Node& join, JoinKind kind, const std::vector<Output>& left) {
+  const auto table = static_cast<std::uint32_t>(inputs_.size() - 1);
+  for (const Output& one : left) {
+    ASSIGN_OR_RETURN(const Expression right, reader_.ReadNameIn(table, {.parts = {one.name}},
+                                                                join.Get("rarg").FirstLocation()));
+    ASSIGN_OR_RETURN(inputs_.back().step.on.emplace_back(),
+                     reader_.ReadComparison("=", one.value, right));
+    Expression merged = kind == JoinKind::kRight ? right : one.value;
+    if (kind == JoinKind::kFull) merged = reader_.Coalesce({one.value, right});
+    RETURN_IF_ERROR(reader_.CountCopy(merged));
+    std::erase_if(scope_.merged(), [&](const Output& other) { return other.name == one.name; });
+    scope_.merged().push_back({.name = one.name, .value = std::move(merged)});
+    for (Table& each : scope_.tables()) each.merged.push_back(one.name);
+  }
+  return OkStatus();
+}
+
+Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
+  const std::string name(item.Text("relname"));
+  scope_.tables().back().name = name;
+  for (std::size_t i = context_.named.size(); i-- > 0;) {
+    NamedQuery& named = *context_.named[i];
+    if (named.name != name) continue;
+    if (named.relation == nullptr) {
+      named.context.depth = Nested().depth;
+      ASSIGN_OR_RETURN(Relation read,
+                       SelectReader(named.context).Read(named.definition.Get("ctequery")));
+      named.relation = std::make_shared<Relation>(std::move(read));
+    }
+    RETURN_IF_ERROR(AddRelation(named.relation, is_nullable));
+    if (Rename(NamesOf(named.definition, "aliascolnames"), &scope_.tables().back()))
+      return OkStatus();
+    return Refuse(named.definition, fmt::format("{} has fewer columns than names", name));
+  }
+  const SqlOptions& options = *context_.options;
+  if (options.views != nullptr && options.views->contains(name)) {
+    const View& view = options.views->at(name);
+    SqlOptions of_view = options;
+    of_view.views = nullptr;
+    of_view.was_accepted = true;
+    ASSIGN_OR_RETURN(const auto query, ParseSql(view.sql, of_view));
+    const auto inner = std::make_shared<Query>(*query);
+    inner->view = name;
+    const std::string_view corrected = view.is_of_version_4 ? "" : CorrectedInVersion4(*inner);
+    if (!corrected.empty()) {
+      inner->warnings.push_back(fmt::format(
+          "view {} may have rows from before version 0.4, which corrected the results for {}", name,
+          corrected));
+    }
+    inner->times.first = static_cast<std::int64_t>(view.since) * kSecondUs;
+    return AddRelation(std::make_shared<Relation>(Relation{.query = inner}), is_nullable);
+  }
+  std::optional<TypeTable> types;
+  if (options.type_table != nullptr && options.type_table->name == name)
+    types = *options.type_table;
+  if (!types && context_.stages != nullptr) types = context_.stages->FindTypes(name);
+  Table& table = scope_.tables().back();
+  table.is_bucket = true;
+  table.bucket = types ? types->bucket : name;
+  inputs_.back().bucket = table.bucket;
+  if (types) {
+    inputs_.back().filters.push_back(
+        reader_.HasType(static_cast<std::uint32_t>(inputs_.size() - 1), types->types));
+  }
+  return OkStatus();
+}
+
+bool SelectReader::ReturnsRows(std::string_view function) {
+  return FindRowFunction(function) != nullptr;
+}
+
+// Start, stop, and step. Other functions have no rules of their own.
+StatusOr<std::vector<Expression>> SelectReader::ReadSeriesArguments(const Node& call) {
+  ASSIGN_OR_RETURN(std::vector<Expression> arguments, reader_.ReadAll(call.List("args")));
+  for (const Expression& argument : arguments) {
+    if (HasOp(argument, Op::kAggregate) || HasOp(argument, Op::kWindow)) {
+      return Refuse(call,
+                    "a function that returns rows cannot take an aggregate or a window "
+                    "function: compute that in a subquery");
+    }
+  }
+  if (NameOf(call) != "generate_series") return arguments;
+  if (arguments.size() == 2) arguments.push_back(Expression::Constant(Value::Integer(1)));
+  if (arguments.size() != 3)
+    return Refuse(call, "generate_series takes a start, a stop, and a step");
+  const Value& step = arguments[2].constant;
+  const bool is_of_times =
+      arguments[2].kind == Kind::kInterval || (step.kind == Kind::kText && !NumberOf(step.text));
+  RETURN_IF_ERROR(reader_.Coerce(arguments.data(), is_of_times ? Kind::kTime : Kind::kDouble));
+  RETURN_IF_ERROR(reader_.Coerce(&arguments[1], is_of_times ? Kind::kTime : Kind::kDouble));
+  RETURN_IF_ERROR(reader_.Coerce(&arguments[2], is_of_times ? Kind::kInterval : Kind::kDouble));
+  return arguments;
+}
+
+// The rows are the members of an array or object that is computed from the tables before.
+Status SelectReader::AddMembers(const Node& call, std::vector<Expression> arguments) {
+  const std::string name = NameOf(call);
+  const RowFunction& function = *FindRowFunction(name);
+  if (name == "unnest" && arguments.size() == 1) {
+    RETURN_IF_ERROR(reader_.CoerceToArray(arguments.data(), Kind::kNull));
+  }
+  ASSIGN_OR_RETURN(Expression members,
+                   reader_.Call(function.members, std::move(arguments), call.location()));
+  Table& table = scope_.tables().back();
+  if (function.has_keys) {
+    table.columns.push_back(
+        {"key", AddColumn(kMemberKey, {"key", Expression::Slot(0, Kind::kText)})});
+  }
+  ASSIGN_OR_RETURN(Expression value,
+                   reader_.AsElementOf(members, AddColumn(kMemberValue, {name, {}})));
+  if (name.ends_with("_text")) {
+    ASSIGN_OR_RETURN(value, reader_.Call("::text", {std::move(value)}, call.location()));
+  }
+  table.columns.push_back({function.has_value ? "value" : name, std::move(value)});
+  table.order = {
+      {.value = AddColumn(kRowNumber, {"ordinality", Expression::Slot(0, Kind::kInteger)})}};
+  inputs_.back().step.members = std::move(members);
+  return OkStatus();
+}
+
+Status SelectReader::ReadFunctionTable(const Node& item) {
+  RETURN_IF_ERROR(NeedStages(item, "a function in FROM"));
+  const std::vector<Node> functions = item.List("functions");
+  const Node call = functions[0].List("items")[0];
+  const std::string name = NameOf(call);
+  if (functions.size() != 1 || item.Has("coldeflist") || call.type != "FuncCall" ||
+      !ReturnsRows(name)) {
+    return ReferToPsql(item, "this function is not supported in FROM");
+  }
+  ASSIGN_OR_RETURN(const int sides, SideOf(call));
+  if ((sides & kOuterSide) != 0) {
+    return ReferToPsql(call, fmt::format("a subquery cannot step through a value of the outer row: "
+                                         "test it with @> or ?, or put {} into the outer FROM",
+                                         name));
+  }
+  ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));
+  if (name == "generate_series" && std::ranges::all_of(arguments, &Expression::is_constant)) {
+    StatusOr<Result> series = SeriesOf(arguments[0].constant, arguments[1].constant,
+                                       arguments[2].constant, context_.stages->limits());
+    RETURN_IF_ERROR(AddRows({{name, TypeOfSeries(arguments)}}, std::move(series)));
+  } else {
+    RETURN_IF_ERROR(AddMembers(call, std::move(arguments)));
+  }
+  // The alias of a function with one column names that column.
+  Table& table = scope_.tables().back();
+  table.name = item.Has("alias") ? item.Part("alias").Text("aliasname") : name;
+  if (table.columns.size() == 1) {
+    table.synonyms = {{table.name, table.columns[0].value}};
+    if (!FindRowFunction(name)->has_value) table.columns[0].name = table.name;
+  }
+  if (item.Flag("ordinality")) table.columns.push_back({"ordinality", table.order[0].value});
+  return OkStatus();
+}
+
+StatusOr<Expression> SelectReader::ReadRowsInList(const Node& call) {
+  if (!is_in_list_ || FindRowFunction(NameOf(call))->has_keys) {
+    return Refuse(call, fmt::format("{} returns rows: put it in FROM", NameOf(call)));
+  }
+  RETURN_IF_ERROR(NeedStages(call, "a function that returns rows"));
+  is_in_list_ = false;
+  ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));
+  is_in_list_ = true;
+  const std::size_t slots = query_.columns.size();
+  RETURN_IF_ERROR(AddTable(call, JoinKind::kInner));
+  RETURN_IF_ERROR(AddMembers(call, std::move(arguments)));
+  Expression value = std::exchange(scope_.tables().back(), {}).columns[0].value;
+  if (!rows_in_list_) return *(rows_in_list_ = std::move(value));
+  // GROUP BY may repeat the call. PostgreSQL steps through two different ones side by side.
+  const bool is_repeat = inputs_.back().step.members == inputs_[inputs_.size() - 2].step.members &&
+                         value.function == rows_in_list_->function;
+  if (!is_repeat) return ReferToPsql(call, "only one function in the SELECT list can return rows");
+  inputs_.pop_back();
+  scope_.tables().pop_back();
+  query_.columns.resize(slots);
+  return *rows_in_list_;
+}
+
+Status SelectReader::ReadValues(const Node& select) {
+  RETURN_IF_ERROR(NeedStages(select, "VALUES"));
+  std::vector<std::vector<Expression>> rows;
+  for (const Node& list : select.List("valuesLists")) {
+    ASSIGN_OR_RETURN(rows.emplace_back(), reader_.ReadAll(list.List("items")));
+    if (rows.back().size() != rows[0].size())
+      return Refuse(list, "the rows of VALUES differ in length");
+  }
+  std::vector<Output> outputs(rows[0].size());
+  Result result;
+  for (std::size_t column = 0; column < outputs.size(); ++column) {
+    std::vector<Expression*> values;
+    values.reserve(rows.size());
+    for (std::vector<Expression>& row : rows) values.push_back(&row[column]);
+    outputs[column] = {fmt::format("column{}", column + 1), Expression::Slot(0, Kind::kNull)};
+    reader_.Unify(values, &outputs[column].value);
+    result.names.push_back(outputs[column].name);
+  }
+  ResultMemory memory(context_.stages->limits());
+  for (const std::vector<Expression>& row : rows) {
+    RETURN_IF_ERROR(memory.AddRow(row.size()));
+    result.rows.emplace_back();
+    for (const Expression& value : row) {
+      if (HasOp(value, Op::kSlot) || HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
+        return reader_.Refuse(value.location, "VALUES takes only constants");
+      }
+      Warnings raised;
+      Scratch scratch(&raised);
+      RETURN_IF_ERROR(memory.Append(Evaluate(value, {}, &scratch), &result.rows.back()));
+      result.warnings.Merge(raised);
+    }
+  }
+  memory.MoveTo(&result);
+  RETURN_IF_ERROR(AddTable(select, JoinKind::kInner));
+  return AddRows(std::move(outputs), std::move(result));
+}
+
+Status SelectReader::ReadSetOperation(const Node& select) {
+  RETURN_IF_ERROR(NeedStages(select.Part("rarg"), "UNION, INTERSECT, or EXCEPT"));
+  const std::string_view op = select.Text("op");
+  const bool keeps_repeats = select.Flag("all");
+  // A chain of equal UNIONs is one operation.
+  std::vector<Node> selects = {AsSelect(select.Part("rarg"))};
+  Node left = select.Part("larg");
+  for (; op == "SETOP_UNION" && left.Text("op") == op && left.Flag("all") == keeps_repeats &&
+         !left.Has("sortClause") && !left.Has("limitCount") && !left.Has("limitOffset") &&
+         !left.Has("withClause");
+       left = left.Part("larg")) {
+    selects.push_back(AsSelect(left.Part("rarg")));
+  }
+  selects.push_back(AsSelect(left));
+  std::ranges::reverse(selects);
+  std::vector<Relation> relations;
+  std::vector<const Result*> results;
+  for (const Node& one : selects) {
+    ASSIGN_OR_RETURN(relations.emplace_back(),
+                     SelectReader(Nested()).Read(one, keeps_repeats ? Use::kRows : Use::kSet));
+    if (relations.back().query->outputs.size() != relations[0].query->outputs.size()) {
+      return Refuse(one,
+                    "each SELECT of UNION, INTERSECT, or EXCEPT needs the same number of columns");
+    }
+    RETURN_IF_ERROR(context_.stages->Run(&relations.back()));
+    results.push_back(relations.back().rows.get());
+  }
+  std::vector<Output> outputs = relations[0].query->outputs;
+  for (std::size_t column = 0; column < outputs.size(); ++column) {
+    std::vector<const Expression*> values;
+    values.reserve(relations.size());
+    for (const Relation& one : relations) values.push_back(&one.query->outputs[column].value);
+    outputs[column].value = Expression::Slot(0, Kind::kNull);
+    SetCommonType(values, &outputs[column].value);
+    if (!HaveOneType(results, column)) {
+      context_.stages->Warn(
+          fmt::format("the column {} has values of different types, which UNION, INTERSECT, and "
+                      "EXCEPT do not convert",
+                      outputs[column].name));
+    }
+  }
+  const SetOperation operation = op == "SETOP_UNION"       ? SetOperation::kUnion
+                                 : op == "SETOP_INTERSECT" ? SetOperation::kIntersect
+                                                           : SetOperation::kExcept;
+  RETURN_IF_ERROR(AddTable(select, JoinKind::kInner));
+  return AddRows(std::move(outputs),
+                 Combine(operation, keeps_repeats, results, context_.stages->limits()));
+}
+
+}  // namespace carillon::sql

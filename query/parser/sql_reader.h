@@ -1,0 +1,264 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <simdjson.h>
+
+#include "query/functions/warnings.h"
+#include "query/parser/sql.h"
+#include "query/parser/sql_scope.h"
+#include "query/stages/window.h"
+
+// The parts of ParseSql: from PostgreSQL's parse tree, as JSON, to expressions.
+namespace carillon::sql {
+
+// A node of the parse tree: an object with one member, whose name is its type.
+struct Node {
+  using Element = simdjson::simdjson_result<simdjson::dom::element>;
+  std::string_view type;  // "ColumnRef"; empty: there is none
+  Element body{simdjson::NO_SUCH_FIELD};
+
+  static Node Of(const Element& element);
+  Node Get(const char* member) const { return Of(body[member]); }
+  // A member that says no type of its own.
+  Node Part(const char* member) const { return {.type = {}, .body = body[member]}; }
+  std::vector<Node> List(const char* member) const;
+  std::string_view Text(const char* member) const;
+  std::int64_t Number(const char* member, std::int64_t otherwise) const;
+  bool Flag(const char* member) const;
+  bool Has(const char* member) const { return body[member].error() == simdjson::SUCCESS; }
+  int location() const { return static_cast<int>(Number("location", -1)); }
+  // The least location within it; -1: there is none.
+  int FirstLocation() const;
+  // The same for nodes that say the same, wherever they stand.
+  std::uint32_t Hash() const;
+};
+
+// INVALID_ARGUMENT with the position of `location` in `sql`.
+Status RefuseAt(std::string_view sql, int location, std::string_view why);
+
+// The names of a node's list of strings: `a.b` is {"a", "b"}.
+std::vector<std::string> NamesOf(const Node& node, const char* member);
+
+// The outermost nodes of a type in an expression, without those in its subqueries.
+std::vector<Node> NodesWithin(const Node& node, std::string_view type);
+
+inline constexpr int kMaxExpressionDepth = 200;
+// Expression::slot of the Op::kWindow that stands for a row's position in its window.
+inline constexpr std::uint32_t kPositionInWindow = UINT32_MAX;
+// Ends the refusal of what ParseSql cannot do, but AnswerInStages can.
+inline constexpr std::string_view kNeedsStages = "is not supported in a view or a filter";
+inline constexpr std::string_view kNestedWindow =
+    "a window function cannot stand within an aggregate or another window function";
+
+struct AggregateCall;  // sql_aggregates.cc
+struct NamedQuery;     // sql_from.cc
+class SelectReader;    // sql_select.h
+
+// What a SELECT gets from the statement around it. All pointers outlive its reader.
+struct SelectContext {
+  std::string_view sql;
+  const SqlOptions* options = nullptr;
+  Stages* stages = nullptr;                             // null: what needs them is refused
+  std::size_t* bytes = nullptr;                         // of all expressions of the statement
+  std::vector<std::shared_ptr<NamedQuery>> named = {};  // by WITH
+  const Scope* outer = nullptr;                         // of the query around a subquery
+  int depth = 0;                                        // of the expressions and SELECTs around it
+};
+
+// Reads the expressions of one SELECT; columns and aggregates that they need are added to `query`.
+// One caller at a time. After an error it cannot be used.
+class ExpressionReader {
+ public:
+  // All outlive it.
+  ExpressionReader(const SelectContext& context, Query* query, Scope* scope, SelectReader* select);
+
+  StatusOr<Expression> Read(const Node& node);
+  StatusOr<std::vector<Expression>> ReadAll(const std::vector<Node>& nodes);
+  // An expression that must be a boolean.
+  StatusOr<Expression> ReadCondition(const Node& node);
+  // A condition whose null has the effect of false, as in WHERE.
+  StatusOr<Expression> ReadFilter(const Node& node);
+  StatusOr<Expression> ReadComparison(std::string_view sign, Expression left, Expression right);
+  StatusOr<Expression> Call(std::string_view name, std::vector<Expression> arguments, int location);
+  Expression Coalesce(std::vector<Expression> arguments);
+  // Warns if `expression` needs a whole number, and divides a field to get it.
+  void WarnOfDivision(const Expression& expression);
+
+  // Columns (sql_names.cc).
+  FieldPath PathOf(const Node& column) const;
+  StatusOr<Expression> ReadName(FieldPath name, int location);
+  StatusOr<Expression> ReadNameIn(std::uint32_t number, FieldPath name, int location);  // a table
+  // The columns of `*` or `table.*`.
+  StatusOr<std::vector<Output>> ReadStar(const Node& node);
+  bool IsEvent(const Expression& expression) const;
+  // The condition that the events of a table have one of these types.
+  Expression HasType(std::uint32_t table, const std::vector<std::string>& types);
+  // The order in which the rows of FROM come: that of a subquery, or the time of events.
+  std::vector<SortKey> InputOrder();
+
+  // Arrays (sql_arrays.cc).
+  // `value sign ANY (array)`, or ALL.
+  StatusOr<Expression> Quantify(std::string_view sign, bool is_all, Expression value,
+                                Expression array, int location);
+  // Turns a string constant such as '{a,b}' into an array. kNull: digits become numbers.
+  Status CoerceToArray(Expression* text, Kind element);
+  // Gives `value`, which was taken out of `array`, the type of its elements.
+  StatusOr<Expression> AsElementOf(const Expression& array, Expression value);
+
+  // Windows (sql_windows.cc).
+  void SetNamedWindows(std::vector<Node> definitions) { named_windows_ = std::move(definitions); }
+  std::vector<Window>& windows() { return windows_; }  // by the `slot` of Op::kWindow
+  // `value` with the direction of the item `sort` of ORDER BY.
+  StatusOr<SortKey> SortKeyOf(const Node& sort, Expression value);
+
+  // The types of constants (sql_types.cc).
+  // A string of the query becomes what it stands beside.
+  Status Coerce(Expression* text, Kind kind, TimeType time_type = TimeType::kInstant) const;
+  // Sets the type of `choice`, whose value is one of `values`.
+  void Unify(const std::vector<Expression*>& values, Expression* choice);
+
+  // Both count towards the size of the statement. INVALID_ARGUMENT: it has grown too large.
+  Status CountCopy(const Expression& expression);
+  Status CountBytes(std::size_t bytes, int location);
+
+  int depth() const { return depth_; }
+  // Whether only AND and OR stand between a filter and the subquery that is being read.
+  bool null_is_false() const { return null_is_false_; }
+
+  // INVALID_ARGUMENT with the position of `location`.
+  Status Refuse(int location, std::string_view why) const { return RefuseAt(sql_, location, why); }
+  // The same for what PostgreSQL can do.
+  Status ReferToPsql(int location, std::string_view why) const {
+    return Refuse(location, WithPsqlHint(why));
+  }
+
+ private:
+  static constexpr std::size_t kMaxConstantBytes = 1 << 20;  // that a function makes of constants
+
+  StatusOr<Expression> ReadKind(const Node& node);
+  StatusOr<Expression> ReadConstant(const Node& node);
+  StatusOr<Expression> ReadInteger(const Node& node);
+  StatusOr<Expression> ReadBool(const Node& node);
+  StatusOr<Expression> ReadBoolTest(const Node& node);
+  StatusOr<Expression> ReadOperator(const Node& node);
+  StatusOr<Expression> ReadNetworkTest(const Node& node, std::string_view sign);
+  StatusOr<Expression> MakeOperator(const std::string& sign, Expression left, Expression right,
+                                    int location);
+  StatusOr<Expression> MakeArithmetic(const std::string& sign, Expression left, Expression right,
+                                      int location);
+  StatusOr<Expression> CompareRows(std::string_view sign, const Node& left, const Node& right);
+  StatusOr<Expression> ReadRowOperator(const Node& node, std::string_view sign);
+  StatusOr<Expression> ReadBetween(const Node& node, bool negated);
+  StatusOr<Expression> MakeIn(Expression value, std::vector<Expression> items, bool negated);
+  StatusOr<Expression> MakeMatch(std::string_view sign, Expression value,
+                                 const Expression& pattern);
+  StatusOr<Expression> ReadCase(const Node& node);
+
+  // sql_functions.cc
+  StatusOr<Expression> ReadCast(const Node& node);
+  StatusOr<Expression> Cast(const Node& node, const std::string& type, Expression value);
+  StatusOr<Expression> ReadFunction(const Node& node);
+  StatusOr<Expression> ReadMoment(const Node& node);
+  StatusOr<Expression> FoldOrCheck(Expression call);
+  StatusOr<Expression> AsPrinted(Expression value);
+
+  // sql_names.cc
+  StatusOr<Expression> ReadColumn(const Node& node);
+  StatusOr<Expression> Inside(Expression column, const std::vector<std::string>& parts,
+                              int location);
+  StatusOr<Expression> ReadArrow(std::string_view sign, Expression left, Expression right,
+                                 int location);
+  StatusOr<Expression> FieldOfValue(Expression object, const FieldPath& path, int location);
+  Expression ColumnOf(Column column);
+  Expression Field(std::uint32_t table, FieldPath path);
+  Expression SecondOf(const Expression& time);
+  Expression FieldNamedEvent(const Expression& event);
+
+  // sql_arrays.cc
+  StatusOr<Expression> MakeArray(std::vector<Expression> elements, int location);
+  // INVALID_ARGUMENT unless HasKnownElements.
+  StatusOr<std::vector<Expression>> ElementsOf(const Expression& array);
+  StatusOr<Expression> OrSameContents(Expression equality);
+  StatusOr<Expression> MakeConcatenation(Expression left, Expression right, int location);
+  // `name`: without its json_ or jsonb_.
+  StatusOr<Expression> MakeJsonCall(std::string_view name, std::vector<Expression> arguments,
+                                    int location);
+  StatusOr<Expression> ReadAnyElement(const Node& call);
+  StatusOr<Expression> ReadSubscript(const Node& node);
+  StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);
+  StatusOr<Expression> ReadPath(std::string_view sign, Expression value, const Expression& path,
+                                int location);
+  StatusOr<Expression> ReadContainment(std::string_view sign, Expression left, Expression right,
+                                       int location);
+
+  // sql_aggregates.cc
+  StatusOr<Expression> ReadAggregate(std::string name, const Node& node);
+  Status ReadParts(AggregateCall* call);
+  StatusOr<Expression> MakeAggregate(AggregateCall call);
+  StatusOr<Expression> MakeOrdered(AggregateCall call);
+  StatusOr<Expression> MakeOrderedSet(AggregateCall call);
+  StatusOr<Expression> Register(const AggregateCall& call, Aggregate aggregate);
+
+  // sql_windows.cc
+  StatusOr<Expression> ReadWindowFunction(const std::string& name, const Node& node);
+  // `value`: has the function's type, and becomes its Op::kWindow.
+  StatusOr<Expression> AddWindow(const Node& call, Window window, Expression value);
+  Status ReadWindow(const Node& definition, std::string_view base, std::size_t known,
+                    Window* window);
+  Status ReadFrame(const Node& definition, Window* window);
+  StatusOr<std::vector<SortKey>> ReadSortKeys(const std::vector<Node>& sorts);
+
+  // sql_types.cc
+  StatusOr<Value> TimeOfConstant(const Value& constant) const;
+  // Prepares a comparison of `side` with `other`, if that is a constant.
+  Status Align(Expression* side, Expression* other, bool for_equality);
+  Status CoerceArguments(const Function& function, std::vector<Expression>* arguments);
+  Status CoerceOperand(std::string_view sign, Expression* text, Kind other) const;
+  void WarnOfArrayOrder(const Expression& ordered);
+  // Evaluates an expression without columns, and keeps its warnings about the query.
+  Warnings Try(const Expression& expression, Expression* result);
+
+  const std::string_view sql_;
+  const SqlOptions& options_;
+  std::size_t* const bytes_;  // of all expressions
+  Query* const query_;
+  Scope* const scope_;
+  SelectReader* const select_;
+  std::vector<Node> named_windows_;
+  std::vector<Window> windows_;
+  int depth_ = 0;
+  int open_cases_ = 0;  // within CASE, a constant that fails may never be computed
+  bool null_is_false_ = false;
+  bool in_aggregate_ = false;
+  bool in_window_ = false;
+};
+
+// What a column is called when nobody has named it.
+std::string NameOf(const Node& node);
+
+bool IsAggregate(std::string_view name);
+bool IsWindowFunction(std::string_view name);
+// The Orderings for which a comparison holds; 0: it is none.
+std::uint32_t OrderingsOf(std::string_view sign);
+// Of LIKE and of regular expressions, as the parser spells them: ~~, !~*.
+bool IsPatternSign(std::string_view sign);
+
+// Whether the elements of an array are known before the query runs.
+bool HasKnownElements(const Expression& array);
+
+// A packed row (query/values/compound.h), and one of its parts, which has the type of `like`.
+Expression PackedRowOf(const std::vector<SortKey>& order, std::vector<Expression> parts);
+Expression PartOf(Expression row, std::size_t part, const Expression& like);
+
+// Sets the type of a call from its function and arguments.
+void InferType(Expression* call);
+// Sets the type of `choice`, whose value is one of `values`.
+void SetCommonType(std::span<const Expression* const> values, Expression* choice);
+// An expression with the type of the values of generate_series.
+Expression TypeOfSeries(const std::vector<Expression>& arguments);
+
+}  // namespace carillon::sql

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "query/stages/stages.h"
+
+// Which table a name in a SELECT belongs to. One caller at a time.
+//
+// A bucket has no list of fields. So a name belongs to a table that is known to have such a column,
+// or else to the only bucket. Between several buckets, and between a subquery and the query around
+// it, the buckets' newest events decide.
+namespace carillon::sql {
+
+struct NamedColumn {
+  std::string_view name;
+  Column::Source source;
+};
+// The columns that every bucket has.
+inline constexpr NamedColumn kBuiltInColumns[] = {
+    {"time", Column::Source::kTime},  {"epoch", Column::Source::kEpoch},
+    {"dc", Column::Source::kDc},      {"cell", Column::Source::kCell},
+    {"type", Column::Source::kType},  {"subtype", Column::Source::kSubtype},
+    {"event", Column::Source::kEvent}};
+
+// A table of FROM. Its expressions read the columns of the SELECT's query.
+struct Table {
+  std::string name = {};
+  bool is_bucket = false;                // it has the built-in columns
+  std::string bucket = {};               // it has the fields of this bucket's events
+  std::vector<Output> columns = {};      // of a SELECT or a function
+  std::vector<Output> synonyms = {};     // further names, which `*` leaves out
+  std::vector<std::string> merged = {};  // columns that USING has merged with another table's
+  std::vector<SortKey> order = {};       // of its rows, where no ORDER BY gives one
+
+  const Output* Find(std::string_view column) const;
+  // The column with whole events, of a finished result: other names are their fields.
+  const Output* events() const;
+  bool has_fields() const { return !bucket.empty() || events() != nullptr; }
+};
+
+class Scope {
+ public:
+  // Both may be null, and outlive it. `outer`: of the query around a subquery.
+  Scope(Stages* stages, const Scope* outer) : stages_(stages), outer_(outer) {}
+
+  std::vector<Table>& tables() { return tables_; }
+  // The columns that USING has made of two.
+  std::vector<Output>& merged() { return merged_; }
+
+  // The table of `name`, which loses its qualifier. nullopt: it is a merged column.
+  // INVALID_ARGUMENT: it is in no table, may be in several, or IsOuter.
+  StatusOr<std::optional<std::uint32_t>> TableOf(FieldPath* name) const;
+  // Whether `name` is a column of a query around this one.
+  StatusOr<bool> IsOuter(const FieldPath& name) const;
+  // Whether a SELECT or a function in FROM has this column.
+  bool HasColumn(std::string_view name) const;
+
+ private:
+  std::optional<std::uint32_t> TakeQualifier(FieldPath* name) const;
+  std::vector<std::uint32_t> TablesWithColumn(const FieldPath& name) const;
+  StatusOr<std::vector<std::uint32_t>> TablesWithField(const FieldPath& name) const;
+  bool ReadsBucket(const std::string& bucket) const;
+
+  Stages* const stages_;
+  const Scope* const outer_;
+  std::vector<Table> tables_;
+  std::vector<Output> merged_;
+};
+
+}  // namespace carillon::sql

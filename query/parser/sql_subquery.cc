@@ -1,0 +1,339 @@
+// Subqueries in expressions. Each runs once, and becomes a constant or a lookup table.
+//
+// A subquery that compares its own values with those of the outer query's row is *linked*. It is
+// grouped by its side of the equalities, and the outer query looks its own side up. Inequalities
+// bound one of its values: each group then has the array of them, in which the outer row finds its
+// range.
+#include <algorithm>
+#include <numeric>
+
+#include "query/parser/sql_select.h"
+#include "query/plan/query_edits.h"
+#include "query/values/compound.h"
+
+namespace carillon::sql {
+namespace {
+
+Expression BoolConstant(bool value) {
+  return Expression::Constant(Value::Bool(value));
+}
+
+// The first column as an array.
+StatusOr<Expression> ArrayOfColumn(const Relation& relation) {
+  std::vector<Value> elements;
+  elements.reserve(relation.rows->rows.size());
+  for (const std::vector<Value>& row : relation.rows->rows) elements.push_back(row[0]);
+  Scratch scratch(nullptr, LookupTable::kMaxBytes);
+  const Value json = ArrayOf(elements, &scratch);
+  if (!scratch.Admit(0))
+    return InvalidArgument("{}", WithPsqlHint("the subquery has too many rows"));
+  Expression array = Expression::Constant(json);
+  array.element = relation.query->outputs[0].value.kind;
+  array.time_type = relation.query->outputs[0].value.time_type;
+  return array;
+}
+
+}  // namespace
+
+// The bits of the sides whose columns an expression names.
+StatusOr<int> SelectReader::SideOf(const Node& node) const {
+  int sides = 0;
+  for (const Node& column : NodesWithin(node, "ColumnRef")) {
+    ASSIGN_OR_RETURN(const bool is_outer, scope_.IsOuter(reader_.PathOf(column)));
+    sides |= is_outer ? kOuterSide : kInnerSide;
+  }
+  return sides;
+}
+
+Status SelectReader::ReadLinkedWhere(const Node& condition) {
+  if (condition.type == "BoolExpr" && condition.Text("boolop") == "AND_EXPR") {
+    for (const Node& part : condition.List("args")) RETURN_IF_ERROR(ReadLinkedWhere(part));
+    return OkStatus();
+  }
+  const Node left = condition.Get("lexpr");
+  const Node right = condition.Get("rexpr");
+  bool is_link = false;
+  if (condition.Text("kind") == "AEXPR_OP") {
+    ASSIGN_OR_RETURN(is_link, AddLink(left, NamesOf(condition, "name").back(), right));
+  } else if (condition.Text("kind") == "AEXPR_BETWEEN") {
+    const std::vector<Node> ends = right.List("items");
+    ASSIGN_OR_RETURN(const bool has_first, AddLink(left, ">=", ends.front()));
+    ASSIGN_OR_RETURN(const bool has_last, AddLink(left, "<=", ends.back()));
+    is_link = has_first && has_last;
+  }
+  // Other uses of the outer query's columns are refused where they are read.
+  return is_link ? OkStatus() : ReadCondition(condition, "WHERE", &query_.conditions);
+}
+
+// False: it is no comparison of an inner value with an outer one.
+StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
+  if (OrderingsOf(sign) == 0) return false;
+  ASSIGN_OR_RETURN(const int left_side, SideOf(left));
+  ASSIGN_OR_RETURN(const int right_side, SideOf(right));
+  if (left_side * right_side != kInnerSide * kOuterSide) return false;
+  if (left_side == kOuterSide) {
+    std::swap(left, right);
+    if (sign != "=" && sign != "<>") sign[0] = sign[0] == '<' ? '>' : '<';
+  }
+  // The outer query reads its side, and does not know the names of this one.
+  if (!NodesWithin(right, "SubLink").empty()) return false;
+  ASSIGN_OR_RETURN(Expression value, reader_.Read(left));
+  if (HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
+    return Refuse(left, "aggregates and window functions are not allowed in WHERE");
+  }
+  const auto place = sign == "=" ? links_.begin() : links_.end();
+  links_.insert(place, {.inner = std::move(value), .sign = std::move(sign), .outer = right});
+  return true;
+}
+
+// Lets the nodes leave out rows that the use does not need.
+Status SelectReader::Adapt(const Node& select, Use use) {
+  if (use == Use::kValue && query_.outputs.size() != 1) {
+    return Refuse(select, "the subquery must have one column");
+  }
+  if (!links_.empty()) return AdaptLinked(select, use);
+  const bool is_plain =
+      !query_.groups && reader_.windows().empty() && !is_distinct_ && distinct_on_.empty();
+  if (use == Use::kSet && is_plain && query_.limit == Query::kNoLimit && query_.offset == 0) {
+    is_distinct_ = true;
+    query_.order.clear();
+  }
+  if (use == Use::kExists && is_plain) query_.outputs = {{"exists", BoolConstant(true)}};
+  if (use == Use::kExists) query_.limit = std::min<std::uint64_t>(query_.limit, 1);
+  if (use == Use::kValue) query_.limit = std::min<std::uint64_t>(query_.limit, 2);
+  return OkStatus();
+}
+
+// The only output becomes the sorted array of the values that the inequalities bound. False: the
+// subquery asks for more than their number, the least, or the greatest.
+bool SelectReader::AdaptToRange(std::size_t keys, bool exists) {
+  using enum AggregateKind;
+  const Expression& bounded = links_.back().inner;
+  for (const Link& link : std::span(links_).subspan(keys)) {
+    if (link.inner != bounded) return false;
+  }
+  const auto placeholder = [](AggregateKind kind) {
+    Expression aggregate = Expression::Slot(static_cast<std::uint32_t>(kind), Kind::kInteger);
+    aggregate.op = Op::kAggregate;
+    return aggregate;
+  };
+  Expression value = Expression::Of(Op::kLess, Kind::kBool,
+                                    {Expression::Constant(Value::Integer(0)), placeholder(kCount)});
+  if (query_.groups) {
+    value = query_.outputs[0].value;
+    for (const Aggregate& one : query_.aggregates) {
+      const bool is_known = one.kind == kCount || one.kind == kMin || one.kind == kMax;
+      if (!is_known || one.filter || one.argument.value_or(bounded) != bounded) return false;
+    }
+    if (HasOp(value, Op::kSlot)) return false;
+    ReplaceParts(&value, [&](Expression* part) {
+      if (part->op != Op::kAggregate) return false;
+      *part = placeholder(query_.aggregates[part->slot].kind);
+      return true;
+    });
+  } else if (!exists) {
+    if (query_.limit != 1 || query_.order.empty() || query_.order[0].value != bounded ||
+        query_.outputs[0].value != bounded) {
+      return false;
+    }
+    value = placeholder(query_.order[0].descending ? kMax : kMin);
+  }
+  value_of_range_ = std::move(value);
+  query_.groups = true;
+  query_.aggregates = {{.kind = kArray, .argument = PackedRowOf({}, {bounded})}};
+  Expression array = Expression::Slot(0, Kind::kJson);
+  array.op = Op::kAggregate;
+  array.element = bounded.kind;
+  array.time_type = bounded.time_type;
+  query_.outputs = {{.name = {}, .value = std::move(array)}};
+  return true;
+}
+
+// The outputs become the inner sides of the equalities, and then the value.
+Status SelectReader::AdaptLinked(const Node& select, Use use) {
+  const auto keys = static_cast<std::size_t>(std::ranges::count(links_, "=", &Link::sign));
+  const bool exists = use == Use::kExists;
+  const bool has_limit = query_.limit != Query::kNoLimit;
+  const bool is_simple = query_.keys.empty() && sets_.empty() && query_.having.empty() &&
+                         reader_.windows().empty() && distinct_on_.empty() && query_.offset == 0 &&
+                         (!has_limit || query_.limit == 1) && !(exists && query_.groups);
+  const bool is_range = links_.size() - keys > (exists ? 1U : 0U) || links_.back().sign == "<>";
+  if (!is_simple || (is_range && !AdaptToRange(keys, exists))) {
+    return ReferToPsql(
+        select,
+        "a subquery that depends on the outer row cannot have GROUP BY, HAVING, or a "
+        "window; with inequalities it can only count one value or find its min or max");
+  }
+  if (exists && !is_range) query_.outputs.clear();
+  if (exists || query_.groups) query_.order.clear();
+  if (query_.groups && !is_range) {
+    // Without rows, count is 0 and not null.
+    Expression nothing = query_.outputs[0].value;
+    RETURN_IF_ERROR(Regroup(&nothing));
+    Scratch scratch;
+    std::vector<Value> row;
+    for (const Aggregate& one : query_.aggregates)
+      row.push_back(AggregateState().Result(one, &scratch));
+    value_of_nothing_ = Expression::ConstantLike(Evaluate(nothing, row, &scratch), nothing);
+  }
+  if (keys < links_.size() && !is_range) {
+    // Some value is greater than a bound if the greatest is.
+    Aggregate& extreme = query_.aggregates.emplace_back();
+    extreme.kind = links_.back().sign[0] == '>' ? AggregateKind::kMax : AggregateKind::kMin;
+    extreme.argument = links_.back().inner;
+    Expression value = Expression::SlotLike(0, links_.back().inner);
+    value.op = Op::kAggregate;
+    query_.outputs.push_back({.name = {}, .value = std::move(value)});
+  }
+  query_.groups = query_.groups || exists;
+  for (std::size_t i = keys; i-- > 0;) {
+    query_.outputs.insert(query_.outputs.begin(), {.name = {}, .value = links_[i].inner});
+    if (query_.groups) query_.keys.push_back(links_[i].inner);
+    if (!query_.groups && has_limit) distinct_on_.push_back(links_[i].inner);
+  }
+  is_distinct_ = is_distinct_ && !query_.groups && !has_limit;
+  query_.limit = Query::kNoLimit;
+  return OkStatus();
+}
+
+StatusOr<std::shared_ptr<const LookupTable>> SelectReader::TableOf(const Node& node,
+                                                                   const Result& rows,
+                                                                   std::size_t keys) {
+  std::vector<std::uint32_t> columns(rows.names.size());
+  std::iota(columns.begin(), columns.end(), 0);
+  std::shared_ptr<const LookupTable> table = LookupTableOf(rows, columns, keys);
+  if (table == nullptr) {
+    return ReferToPsql(node, fmt::format("the result of the subquery has more than {} MiB",
+                                         LookupTable::kMaxBytes >> 20));
+  }
+  RETURN_IF_ERROR(reader_.CountBytes(table->bytes().size(), node.location()));
+  return table;
+}
+
+StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectReader& inner,
+                                               std::vector<Expression> bounds, int location) {
+  const Expression type = Expression::SlotLike(0, values);
+  const std::span<const Link> links = std::span(inner.links_).last(bounds.size());
+  for (std::size_t i = 0; i < bounds.size(); ++i) {
+    const Expression orderings = Expression::Constant(Value::Integer(OrderingsOf(links[i].sign)));
+    ASSIGN_OR_RETURN(values, reader_.Call("a range", {values, bounds[i], orderings}, location));
+  }
+  const auto compute = [&](AggregateKind kind) -> StatusOr<Expression> {
+    RETURN_IF_ERROR(reader_.CountCopy(values));
+    if (kind == AggregateKind::kCount) return reader_.Call("cardinality", {values}, location);
+    const Expression end =
+        Expression::Constant(Value::Integer(kind == AggregateKind::kMin ? 0 : -1));
+    ASSIGN_OR_RETURN(Expression element, reader_.Call("the operator ->", {values, end}, location));
+    return reader_.AsElementOf(type, std::move(element));
+  };
+  Expression value = *inner.value_of_range_;
+  Status status;
+  ReplaceParts(&value, [&](Expression* part) {
+    if (part->op != Op::kAggregate || !status.ok()) return false;
+    StatusOr<Expression> computed = compute(static_cast<AggregateKind>(part->slot));
+    status = computed.status();
+    if (status.ok()) *part = *std::move(computed);
+    return true;
+  });
+  RETURN_IF_ERROR(status);
+  return value;
+}
+
+StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectReader& inner,
+                                                const Relation& relation) {
+  std::vector<Expression> keys;
+  std::vector<Expression> bounds;
+  for (const Link& link : inner.links_) {
+    ASSIGN_OR_RETURN((link.sign == "=" ? keys : bounds).emplace_back(), reader_.Read(link.outer));
+  }
+  ASSIGN_OR_RETURN(const auto table, TableOf(node, *relation.rows, keys.size()));
+  const bool exists = node.Text("subLinkType") == "EXISTS_SUBLINK";
+  if (exists && bounds.empty()) return HasKeys(table, std::move(keys));
+  Expression value = LookupOf(table, keys, static_cast<std::uint32_t>(keys.size()),
+                              relation.query->outputs.back().value);
+  if (inner.value_of_range_) {
+    return LookUpRange(std::move(value), inner, std::move(bounds), node.location());
+  }
+  if (exists) {
+    ASSIGN_OR_RETURN(
+        Expression holds,
+        reader_.ReadComparison(inner.links_.back().sign, std::move(value), std::move(bounds[0])));
+    return Expression::Of(Op::kIsTrue, Kind::kBool, {std::move(holds)});
+  }
+  if (!inner.value_of_nothing_) {
+    if (table->index().is_unique()) return value;
+    return Refuse(node, "the subquery has several rows for some key: add LIMIT 1, or an aggregate");
+  }
+  for (const Expression& key : keys) RETURN_IF_ERROR(reader_.CountCopy(key));
+  Expression choice = Expression::Of(
+      Op::kCase, Kind::kNull, {HasKeys(table, std::move(keys)), value, *inner.value_of_nothing_});
+  choice.TakeTypeOf(value);
+  return choice;
+}
+
+// IN is null, not false, if a null might be the missing match.
+StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation& relation,
+                                               bool is_negated) {
+  const Node tested = node.Get("testexpr");
+  ASSIGN_OR_RETURN(
+      const std::vector<Expression> keys,
+      reader_.ReadAll(tested.type == "RowExpr" ? tested.List("args") : std::vector{tested}));
+  const Result& rows = *relation.rows;
+  if (keys.empty() || keys.size() != rows.names.size()) {
+    return Refuse(node, "the subquery must have as many columns as there are values before it");
+  }
+  // A row with a null still differs from a row that differs in another column. A lookup cannot
+  // tell.
+  if (keys.size() > 1 && (is_negated || !reader_.null_is_false())) {
+    return ReferToPsql(
+        node, "IN with several columns is supported only as a condition without NOT: write EXISTS");
+  }
+  for (const Expression& key : keys) reader_.WarnOfDivision(key);
+  if (rows.rows.empty()) return BoolConstant(is_negated);
+  ASSIGN_OR_RETURN(const auto table, TableOf(node, rows, keys.size()));
+  const Expression null = Expression::Constant(Value::Null());
+  std::vector<Expression> parts = {HasKeys(table, keys), BoolConstant(!is_negated)};
+  for (const Expression& key : keys) {
+    RETURN_IF_ERROR(reader_.CountCopy(key));
+    parts.push_back(Expression::Of(Op::kIsNull, Kind::kBool, {key}));
+    parts.push_back(null);
+  }
+  const bool has_null = std::ranges::any_of(rows.rows, [](const std::vector<Value>& row) {
+    return std::ranges::any_of(row, &Value::is_null);
+  });
+  parts.push_back(has_null ? null : BoolConstant(is_negated));
+  return Expression::Of(Op::kCase, Kind::kBool, std::move(parts));
+}
+
+StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
+  RETURN_IF_ERROR(NeedStages(node.Part("subselect"), "a subquery in an expression"));
+  const std::string_view type = node.Text("subLinkType");
+  const Use use = type == "EXISTS_SUBLINK"  ? Use::kExists
+                  : type == "EXPR_SUBLINK"  ? Use::kValue
+                  : type == "ARRAY_SUBLINK" ? Use::kRows
+                                            : Use::kSet;
+  SelectContext nested = Nested();
+  nested.outer = &scope_;
+  SelectReader inner(std::move(nested));
+  ASSIGN_OR_RETURN(Relation relation, inner.Read(node.Get("subselect"), use));
+  RETURN_IF_ERROR(context_.stages->Run(&relation));
+  context_.stages->NoteEstimates(*relation.rows);
+  if (!inner.links_.empty()) return LookUpLinked(node, inner, relation);
+  const std::vector<std::vector<Value>>& rows = relation.rows->rows;
+  if (use == Use::kExists) return BoolConstant(!rows.empty());
+  if (use == Use::kValue) {
+    if (rows.size() > 1) return Refuse(node, "the subquery has more than one row");
+    return Expression::ConstantLike(rows.empty() ? Value::Null() : rows[0][0],
+                                    relation.query->outputs[0].value);
+  }
+  const bool is_all = type == "ALL_SUBLINK";
+  const std::string sign = node.Has("operName") ? NamesOf(node, "operName").back() : "=";
+  if (use == Use::kSet && sign == (is_all ? "<>" : "=")) return LookUpInSet(node, relation, is_all);
+  if (relation.query->outputs.size() != 1) return Refuse(node, "the subquery must have one column");
+  ASSIGN_OR_RETURN(Expression array, ArrayOfColumn(relation));
+  if (use == Use::kRows) return array;
+  ASSIGN_OR_RETURN(Expression value, reader_.Read(node.Get("testexpr")));
+  return reader_.Quantify(sign, is_all, std::move(value), std::move(array), node.location());
+}
+
+}  // namespace carillon::sql

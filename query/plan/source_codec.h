@@ -1,0 +1,23 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "query/parser/sql.h"
+
+// A source of a statement with several stages has no SQL of its own: it may hold the results of
+// earlier stages. It goes to the other nodes as bytes, in place of the SQL. Pure; any thread.
+// Bytes: docs/FORMATS.md, "ComputeChunks".
+namespace carillon::sql {
+
+// What a node needs to compute a partial result of `source`, which reads a bucket.
+// INVALID_ARGUMENT: it is too large for a request.
+StatusOr<Bytes> EncodeSource(const Query& source);
+
+// The query of a request for a partial result: what EncodeSource wrote, or else as ParseSql.
+// INVALID_ARGUMENT: malformed.
+StatusOr<std::shared_ptr<const Query>> ReadSharedSource(ByteSpan shared, const SqlOptions& options);
+
+}  // namespace carillon::sql

@@ -1,0 +1,95 @@
+#include "query/plan/versions.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/time/event_time.h"
+#include "query/functions/functions.h"
+#include "query/parser/long_names.h"
+#include "query/plan/query_edits.h"
+
+namespace carillon::sql {
+namespace {
+
+// Calls `visit` with every part of the expressions that are computed for each event.
+template <typename Visit>
+void ForEachPartOfSource(Query source, const Visit& visit) {
+  for (Expression* root : ReadersOfColumns(&source)) {
+    ReplaceParts(root, [&](const Expression* part) {
+      visit(*part);
+      return false;
+    });
+  }
+}
+
+bool IsUntyped(const Expression& expression) {
+  return expression.kind == Kind::kNull && !expression.is_constant();
+}
+
+bool HasTimeOrInterval(const Expression& expression) {
+  return expression.kind == Kind::kTime || expression.kind == Kind::kInterval ||
+         (IsUntyped(expression) && std::ranges::any_of(expression.arguments, HasTimeOrInterval));
+}
+
+std::string_view CorrectionOfPart(const Query& source, const Expression& part) {
+  const bool compares_field = part.kind == Kind::kBool && part.op != Op::kCall &&
+                              std::ranges::any_of(part.arguments, IsUntyped);
+  for (const Expression& argument : part.arguments) {
+    const std::string_view text = argument.constant.text;
+    if (argument.as_time.value_or(0) % kDayUs != 0) return "times of day beside dates";
+    if (argument.function == FindFunction("a time") && HasTimeOrInterval(part)) {
+      return "fields beside times";
+    }
+    if (compares_field && text.find_first_of("tTfF") == 0 && ParseBool(text) && text != "true" &&
+        text != "false") {
+      return "strings such as 't' beside booleans";
+    }
+    if (part.function == FindFunction("||") && argument.kind == Kind::kJson) {
+      return "|| of objects and arrays";
+    }
+    if (part.kind != Kind::kJson && argument.op == Op::kSlot &&
+        part.function != FindFunction("?") &&
+        source.columns[argument.slot].source == Column::Source::kEvent) {
+      return "searches in the whole event";
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+bool IsNewInVersion4(std::string_view function, std::size_t arguments) {
+  constexpr auto kNew =
+      std::to_array<std::string_view>({"&", "|", "#", "- of a key", "::clock", "age", "md5", "sign",
+                                       "to_date", "to_timestamp of a string"});
+  return std::ranges::count(kNew, function) > 0 || (function == "log" && arguments == 2);
+}
+
+std::string_view CorrectedInVersion4(const Query& source) {
+  std::string_view corrected;
+  ForEachPartOfSource(source, [&](const Expression& part) {
+    if (corrected.empty()) corrected = CorrectionOfPart(source, part);
+  });
+  return corrected;
+}
+
+// Fields with simple names may be selected, grouped, aggregated, and compared with plain constants.
+bool IsSameInVersion3(const Query& source) {
+  bool is_same = std::ranges::all_of(source.columns, [](const Column& column) {
+    const std::vector<std::string>& parts = column.path.parts;
+    return parts.empty() || (parts.size() == 1 && parts[0].size() <= LongNames::kMaxParsedBytes &&
+                             parts[0].find_first_of("._") == std::string::npos);
+  });
+  const auto is_plain = [](const Expression& one) {
+    return one.is_constant() && !one.as_time && one.constant.text.find_first_of("{[") != 0;
+  };
+  ForEachPartOfSource(source, [&](const Expression& part) {
+    if (std::ranges::none_of(part.arguments, IsUntyped)) return;
+    is_same = is_same && part.kind == Kind::kBool && part.op != Op::kMatches &&
+              part.op != Op::kLookup && part.op != Op::kAnyElement &&
+              std::ranges::count_if(part.arguments, is_plain) + 1 == std::ssize(part.arguments);
+  });
+  return is_same && CorrectedInVersion4(source).empty();
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,120 @@
+#include "query/result/group_reader.h"
+
+#include <algorithm>
+
+namespace carillon::sql {
+namespace {
+
+enum GroupStep : std::uint8_t { kHavingStep = 1, kOrderStep = 2, kOutputStep = 4 };
+
+std::vector<bool> SlotsOfSteps(const Query& query, int steps, const std::vector<bool>& wanted) {
+  std::vector<bool> slots(query.keys.size() + query.aggregates.size());
+  const auto mark = [&](GroupStep step, const Expression& expression) {
+    if ((steps & step) == 0) return;
+    ForEachSlot(expression, [&](std::uint32_t slot) { slots[slot] = true; });
+  };
+  for (const Expression& having : query.having) mark(kHavingStep, having);
+  for (const SortKey& key : query.order) mark(kOrderStep, key.value);
+  for (std::size_t i = 0; i < query.outputs.size(); ++i) {
+    if (wanted.empty() || wanted[i]) mark(kOutputStep, query.outputs[i].value);
+  }
+  return slots;
+}
+
+}  // namespace
+
+std::vector<bool> SlotsReadBy(const Query& query, const std::vector<bool>& wanted) {
+  return SlotsOfSteps(query, kHavingStep | kOrderStep | kOutputStep, wanted);
+}
+
+std::uint64_t PrefixOfKey(std::string_view key) {
+  std::uint64_t prefix = 0;
+  key.copy(reinterpret_cast<char*>(&prefix), sizeof prefix);
+  return __builtin_bswap64(prefix);
+}
+
+GroupReader::GroupReader(const Query* query, const GroupTable* groups,
+                         const std::vector<bool>& wanted)
+    : query_(query),
+      no_rows_(query->aggregates),
+      groups_(groups->size() == 0 && query->keys.empty() ? &no_rows_ : groups),
+      of_having_(InputsOf(SlotsOfSteps(*query, kHavingStep, wanted))),
+      of_order_(InputsOf(SlotsOfSteps(*query, kOrderStep, wanted))),
+      of_outputs_(InputsOf(SlotsOfSteps(*query, kOutputStep, wanted))),
+      is_wanted_(wanted.empty() ? std::vector<bool>(query->outputs.size(), true) : wanted),
+      row_(query->keys.size() + query->aggregates.size()) {
+  no_rows_.GroupOf({});
+}
+
+GroupReader::Inputs GroupReader::InputsOf(const std::vector<bool>& slots) const {
+  Inputs inputs;
+  const std::size_t keys = query_->keys.size();
+  for (std::size_t slot = 0; slot < slots.size(); ++slot) {
+    if (slots[slot] && slot < keys) inputs.has_keys = true;
+    if (slots[slot] && slot >= keys) inputs.aggregates.push_back(slot - keys);
+  }
+  return inputs;
+}
+
+std::vector<std::uint32_t> GroupReader::SortedByKey() const {
+  struct Entry {
+    std::uint64_t prefix = 0;
+    std::uint32_t group = 0;
+  };
+  std::vector<Entry> entries(size());
+  for (std::uint32_t group = 0; group < entries.size(); ++group) {
+    entries[group] = {.prefix = PrefixOfKey(key(group)), .group = group};
+  }
+  std::ranges::sort(entries, [this](const Entry& a, const Entry& b) {
+    return a.prefix != b.prefix ? a.prefix < b.prefix : key(a.group) < key(b.group);
+  });
+  std::vector<std::uint32_t> groups(entries.size());
+  std::ranges::transform(entries, groups.begin(), &Entry::group);
+  return groups;
+}
+
+void GroupReader::Read(std::size_t group, const Inputs& inputs) {
+  scratch_.Clear();
+  values_.clear();
+  const std::size_t keys = query_->keys.size();
+  if (inputs.has_keys) {
+    Decoder decoder(key(group));
+    for (std::size_t i = 0; i < keys; ++i) Assign(Decode(&decoder), &row_[i]);
+  }
+  for (const std::size_t i : inputs.aggregates) {
+    Assign(groups_->column(i).Result(group, &scratch_), &row_[keys + i]);
+  }
+}
+
+void GroupReader::Append(const Expression& expression) {
+  if (expression.op == Op::kSlot) return Assign(row_[expression.slot], &values_.emplace_back());
+  Assign(Evaluate(expression, row_, &scratch_), &values_.emplace_back());
+}
+
+bool GroupReader::Passes(std::size_t group) {
+  if (query_->having.empty()) return true;
+  Read(group, of_having_);
+  return std::ranges::all_of(query_->having, [&](const Expression& having) {
+    return Evaluate(having, row_, &scratch_).is_true();
+  });
+}
+
+std::span<const Value> GroupReader::SortKeysOf(std::size_t group) {
+  Read(group, of_order_);
+  for (const SortKey& key : query_->order) Append(key.value);
+  return values_;
+}
+
+std::span<const Value> GroupReader::OutputsOf(std::size_t group) {
+  Read(group, of_outputs_);
+  for (std::size_t i = 0; i < is_wanted_.size(); ++i) {
+    if (is_wanted_[i]) {
+      Append(query_->outputs[i].value);
+    } else {
+      values_.emplace_back();
+    }
+  }
+  return values_;
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "query/functions/warnings.h"
+#include "query/plan/query.h"
+#include "query/result/group_table.h"
+
+namespace carillon::sql {
+
+// Of a query that groups: for each key, then for each aggregate, whether HAVING, ORDER BY, or a
+// wanted output reads it. `wanted`: a bit for each output, or nothing for all.
+std::vector<bool> SlotsReadBy(const Query& query, const std::vector<bool>& wanted);
+
+// The first bytes of a key, as a number that is ordered as they are.
+std::uint64_t PrefixOfKey(std::string_view key);
+
+// Computes HAVING, the sort keys, and the outputs of single groups. Each step computes only the
+// aggregates that it reads. Returned values are valid until the next call. Pure; one caller at a
+// time.
+class GroupReader {
+ public:
+  // `query` and `groups` outlive it. Outputs that are not `wanted` are null.
+  GroupReader(const Query* query, const GroupTable* groups, const std::vector<bool>& wanted);
+
+  // Without GROUP BY there is one group, even if there were no rows.
+  std::size_t size() const { return query_->keys.empty() ? 1 : groups_->size(); }
+  std::string_view key(std::size_t group) const { return groups_->key(group); }
+
+  // All groups, in the order of their keys' bytes.
+  std::vector<std::uint32_t> SortedByKey() const;
+
+  bool Passes(std::size_t group);
+  std::span<const Value> SortKeysOf(std::size_t group);
+  std::span<const Value> OutputsOf(std::size_t group);
+
+  // Of the strings that the last call built.
+  std::size_t text_bytes() const { return scratch_.bytes(); }
+  const Warnings& warnings() const { return warnings_; }
+
+ private:
+  // What one step reads.
+  struct Inputs {
+    bool has_keys = false;
+    std::vector<std::size_t> aggregates;
+  };
+  Inputs InputsOf(const std::vector<bool>& slots) const;
+  void Read(std::size_t group, const Inputs& inputs);
+  void Append(const Expression& expression);
+
+  const Query* const query_;
+  GroupTable no_rows_;
+  const GroupTable* const groups_;
+  Inputs of_having_;
+  Inputs of_order_;
+  Inputs of_outputs_;
+  const std::vector<bool> is_wanted_;  // of each output
+  Warnings warnings_;
+  Scratch scratch_{&warnings_};
+  std::vector<Value> row_;  // the keys, then the aggregates
+  std::vector<Value> values_;
+};
+
+}  // namespace carillon::sql

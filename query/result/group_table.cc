@@ -1,0 +1,114 @@
+#include "query/result/group_table.h"
+
+#include <array>
+#include <utility>
+
+namespace carillon::sql {
+namespace {
+
+// Bounds the bytes of the keys that are added between two checkpoints.
+constexpr std::size_t kKeyBytesAtOnce = 64 << 10;
+
+}  // namespace
+
+Status CheckGroupKey(std::size_t bytes) {
+  if (bytes <= Scratch::kMaxBytes) return OkStatus();
+  return InvalidArgument("the values that identify a group have more than {} MiB",
+                         Scratch::kMaxBytes >> 20);
+}
+
+GroupTable::GroupTable(std::span<const Aggregate> aggregates) {
+  for (const Aggregate& aggregate : aggregates) {
+    columns_.push_back(AggregateColumn::Make(&aggregate, &column_bytes_));
+  }
+}
+
+std::uint32_t GroupTable::GroupOf(std::string_view key) {
+  const std::size_t before = size();
+  const std::uint32_t group = keys_.Add(key);
+  if (group < before) return group;
+  for (const auto& column : columns_) column->Resize(size());
+  return group;
+}
+
+void GroupTable::FindGroups(std::span<const std::string_view> keys, std::uint32_t* groups) {
+  keys_.AddAll(keys, groups);
+  for (const auto& column : columns_) column->Resize(size());
+}
+
+StatusOr<std::vector<std::uint32_t>> GroupTable::GroupsOf(std::span<const ValueVector> keys,
+                                                          std::span<const std::uint32_t> rows,
+                                                          const Checkpoint& checkpoint) {
+  std::vector<std::uint32_t> groups(rows.size());
+  Bytes bytes;
+  std::array<std::size_t, kKeysAtOnce + 1> starts = {};
+  std::array<std::string_view, kKeysAtOnce> encoded;
+  for (std::size_t first = 0; first < rows.size();) {
+    const std::size_t most = std::min(kKeysAtOnce, rows.size() - first);
+    std::size_t count = 0;
+    for (bytes.clear(); count < most && bytes.size() < kKeyBytesAtOnce;) {
+      for (const ValueVector& key : keys) {
+        Encode(key.At(rows[first + count]), &bytes);
+        RETURN_IF_ERROR(CheckGroupKey(bytes.size() - starts[count]));
+      }
+      starts[++count] = bytes.size();
+    }
+    for (std::size_t i = 0; i < count; ++i) {
+      encoded[i] = {bytes.data() + starts[i], starts[i + 1] - starts[i]};
+    }
+    FindGroups({encoded.data(), count}, &groups[first]);
+    RETURN_IF_ERROR(checkpoint());
+    first += count;
+  }
+  return groups;
+}
+
+Status GroupTable::Add(const RowBatch& batch, const Skip& skip, const Checkpoint& checkpoint) {
+  const RowClasses& classes = batch.classes;
+  ASSIGN_OR_RETURN(const std::vector<std::uint32_t> groups,
+                   GroupsOf(batch.keys, classes.examples, checkpoint));
+  std::vector<std::uint32_t> of_passed;
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const auto& [passed, argument] = batch.aggregates[i];
+    if (passed) {
+      of_passed.resize(passed->size());
+      for (std::size_t k = 0; k < of_passed.size(); ++k) {
+        of_passed[k] = classes.of_rows[(*passed)[k]];
+      }
+    }
+    RETURN_IF_ERROR(columns_[i]->AddAll(
+        {.classes = passed ? of_passed : classes.of_rows, .groups = groups},
+        argument ? &*argument : nullptr, [&](const Value& value) { skip(i, value); }, checkpoint));
+    RETURN_IF_ERROR(checkpoint());
+  }
+  return OkStatus();
+}
+
+Status GroupTable::Merge(const GroupTable& other, const Checkpoint& checkpoint) {
+  std::array<std::string_view, kKeysAtOnce> keys;
+  std::array<std::uint32_t, kKeysAtOnce> groups;
+  for (std::size_t first = 0; first < other.size();) {
+    const std::size_t most = std::min(kKeysAtOnce, other.size() - first);
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; count < most && bytes < kKeyBytesAtOnce; ++count) {
+      keys[count] = other.key(first + count);
+      bytes += keys[count].size();
+    }
+    FindGroups({keys.data(), count}, groups.data());
+    for (std::size_t i = 0; i < columns_.size(); ++i) {
+      RETURN_IF_ERROR(
+          columns_[i]->Merge(*other.columns_[i], first, {groups.data(), count}, checkpoint));
+    }
+    RETURN_IF_ERROR(checkpoint());
+    first += count;
+  }
+  return OkStatus();
+}
+
+bool GroupTable::Shrink() {
+  if (std::exchange(is_shrunk_, true)) return false;
+  for (const auto& column : columns_) column->Shrink();
+  return true;
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "query/aggregates/aggregate_column.h"
+#include "query/columns/value_vector.h"
+#include "query/values/key_table.h"
+
+namespace carillon::sql {
+
+// INVALID_ARGUMENT: the key of a group is too long.
+Status CheckGroupKey(std::size_t bytes);
+
+// The groups of a query, numbered from 0: their keys, and a column for each aggregate. A key is the
+// encoded values of the GROUP BY expressions. The table has no limit on its memory; the caller's
+// checkpoint enforces one. Pure; one caller at a time. Not moved.
+class GroupTable {
+ public:
+  // As AggregateColumn::Skip, with the number of the aggregate.
+  using Skip = std::function<void(std::size_t, const Value&)>;
+
+  // `aggregates` outlive it.
+  explicit GroupTable(std::span<const Aggregate> aggregates);
+  GroupTable(const GroupTable&) = delete;
+  GroupTable& operator=(const GroupTable&) = delete;
+
+  // Makes the group if it is new.
+  std::uint32_t GroupOf(std::string_view key);
+  // Errors: those of `checkpoint` and CheckGroupKey.
+  Status Add(const RowBatch& batch, const Skip& skip, const Checkpoint& checkpoint);
+  // Requires: `other` has the same aggregates. Errors: those of `checkpoint`.
+  Status Merge(const GroupTable& other, const Checkpoint& checkpoint);
+
+  std::size_t size() const { return keys_.size(); }
+  std::string_view key(std::size_t group) const { return keys_.key(group); }
+  AggregateColumn* column(std::size_t aggregate) { return columns_[aggregate].get(); }
+  const AggregateColumn& column(std::size_t aggregate) const { return *columns_[aggregate]; }
+
+  std::size_t memory() const { return keys_.memory() + column_bytes_; }
+  // As AggregateColumn::Shrink. False: it was called before.
+  bool Shrink();
+
+ private:
+  // So many keys are looked up between two checkpoints.
+  static constexpr std::size_t kKeysAtOnce = 256;
+
+  void FindGroups(std::span<const std::string_view> keys, std::uint32_t* groups);
+  StatusOr<std::vector<std::uint32_t>> GroupsOf(std::span<const ValueVector> keys,
+                                                std::span<const std::uint32_t> rows,
+                                                const Checkpoint& checkpoint);
+
+  KeyTable keys_;
+  std::size_t column_bytes_ = 0;
+  std::vector<std::unique_ptr<AggregateColumn>> columns_;
+  bool is_shrunk_ = false;
+};
+
+}  // namespace carillon::sql

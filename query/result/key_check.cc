@@ -1,0 +1,71 @@
+#include "query/result/key_check.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "base/time/event_time.h"
+#include "query/functions/functions.h"
+#include "query/values/compound.h"
+#include "query/values/lookup_table.h"
+#include "query/values/time_text.h"
+
+namespace carillon::sql {
+namespace {
+
+// As in coalesce(qty, '0'), where PostgreSQL gives the literal the type of the field.
+void CheckLookalikes(const Expression& key, std::span<const Value> values, Warnings* warnings) {
+  if (key.op == Op::kSlot) return;
+  const bool has_number = std::ranges::any_of(values, &Value::is_number);
+  const bool has_bool = std::ranges::count(values, Kind::kBool, &Value::kind) > 0;
+  const bool has_json = std::ranges::count(values, Kind::kJson, &Value::kind) > 0;
+  const auto looks_alike = [&](const Value& one) {
+    return one.kind == Kind::kText &&
+           ((has_number && NumberOf(one.text)) || (has_bool && ParseBool(one.text)) ||
+            (has_json && one.text.find_first_of("{[") == 0));
+  };
+  if (std::ranges::none_of(values, looks_alike)) return;
+  warnings->Add(
+      "a key of groups or of an order has strings beside values of the type that they "
+      "spell; cast it to one type");
+}
+
+}  // namespace
+
+bool NeedsKeyCheck(const Expression& key) {
+  // The operator || counts as a string, but makes an object of two objects.
+  return key.kind == Kind::kNull || key.kind == Kind::kText ||
+         (key.kind == Kind::kJson && !key.element);
+}
+
+void CheckGroupKey(const Expression& key, std::span<const Value> values, Warnings* warnings) {
+  CheckLookalikes(key, values, warnings);
+  absl::flat_hash_map<std::uint64_t, std::string_view> spellings;
+  for (const Value& value : values) {
+    const bool is_time =
+        key.kind == Kind::kNull && value.kind == Kind::kText && TimeOfText(value.text);
+    if (!is_time && value.kind != Kind::kJson) continue;
+    if (spellings.try_emplace(HashOfKeys({&value, 1}), value.text).first->second == value.text)
+      continue;
+    warnings->Add(is_time
+                      ? "strings that spell the same time are different groups; write ::timestamptz"
+                      : "equal objects or arrays with different JSON text are different groups");
+  }
+}
+
+void CheckSortKey(const Expression& key, std::span<const Value> values, Warnings* warnings) {
+  CheckLookalikes(key, values, warnings);
+  for (std::size_t i = 1; i < values.size(); ++i) {
+    const Value& a = values[i - 1];
+    const Value& b = values[i];
+    if (a.kind != b.kind || a.text == b.text) continue;
+    if (a.kind == Kind::kJson) warnings->Add(kOrderOfJson);
+    if (key.kind == Kind::kNull && (OrderAsTimes(a, b) <=> 0) != (Order(a, b) <=> 0)) {
+      warnings->Add("strings that spell times are ordered as strings; write ::timestamptz");
+    }
+  }
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,320 @@
+#include "query/result/partial.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "query/result/group_reader.h"
+#include "query/result/group_table.h"
+#include "query/result/result_memory.h"
+#include "query/values/json_text.h"
+
+namespace carillon::sql {
+namespace {
+
+constexpr std::uint8_t kFormat = 2;
+
+// What `expression` is in `row`, without a call for the usual column.
+Value Look(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  return expression.op == Op::kSlot ? row[expression.slot] : Evaluate(expression, row, scratch);
+}
+
+std::string_view NameOfAggregate(AggregateKind kind) {
+  if (kind == AggregateKind::kSum || kind == AggregateKind::kDistinctSum) return "sum";
+  if (kind == AggregateKind::kAverage || kind == AggregateKind::kDistinctAverage) return "avg";
+  return kind == AggregateKind::kQuantile ? "a percentile" : "stddev or variance";
+}
+
+// Before version 0.4, a group's key had the objects and arrays of fields as events spell them.
+// Returns `key` itself, or bytes in `buffer`.
+ByteSpan WithNormalJson(const Query& query, ByteSpan key, Bytes* buffer) {
+  if (key.find(static_cast<char>(Kind::kJson)) == ByteSpan::npos) return key;
+  buffer->clear();
+  Decoder decoder(key);
+  std::string text;
+  for (const Expression& expression : query.keys) {
+    Value value = Decode(&decoder);
+    if (value.kind == Kind::kJson && expression.kind == Kind::kNull) {
+      value.text = Restyle(value.text, {}, &text);
+    }
+    Encode(value, buffer);
+  }
+  return decoder.Done() ? ByteSpan(*buffer) : key;
+}
+
+Status MalformedPartial() {
+  return DataLoss("malformed partial result");
+}
+
+}  // namespace
+
+Partial::Partial(const Query* query, const Limits& limits)
+    : query_(query),
+      limits_(limits),
+      lease_(limits.budget),
+      estimated_(query->columns.size()),
+      groups_(std::make_unique<GroupTable>(query->aggregates)),
+      chunk_keys_(query->keys.size()),
+      rows_(query->order, query->order.size() + query->outputs.size(), query->wanted_rows(),
+            [query](const Place& a, const Place& b) { return IsPlaceBefore(query->order, a, b); }) {
+  for (const Expression& key : query->keys) {
+    bool is_of_chunk = true;
+    ForEachSlot(key, [&](std::uint32_t slot) {
+      is_of_chunk = is_of_chunk && IsOfChunk(query->columns[slot].source);
+    });
+    is_of_chunk_.push_back(is_of_chunk);
+  }
+}
+
+Partial::~Partial() = default;
+
+std::size_t Partial::groups() const {
+  return groups_->size();
+}
+
+bool Partial::Passes(std::span<const Value> row, std::size_t conditions) {
+  work_ += scratch_.bytes();  // of the row before
+  scratch_.Clear();
+  for (std::size_t i = 0; i < conditions; ++i) {
+    if (!Evaluate(query_->conditions[i], row, &scratch_).is_true()) return false;
+  }
+  return true;
+}
+
+void Partial::CountSkipped(std::size_t aggregate, const Value& value) {
+  warnings_.Count({.problem = Mismatch::Problem::kWrongType,
+                   .operand = &*query_->aggregates[aggregate].argument,
+                   .operation = NameOfAggregate(query_->aggregates[aggregate].kind),
+                   .has = value.kind,
+                   .wants = Kind::kDouble});
+}
+
+void Partial::Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated) {
+  warnings_.Merge(warnings);
+  for (std::size_t i = 0; i < estimated_.size(); ++i) {
+    const Column& column = query_->columns[i];
+    if (column.source != Column::Source::kResult) continue;
+    if (std::ranges::find(estimated, column.number) != estimated.end()) estimated_[i] = true;
+  }
+}
+
+Status Partial::Poll() const {
+  work_ = 0;
+  return limits_.poll ? limits_.poll() : OkStatus();
+}
+
+Status Partial::CheckMemory(std::size_t more) {
+  // Only the query's own limit turns a count into an estimate, not the memory of other queries.
+  while (true) {
+    memory_ = groups_->memory() + rows_.memory() + more;
+    Status status =
+        memory_ <= limits_.memory
+            ? CoverMemory(memory_, &lease_)
+            : InvalidArgument(
+                  "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
+                  limits_.memory >> 20, query_->groups ? groups() : rows(),
+                  query_->groups ? "groups" : "rows",
+                  query_->groups ? ", or group more coarsely" : " or LIMIT");
+    if (status.code() != StatusCode::kInvalidArgument || !groups_->Shrink()) return status;
+  }
+}
+
+Status Partial::CheckMemoryAndPoll() {
+  RETURN_IF_ERROR(CheckMemory());
+  return Poll();
+}
+
+Status Partial::Add(std::span<const Value> row, const Place& place) {
+  const bool passes = Passes(row, query_->conditions.size() - query_->chunk_conditions);
+  return passes ? AddPassed(row, place) : CountWork(scratch_.bytes());
+}
+
+Status Partial::AddPassed(std::span<const Value> row, const Place& place) {
+  RETURN_IF_ERROR(CountWork(scratch_.bytes()));
+  scratch_.Clear();
+  return query_->groups ? AddToGroup(row, 1) : AddRow(row, place);
+}
+
+Status Partial::AddMany(std::span<const Value> row, std::uint64_t count) {
+  return count > 0 && Passes(row, query_->conditions.size()) ? AddToGroup(row, count) : OkStatus();
+}
+
+Status Partial::AddBatch(const RowBatch& batch) {
+  return groups_->Add(
+      batch, [this](std::size_t aggregate, const Value& value) { CountSkipped(aggregate, value); },
+      [this] { return CheckMemoryAndPoll(); });
+}
+
+StatusOr<std::uint32_t> Partial::GroupOfRow(std::span<const Value> row) {
+  if (chunk_group_) return *chunk_group_;
+  key_.clear();
+  bool is_group_of_chunk = true;
+  for (std::size_t i = 0; i < query_->keys.size(); ++i) {
+    if (chunk_keys_[i].empty()) {
+      const std::size_t start = key_.size();
+      const std::uint64_t warned = warnings_.values();
+      sql::Encode(Look(query_->keys[i], row, &scratch_), &key_);
+      // A warning counts every row.
+      if (is_of_chunk_[i] && warnings_.values() == warned) chunk_keys_[i].assign(key_, start);
+    } else {
+      key_ += chunk_keys_[i];
+    }
+    is_group_of_chunk = is_group_of_chunk && !chunk_keys_[i].empty();
+    RETURN_IF_ERROR(CheckGroupKey(key_.size()));
+  }
+  const std::uint32_t group = groups_->GroupOf(key_);
+  if (is_group_of_chunk) chunk_group_ = group;
+  return group;
+}
+
+Status Partial::AddToGroup(std::span<const Value> row, std::uint64_t count) {
+  ASSIGN_OR_RETURN(const std::uint32_t group, GroupOfRow(row));
+  for (std::size_t i = 0; i < query_->aggregates.size(); ++i) {
+    const Aggregate& aggregate = query_->aggregates[i];
+    if (aggregate.filter && !Evaluate(*aggregate.filter, row, &scratch_).is_true()) continue;
+    const Value value =
+        aggregate.argument ? Look(*aggregate.argument, row, &scratch_) : Value::Bool(true);
+    if (!groups_->column(i)->Add(group, value, count)) {
+      for (std::uint64_t k = 0; k < count; ++k) CountSkipped(i, value);
+    }
+    if (groups_->memory() != memory_) RETURN_IF_ERROR(CheckMemory());
+  }
+  return groups_->memory() == memory_ ? OkStatus() : CheckMemory();
+}
+
+Status Partial::AddRow(std::span<const Value> row, const Place& place) {
+  values_.clear();
+  for (const SortKey& key : query_->order) values_.push_back(Look(key.value, row, &scratch_));
+  if (!rows_.Admits(values_, place)) return OkStatus();
+  for (const Output& one : query_->outputs) {
+    const Value value = Look(one.value, row, &scratch_);
+    values_.push_back(one.is_as_stored ? AsStored(value) : value);
+  }
+  return Keep(values_, place);
+}
+
+Status Partial::Keep(std::span<const Value> values, const Place& place) {
+  // Before the copy: a row can name one long string many times.
+  RETURN_IF_ERROR(CheckMemory(rows_.BytesOf(values)));
+  rows_.Add(values, place);
+  if (rows_.size() <= limits_.rows || query_->wanted_rows() <= limits_.rows) return OkStatus();
+  return InvalidArgument(
+      "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
+      "events with `carillon read`",
+      limits_.rows);
+}
+
+Status Partial::Merge(const Partial& other) {
+  warnings_.Merge(other.warnings_);
+  for (std::size_t i = 0; i < std::min(estimated_.size(), other.estimated_.size()); ++i) {
+    if (other.estimated_[i]) estimated_[i] = true;
+  }
+  for (std::size_t i = 0; i < other.rows_.size(); ++i) {
+    RETURN_IF_ERROR(CountWork(0));
+    if (!rows_.Admits(other.rows_.row(i), other.rows_.place(i))) continue;
+    RETURN_IF_ERROR(Keep(other.rows_.row(i), other.rows_.place(i)));
+  }
+  return groups_->Merge(*other.groups_, [this] { return CheckMemoryAndPoll(); });
+}
+
+Status Partial::Merge(Partial&& other) {
+  const bool can_swap = query_ == other.query_ && limits_.budget == other.limits_.budget &&
+                        limits_.rows >= other.limits_.rows;
+  if (can_swap && memory_ < other.memory_) {
+    BeginChunk();
+    std::swap(groups_, other.groups_);
+    std::swap(rows_, other.rows_);
+    std::swap(lease_, other.lease_);
+    RETURN_IF_ERROR(CheckMemory());
+  }
+  return Merge(std::as_const(other));
+}
+
+Bytes Partial::Encode(Encoding encoding, const std::vector<bool>& wanted) const {
+  Bytes out;
+  PutFixed(&out, encoding == Encoding::kVersion1 ? std::uint8_t{1} : kFormat);
+  if (encoding != Encoding::kVersion1) {
+    warnings_.Encode(&out);
+    PutVarint(&out,
+              static_cast<std::uint64_t>(std::count(estimated_.begin(), estimated_.end(), true)));
+    for (std::size_t i = 0; i < estimated_.size(); ++i) {
+      if (estimated_[i]) PutVarint(&out, i);
+    }
+  }
+  const bool has_all = wanted.empty() || !query_->groups;
+  const std::vector<bool> is_read = has_all ? std::vector<bool>() : SlotsReadBy(*query_, wanted);
+  GroupTable no_rows(query_->aggregates);
+  no_rows.GroupOf({});
+  PutVarint(&out, groups());
+  for (std::size_t group = 0; group < groups(); ++group) {
+    PutString(&out, groups_->key(group));
+    for (std::size_t i = 0; i < query_->aggregates.size(); ++i) {
+      if (has_all || is_read[query_->keys.size() + i]) {
+        groups_->column(i)->Encode(group, encoding, &out);
+      } else {
+        no_rows.column(i)->Encode(0, encoding, &out);
+      }
+    }
+  }
+  PutVarint(&out, rows_.size());
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    PutVarint(&out, rows_.place(i).epoch);
+    PutFixed(&out, rows_.place(i).chunk);
+    PutVarint(&out, rows_.place(i).line);
+    for (const Value& value : rows_.row(i)) sql::Encode(value, &out);
+  }
+  return out;
+}
+
+Status Partial::Merge(ByteSpan encoded) {
+  Decoder decoder(encoded);
+  const auto format = decoder.Fixed<std::uint8_t>();
+  if (format != 1 && format != kFormat) return MalformedPartial();
+  if (format == kFormat) {
+    warnings_.Decode(&decoder);
+    for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
+      const std::uint64_t column = decoder.Varint();
+      if (decoder.failed() || column >= estimated_.size()) return MalformedPartial();
+      estimated_[column] = true;
+    }
+  } else if (!query_->corrected.empty()) {
+    warnings_.Add(fmt::format(
+        "version 0.2 may have computed a part of this result, and had other results for {}",
+        query_->corrected));
+  }
+  if (format == 1) warnings_.NoteMissingFields({});
+  RETURN_IF_ERROR(MergeGroups(format == 1 ? Encoding::kVersion1 : Encoding::kFull, &decoder));
+  RETURN_IF_ERROR(MergeRows(&decoder));
+  return decoder.Done() ? OkStatus() : MalformedPartial();
+}
+
+Status Partial::MergeGroups(Encoding encoding, Decoder* decoder) {
+  Bytes buffer;
+  for (std::uint64_t left = decoder->Varint(); left > 0; --left) {
+    const ByteSpan key = WithNormalJson(*query_, decoder->String(), &buffer);
+    if (decoder->failed()) return MalformedPartial();
+    RETURN_IF_ERROR(CountWork(0));
+    const std::uint32_t group = groups_->GroupOf(key);
+    for (std::size_t i = 0; i < query_->aggregates.size(); ++i) {
+      groups_->column(i)->MergeEncoded(group, encoding, decoder);
+    }
+    if (decoder->failed()) return MalformedPartial();
+    if (groups_->memory() != memory_) RETURN_IF_ERROR(CheckMemory());
+  }
+  return OkStatus();
+}
+
+Status Partial::MergeRows(Decoder* decoder) {
+  values_.resize(query_->order.size() + query_->outputs.size());
+  for (std::uint64_t left = decoder->Varint(); left > 0; --left) {
+    Place place;
+    place.epoch = decoder->Varint();
+    place.chunk = decoder->Fixed<std::uint64_t>();
+    place.line = decoder->Varint();
+    for (Value& value : values_) value = Decode(decoder);
+    if (decoder->failed()) return MalformedPartial();
+    if (rows_.Admits(values_, place)) RETURN_IF_ERROR(Keep(values_, place));
+  }
+  return OkStatus();
+}
+
+}  // namespace carillon::sql

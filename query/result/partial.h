@@ -1,0 +1,154 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "base/process/budget.h"
+#include "base/status.h"
+#include "query/functions/warnings.h"
+#include "query/plan/query.h"
+#include "query/result/top_rows.h"
+
+namespace carillon::sql {
+
+class GroupTable;  // query/result/group_table.h
+struct RowBatch;   // query/columns/value_vector.h
+
+// What a query may hold in memory, on each node and where all comes together.
+struct Limits {
+  std::size_t memory = std::size_t{512} << 20;  // bytes of one partial result
+  std::size_t rows = 1'000'000;                 // of an answer
+  // Is charged for all partial and final results of the query. Null: there is no such limit.
+  std::shared_ptr<Budget> budget = {};
+  // Is called between rows, every few milliseconds at least. Its error ends the computation.
+  std::function<Status()> poll = {};
+};
+
+// An answer: rows of values, in their order.
+struct Result {
+  std::vector<std::string> names;
+  std::vector<std::vector<Value>> rows;
+  std::shared_ptr<const std::deque<std::string>> texts;  // of the rows
+  Warnings warnings = {};
+  std::vector<std::uint32_t> estimated = {};  // the columns that contain estimates, ascending
+  std::shared_ptr<const Lease> memory = {};   // of Limits::budget, for the rows and their texts
+};
+
+// All warnings of a final result, with those that name its estimates.
+std::vector<std::string> WarningsOf(const Result& result);
+
+// What is known of a query's answer from a part of the rows: groups with their aggregates, or the
+// rows that can still be among the first. Parts of different rows merge, in any order, to the same.
+//
+// One caller at a time. `query` outlives it. Bytes: docs/FORMATS.md, "Partial results".
+class Partial {
+ public:
+  explicit Partial(const Query* query, const Limits& limits = {});
+  ~Partial();
+
+  // The rows that follow are of one chunk, until the next call.
+  void BeginChunk() {
+    chunk_group_.reset();
+    for (Bytes& key : chunk_keys_) key.clear();
+  }
+  // Adds a row of the query's columns, if it meets the conditions; those that a chunk's key tells
+  // are not looked at again (MayCount). INVALID_ARGUMENT: a limit is reached; the message names a
+  // way out. Other errors are those of Limits::budget and Limits::poll.
+  Status Add(std::span<const Value> row, const Place& place);
+  // The same of a row that is known to meet the conditions.
+  Status AddPassed(std::span<const Value> row, const Place& place);
+  // `count` rows like this one, of a query that groups. count(*) takes constant time.
+  Status AddMany(std::span<const Value> row, std::uint64_t count);
+  // Many rows of a query that groups. Errors as of Add.
+  Status AddBatch(const RowBatch& batch);
+  // As AddRows (query/events/scan.h) of inner.Finish(wanted). Inner groups are not copied, and they
+  // are sorted only if their order can matter.
+  Status AddResultOf(const Partial& inner, const std::vector<bool>& wanted, std::uint64_t part);
+
+  // Of a query that does not group: whether a row with these values of the sort keys would be kept.
+  bool Admits(std::span<const Value> keys, const Place& place) const {
+    return rows_.Admits(keys, place);
+  }
+  // Counts a row whose texts took `bytes`, and calls Limits::poll when that is due.
+  Status CountWork(std::size_t bytes) const {
+    work_ += kWorkOfRow + bytes;
+    return work_ < kWorkPerPoll ? OkStatus() : Poll();
+  }
+  // Calls Limits::poll.
+  Status Poll() const;
+  Warnings* warnings() { return &warnings_; }
+  // Of a query over an inner one: takes over what is known about the inner rows.
+  void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
+
+  Status Merge(const Partial& other);
+  // The same, but it copies only the smaller of the two if both have the same Query object.
+  // Afterwards `other` can only be destroyed.
+  Status Merge(Partial&& other);
+  // DATA_LOSS: not what Encode of a partial result of this query wrote.
+  Status Merge(ByteSpan encoded);
+  // `wanted`: as of Finish; aggregates that only other outputs need are written as of no rows.
+  Bytes Encode(const std::vector<bool>& wanted = {}) const {
+    return Encode(Encoding::kFull, wanted);
+  }
+  Bytes Encode(Encoding encoding, const std::vector<bool>& wanted = {}) const;
+
+  // Computes what follows the grouping: HAVING, ORDER BY, LIMIT, and the output. `wanted`: a bit an
+  // output, or nothing for all; others may be NULL. With `wanted`, the groups are rows for another
+  // SELECT, and Limits::rows does not apply.
+  StatusOr<Result> Finish(const std::vector<bool>& wanted = {}) const;
+
+  std::size_t groups() const;
+  std::size_t rows() const { return rows_.size(); }
+  std::size_t memory() const { return memory_; }
+
+ private:
+  static constexpr std::size_t kWorkOfRow = 1 << 10;
+  static constexpr std::size_t kWorkPerPoll = 64 * kWorkOfRow;
+
+  bool Passes(std::span<const Value> row, std::size_t conditions);
+  StatusOr<std::uint32_t> GroupOfRow(std::span<const Value> row);
+  Status AddToGroup(std::span<const Value> row, std::uint64_t count);
+  void CountSkipped(std::size_t aggregate, const Value& value);
+  Status AddRow(std::span<const Value> row, const Place& place);
+  Status Keep(std::span<const Value> values, const Place& place);
+  // `more`: bytes that are about to be added.
+  Status CheckMemory(std::size_t more = 0);
+  Status CheckMemoryAndPoll();
+  Status MergeGroups(Encoding encoding, Decoder* decoder);
+  Status MergeRows(Decoder* decoder);
+
+  // These are in partial_finish.cc.
+  StatusOr<Result> FinishGroups(const std::vector<bool>& wanted) const;
+  StatusOr<Result> FinishRows() const;
+  std::vector<bool> EstimatedSlots() const;
+  void AddMarks(const std::vector<bool>& wanted, Result* result) const;
+
+  const Query* const query_;
+  const Limits limits_;
+  Warnings warnings_;
+  Scratch scratch_{&warnings_};
+  std::size_t memory_ = 0;
+  Lease lease_;                   // covers memory_
+  mutable std::size_t work_ = 0;  // since the last poll
+  std::vector<bool> estimated_;   // of the query's columns
+
+  std::unique_ptr<GroupTable> groups_;
+  Bytes key_;                      // of the row at hand
+  std::vector<bool> is_of_chunk_;  // of each of the query's keys: the same for all of a chunk
+  std::vector<Bytes> chunk_keys_;  // those, encoded; empty: not known yet
+  std::optional<std::uint32_t> chunk_group_;  // if all events of the chunk are of one group
+
+  TopRows rows_;               // the sort keys, then the outputs
+  std::vector<Value> values_;  // of the row at hand
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,208 @@
+// The functions of Partial that turn it into a final result.
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "query/events/scan.h"
+#include "query/result/group_reader.h"
+#include "query/result/group_table.h"
+#include "query/result/key_check.h"
+#include "query/result/partial.h"
+#include "query/result/result_memory.h"
+
+namespace carillon::sql {
+namespace {
+
+Result EmptyResult(const Query& query) {
+  Result result;
+  for (const Output& output : query.outputs) result.names.push_back(output.name);
+  return result;
+}
+
+bool ReadsAny(const Expression& expression, const std::vector<bool>& slots) {
+  bool reads = false;
+  ForEachSlot(expression, [&](std::uint32_t slot) { reads = reads || slots[slot]; });
+  return reads;
+}
+
+bool KeepsAllGroupsUnordered(const Query& query) {
+  return query.groups && query.order.empty() && query.limit == Query::kNoLimit && query.offset == 0;
+}
+
+void CheckSortKeys(const Query& query, const TopRows& rows, std::span<const std::uint32_t> sorted,
+                   Warnings* warnings) {
+  for (std::size_t key = 0; key < query.order.size(); ++key) {
+    if (!NeedsKeyCheck(query.order[key].value)) continue;
+    std::vector<Value> values;
+    for (const std::uint32_t row : sorted.first(std::min(sorted.size(), kMaxCheckedKeys))) {
+      values.push_back(rows.row(row)[key]);
+    }
+    CheckSortKey(query.order[key].value, values, warnings);
+  }
+}
+
+// Checks all groups or none, so that the warnings do not depend on the order of their arrival.
+void CheckGroupKeys(const Query& query, const GroupTable& groups, Warnings* warnings) {
+  if (groups.size() > kMaxCheckedKeys || std::ranges::none_of(query.keys, NeedsKeyCheck)) return;
+  std::vector<std::vector<Value>> columns(query.keys.size());
+  for (std::size_t group = 0; group < groups.size(); ++group) {
+    Decoder decoder(groups.key(group));
+    for (std::vector<Value>& column : columns) column.push_back(Decode(&decoder));
+  }
+  for (std::size_t key = 0; key < columns.size(); ++key) {
+    if (NeedsKeyCheck(query.keys[key])) CheckGroupKey(query.keys[key], columns[key], warnings);
+  }
+}
+
+// The groups of the result, in its order. Groups that sort alike come in the order of their keys.
+StatusOr<std::vector<std::uint32_t>> ChooseGroups(const Query& query, const Partial& partial,
+                                                  const Limits& limits, GroupReader* reader,
+                                                  Warnings* warnings) {
+  if (KeepsAllGroupsUnordered(query) && query.having.empty()) return reader->SortedByKey();
+  // A place has the prefix of a key, and its group.
+  TopRows top(
+      query.order, query.order.size(), query.wanted_rows(), [&](const Place& a, const Place& b) {
+        return a.chunk != b.chunk ? a.chunk < b.chunk : reader->key(a.line) < reader->key(b.line);
+      });
+  Lease lease(limits.budget);
+  for (std::size_t group = 0; group < reader->size(); ++group) {
+    RETURN_IF_ERROR(partial.CountWork(reader->text_bytes()));
+    if (!reader->Passes(group)) continue;
+    const std::span<const Value> keys = reader->SortKeysOf(group);
+    const Place place = {.chunk = PrefixOfKey(reader->key(group)), .line = group};
+    if (!top.Admits(keys, place)) continue;
+    RETURN_IF_ERROR(CheckResultStrings(top.text_bytes(), limits.memory));
+    RETURN_IF_ERROR(CoverMemory(top.memory() + top.BytesOf(keys), &lease));
+    top.Add(keys, place);
+  }
+  std::vector<std::uint32_t> sorted = top.Sorted(query.offset);
+  CheckSortKeys(query, top, sorted, warnings);
+  for (std::uint32_t& number : sorted) number = static_cast<std::uint32_t>(top.place(number).line);
+  return sorted;
+}
+
+}  // namespace
+
+std::vector<std::string> WarningsOf(const Result& result) {
+  std::vector<std::string> texts = result.warnings.Texts();
+  std::vector<std::string_view> names;
+  names.reserve(result.estimated.size());
+  for (const std::uint32_t column : result.estimated) names.emplace_back(result.names[column]);
+  if (names.size() == 1) texts.push_back(fmt::format("the column {} is an estimate", names[0]));
+  if (names.size() > 1) {
+    texts.push_back(fmt::format("the columns {} are estimates", fmt::join(names, ", ")));
+  }
+  return texts;
+}
+
+StatusOr<Result> Partial::Finish(const std::vector<bool>& wanted) const {
+  ASSIGN_OR_RETURN(Result result, query_->groups ? FinishGroups(wanted) : FinishRows());
+  AddMarks(wanted, &result);
+  return result;
+}
+
+Status Partial::AddResultOf(const Partial& inner, const std::vector<bool>& wanted,
+                            std::uint64_t part) {
+  const auto is_result = [](const Column& one) { return one.source == Column::Source::kResult; };
+  if (!inner.query_->groups || !std::ranges::all_of(query_->columns, is_result)) {
+    ASSIGN_OR_RETURN(const Result result, inner.Finish(wanted));
+    return AddRows(*query_, result, this, part);
+  }
+  GroupReader reader(inner.query_, inner.groups_.get(), wanted);
+  std::vector<Value> row(query_->columns.size());
+  Place place = {.epoch = part};
+  const auto add = [&](std::size_t group) {
+    const std::span<const Value> outputs = reader.OutputsOf(group);
+    for (std::size_t i = 0; i < row.size(); ++i)
+      Assign(outputs[query_->columns[i].number], &row[i]);
+    ++place.line;
+    RETURN_IF_ERROR(CountWork(reader.text_bytes()));
+    return Add(row, place);
+  };
+  Result marks;
+  if (query_->groups && KeepsAllGroupsUnordered(*inner.query_)) {
+    for (std::size_t group = 0; group < reader.size(); ++group) {
+      RETURN_IF_ERROR(reader.Passes(group) ? add(group) : CountWork(reader.text_bytes()));
+    }
+  } else {
+    ASSIGN_OR_RETURN(const auto chosen,
+                     ChooseGroups(*inner.query_, inner, inner.limits_, &reader, &marks.warnings));
+    for (const std::uint32_t group : chosen) RETURN_IF_ERROR(add(group));
+  }
+  marks.warnings.Merge(reader.warnings());
+  inner.AddMarks(wanted, &marks);
+  Inherit(marks.warnings, marks.estimated);
+  return OkStatus();
+}
+
+// Of the slots that the outputs read.
+std::vector<bool> Partial::EstimatedSlots() const {
+  if (!query_->groups) return estimated_;
+  std::vector<bool> slots;
+  for (const Expression& key : query_->keys) slots.push_back(ReadsAny(key, estimated_));
+  for (std::size_t i = 0; i < query_->aggregates.size(); ++i) {
+    const Aggregate& aggregate = query_->aggregates[i];
+    slots.push_back((aggregate.argument && ReadsAny(*aggregate.argument, estimated_)) ||
+                    (aggregate.filter && ReadsAny(*aggregate.filter, estimated_)) ||
+                    groups_->column(i)->HasEstimate());
+  }
+  return slots;
+}
+
+// The warnings, and the columns that contain estimates.
+void Partial::AddMarks(const std::vector<bool>& wanted, Result* result) const {
+  result->warnings.Merge(warnings_);
+  for (const std::string& warning : query_->warnings) result->warnings.Add(warning);
+  if (query_->groups) CheckGroupKeys(*query_, *groups_, &result->warnings);
+  const std::vector<bool> slots = EstimatedSlots();
+  for (std::uint32_t i = 0; i < query_->outputs.size(); ++i) {
+    const bool is_wanted = wanted.empty() || wanted[i];
+    if (is_wanted && ReadsAny(query_->outputs[i].value, slots)) result->estimated.push_back(i);
+  }
+  bool chooses = false;
+  for (const Expression& one : query_->conditions) chooses = chooses || ReadsAny(one, estimated_);
+  for (const Expression& one : query_->keys) chooses = chooses || ReadsAny(one, estimated_);
+  for (const Expression& one : query_->having) chooses = chooses || ReadsAny(one, slots);
+  // The mark of a column covers its order, but a later stage may leave the column out.
+  const bool is_cut = query_->limit != Query::kNoLimit || query_->offset != 0;
+  for (const SortKey& key : query_->order) {
+    chooses = chooses || ((is_cut || result->estimated.empty()) && ReadsAny(key.value, slots));
+  }
+  if (chooses) result->warnings.Add("the rows were chosen, grouped, or ordered by an estimate");
+}
+
+StatusOr<Result> Partial::FinishRows() const {
+  const std::vector<std::uint32_t> sorted = rows_.Sorted(query_->offset);
+  Result result = EmptyResult(*query_);
+  ResultMemory memory(limits_);
+  CheckSortKeys(*query_, rows_, sorted, &result.warnings);
+  result.rows.reserve(sorted.size());
+  for (const std::uint32_t number : sorted) {
+    RETURN_IF_ERROR(CountWork(0));
+    RETURN_IF_ERROR(memory.AppendRow(rows_.row(number).subspan(query_->order.size()), &result));
+  }
+  memory.MoveTo(&result);
+  return result;
+}
+
+StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
+  GroupReader reader(query_, groups_.get(), wanted);
+  Result result = EmptyResult(*query_);
+  ASSIGN_OR_RETURN(const auto chosen,
+                   ChooseGroups(*query_, *this, limits_, &reader, &result.warnings));
+  if (wanted.empty() && chosen.size() > limits_.rows) {
+    return InvalidArgument("the result has {} rows; the limit is {}: add LIMIT or HAVING",
+                           chosen.size(), limits_.rows);
+  }
+  ResultMemory memory(limits_);
+  result.rows.reserve(chosen.size());
+  for (const std::uint32_t group : chosen) {
+    RETURN_IF_ERROR(CountWork(reader.text_bytes()));
+    RETURN_IF_ERROR(memory.AppendRow(reader.OutputsOf(group), &result));
+  }
+  result.warnings.Merge(reader.warnings());
+  memory.MoveTo(&result);
+  return result;
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "query/stages/join.h"
+#include "query/stages/stages.h"
+#include "query/values/lookup_table.h"
+
+// Divides a join between the nodes and the last stage. Pure, but for Stages.
+//
+// Each table gets the conditions that concern it alone. If all tables but one bucket have at most
+// one row for each key, they go to the nodes as lookup tables, and the bucket may have any size.
+// Otherwise the nodes return the bucket's distinct values with their counts, or its rows if the
+// query does not group, and the last stage joins them.
+namespace carillon::sql {
+
+// A table of FROM: a bucket, a relation, or JoinStep::members.
+struct JoinInput {
+  JoinStep step = {};  // without rows
+  std::string bucket = {};
+  TimeRange times = {};                  // of the bucket's events
+  std::vector<Expression> filters = {};  // on its rows, before the join
+  std::shared_ptr<Relation> relation = {};
+};
+
+inline constexpr std::size_t kMaxJoinedTables = 16;
+
+// The rows of `query`, whose columns are those of `inputs` (Column::table).
+StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* stages);
+
+// A table of these columns of `rows`, the first `keys` of them as its keys. It leaves out rows with
+// a null key. Null: it would exceed LookupTable::kMaxBytes.
+std::shared_ptr<const LookupTable> LookupTableOf(const Result& rows,
+                                                 std::span<const std::uint32_t> columns,
+                                                 std::size_t keys);
+// The value in `column` of the row with these keys. It has the type of `like`.
+Expression LookupOf(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys,
+                    std::uint32_t column, const Expression& like);
+// Whether the table has a row with these keys. Requires: there is a key.
+Expression HasKeys(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys);
+
+}  // namespace carillon::sql

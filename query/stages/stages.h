@@ -1,0 +1,77 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "query/parser/sql.h"
+#include "query/result/partial.h"
+
+// Statements with several stages: joins, window functions, subqueries, UNION, and grouping sets.
+//
+// The nodes compute each *source*, an ordinary query over one bucket or view. The *last stage*
+// combines their finished results at the node that was asked. The planner runs a stage as soon as
+// it needs its result, so that a subquery is a constant or a lookup table for what follows.
+// docs/design/0016-questions.md has the reasons. Pure, but for the callbacks; one thread.
+namespace carillon::sql {
+
+struct Sources {
+  // The answer to a query whose innermost SELECT reads a bucket or a view.
+  std::function<StatusOr<Result>(const std::shared_ptr<const Query>& query)> read;
+  // The event types that a name in FROM stands for; nullopt: it names a bucket, or nothing.
+  std::function<std::optional<TypeTable>(const std::string& name)> find_types = {};
+};
+
+// Answers any statement. Errors: as of ParseSql, Partial, and Sources::read. The refusal of a stage
+// that is too large names `carillon psql`.
+StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
+                                const Sources& sources, const Limits& limits);
+
+// The rows of a SELECT, which are computed when they are first needed.
+struct Relation {
+  std::shared_ptr<const Query> query;  // with `rows`, only its outputs count: names and types
+  std::shared_ptr<Result> rows = {};   // null: `query` has not run
+  int depth = 0;                       // of the SELECTs within each other that `query` was made of
+};
+
+// What the stages of one statement share.
+class Stages {
+ public:
+  static constexpr int kMaxSources = 100;
+
+  // Both outlive it.
+  Stages(const Sources* sources, const Limits* limits) : sources_(sources), limits_(limits) {}
+
+  const Limits& limits() const { return *limits_; }
+  std::optional<TypeTable> FindTypes(const std::string& name);
+
+  // Sets `relation->rows`, unless it has them. Under a plain EXPLAIN a source has no rows.
+  Status Run(Relation* relation);
+  // Takes the warnings out of the result of a stage, for the answer.
+  StatusOr<std::shared_ptr<Result>> Keep(StatusOr<Result> result);
+  void Warn(std::string_view text) { warnings_.Add(text); }
+  // Warns if rows that become a part of an expression have estimates.
+  void NoteEstimates(const Result& rows);
+  // Whether one of the newest events of `bucket` has the field.
+  StatusOr<bool> HasField(const std::string& bucket, const FieldPath& path);
+
+  // The last call. With EXPLAIN, the answer describes the sources instead.
+  StatusOr<Result> Answer(Relation* relation);
+
+ private:
+  StatusOr<Result> Read(const std::shared_ptr<const Query>& query);
+
+  const Sources* const sources_;
+  const Limits* const limits_;
+  Warnings warnings_;
+  int sources_read_ = 0;
+  std::vector<std::string> plan_;                          // lines for EXPLAIN
+  std::map<std::string, Result> samples_;                  // by bucket
+  std::map<std::string, std::optional<TypeTable>> types_;  // by name
+};
+
+}  // namespace carillon::sql

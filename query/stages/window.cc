@@ -1,0 +1,363 @@
+#include "query/stages/window.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "query/functions/decimal_sum.h"
+#include "query/parser/sql.h"
+#include "query/result/result_memory.h"
+#include "query/values/compound.h"
+
+namespace carillon::sql {
+namespace {
+
+// The value that lies `offset` above `key`, or below it if `sign` is negative.
+StatusOr<Value> EdgeOfRange(const Value& key, const Value& offset, int sign) {
+  if (key.kind == Kind::kTime && offset.kind != Kind::kInterval) {
+    return InvalidArgument("RANGE over times needs an interval as its offset, such as '5 s'");
+  }
+  const Value edge = DecimalSum(key, offset, sign);
+  if (edge.is_null()) {
+    return InvalidArgument(
+        "RANGE with an offset needs numbers or times in ORDER BY: cast the value, or use ROWS");
+  }
+  // From there on, a double has no fraction, and several integers round to the same double.
+  constexpr double kLeastRounded = 0x1p52;
+  const bool is_integer = key.kind == Kind::kInteger || !key.text.empty();
+  if (is_integer && edge.kind == Kind::kDouble &&
+      std::abs(ToDouble(key).value_or(0)) >= kLeastRounded) {
+    return InvalidArgument(
+        "{}",
+        WithPsqlHint("RANGE over such large integers needs edges that are integers of 64 bits"));
+  }
+  return edge;
+}
+
+// Computes one window function. Positions count in the sorted order of all rows.
+class WindowRun {
+ public:
+  // The function's values are appended to `rows`, whose slot `width` is free for the position.
+  WindowRun(const Window& window, std::size_t width, const Limits& limits,
+            std::vector<std::vector<Value>>* rows, ResultMemory* memory)
+      : window_(window),
+        width_(width),
+        limits_(limits),
+        rows_(*rows),
+        memory_(memory),
+        lease_(limits.budget) {}
+
+  Status Run() {
+    RETURN_IF_ERROR(CoverMemory(index_bytes(), &lease_));
+    sorted_.resize(rows_.size());
+    std::iota(sorted_.begin(), sorted_.end(), 0);
+    Status status;  // after an error all rows tie, which ends the sort soon
+    std::ranges::stable_sort(sorted_, [&](std::uint32_t a, std::uint32_t b) {
+      if (status.ok()) status = CountSteps(1);
+      if (!status.ok()) return false;
+      const int order = ComparePartitions(rows_[a], rows_[b]);
+      return (order != 0 ? order : CompareOrder(rows_[a], rows_[b])) < 0;
+    });
+    RETURN_IF_ERROR(status);
+    for (first_ = 0; first_ < sorted_.size(); first_ = limit_) {
+      FindPartition();
+      RETURN_IF_ERROR(window_.function == Window::Function::kAggregate ? AggregateFrames()
+                                                                       : ComputeEachRow());
+    }
+    return OkStatus();
+  }
+
+  const Warnings& warnings() const { return warnings_; }
+  bool is_estimate() const { return is_estimate_; }
+
+ private:
+  static constexpr std::uint64_t kMaxSteps = 200'000'000;
+  static constexpr std::uint64_t kStepsPerPoll = 4096;
+
+  struct Span {  // of positions
+    std::size_t first = 0;
+    std::size_t limit = 0;
+  };
+
+  std::size_t index_bytes() const { return rows_.size() * 4 * sizeof(std::uint32_t); }
+  std::vector<Value>& RowAt(std::size_t position) { return rows_[sorted_[position]]; }
+  static const Value& KeyOf(const Expression& key, const std::vector<Value>& row) {
+    return key.is_constant() ? key.constant : row[key.slot];
+  }
+  int ComparePartitions(const std::vector<Value>& a, const std::vector<Value>& b) const {
+    for (const Expression& key : window_.partition) {
+      if (const int order = Order(KeyOf(key, a), KeyOf(key, b)); order != 0) return order;
+    }
+    return 0;
+  }
+  int CompareOrder(const std::vector<Value>& a, const std::vector<Value>& b) const {
+    for (const SortKey& key : window_.order) {
+      const int order = CompareBy(SortFlag(key.descending, key.nulls_first), KeyOf(key.value, a),
+                                  KeyOf(key.value, b));
+      if (order != 0) return order;
+    }
+    return 0;
+  }
+
+  // The partition that begins at `first_`, and its groups of peers: rows that sort alike.
+  void FindPartition() {
+    group_starts_.clear();
+    groups_.clear();
+    for (limit_ = first_;
+         limit_ < sorted_.size() && ComparePartitions(RowAt(first_), RowAt(limit_)) == 0;
+         ++limit_) {
+      if (limit_ == first_ || CompareOrder(RowAt(limit_ - 1), RowAt(limit_)) != 0) {
+        group_starts_.push_back(static_cast<std::uint32_t>(limit_));
+      }
+      groups_.push_back(static_cast<std::uint32_t>(group_starts_.size() - 1));
+      RowAt(limit_)[width_] = Value::Integer(static_cast<std::int64_t>(limit_));
+    }
+    group_starts_.push_back(static_cast<std::uint32_t>(limit_));
+  }
+
+  Status CountSteps(std::uint64_t steps) {
+    const std::uint64_t before = std::exchange(steps_, steps_ + steps);
+    if (steps_ > kMaxSteps) {
+      return InvalidArgument(
+          "{}", WithPsqlHint(fmt::format("the frames of a window have more than {} million rows",
+                                         kMaxSteps / 1'000'000)));
+    }
+    const bool is_due = before / kStepsPerPoll != steps_ / kStepsPerPoll;
+    return is_due && limits_.poll ? limits_.poll() : OkStatus();
+  }
+
+  // The position where a frame begins, or with `is_end` the one behind its last row.
+  StatusOr<std::size_t> Locate(const Frame::Bound& bound, bool is_end, std::size_t position) {
+    if (bound.direction != 0 && !bound.offset) return bound.direction < 0 ? first_ : limit_;
+    const Frame::Unit unit = window_.frame.unit;
+    const bool is_by_value = unit == Frame::Unit::kRange && bound.offset &&
+                             !KeyOf(window_.order[0].value, RowAt(position)).is_null();
+    if (is_by_value) return LocateValue(bound, is_end, position);
+    const std::int64_t offset =
+        unit == Frame::Unit::kRange || !bound.offset
+            ? 0
+            : std::min<std::int64_t>(bound.offset->constant.integer, UINT32_MAX);
+    const auto moved = [&](std::size_t from, std::size_t least, std::size_t most) {
+      return static_cast<std::size_t>(
+          std::clamp(static_cast<std::int64_t>(from) + bound.direction * offset + (is_end ? 1 : 0),
+                     static_cast<std::int64_t>(least), static_cast<std::int64_t>(most)));
+    };
+    if (unit == Frame::Unit::kRows) return moved(position, first_, limit_);
+    return group_starts_[moved(groups_[position - first_], 0, group_starts_.size() - 1)];
+  }
+  StatusOr<std::size_t> LocateValue(const Frame::Bound& bound, bool is_end, std::size_t position) {
+    const SortKey& key = window_.order[0];
+    ASSIGN_OR_RETURN(const Value edge,
+                     EdgeOfRange(KeyOf(key.value, RowAt(position)), bound.offset->constant,
+                                 key.descending ? -bound.direction : bound.direction));
+    const auto found = std::partition_point(
+        sorted_.begin() + static_cast<std::ptrdiff_t>(first_),
+        sorted_.begin() + static_cast<std::ptrdiff_t>(limit_), [&](std::uint32_t row) {
+          return CompareBy(SortFlag(key.descending, key.nulls_first), KeyOf(key.value, rows_[row]),
+                           edge) < (is_end ? 1 : 0);
+        });
+    return static_cast<std::size_t>(found - sorted_.begin());
+  }
+  StatusOr<Span> FrameOf(std::size_t position) {
+    ASSIGN_OR_RETURN(const std::size_t first, Locate(window_.frame.start, false, position));
+    ASSIGN_OR_RETURN(const std::size_t limit, Locate(window_.frame.end, true, position));
+    return Span{.first = first, .limit = std::max(first, limit)};
+  }
+
+  Status AddRows(Span span, AggregateState* state) {
+    const Aggregate& aggregate = window_.aggregate;
+    for (std::size_t position = span.first; position < span.limit; ++position) {
+      RETURN_IF_ERROR(CountSteps(1));
+      scratch_.Clear();
+      const std::vector<Value>& row = RowAt(position);
+      if (aggregate.filter && !Evaluate(*aggregate.filter, row, &scratch_).is_true()) continue;
+      const Value value =
+          aggregate.argument ? Evaluate(*aggregate.argument, row, &scratch_) : Value::Bool(true);
+      if (state->Add(aggregate.kind, value)) continue;
+      warnings_.Count({.operand = &*aggregate.argument,
+                       .operation = "a window function",
+                       .has = value.kind,
+                       .wants = Kind::kDouble});
+    }
+    return CoverMemory(index_bytes() + state->memory(), &lease_);
+  }
+
+  // A frame that holds the one before only adds its further rows. So do frames that reach to the
+  // end of the partition, if the last row comes first.
+  Status AggregateFrames() {
+    const bool is_backwards = window_.frame.end.direction > 0 && !window_.frame.end.offset;
+    AggregateState state;
+    std::optional<Span> held;
+    Value value;
+    for (std::size_t i = 0; i < limit_ - first_; ++i) {
+      const std::size_t position = is_backwards ? limit_ - 1 - i : first_ + i;
+      ASSIGN_OR_RETURN(const Span frame, FrameOf(position));
+      if (held && frame.first == held->first && frame.limit == held->limit) {
+        RowAt(position).push_back(value);
+        continue;
+      }
+      if (!held || frame.first > held->first || frame.limit < held->limit) {
+        state = AggregateState();
+        held = Span{.first = frame.first, .limit = frame.first};
+      }
+      RETURN_IF_ERROR(AddRows({.first = frame.first, .limit = held->first}, &state));
+      RETURN_IF_ERROR(AddRows({.first = held->limit, .limit = frame.limit}, &state));
+      held = frame;
+      const AggregateKind kind = window_.aggregate.kind;
+      const bool sorts = NeedsAllValues(kind) || kind == AggregateKind::kQuantile;
+      RETURN_IF_ERROR(CountSteps(sorts ? 10 * (frame.limit - frame.first) : 1));
+      scratch_.Clear();
+      RETURN_IF_ERROR(
+          memory_->Append(state.Result(window_.aggregate, &scratch_), &RowAt(position)));
+      value = RowAt(position).back();
+      is_estimate_ = is_estimate_ || state.is_estimate();
+    }
+    return OkStatus();
+  }
+
+  Value ArgumentAt(std::size_t argument, std::size_t position) {
+    return Evaluate(window_.arguments[argument], RowAt(position), &scratch_);
+  }
+
+  // The first buckets have one row more than the others.
+  StatusOr<Value> Ntile(std::size_t position) {
+    const Value argument = ArgumentAt(0, first_);
+    if (argument.is_null()) return argument;
+    const std::int64_t buckets = ToInteger(argument).value_or(0);
+    if (buckets < 1) return InvalidArgument("the argument of ntile must be a positive integer");
+    const auto rows = static_cast<std::int64_t>(limit_ - first_);
+    const auto row = static_cast<std::int64_t>(position - first_);
+    const std::int64_t size = rows / buckets;
+    const std::int64_t in_larger = rows % buckets * (size + 1);
+    return Value::Integer(
+        1 + (row < in_larger ? row / (size + 1) : rows % buckets + (row - in_larger) / size));
+  }
+
+  StatusOr<Value> Neighbour(int direction, std::size_t position) {
+    const Value argument =
+        window_.arguments.size() > 1 ? ArgumentAt(1, position) : Value::Integer(1);
+    if (argument.is_null()) return argument;
+    const std::optional<std::int64_t> offset = ToInteger(argument);
+    if (!offset) return InvalidArgument("the offset of lag and lead must be an integer");
+    const Int128 other = Int128{position} + Int128{*offset} * direction;
+    if (other >= first_ && other < limit_) return ArgumentAt(0, static_cast<std::size_t>(other));
+    return window_.arguments.size() > 2 ? ArgumentAt(2, position) : Value::Null();
+  }
+
+  StatusOr<Value> ValueInFrame(std::size_t position) {
+    ASSIGN_OR_RETURN(const Span frame, FrameOf(position));
+    const auto size = static_cast<std::int64_t>(frame.limit - frame.first);
+    if (size == 0) return Value::Null();
+    std::int64_t number = window_.function == Window::Function::kLastValue ? size : 1;
+    if (window_.function == Window::Function::kNthValue) {
+      const Value argument = ArgumentAt(1, position);
+      if (argument.is_null()) return argument;
+      number = ToInteger(argument).value_or(0);
+      if (number < 1) return InvalidArgument("the number of nth_value must be a positive integer");
+    }
+    if (number > size) return Value::Null();
+    return ArgumentAt(0, frame.first + static_cast<std::size_t>(number) - 1);
+  }
+
+  StatusOr<Value> ValueAt(std::size_t position) {
+    const std::size_t group = groups_[position - first_];
+    const auto before = static_cast<std::int64_t>(group_starts_[group] - first_);
+    const auto rows = static_cast<double>(limit_ - first_);
+    switch (window_.function) {
+      case Window::Function::kRowNumber:
+        return Value::Integer(static_cast<std::int64_t>(position - first_) + 1);
+      case Window::Function::kRank:
+        return Value::Integer(before + 1);
+      case Window::Function::kDenseRank:
+        return Value::Integer(static_cast<std::int64_t>(group) + 1);
+      case Window::Function::kPercentRank:
+        return Value::Double(before == 0 ? 0 : static_cast<double>(before) / (rows - 1));
+      case Window::Function::kCumeDist:
+        return Value::Double(static_cast<double>(group_starts_[group + 1] - first_) / rows);
+      case Window::Function::kNtile:
+        return Ntile(position);
+      case Window::Function::kLag:
+        return Neighbour(-1, position);
+      case Window::Function::kLead:
+        return Neighbour(1, position);
+      case Window::Function::kFirstValue:
+      case Window::Function::kLastValue:
+      case Window::Function::kNthValue:
+      case Window::Function::kAggregate:
+        break;
+    }
+    return ValueInFrame(position);
+  }
+
+  Status ComputeEachRow() {
+    for (std::size_t position = first_; position < limit_; ++position) {
+      RETURN_IF_ERROR(CountSteps(1));
+      scratch_.Clear();
+      ASSIGN_OR_RETURN(const Value value, ValueAt(position));
+      RETURN_IF_ERROR(memory_->Append(value, &RowAt(position)));
+    }
+    return OkStatus();
+  }
+
+  const Window& window_;
+  const std::size_t width_;
+  const Limits& limits_;
+  std::vector<std::vector<Value>>& rows_;
+  ResultMemory* const memory_;
+  Lease lease_;
+  std::vector<std::uint32_t> sorted_;  // numbers of rows
+  std::size_t first_ = 0;              // of the partition at hand
+  std::size_t limit_ = 0;
+  std::vector<std::uint32_t> group_starts_;  // of its peers; the last is `limit_`
+  std::vector<std::uint32_t> groups_;        // of each of its rows
+  std::uint64_t steps_ = 0;
+  bool is_estimate_ = false;
+  Warnings warnings_;
+  Scratch scratch_{&warnings_};
+};
+
+}  // namespace
+
+std::vector<Expression*> ExpressionsOf(Window* window) {
+  std::vector<Expression*> all;
+  for (Expression& argument : window->arguments) all.push_back(&argument);
+  if (window->aggregate.argument) all.push_back(&*window->aggregate.argument);
+  if (window->aggregate.filter) all.push_back(&*window->aggregate.filter);
+  for (Expression& key : window->partition) all.push_back(&key);
+  for (SortKey& key : window->order) all.push_back(&key.value);
+  return all;
+}
+
+Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result) {
+  const std::size_t width = result->names.size();
+  ResultMemory memory(limits);
+  for (std::vector<Value>& row : result->rows) {
+    RETURN_IF_ERROR(memory.AddRow(windows.size() + 1));
+    row.reserve(width + 1 + windows.size());
+    row.emplace_back();
+  }
+  for (Window window : windows) {
+    WindowRun run(window, width, limits, &result->rows, &memory);
+    RETURN_IF_ERROR(run.Run());
+    result->warnings.Merge(run.warnings());
+    bool is_estimate = run.is_estimate();
+    for (const Expression* expression : ExpressionsOf(&window)) {
+      ForEachSlot(*expression, [&](std::uint32_t slot) {
+        is_estimate =
+            is_estimate || (slot < width && std::ranges::binary_search(result->estimated, slot));
+      });
+    }
+    if (is_estimate) result->estimated.push_back(static_cast<std::uint32_t>(result->names.size()));
+    result->names.emplace_back();
+  }
+  for (std::vector<Value>& row : result->rows)
+    row.erase(row.begin() + static_cast<std::ptrdiff_t>(width));
+  // The rows now have the texts of two owners.
+  const auto owners = std::make_shared<std::pair<Result, Result>>();
+  owners->first.texts = result->texts;
+  owners->first.memory = result->memory;
+  memory.MoveTo(&owners->second);
+  result->texts = {owners, owners->second.texts.get()};
+  return OkStatus();
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "query/plan/query.h"
+#include "query/result/partial.h"
+
+// Window functions over a finished result. Pure.
+namespace carillon::sql {
+
+// The rows of its partition that a function sees for a row.
+struct Frame {
+  enum class Unit : std::uint8_t { kRows, kRange, kGroups };
+  struct Bound {
+    int direction = 0;                 // -1: PRECEDING, 0: CURRENT ROW, 1: FOLLOWING
+    std::optional<Expression> offset;  // a constant; none, with a direction: UNBOUNDED
+    friend bool operator==(const Bound&, const Bound&) = default;
+  };
+  Unit unit = Unit::kRange;
+  Bound start = {.direction = -1, .offset = {}};
+  Bound end = {};
+  friend bool operator==(const Frame&, const Frame&) = default;
+};
+
+struct Window {
+  enum class Function : std::uint8_t {
+    kAggregate,
+    kRowNumber,
+    kRank,
+    kDenseRank,
+    kPercentRank,
+    kCumeDist,
+    kNtile,
+    kLag,
+    kLead,
+    kFirstValue,
+    kLastValue,
+    kNthValue,
+  };
+  Function function = Function::kAggregate;
+  std::vector<Expression> arguments;  // as in SQL
+  Aggregate aggregate;                // kAggregate
+  std::vector<Expression> partition;
+  std::vector<SortKey> order;
+  Frame frame;
+  friend bool operator==(const Window&, const Window&) = default;
+};
+
+// All that read a row.
+std::vector<Expression*> ExpressionsOf(Window* window);
+
+// Appends a column to `result` for each window; the rows keep their order. The windows' expressions
+// read the columns that were there, and in the slot behind them the row's position in its window.
+// Errors: as of Partial; INVALID_ARGUMENT: frames that take too long, or a RANGE of strings.
+// Requires: the expressions of `partition` and `order` are slots or constants.
+Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result);
+
+}  // namespace carillon::sql

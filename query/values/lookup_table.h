@@ -1,0 +1,70 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <mutex>
+#include <span>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "query/values/value.h"
+
+// Finds rows by their keys, for joins and subqueries. Pure.
+namespace carillon::sql {
+
+// Equal for keys that are equal, and also for those that a cast would make equal, such as 7 and
+// '7'. The comparison that follows a hit then warns about the types.
+std::uint64_t HashOfKeys(std::span<const Value> keys);
+
+// From hashes to the numbers of rows. Threads: any may read it at once.
+class KeyIndex {
+ public:
+  static constexpr std::uint32_t kEnd = UINT32_MAX;
+  static constexpr std::size_t kBytesPerRow = 40;  // at most
+
+  // A row is added at most once.
+  void Add(std::uint64_t hash, std::uint32_t row);
+  // The rows with a hash, the last that was added first, until kEnd.
+  std::uint32_t First(std::uint64_t hash) const;
+  std::uint32_t Next(std::uint32_t row) const { return next_[row]; }
+  bool is_unique() const { return is_unique_; }  // no hash has two rows
+
+ private:
+  absl::flat_hash_map<std::uint64_t, std::uint32_t> first_;
+  std::vector<std::uint32_t> next_;
+  bool is_unique_ = true;
+};
+
+// A small result that travels to the nodes within a query (Op::kLookup). The first use of a row
+// builds the index, so that the constructor only hashes the bytes. Threads: any, at once.
+class LookupTable {
+ public:
+  static constexpr std::size_t kMaxBytes = std::size_t{5} << 20;
+
+  // `rows`: `width` encoded values each, of which the first `keys` are the keys. Malformed bytes
+  // end the table. Requires: 0 < width, keys <= width.
+  LookupTable(std::size_t keys, std::size_t width, Bytes rows);
+
+  std::size_t keys() const { return keys_; }
+  std::size_t width() const { return width_; }
+  const Bytes& bytes() const { return rows_; }
+  const Bytes& digest() const { return digest_; }  // equal only for equal tables
+
+  const KeyIndex& index() const;
+  // From the start of a row that index() has named.
+  ByteSpan RowAt(std::uint32_t row) const { return ByteSpan(rows_).substr(starts_[row]); }
+
+ private:
+  const std::size_t keys_;
+  const std::size_t width_;
+  const Bytes rows_;
+  Bytes digest_;
+  mutable std::once_flag indexed_;
+  mutable KeyIndex index_;
+  mutable std::vector<std::uint32_t> starts_;
+};
+
+}  // namespace carillon::sql

@@ -1,0 +1,63 @@
+#include "query/values/substring.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "base/byte_vector.h"
+#include "query/events/event_reader.h"
+
+namespace carillon::sql {
+
+bool AreEqual(std::string_view a, std::string_view b, bool ignores_case) {
+  return a == b || (ignores_case && EqualFolded(a, b));
+}
+
+std::size_t FindSubstring(std::string_view text, std::string_view part, bool ignores_case) {
+  constexpr std::size_t kStep = sizeof(ByteVector);
+  if (part.empty()) return 0;
+  if (text.size() < part.size()) return std::string_view::npos;
+  const std::size_t places = text.size() - part.size() + 1;
+  // This bit tells the case of a letter. That it equates other bytes too costs only a comparison.
+  const signed char fold = ignores_case ? 0x20 : 0;
+  const auto first = static_cast<signed char>(part.front() | fold);
+  const auto last = static_cast<signed char>(part.back() | fold);
+  const auto is_at = [&](std::size_t at) {
+    return AreEqual({text.data() + at, part.size()}, part, ignores_case);
+  };
+  if (places < kStep) {
+    for (std::size_t at = 0; at < places; ++at) {
+      if ((text[at] | fold) == first && is_at(at)) return at;
+    }
+    return std::string_view::npos;
+  }
+  for (std::size_t next = 0; next < places; next += kStep) {
+    const std::size_t from = std::min(next, places - kStep);  // the last step overlaps
+    const char* const bytes = text.data() + from;
+    unsigned found = MatchBits(((LoadBytes(bytes) | fold) == first) &
+                               ((LoadBytes(bytes + part.size() - 1) | fold) == last));
+    for (; found != 0; found &= found - 1) {
+      const std::size_t at = from + static_cast<std::size_t>(std::countr_zero(found));
+      if (is_at(at)) return at;
+    }
+  }
+  return std::string_view::npos;
+}
+
+bool IsAscii(std::string_view text) {
+  constexpr std::size_t kStep = sizeof(ByteVector);
+  if (text.size() < kStep) return std::ranges::all_of(text, [](char c) { return c >= 0; });
+  ByteVector all = LoadBytes(text.data() + text.size() - kStep);
+  for (std::size_t at = 0; at + kStep < text.size(); at += kStep)
+    all |= LoadBytes(text.data() + at);
+  return MatchBits(all < 0) == 0;
+}
+
+bool HasLetterWithAsciiCase(std::string_view text) {
+  // I with a dot, i without one, the long s, and the Kelvin sign.
+  constexpr std::string_view kLetters[] = {"\u0130", "\u0131", "\u017f", "\u212a"};
+  return !IsAscii(text) && std::ranges::any_of(kLetters, [&](std::string_view letter) {
+    return FindSubstring(text, letter, false) != std::string_view::npos;
+  });
+}
+
+}  // namespace carillon::sql

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "query/values/value.h"
+
+// Times and intervals as SQL spells them. Pure.
+namespace carillon::sql {
+
+struct TimeUnitName {
+  std::string_view name;       // in the singular
+  std::string_view spellings;  // all of them, each between spaces
+  std::int64_t micros = 0;     // its length is one of these two
+  std::int32_t months = 0;
+};
+// "hours", "HR", "h". nullptr: no unit is called so.
+const TimeUnitName* FindUnit(std::string_view spelling);
+
+// "1 hour", "-2 days 03:30", "1 12:00:00", "5m", "1.5 months". nullopt: none of these.
+std::optional<Value> ParseInterval(std::string_view text);
+// So many months and microseconds; a fraction of a month has 30 days. Null: too long.
+Value IntervalOf(double months, double micros);
+
+// "2026-12-24 10:00", "20261224", "1766544000", "epoch". nullopt: none of these, or digits that are
+// a second before 1973 or look like a date with a time of day.
+std::optional<Value> ParseTime(std::string_view text);
+// "2026-12-24 10:00+02" without its zone, which a local time and a date ignore.
+std::string_view WithoutZone(std::string_view time);
+
+// As Order, but two strings that spell times are in the order of these.
+int OrderAsTimes(const Value& a, const Value& b);
+
+// Reads a time by a template of PostgreSQL's to_date. Null: the text does not fit, or the template
+// has other patterns than YYYY, YY, MM, Mon, Month, DD, HH24, MI, and SS.
+Value ParseByTemplate(std::string_view text, std::string_view pattern);
+
+// A field of extract, such as "year" or "isodow", with units in the singular. Null: no such field.
+Value FieldOfTime(std::string_view field, std::int64_t time);
+Value FieldOfInterval(std::string_view field, const Value& interval);
+
+// Appends `time` by a template of PostgreSQL's to_char. False: the template has a pattern that is
+// not implemented, or is one for numbers.
+bool AppendByTemplate(std::int64_t time, std::string_view pattern, std::string* out);
+
+}  // namespace carillon::sql

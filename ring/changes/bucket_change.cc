@@ -1,0 +1,106 @@
+#include "ring/changes/bucket_change.h"
+
+#include <algorithm>
+
+#include "base/model/chunk_key.h"
+#include "base/model/system_buckets.h"
+#include "ring/changes/settling.h"
+
+namespace carillon {
+namespace {
+
+BucketProperties Apply(BucketProperties properties, const BucketChange& change) {
+  if (change.n_val) properties.n_val = *change.n_val;
+  if (change.w) properties.w = *change.w;
+  if (change.ttl_seconds) properties.ttl_seconds = *change.ttl_seconds;
+  if (change.sync) properties.sync = *change.sync;
+  if (change.max_chunk_bytes) properties.max_chunk_bytes = *change.max_chunk_bytes;
+  if (change.quota_bytes_per_second) {
+    properties.quota_bytes_per_second = *change.quota_bytes_per_second;
+  }
+  return properties;
+}
+
+}  // namespace
+
+StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::string& name,
+                                     const BucketChange& properties) {
+  RETURN_IF_ERROR(CheckName("bucket", name));
+  if (state.FindBucket(name) != nullptr) return AlreadyExists("bucket {} exists", name);
+  if (state.buckets.size() >= kMaxBuckets) {
+    return ResourceExhausted("there are {} buckets, the most there can be", kMaxBuckets);
+  }
+  const BucketProperties wanted = Apply({}, properties);
+  RETURN_IF_ERROR(Validate(wanted));
+  if (IsSystemBucket(name) && !IsSystemBucket(name, wanted)) {
+    return InvalidArgument("the name '{}' is reserved for a system bucket: choose another name",
+                           name);
+  }
+  ClusterState next = NextVersionOf(state, fmt::format("bucket {} created", name));
+  next.buckets[name] = wanted;
+  if (state.level >= kLevel4) next.bucket_generations[name] = next.version;
+  return next;
+}
+
+StateVersion GenerationOfBucket(const ClusterState& state, const std::string& name) {
+  const auto found = state.bucket_generations.find(name);
+  return found == state.bucket_generations.end() ? StateVersion(0) : found->second;
+}
+
+StatusOr<ClusterState> WithBucketChanged(const ClusterState& state, const std::string& name,
+                                         const BucketChange& change) {
+  const BucketProperties* before = state.FindBucket(name);
+  if (before == nullptr) return NotFound("no bucket '{}'", name);
+  RETURN_IF_ERROR(CheckOpen(name, *before));
+  const BucketProperties wanted = Apply(*before, change);
+  RETURN_IF_ERROR(Validate(wanted));
+  ClusterState next = NextVersionOf(state, fmt::format("bucket {} changed", name));
+  next.buckets[name] = wanted;
+  if (RuleOf(*before) != RuleOf(wanted)) BeginToSettle(name, RuleOf(*before), &next);
+  return next;
+}
+
+Status CheckOpen(const std::string& name, const BucketProperties& bucket) {
+  if (!IsClosed(bucket)) return OkStatus();
+  return FailedPrecondition("bucket {} is being removed", name);
+}
+
+StatusOr<ClusterState> WithBucketClosed(const ClusterState& state, const std::string& name) {
+  const BucketProperties* before = state.FindBucket(name);
+  if (before == nullptr) return NotFound("no bucket '{}'", name);
+  if (state.level < kLevel2) {
+    return FailedPrecondition(
+        "no bucket can be removed before the ring's upgrade is finished: carillon ring upgrade "
+        "--finish");
+  }
+  if (IsClosed(*before)) return AlreadyExists("bucket {} is being removed", name);
+  ClusterState next = NextVersionOf(state, fmt::format("bucket {} closed", name));
+  next.buckets[name].max_chunk_bytes = 0;
+  for (PartitionHomes& partition : next.placement) partition.changed = next.version;
+  return next;
+}
+
+bool ClosesBucket(const ClusterState& state, const ClusterState& next) {
+  return std::any_of(next.buckets.begin(), next.buckets.end(), [&](const auto& bucket) {
+    const BucketProperties* before = state.FindBucket(bucket.first);
+    return IsClosed(bucket.second) && before != nullptr && !IsClosed(*before);
+  });
+}
+
+StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::string& name) {
+  const BucketProperties* before = state.FindBucket(name);
+  if (before == nullptr) return NotFound("no bucket '{}'", name);
+  if (!IsClosed(*before)) return FailedPrecondition("bucket {} is not closed", name);
+  if (state.settling && state.settling->before.contains(name)) {
+    return FailedPrecondition("the n_val or w of bucket {} has just changed: try again", name);
+  }
+  ClusterState next = NextVersionOf(state, fmt::format("bucket {} removed", name));
+  next.buckets.erase(name);
+  next.bucket_generations.erase(name);
+  for (auto& [user_name, user] : next.users.users) {
+    if (user.grants.erase(name) > 0) next.users.changed = next.version;
+  }
+  return next;
+}
+
+}  // namespace carillon

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "ring/changes/change_plan.h"
+#include "ring/state/cluster_state.h"
+
+// How a machine that has lost its data directories gets its name and its partitions back. It has
+// forgotten its votes, so it returns as a new member that replaces the old one:
+//
+//   1. An admin vacates the dead member's place: the member loses its address (WithVacated).
+//   2. A new node joins under that name. The old member gets another name, and the replacement is
+//      staged (WithJoining, with SeatSuccessor).
+//   3. When the new node runs, the ring commits that one change (WithSuccessorCommitted).
+//
+// Until step 2 the old member may return with its disk, and report its address. Pure.
+namespace carillon {
+
+// Whether the member waits for a successor.
+bool IsVacant(const ClusterState& state, const Member& member);
+
+// Step 1. Of `facts` it uses `alive` and `accept_loss`.
+// NOT_FOUND: no such member. ALREADY_EXISTS: its place is vacant. FAILED_PRECONDITION: the level is
+// below kLevel3; the member is not normal, is alive, or is staged to go; partitions move; a
+// partition has too few other replicas to copy from.
+StatusOr<ClusterState> WithVacated(const ClusterState& state, const NodeId& node,
+                                   const PlanFacts& facts);
+
+// The vacant member whose place a new node called `name` takes; nullptr: there is none.
+const Member* FindVacant(const ClusterState& state, const std::string& name);
+// Step 2, in a state in which `successor` has just been staged to join.
+void SeatSuccessor(ClusterState* state, const NodeId& vacant, const NodeId& successor);
+
+// Whether a successor has joined, and its replacement is not committed yet.
+bool AwaitsSuccessor(const ClusterState& state);
+// Step 3, for a successor that is among `running`: it gets exactly the old member's partitions, and
+// the old member is given up. Other staged changes stay staged. nullopt: there is no such
+// successor, or partitions move.
+std::optional<ClusterState> WithSuccessorCommitted(const ClusterState& state,
+                                                   const std::set<NodeId>& running);
+
+}  // namespace carillon

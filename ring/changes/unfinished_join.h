@@ -1,0 +1,18 @@
+#pragma once
+
+#include "ring/state/cluster_state.h"
+
+// Members that were let in and may never have lived: a first start was killed. They own nothing and
+// have no vote, so they can go, or give way, at once. Pure.
+namespace carillon {
+
+// The joining member that has the name and the address of `member`, and another node id: an earlier
+// try of the same node. nullptr: there is none. WithJoining lets `member` take its place.
+const Member* FindUnfinished(const ClusterState& state, const Member& member);
+
+// What `carillon ring remove` does: the version after `state` in which a joining or a leaving
+// member is forgotten (WithMemberForgotten), or kRemove is staged for a normal one. Errors: as of
+// these.
+StatusOr<ClusterState> WithRemoved(const ClusterState& state, const NodeId& node);
+
+}  // namespace carillon

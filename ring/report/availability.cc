@@ -1,0 +1,172 @@
+#include "ring/report/availability.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/contains.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/placement/preference_list.h"
+#include "ring/report/member_problems.h"
+#include "ring/report/ring_summary.h"
+
+namespace carillon {
+namespace {
+
+// Both by member.
+struct Abilities {
+  std::vector<bool> reads;
+  std::vector<bool> writes;
+};
+
+Abilities AbilitiesOf(const ClusterView& view, const ClusterProblems& reported) {
+  Abilities able;
+  for (std::size_t i = 0; i < view.state->members.size(); ++i) {
+    const Health health = view.HealthOf(i).health;
+    const bool is_up = health == Health::kAlive || health == Health::kSuspect;
+    const bool refuses = std::ranges::any_of(reported, [&](const ClusterProblem& problem) {
+      return problem.node == view.state->members[i].name && RefusesWrites(problem);
+    });
+    able.reads.push_back(is_up);
+    able.writes.push_back(is_up && !refuses);
+  }
+  return able;
+}
+
+std::size_t CountAble(const std::vector<MemberIndex>& members, const std::vector<bool>& able) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(members, [&](MemberIndex member) { return able[member]; }));
+}
+
+// Numbers of partitions.
+struct Outage {
+  std::size_t unwritable = 0;
+  std::size_t unreadable = 0;
+};
+
+Outage OutageOf(const ClusterState& state, const BucketRules& rules, const Abilities& able) {
+  Outage outage;
+  for (std::size_t p = 0; p < state.placement.size(); ++p) {
+    const PartitionHomes& partition = state.placement[p];
+    const std::vector<MemberIndex> homes = WriteSetsOf(partition, rules.MostHomes()).members;
+    const std::size_t fallbacks =
+        FallbacksOf(state, PartitionId(static_cast<std::uint16_t>(p)), homes, homes.size(),
+                    [&](MemberIndex member) {
+                      return able.writes[member] &&
+                             state.members[member].role == MemberRole::kNormal;
+                    })
+            .size();
+    const auto lacks_writers = [&](const Quorum& quorum) {
+      return CountAble(quorum.homes, able.writes) + fallbacks < quorum.wanted;
+    };
+    const auto lacks_readers = [&](const Quorum& quorum) {
+      return CountAble(quorum.homes, able.reads) < quorum.wanted;
+    };
+    if (std::ranges::any_of(WriteQuorumsOf(partition, rules), lacks_writers)) ++outage.unwritable;
+    if (std::ranges::any_of(ReadQuorumsOf(partition, rules), lacks_readers)) ++outage.unreadable;
+  }
+  return outage;
+}
+
+// "node2, node3", of the members that own partitions or may stand in.
+std::string NamesOfUnable(const ClusterState& state, const std::vector<bool>& able) {
+  std::vector<std::string_view> names;
+  for (const std::size_t i : ByName(state)) {
+    const Member& member = state.members[i];
+    if (!able[i] && member.role != MemberRole::kJoining) names.push_back(member.name);
+  }
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
+  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint32_t, std::uint32_t>, Outage> by_rules;
+  std::vector<std::string> unwritable;
+  std::vector<std::string> unreadable;
+  Outage worst;
+  for (const auto& [name, bucket] : state.buckets) {
+    if (IsClosed(bucket)) continue;
+    const BucketRules rules = RulesOf(state, name);
+    const ReplicaRule before = rules.before.value_or(rules.now);
+    const auto [known, is_new] =
+        by_rules.try_emplace({rules.now.n_val, rules.now.w, before.n_val, before.w});
+    if (is_new) known->second = OutageOf(state, rules, able);
+    const Outage& outage = known->second;
+    if (outage.unwritable > 0) unwritable.push_back(name);
+    if (outage.unreadable > 0) unreadable.push_back(name);
+    worst.unwritable = std::max(worst.unwritable, outage.unwritable);
+    worst.unreadable = std::max(worst.unreadable, outage.unreadable);
+  }
+  if (!unwritable.empty()) {
+    problems->push_back(
+        {.kind = "writes_fail",
+         .severity = Severity::kCritical,
+         .buckets = std::move(unwritable),
+         .text =
+             fmt::format("writes fail in {} of {} partitions: without {}, fewer than w nodes "
+                         "can store them",
+                         worst.unwritable, state.partitions(), NamesOfUnable(state, able.writes)),
+         .next = "carillon top"});
+  }
+  if (!unreadable.empty()) {
+    problems->push_back(
+        {.kind = "reads_fail",
+         .severity = Severity::kCritical,
+         .buckets = std::move(unreadable),
+         .text =
+             fmt::format("reads fail or are partial in {} of {} partitions: without {}, too "
+                         "few replicas respond",
+                         worst.unreadable, state.partitions(), NamesOfUnable(state, able.reads)),
+         .next = "carillon ring members"});
+  }
+}
+
+void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
+  std::size_t partitions = 0;
+  std::size_t fewest = 0;
+  std::size_t of = 0;
+  for (const PartitionHomes& partition : state.placement) {
+    const std::size_t up = CountAble(partition.homes, able.reads);
+    if (up == partition.homes.size()) continue;
+    if (partitions++ > 0 && up >= fewest) continue;
+    fewest = up;
+    of = partition.homes.size();
+  }
+  if (partitions == 0) return;
+  problems->push_back(
+      {.kind = "replicas_down",
+       .text = fmt::format("{} {} down to {} of {} replicas: stop no other node", partitions,
+                           partitions == 1 ? "partition is" : "partitions are", fewest, of),
+       .next = "carillon ring members"});
+}
+
+void AddLostMajority(const ClusterView& view, const Abilities& able, ClusterProblems* problems) {
+  const auto responds = [&](const NodeId& voter) {
+    const auto index = view.state->IndexOf(voter);
+    return index && able.reads[*index];
+  };
+  const auto present = static_cast<std::size_t>(std::ranges::count_if(view.voters, responds));
+  if (view.voters.empty() || 2 * present > view.voters.size()) return;
+  problems->push_back(
+      {.kind = "no_majority",
+       .severity = Severity::kCritical,
+       .text = fmt::format("no majority: {} of {} voters respond, so the ring, buckets, and users "
+                           "cannot change; start the others",
+                           present, view.voters.size()),
+       .next = "carillon help force-recover"});
+}
+
+}  // namespace
+
+ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProblems& reported) {
+  const Abilities able = AbilitiesOf(view, reported);
+  ClusterProblems problems;
+  if (!Contains(able.writes, false)) return problems;
+  AddOutages(*view.state, able, &problems);
+  AddLostMajority(view, able, &problems);
+  AddReplicasDown(*view.state, able, &problems);
+  return problems;
+}
+
+}  // namespace carillon

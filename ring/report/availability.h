@@ -1,0 +1,14 @@
+#pragma once
+
+#include "ring/report/cluster_view.h"
+#include "ring/report/problem.h"
+
+namespace carillon {
+
+// What the members that are down, or have `reported` that they take no writes, mean for clients:
+// the buckets whose writes fail, those whose reads are partial, a lost majority, and the partitions
+// that lack replicas. It goes by the quorums and fallbacks that requests use (preference_list.h).
+// Pure.
+ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProblems& reported);
+
+}  // namespace carillon

@@ -1,0 +1,176 @@
+#include "ring/report/member_problems.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <span>
+
+#include "base/text/units.h"
+
+namespace carillon {
+namespace {
+
+constexpr char kDiskFull[] = "disk_full";
+constexpr char kDiskFailed[] = "disk_failed";
+constexpr char kShowLog[] = "journalctl -u carillond, on its machine";
+constexpr char kMakeRoom[] = "add space or a node, or delete events";
+
+double FreeShareOf(const DirectorySpace& directory) {
+  if (directory.bytes == 0) return 1;
+  return static_cast<double>(directory.free_bytes) / static_cast<double>(directory.bytes);
+}
+
+std::string SpaceText(const DirectorySpace& directory, double min_free) {
+  return fmt::format("{} has {} free ({:.1f} %), and min_free_percent is {:.0f}", directory.path,
+                     FormatBytes(directory.free_bytes), 100 * FreeShareOf(directory),
+                     100 * min_free);
+}
+
+// How many replicas certainly have an acknowledged write of a bucket.
+std::size_t SureCopiesOf(const ClusterState& state, const std::string& name) {
+  const BucketProperties* bucket = state.FindBucket(name);
+  if (bucket == nullptr) return 0;
+  return std::min<std::size_t>(bucket->AcksWanted(), state.placement.front().homes.size());
+}
+
+bool HasOtherReplicas(const ClusterState& state, const std::string& name) {
+  const BucketProperties* bucket = state.FindBucket(name);
+  return bucket != nullptr && bucket->n_val > 1 && state.placement.front().homes.size() > 1;
+}
+
+}  // namespace
+
+ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts) {
+  constexpr double kMaxMargin = 0.05;
+  ClusterProblems problems;
+  if (facts.has_failed || !facts.trouble.empty()) {
+    problems.push_back(
+        {.kind = facts.has_failed ? kDiskFailed : "file_unreadable",
+         .severity = Severity::kCritical,
+         .node = node,
+         .text = fmt::format("{} {}{}{}", node,
+                             facts.has_failed ? "has a failed disk" : "cannot open a file",
+                             facts.trouble.empty() ? "" : ": ", facts.trouble),
+         .next = kShowLog,
+         .stops_node = true});
+  }
+  const auto fullest = std::ranges::min_element(facts.directories, {}, FreeShareOf);
+  const bool is_known = fullest != facts.directories.end();
+  const std::string space = is_known ? SpaceText(*fullest, facts.min_free) + "; " : "";
+  if (facts.is_full) {
+    problems.push_back({.kind = kDiskFull,
+                        .severity = Severity::kCritical,
+                        .node = node,
+                        .text = fmt::format("the disk of {} is full, and refuses new data: {}{}",
+                                            node, space, kMakeRoom),
+                        .next = "carillon bucket list"});
+  } else if (is_known &&
+             FreeShareOf(*fullest) < facts.min_free + std::min(facts.min_free, kMaxMargin)) {
+    problems.push_back(
+        {.kind = "disk_low",
+         .node = node,
+         .text = fmt::format("the disk of {} is nearly full: {}{}", node, space, kMakeRoom),
+         .next = "carillon bucket list"});
+  }
+  return problems;
+}
+
+bool RefusesWrites(const ClusterProblem& problem) {
+  return problem.kind == kDiskFull || problem.kind == kDiskFailed;
+}
+
+ClusterProblems ProblemsOfQuotas(const std::string& node, const std::vector<std::string>& buckets) {
+  if (buckets.empty()) return {};
+  return {{.kind = "over_quota",
+           .node = node,
+           .buckets = buckets,
+           .text = fmt::format("{} refuses writes that exceed a bucket's quota", node),
+           .next = fmt::format("carillon bucket show {}", buckets.front())}};
+}
+
+ClusterProblems ProblemsOfLosses(const ClusterState& state, const std::string& node,
+                                 const LossFacts& facts) {
+  constexpr std::size_t kMaxNamed = 3;
+  if (facts.buckets.empty()) return {};
+  const std::string what = fmt::format(
+      "{}{}", fmt::join(std::span(facts.what.data(), std::min(facts.what.size(), kMaxNamed)), ", "),
+      facts.what.size() > kMaxNamed ? ", and more" : "");
+  std::vector<std::string> permanent;
+  std::ranges::copy_if(facts.buckets, std::back_inserter(permanent),
+                       [&](const std::string& bucket) { return SureCopiesOf(state, bucket) < 2; });
+  if (permanent.empty()) {
+    return {
+        {.kind = "data_lost",
+         .node = node,
+         .buckets = facts.buckets,
+         .text = fmt::format("{} has lost data, and copies it from other replicas: {}", node, what),
+         .next = "carillon ring transfers --watch"}};
+  }
+  return {{.kind = "data_lost",
+           .severity = Severity::kCritical,
+           .node = node,
+           .buckets = std::move(permanent),
+           .text = fmt::format("{} has lost data that may have no other copy, so reads are "
+                               "partial: {}; stop the node, then restore the files or accept the "
+                               "loss",
+                               node, what),
+           .next = fmt::format("carillon segment losses {}", fmt::join(facts.directories, " "))}};
+}
+
+ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& node,
+                                 const DamageFacts& facts) {
+  const std::string repair = "carillon ring repair --node " + node;
+  if (facts.buckets.empty() && facts.is_unexamined) {
+    return {{.kind = "damaged",
+             .node = node,
+             .text = fmt::format("{} has found damaged records, and is examining them", node),
+             .next = repair}};
+  }
+  ClusterProblems problems;
+  for (const auto& [bucket, damage] : facts.buckets) {
+    const bool may_heal = HasOtherReplicas(state, bucket) && !facts.has_lasted;
+    const std::string found =
+        fmt::format("{} has {}", node, Counted(damage.records, "damaged record"));
+    problems.push_back(
+        {.kind = "damaged",
+         .severity = may_heal ? Severity::kWarning : Severity::kCritical,
+         .node = node,
+         .buckets = {bucket},
+         .text = found + (may_heal ? ", which it repairs from other replicas"
+                                   : " without a good copy: put the chunks again, or delete their "
+                                     "seconds"),
+         .next = may_heal ? repair
+                          : fmt::format("carillon read --bucket {} --from {} --to {} > /dev/null",
+                                        bucket, damage.seconds.first, damage.seconds.limit)});
+  }
+  return problems;
+}
+
+ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,
+                                   const SolitudeFacts& facts) {
+  if (state.members.size() != 1) return {};
+  constexpr std::string_view kWayBack =
+      "export the events that it has accepted since, stop it, empty its data directories, and "
+      "start it with `join`";
+  // The node stays ready: anybody can send it packets that look like another cluster's gossip.
+  if (facts.hears_strangers) {
+    return {{.kind = "alone",
+             .severity = Severity::kCritical,
+             .node = node,
+             .text = fmt::format(
+                 "{} is alone in a cluster of its own, but another cluster expects a member at its "
+                 "address: if it started on an empty data directory by mistake, {}",
+                 node, kWayBack),
+             .next = "carillon help ring readmit"}};
+  }
+  if (facts.ignored_join.empty()) return {};
+  return {
+      {.kind = "alone",
+       .node = node,
+       .text = fmt::format(
+           "{} is alone in a cluster of its own, although `join` names {}: remove `join`; or {}",
+           node, facts.ignored_join, kWayBack),
+       .next = fmt::format("carillon --endpoint {} ring status", facts.ignored_join)}};
+}
+
+}  // namespace carillon

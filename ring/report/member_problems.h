@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "ring/report/problem.h"
+#include "ring/state/cluster_state.h"
+
+// What is wrong with one member, from facts that only the member knows. Pure.
+namespace carillon {
+
+struct DirectorySpace {
+  std::string path;
+  std::uint64_t free_bytes = 0;
+  std::uint64_t bytes = 0;  // of its file system
+};
+
+struct DiskFacts {
+  std::vector<DirectorySpace> directories = {};
+  double min_free = 0;       // of a file system: below it new data is refused
+  bool is_full = false;      // a disk refuses new data
+  bool has_failed = false;   // a disk takes no writes, and not for want of space
+  std::string trouble = {};  // why it has failed, or which file it cannot open
+};
+// A disk is nearly full within `min_free`, but at most 5 % of its size, of refusing data.
+ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts);
+
+// Whether the member that reports `problem` stores nothing new, on one disk at least.
+bool RefusesWrites(const ClusterProblem& problem);
+
+// `buckets`: those whose quota has lately made the member refuse writes.
+ClusterProblems ProblemsOfQuotas(const std::string& node, const std::vector<std::string>& buckets);
+
+// Acknowledged data that the member's store has lost, and has not got back from other replicas.
+struct LossFacts {
+  std::vector<std::string> what = {};  // "segment 7 is missing"
+  std::vector<std::string> buckets = {};
+  std::vector<std::string> directories = {};  // all of the member's
+};
+ClusterProblems ProblemsOfLosses(const ClusterState& state, const std::string& node,
+                                 const LossFacts& facts);
+
+// Chunks and manifest entries that the member knows, and cannot serve.
+struct DamageFacts {
+  struct OfBucket {
+    std::uint64_t records = 0;
+    EpochRange seconds;
+  };
+  std::map<std::string, OfBucket> buckets = {};
+  bool is_unexamined = false;  // there is damage, and it is not known yet what it has hit
+  bool has_lasted = false;     // other replicas have had the time to repair it
+};
+ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& node,
+                                 const DamageFacts& facts);
+
+// Signs that a node should belong to another cluster than the one it has founded.
+struct SolitudeFacts {
+  std::string ignored_join = {};  // the address in its configuration, unless that is its own
+  bool hears_strangers = false;   // nodes of another cluster keep gossiping to it
+};
+// Empty unless the node is the only member of `state`.
+ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,
+                                   const SolitudeFacts& facts);
+
+}  // namespace carillon

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "server/node/protocol/outbox.h"
+
+// The two requests that tell what has changed (docs/design/0021-change-feed.md). Each asks every
+// live member once, and goes on without those that are late. Pure. One owner at a time.
+namespace carillon {
+
+// Answers a ListChangesInput from the members' change logs. It reads no disk.
+class ChangesCoordinator {
+ public:
+  static constexpr Duration kPatience = std::chrono::milliseconds(300);
+
+  explicit ChangesCoordinator(ListChangesInput input) : input_(std::move(input)) {}
+
+  void Start(Outbox* out);
+  void Handle(PeerReplied replied, Outbox* out);
+  void HandleTime(Outbox* out);
+  bool done() const { return done_; }
+
+ private:
+  void Add(const NodeId& member, const ChangesReply& reply);
+  void Conclude(Outbox* out);
+
+  ListChangesInput input_;
+  ChangesAnswer answer_;
+  std::map<OperationId, NodeId> asked_;
+  Instant give_up_at_;
+  bool done_ = false;
+};
+
+// Answers a ListHoursInput from the digests of the members' stores.
+//
+// Where all replicas of a partition have the same digest of an hour, the token has that digest
+// once. So it does not depend on which members answer, or on where the partition lies. Where they
+// differ, the token has the digest of each member: then a write to any of them changes it.
+class HoursCoordinator {
+ public:
+  // How long a member is waited for: if the others are enough, and if they are not.
+  static constexpr Duration kPatience = std::chrono::milliseconds(500);
+  static constexpr Duration kLongestWait = std::chrono::seconds(10);
+
+  explicit HoursCoordinator(ListHoursInput input) : input_(std::move(input)) {}
+
+  void Start(Outbox* out);
+  void Handle(PeerReplied replied, Outbox* out);
+  void Handle(HoursDone done, Outbox* out);
+  void HandleTime(Outbox* out);
+  void HandleNewState(Outbox* out);
+  bool done() const { return done_; }
+
+ private:
+  enum class Coverage : std::uint8_t { kTooFewHomes, kPartial, kWhole };
+
+  void Take(OperationId operation, std::optional<HoursReply> reply, Outbox* out);
+  Coverage CoverageOf(const Scene& scene) const;
+  HoursAnswer Merge(const Scene& scene) const;
+  void Conclude(Outbox* out);
+  void Fail(Status status, Outbox* out);
+
+  ListHoursInput input_;
+  std::map<OperationId, MemberIndex> asked_;
+  std::map<MemberIndex, HoursReply> replies_;
+  Instant started_;
+  bool done_ = false;
+};
+
+}  // namespace carillon

@@ -1,0 +1,137 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/node/protocol/candidates.h"
+#include "server/node/protocol/outbox.h"
+
+namespace carillon {
+
+// Reads one page of the manifests of all partitions. The page is *whole* when it has every line
+// that was acknowledged before Start.
+//
+// A line is acknowledged by w members: homes, and others that stand in for homes that are late or
+// away. So of every partition fewer than w of those that may hold its lines may be missing:
+//   * homes that did not answer, or have lost lines (ScanGaps::lost);
+//   * other members that did not tell what they hold for others (foreign_partitions.h).
+// While all members are there, that is n - w + 1 homes of each partition, one request a node, and
+// one to each node that is none of them. For each other member that is away one more home is asked.
+// By each of two rules while the bucket's settles. A dead member that is being removed, or was so
+// lately (removed_members.h), also asks for one more home, as far as the partition has one left.
+//
+// A node that fails or is late is replaced by the next home, and counts as missing unless it
+// answers in time. When too many are missing the page is partial. It is refused, unless the caller
+// takes a part, only when a partition has fewer than n - w + 1 homes: that others may have stood in
+// for homes, and are away, is seldom true, and no reason to show nothing.
+//
+// Of a partition that is in READNEW, as many of its former homes are asked too, if they are up: a
+// new home may have been too late for a write and have it only after its second pull. They are
+// waited for as long as for a hedge, and missed by nobody.
+//
+//   Start --> asking --whole, or nobody is left to wait for--> done (page, or error)
+//
+// A home that lacks a line is mended by anti-entropy. Pure. One owner at a time. Memory: the pages.
+class ManifestReads {
+ public:
+  // A member that is taken for dead is waited for so long, if it is needed.
+  static constexpr Duration kPatienceWithDead = std::chrono::seconds(1);
+
+  // Requires: the bucket exists. Call once, first.
+  void Start(const std::string& bucket, EpochRange range, const std::string& dc,
+             std::size_t max_chunks, Outbox* out);
+  void Handle(ScanDone done, Outbox* out);
+  void HandleTime(Outbox* out);
+
+  bool done() const { return done_; }
+  const Status& status() const { return status_; }  // of a scan that is done
+  // Acknowledged commits may be missing.
+  bool partial() const { return partial_; }
+  // UNAVAILABLE: too few homes of a partition have answered, and a part is not `allowed`.
+  Status StatusUnlessPartial(bool allowed) const;
+  bool stale_ring() const { return stale_ring_; }
+  StateVersion version() const { return version_; }
+  // By epoch, then dc, then cell, type, subtype, number; no more seconds than max_chunks need.
+  std::vector<Second> TakeSeconds();
+  // As of SecondsAnswer. After TakeSeconds.
+  const std::vector<ChunkKey>& unconfirmed() const { return unconfirmed_; }
+  // Where the next page begins; nullopt: there is none. After TakeSeconds.
+  std::optional<Epoch> next_from() const { return next_from_; }
+  const std::vector<HeardSealLine>& seals() const { return seals_; }
+
+ private:
+  struct OfPartition {
+    std::vector<MemberIndex> candidates;  // homes that are not asked yet, best first
+    std::vector<Quorum> quorums;          // homes that serve reads
+    std::vector<MemberIndex> homes;       // of all quorums: anybody else may have stood in for them
+    std::vector<MemberIndex> waiting;     // requests under way
+    std::vector<MemberIndex> answered;    // with all that they ever acknowledged
+    std::vector<MemberIndex> former;      // homes before READNEW that are asked beside them
+    std::size_t given_away = 0;           // members that held lines for others until a moment ago
+  };
+  struct OfMember {
+    bool may_hold = false;  // lines of others
+    bool told = false;      // and has told them
+    bool doubtful = false;  // dead, late, or failed: it may not tell them
+    bool asked = false;
+    bool given_up = false;  // dead, and being removed
+  };
+  struct Asked {
+    MemberIndex member;
+    std::vector<PartitionId> partitions;
+    Instant when;
+  };
+  using Asks = std::map<MemberIndex, std::vector<PartitionId>>;
+  using SecondKey = std::pair<Epoch, std::string>;
+
+  void CountUntold();
+  std::size_t Untold(const OfPartition& partition, bool only_doubtful) const;
+  std::size_t Needed(const Quorum& quorum, std::size_t untold) const;
+  bool HasHomes(const OfPartition& partition) const;
+  bool IsWhole(const OfPartition& partition) const;
+  std::optional<MemberIndex> Choose(const OfPartition& partition, const Scene& scene) const;
+  Asks TakeAsks(const Scene& scene);
+  void AddStandIns(const Scene& scene, Asks* asks) const;
+  void AddFormer(const Scene& scene, const BucketRules& rules, Asks* asks);
+  void AskMore(Outbox* out);
+  bool WaitsForNobodyElse() const;
+  void GiveUpOnDead(const Scene& scene);
+  void Forget(const Asked& asked);
+  std::size_t ShareOf(std::size_t partitions) const;
+  void Send(Asks asks, Outbox* out);
+  void Conclude();
+  void Merge(ScanDone done);
+  void HandleGaps(const Asked& asked, const ScanGaps& gaps, const Scene& scene);
+
+  std::string bucket_;
+  EpochRange range_;
+  std::string dc_;
+  std::size_t max_chunks_ = 0;
+  Instant started_;
+  std::vector<OfPartition> partitions_;
+  std::vector<OfMember> members_;
+  std::size_t untold_ = 0;           // members that may hold lines of others and have not told them
+  std::size_t doubtful_untold_ = 0;  // those of them that may never do
+  std::size_t given_up_ = 0;         // members whose lines have one copy fewer
+  std::map<OperationId, Asked> asked_;
+  bool asks_dead_ = false;                             // the others are not enough
+  std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some
+  std::optional<Epoch> next_from_;
+  std::size_t confirmations_ = 1;  // so many answers have a line that every home has
+  std::vector<ChunkKey> unconfirmed_;
+  std::vector<HeardSealLine> seals_;
+  std::optional<Instant> look_at_;       // for those that are late, or dead
+  std::optional<Instant> former_until_;  // until when former homes are waited for
+  StateVersion version_;
+  Status status_;
+  Status last_error_;
+  bool stale_ring_ = false;
+  bool anybody_answered_ = false;
+  bool partial_ = false;
+  bool has_homes_ = false;  // n - w + 1 of each partition
+  bool done_ = false;
+};
+
+}  // namespace carillon

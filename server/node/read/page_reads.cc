@@ -1,0 +1,132 @@
+#include "server/node/read/page_reads.h"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+
+namespace carillon {
+
+void PageReads::Start(const std::string& bucket, EpochRange range, const std::string& dc,
+                      std::size_t max_chunks, Outbox* out) {
+  *this = PageReads();
+  bucket_ = bucket;
+  range_ = range;
+  dc_ = dc;
+  known_ = out->scene().watermarks->KnownOf(bucket);
+  reads_.Start(bucket, range, dc, max_chunks, out);
+  Conclude(out);
+}
+
+void PageReads::Handle(ScanDone done, Outbox* out) {
+  if (done_) return;
+  (again_ ? *again_ : reads_).Handle(std::move(done), out);
+  Conclude(out);
+}
+
+void PageReads::HandleTime(Outbox* out) {
+  if (done_) return;
+  (again_ ? *again_ : reads_).HandleTime(out);
+  Conclude(out);
+}
+
+void PageReads::Conclude(Outbox* out) {
+  if (!again_ && reads_.done()) HandleFirst(out);
+  if (again_ && again_->done() && !done_) HandleAgain(out->scene());
+}
+
+// Another's clock may be ahead: its writers do not live longer for it, and nothing is complete that
+// has not happened yet.
+void PageReads::HearSeals(const ManifestReads& reads, const Scene& scene) const {
+  for (const HeardSealLine& line : reads.seals()) {
+    scene.watermarks->Hear({.bucket = bucket_,
+                            .dc = line.dc,
+                            .seal = line.seal,
+                            .heard_at = std::min(line.heard_at, scene.now_seconds())});
+  }
+}
+
+void PageReads::HandleFirst(Outbox* out) {
+  const Scene& scene = out->scene();
+  partial_ = reads_.partial();
+  if (reads_.stale_ring() || !reads_.status().ok()) {
+    done_ = true;
+    return;
+  }
+  HearSeals(reads_, scene);
+  seconds_ = reads_.TakeSeconds();
+  next_from_ = reads_.next_from();
+  if (scene.mutations.marks_after_scan) known_ = scene.watermarks->KnownOf(bucket_);
+  marks_ = scene.watermarks->MarksAfter(known_, bucket_, scene.now_seconds());
+  newer_ = scene.watermarks->MarksOf(bucket_, scene.now_seconds());
+  const EpochRange news = MadeComplete(newer_);
+  const bool has_news = news.first < news.limit;
+  if (partial_ || !has_news || scene.state->FindBucket(bucket_) == nullptr) return Finish(scene);
+  known_ = scene.watermarks->KnownOf(bucket_);
+  again_.emplace().Start(bucket_, news, dc_, kMaxListedChunks, out);
+}
+
+// The seconds of the page that are complete by `newer`, and were not sealed when they were read.
+EpochRange PageReads::MadeComplete(const Watermarks::Marks& newer) const {
+  const Epoch limit = std::min(range_.limit, next_from_.value_or(range_.limit));
+  EpochRange range{.first = limit, .limit = range_.first};
+  for (const auto& [dc, mark] : newer) {
+    if (!dc_.empty() && dc != dc_) continue;
+    const auto before = marks_.find(dc);
+    if (before != marks_.end() && before->second >= mark) continue;
+    const Epoch first = before == marks_.end() ? range_.first : Epoch(before->second.value() + 1);
+    range.first = std::min(range.first, std::max(range_.first, first));
+    range.limit = std::max(range.limit, std::min(limit, Epoch(mark.value() + 1)));
+  }
+  return range;
+}
+
+void PageReads::HandleAgain(const Scene& scene) {
+  if (again_->stale_ring() || again_->partial() || !again_->status().ok()) return Finish(scene);
+  HearSeals(*again_, scene);
+  MergeAgain(again_->TakeSeconds());
+  // Seconds behind the page count as read: whoever reads them will do so later.
+  const std::optional<Epoch> cut = again_->next_from();
+  for (auto [dc, mark] : scene.watermarks->MarksAfter(known_, bucket_, scene.now_seconds())) {
+    const auto newer = newer_.find(dc);
+    if (newer == newer_.end() || (!dc_.empty() && dc != dc_)) continue;
+    mark = std::min(mark, newer->second);
+    if (cut) mark = std::min(mark, Epoch(cut->value() - 1));
+    const auto [known, fresh] = marks_.emplace(dc, mark);
+    if (!fresh) known->second = std::max(known->second, mark);
+  }
+  Finish(scene);
+}
+
+void PageReads::MergeAgain(std::vector<Second> seconds) {
+  const auto order = [](const Second& a, const Second& b) {
+    return std::tie(a.epoch, a.dc) < std::tie(b.epoch, b.dc);
+  };
+  for (Second& second : seconds) {
+    const auto place = std::lower_bound(seconds_.begin(), seconds_.end(), second, order);
+    if (place == seconds_.end() || order(second, *place)) {
+      seconds_.insert(place, std::move(second));
+      continue;
+    }
+    std::vector<ChunkInfo> both;
+    std::set_union(second.chunks.begin(), second.chunks.end(), place->chunks.begin(),
+                   place->chunks.end(), std::back_inserter(both),
+                   [](const ChunkInfo& a, const ChunkInfo& b) { return a.key < b.key; });
+    place->chunks = std::move(both);
+    place->revision = RevisionOf(place->chunks);
+  }
+}
+
+void PageReads::Finish(const Scene& scene) {
+  done_ = true;
+  if (partial_) return;
+  for (Second& second : seconds_) {
+    const auto mark = marks_.find(second.dc);
+    second.complete = mark != marks_.end() && second.epoch <= mark->second;
+  }
+  for (const auto& [dc, mark] : marks_) {
+    const Epoch now(scene.now_seconds());
+    scene.watermarks->HearComplete(bucket_, dc, std::min(mark, now));
+  }
+}
+
+}  // namespace carillon

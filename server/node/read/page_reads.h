@@ -1,0 +1,67 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/node/protocol/outbox.h"
+#include "server/node/read/manifest_reads.h"
+#include "server/node/write/watermarks.h"
+
+namespace carillon {
+
+// Reads one page of seconds and says which of them are complete.
+//
+// A second is complete when every live writer had sealed it before its manifest was read: what was
+// committed later than it was read is then no part of the promise (watermarks.h). The seals that
+// the answers bring are news only for those seconds that they make complete: these are read once
+// more.
+//
+//   Start --> reading --no news, or partial--> done
+//                \--news--> reading those seconds again --> done
+//
+// Pure. One owner at a time. Memory: the page.
+class PageReads {
+ public:
+  // Requires: the bucket exists. Call once, first; again to begin anew.
+  void Start(const std::string& bucket, EpochRange range, const std::string& dc,
+             std::size_t max_chunks, Outbox* out);
+  void Handle(ScanDone done, Outbox* out);
+  void HandleTime(Outbox* out);
+
+  bool done() const { return done_; }
+  // As of ManifestReads, of a page that is done.
+  bool stale_ring() const { return reads_.stale_ring(); }
+  StateVersion version() const { return reads_.version(); }
+  bool partial() const { return partial_; }
+  Status StatusUnlessPartial(bool allowed) const { return reads_.StatusUnlessPartial(allowed); }
+  const std::vector<ChunkKey>& unconfirmed() const { return reads_.unconfirmed(); }
+  std::vector<Second> TakeSeconds() { return std::move(seconds_); }
+  std::optional<Epoch> next_from() const { return next_from_; }
+  // By dc: all seconds up to there are complete, also those that are not of the page.
+  const Watermarks::Marks& marks() const { return marks_; }
+
+ private:
+  void Conclude(Outbox* out);
+  void HandleFirst(Outbox* out);
+  void HandleAgain(const Scene& scene);
+  void HearSeals(const ManifestReads& reads, const Scene& scene) const;
+  EpochRange MadeComplete(const Watermarks::Marks& newer) const;
+  void MergeAgain(std::vector<Second> seconds);
+  void Finish(const Scene& scene);
+
+  std::string bucket_;
+  EpochRange range_;
+  std::string dc_;
+  Watermarks::Known known_;  // when the reading began that is under way
+  ManifestReads reads_;
+  std::optional<ManifestReads> again_;
+  Watermarks::Marks newer_;  // by what was known when it began
+  std::vector<Second> seconds_;
+  std::optional<Epoch> next_from_;
+  Watermarks::Marks marks_;
+  bool partial_ = false;
+  bool done_ = false;
+};
+
+}  // namespace carillon

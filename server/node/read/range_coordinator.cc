@@ -1,0 +1,287 @@
+#include "server/node/read/range_coordinator.h"
+
+#include <algorithm>
+#include <set>
+
+#include "server/node/protocol/request_checks.h"
+
+namespace carillon {
+namespace {
+
+// Checks bucket, filter, and range; cuts off what has expired.
+StatusOr<EpochRange> CheckRead(const Scene& scene, const std::string& bucket, EpochRange range,
+                               const ChunkFilter& filter) {
+  ASSIGN_OR_RETURN(const BucketProperties* properties, FindBucket(*scene.state, bucket));
+  RETURN_IF_ERROR(Validate(filter));
+  return ReadableRange(range, *properties, scene.now_seconds());
+}
+
+// Keeps the chunks that match and are not removed; seconds without any go. One whose matching
+// chunks were all removed stays, so that whoever keeps what it was sees its new revision.
+// Returns the keys of matching chunks that were removed.
+std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>* seconds,
+                                  RemovedCrcs* crcs = nullptr) {
+  for (Second& second : *seconds) {
+    std::erase_if(second.chunks,
+                  [&](const ChunkInfo& chunk) { return !filter.Matches(chunk.key); });
+  }
+  std::erase_if(*seconds, [](const Second& second) { return second.chunks.empty(); });
+  std::vector<ChunkKey> removed;
+  for (Second& second : *seconds) {
+    for (const ChunkInfo& line : second.chunks) {
+      if (IsRemoval(line.key)) removed.push_back(RemovedBy(line.key));
+    }
+    LeaveOutRemoved(&second.chunks, crcs);
+  }
+  return removed;
+}
+
+// Whether a page must be read again, and cannot yet.
+bool IsBehind(const PageReads& page, const Scene& scene) {
+  return page.stale_ring() && scene.state->version <= page.version();
+}
+
+}  // namespace
+
+ListCoordinator::ListCoordinator(ListSecondsInput input) : input_(std::move(input)) {}
+
+void ListCoordinator::Fail(Status status, Outbox* out) {
+  out->AnswerError(std::move(status));
+  done_ = true;
+}
+
+void ListCoordinator::Start(Outbox* out) {
+  const auto range = CheckRead(out->scene(), input_.bucket, input_.range, input_.filter);
+  if (!range.ok()) return Fail(range.status(), out);
+  const std::uint32_t wanted =
+      input_.max_chunks == 0 ? kMaxListedChunks : std::min(input_.max_chunks, kMaxListedChunks);
+  wait_.End();
+  page_.Start(input_.bucket, *range, input_.filter.dc, wanted, out);
+  Conclude(out);
+}
+
+void ListCoordinator::Handle(ScanDone done, Outbox* out) {
+  if (done_) return;
+  page_.Handle(std::move(done), out);
+  Conclude(out);
+}
+
+void ListCoordinator::HandleNewState(Outbox* out) {
+  if (!done_) Start(out);
+}
+
+void ListCoordinator::HandleTime(Outbox* out) {
+  if (done_) return;
+  if (wait_.IsOver(out->scene())) return Fail(StateWait::Error(), out);
+  if (page_.done()) return;
+  page_.HandleTime(out);
+  Conclude(out);
+}
+
+void ListCoordinator::Conclude(Outbox* out) {
+  if (done_ || !page_.done()) return;
+  const Scene& scene = out->scene();
+  if (page_.stale_ring()) {
+    return IsBehind(page_, scene) ? wait_.Begin(out) : Start(out);
+  }
+  Status status = page_.StatusUnlessPartial(input_.allow_partial);
+  if (!status.ok()) return Fail(std::move(status), out);
+  std::vector<Second> seconds = page_.TakeSeconds();
+  RemovedCrcs crcs;
+  std::vector<ChunkKey> removed = ApplyFilter(input_.filter, &seconds, &crcs);
+  std::vector<ChunkKey> unconfirmed = page_.unconfirmed();
+  std::erase_if(unconfirmed, [&](const ChunkKey& key) { return !input_.filter.Matches(key); });
+  std::set<std::string> dcs;
+  for (const auto& [dc, mark] : page_.marks()) dcs.insert(dc);
+  for (const Second& second : seconds) dcs.insert(second.dc);  // its writers may never seal
+  std::vector<std::string> idle_dcs;
+  for (const std::string& dc : dcs) {
+    if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
+      idle_dcs.push_back(dc);
+  }
+  out->AnswerWith(SecondsAnswer{.seconds = std::move(seconds),
+                                .next_from = page_.next_from(),
+                                .watermarks = {page_.marks().begin(), page_.marks().end()},
+                                .partial = page_.partial(),
+                                .removed = std::move(removed),
+                                .idle_dcs = std::move(idle_dcs),
+                                .unconfirmed = std::move(unconfirmed),
+                                .removed_crcs = std::move(crcs)});
+  done_ = true;
+}
+
+RangeCoordinator::RangeCoordinator(ReadRangeInput input) : input_(std::move(input)) {}
+
+void RangeCoordinator::End(Status status, Outbox* out) {
+  out->EndStream(std::move(status));
+  done_ = true;
+}
+
+void RangeCoordinator::Start(Outbox* out) {
+  const auto range = CheckRead(out->scene(), input_.bucket, input_.range, input_.filter);
+  if (!range.ok()) return End(range.status(), out);
+  input_.range = *range;
+  next_from_ = range->first;
+  Scan(out);
+}
+
+void RangeCoordinator::Scan(Outbox* out) {
+  if (out->scene().state->FindBucket(input_.bucket) == nullptr) {
+    return End(NotFound("no bucket '{}'", input_.bucket), out);
+  }
+  scanning_ = true;
+  wait_.End();
+  page_.Start(input_.bucket, {.first = *next_from_, .limit = input_.range.limit}, input_.filter.dc,
+              kPageChunks, out);
+  Conclude(out);
+}
+
+void RangeCoordinator::Handle(ScanDone done, Outbox* out) {
+  if (done_) return;
+  if (again_) {
+    again_->Handle(done, out);
+    ConcludeAgain(out);
+    if (done_) return;
+  }
+  page_.Handle(std::move(done), out);
+  Conclude(out);
+}
+
+void RangeCoordinator::LookAgain(Outbox* out) {
+  if (out->scene().state->FindBucket(input_.bucket) == nullptr) {
+    return End(NotFound("no bucket '{}'", input_.bucket), out);
+  }
+  const StreamItem& end = reads_.front();
+  again_.emplace();
+  again_->Start(input_.bucket, {.first = end.epoch, .limit = Epoch(end.epoch.value() + 1)}, end.dc,
+                kPageChunks, out);
+  ConcludeAgain(out);
+}
+
+void RangeCoordinator::ConcludeAgain(Outbox* out) {
+  if (!again_ || !again_->done()) return;
+  if (again_->stale_ring()) {  // HandleNewState looks again
+    if (!IsBehind(*again_, out->scene())) LookAgain(out);
+    return;
+  }
+  Status status = again_->StatusUnlessPartial(input_.allow_partial);
+  if (!status.ok()) return End(std::move(status), out);
+  std::vector<Second> seconds = again_->TakeSeconds();
+  again_.reset();
+  ApplyFilter(input_.filter, &seconds);
+  std::size_t added = 0;
+  for (Second& second : seconds) {
+    if (second.dc != reads_.front().dc) continue;
+    for (ChunkInfo& chunk : second.chunks) {
+      if (reads_.HasPassed(ToString(chunk.key))) continue;
+      AddRead(std::move(chunk), out);
+      ++added;
+    }
+  }
+  reads_.PutFirst(added);
+  reads_.GoPast();
+  GoOn(out);
+}
+
+void RangeCoordinator::HandleNewState(Outbox* out) {
+  if (done_) return;
+  reads_.HandleNewState(out);
+  if (again_) LookAgain(out);
+  if (done_) return;
+  if (scanning_) return Scan(out);
+  GoOn(out);
+}
+
+void RangeCoordinator::Conclude(Outbox* out) {
+  if (!scanning_ || !page_.done()) return;
+  if (page_.stale_ring()) {
+    return IsBehind(page_, out->scene()) ? wait_.Begin(out) : Scan(out);
+  }
+  scanning_ = false;
+  Status status = page_.StatusUnlessPartial(input_.allow_partial);
+  if (!status.ok()) return End(std::move(status), out);
+  std::vector<Second> seconds = page_.TakeSeconds();
+  ApplyFilter(input_.filter, &seconds);
+  for (Second& second : seconds) seconds_.push_back(std::move(second));
+  next_from_ = page_.next_from();
+  partial_ = partial_ || page_.partial();
+  GoOn(out);
+}
+
+void RangeCoordinator::AddRead(ChunkInfo chunk, Outbox* out) {
+  StreamItem item;
+  item.key = ToString(chunk.key);
+  const StorePlace place = PlaceOf(*out->scene().state, input_.bucket, item.key);
+  const ChunkPlace at{.partition = place.partition, .key = chunk.key};
+  const std::size_t bytes = chunk.value_bytes;
+  events_ += chunk.events;
+  item.info = std::move(chunk);
+  reads_.AddRead(std::move(item), input_.bucket, at, bytes, OrderedReads::Kind::kOfRange, out);
+}
+
+// Adds the next chunk of `second`, or, when all are added, its end.
+void RangeCoordinator::AddFrom(Second* second, Outbox* out) {
+  if (next_chunk_ < second->chunks.size()) {
+    return AddRead(std::move(second->chunks[next_chunk_++]), out);
+  }
+  StreamItem item;
+  item.kind = StreamItem::Kind::kSecondEnd;
+  item.epoch = second->epoch;
+  item.dc = second->dc;
+  // As of when the page was read, however late the reader takes it.
+  item.complete = !partial_ && second->complete;
+  item.revision = second->revision;
+  reads_.AddReady(std::move(item));
+  const Epoch ended = second->epoch;
+  seconds_.pop_front();
+  next_chunk_ = 0;
+  const bool enough = input_.max_events != 0 && events_ >= input_.max_events;
+  if (enough && (seconds_.empty() || seconds_.front().epoch != ended)) {
+    seconds_.clear();
+    next_from_.reset();
+  }
+}
+
+void RangeCoordinator::GoOn(Outbox* out) {
+  reads_.EmitReady(out);
+  while (!seconds_.empty() && reads_.HasRoom()) AddFrom(&seconds_.front(), out);
+  reads_.EmitReady(out);
+  if (reads_.IsAtChangedSecond()) {
+    if (!again_) LookAgain(out);
+    return;
+  }
+  if (!seconds_.empty() || scanning_) return;
+  if (next_from_) return Scan(out);
+  if (reads_.empty()) End(OkStatus(), out);
+}
+
+void RangeCoordinator::Handle(ReadDone done, Outbox* out) {
+  if (done_) return;
+  reads_.Handle(std::move(done), out);
+  GoOn(out);
+}
+
+void RangeCoordinator::HandleTime(Outbox* out) {
+  if (done_) return;
+  if (wait_.IsOver(out->scene())) return End(StateWait::Error(), out);
+  if (scanning_ && !page_.done()) {
+    page_.HandleTime(out);
+    Conclude(out);
+    if (done_) return;
+  }
+  if (again_) {
+    again_->HandleTime(out);
+    ConcludeAgain(out);
+    if (done_) return;
+  }
+  reads_.HandleTime(out);
+  GoOn(out);
+}
+
+void RangeCoordinator::Handle(const CreditInput& credit, Outbox* out) {
+  if (done_) return;
+  reads_.AddCredit(credit.items);
+  GoOn(out);
+}
+
+}  // namespace carillon

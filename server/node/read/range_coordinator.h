@@ -1,0 +1,84 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+
+#include "server/node/protocol/input.h"
+#include "server/node/protocol/outbox.h"
+#include "server/node/protocol/state_wait.h"
+#include "server/node/read/ordered_reads.h"
+#include "server/node/read/page_reads.h"
+
+namespace carillon {
+
+// Answers one page of manifests: scan, filter, mark what is complete. Pure.
+class ListCoordinator {
+ public:
+  explicit ListCoordinator(ListSecondsInput input);
+  void Start(Outbox* out);
+  void Handle(ScanDone done, Outbox* out);
+  void HandleTime(Outbox* out);
+  void HandleNewState(Outbox* out);
+  bool done() const { return done_; }
+
+ private:
+  void Fail(Status status, Outbox* out);
+  void Conclude(Outbox* out);
+
+  ListSecondsInput input_;
+  PageReads page_;
+  StateWait wait_;
+  bool done_ = false;
+};
+
+// Streams all chunks committed in a range of seconds, in epoch order: manifests a page at a time,
+// chunks within a window, each second ended by a mark that says whether it is complete.
+//
+//   Start --> scanning <--page used up-- streaming --range used up--> ended
+//
+// When chunks were removed since they were listed, their second is listed again before it ends: a
+// deletion of single events puts others in their place.
+//
+// Memory: one page of manifests and OrderedReads' window, however long the range.
+// Pure. One owner at a time.
+class RangeCoordinator {
+ public:
+  static constexpr std::size_t kPageChunks = 2'000;
+
+  explicit RangeCoordinator(ReadRangeInput input);
+
+  void Start(Outbox* out);
+  void Handle(ScanDone done, Outbox* out);
+  void Handle(ReadDone done, Outbox* out);
+  void Handle(const CreditInput& credit, Outbox* out);
+  void HandleTime(Outbox* out);
+  void HandleNewState(Outbox* out);
+
+  bool done() const { return done_; }
+
+ private:
+  void Scan(Outbox* out);
+  void Conclude(Outbox* out);
+  void GoOn(Outbox* out);
+  void AddFrom(Second* second, Outbox* out);
+  void AddRead(ChunkInfo chunk, Outbox* out);
+  void LookAgain(Outbox* out);
+  void ConcludeAgain(Outbox* out);
+  void End(Status status, Outbox* out);
+
+  ReadRangeInput input_;
+  std::deque<Second> seconds_;      // of the page, not yet read out
+  std::size_t next_chunk_ = 0;      // of the first of them
+  std::optional<Epoch> next_from_;  // where the next page begins
+  bool scanning_ = false;
+  PageReads page_;
+  bool partial_ = false;  // of a page so far
+  StateWait wait_;
+  std::uint64_t events_ = 0;  // of what was added, for max_events
+  OrderedReads reads_;
+  // The list of the second that is being handed out, which has changed since.
+  std::optional<PageReads> again_;
+  bool done_ = false;
+};
+
+}  // namespace carillon

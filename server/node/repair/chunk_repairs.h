@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/model/chunk_info.h"
+#include "server/node/protocol/outbox.h"
+
+namespace carillon {
+
+// Brings chunks to homes that lack them or have other bytes under their keys: reads each chunk from
+// a member that has it, compares size and CRC, and writes it to those homes. At most kWindowBytes
+// of values, or one value, are under way.
+//
+// Pure. One owner at a time. Memory: O(orders), and the window.
+class ChunkRepairs {
+ public:
+  static constexpr std::size_t kWindowBytes = std::size_t{4} << 20;
+
+  struct Order {
+    std::size_t id = 0;  // the caller's
+    ChunkInfo info;      // of it only key, value_bytes, and value_crc count
+    std::vector<MemberIndex> from;
+    std::vector<MemberIndex> to;
+    bool replaces = false;  // other bytes give way (ChunkWrite::replaces)
+  };
+  struct Result {
+    std::size_t id = 0;
+    MemberIndex home = 0;
+    Status status;  // of the write; ALREADY_EXISTS: the home has other bytes, and keeps them
+  };
+
+  // Begins what is ordered beside what is under way.
+  void Add(const std::string& bucket, std::vector<Order> orders, Outbox* out);
+  // Completions of other operations change nothing.
+  void Handle(ReadDone done, Outbox* out);
+  void Handle(const WriteDone& done, Outbox* out);
+
+  bool done() const { return waiting_.empty() && reads_.empty() && writes_.empty(); }
+  // How the writes ended so far. A chunk that could not be read has none.
+  std::vector<Result> TakeResults() { return std::exchange(results_, {}); }
+
+ private:
+  struct Write {
+    Result result;
+    std::size_t bytes = 0;  // that end with it
+  };
+
+  void GoOn(Outbox* out);
+  void Read(Order order, Outbox* out);
+  void Send(const Order& order, const SharedBytes& value, Outbox* out);
+
+  std::string bucket_;
+  std::deque<Order> waiting_;
+  std::map<OperationId, Order> reads_;
+  std::map<OperationId, Write> writes_;
+  std::vector<Result> results_;
+  std::size_t bytes_ = 0;  // under way
+};
+
+}  // namespace carillon

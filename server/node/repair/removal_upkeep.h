@@ -1,0 +1,51 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/node/protocol/input.h"
+#include "server/node/write/chunk_removals.h"
+#include "server/node/write/stat_rounds.h"
+
+namespace carillon {
+
+// Sees to it that what a manifest calls removed is removed at its homes, too. A commit does that
+// itself; when it was stopped half-way, by a crash, say, its chunks are still there by key, and
+// take room. The store keeps the removals of its manifests until they are closed
+// (Store::OpenRemovals).
+//
+//   idle --kPause--> asking the store --> asking the homes --> removing what some still have -->
+//   closing these, and asking for more --> idle
+//
+// Lives as long as the node. Pure. One owner at a time. Memory: ListRemovals::kMost keys.
+class RemovalUpkeep {
+ public:
+  static constexpr Duration kPause = std::chrono::seconds(20);
+
+  void Start(Outbox* out) { Rest(out); }
+  void Handle(RemovalsDone done, Outbox* out);
+  void Handle(StatDone done, Outbox* out);
+  void Handle(const WriteDone& done, Outbox* out);
+  void HandleTime(Outbox* out);
+  void HandleNewState(Outbox* out);
+
+  bool done() const { return false; }
+
+ private:
+  enum class State : std::uint8_t { kIdle, kAskingStore, kAskingHomes, kRemoving };
+
+  void Rest(Outbox* out);
+  void Ask(std::vector<OpenRemoval> closed, Outbox* out);
+  void HandleAsked(Outbox* out);
+  void HandleRemoved(Outbox* out);
+
+  State state_ = State::kIdle;
+  std::optional<OperationId> asked_;  // the store
+  std::vector<OpenRemoval> open_;     // under way, of one bucket
+  StatRounds stats_;
+  ChunkRemovals removals_;
+  Instant look_at_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,330 @@
+#include "server/node/write/commit_coordinator.h"
+
+#include <algorithm>
+
+#include "base/model/error_reason.h"
+#include "base/model/removed_chunk.h"
+#include "ring/changes/bucket_change.h"
+#include "server/node/protocol/request_checks.h"
+
+namespace carillon {
+namespace {
+
+std::vector<ChunkInfo> AddedBy(const Commit& commit) {
+  std::vector<ChunkInfo> added = commit.chunks;
+  std::erase_if(added, [](const ChunkInfo& chunk) { return IsRemoval(chunk.key); });
+  return added;
+}
+
+std::vector<ChunkKey> RemovedIn(const Commit& commit) {
+  std::vector<ChunkKey> removed;
+  for (const ChunkInfo& chunk : commit.chunks) {
+    if (IsRemoval(chunk.key)) removed.push_back(RemovedBy(chunk.key));
+  }
+  return removed;
+}
+
+Status CheckRemovals(const Commit& commit, const ClusterState& state) {
+  const std::vector<ChunkKey> removed = RemovedIn(commit);
+  if (removed.empty()) return OkStatus();
+  if (state.level < kLevel2) {
+    return FailedPrecondition(
+        "nothing can be removed before the ring's upgrade is finished: carillon ring upgrade "
+        "--finish");
+  }
+  for (const ChunkInfo& chunk : AddedBy(commit)) {
+    if (std::find(removed.begin(), removed.end(), chunk.key) == removed.end()) continue;
+    return InvalidArgument("chunk {} is both added and removed", ToString(chunk.key));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+CommitCoordinator::CommitCoordinator(CommitInput input, std::uint64_t max_future_seconds)
+    : input_(std::move(input)), max_future_seconds_(max_future_seconds) {}
+
+void CommitCoordinator::Fail(Status status, Outbox* out) {
+  out->AnswerError(std::move(status));
+  phase_ = Phase::kAnswered;
+}
+
+Status CommitCoordinator::Check(const Scene& scene) const {
+  const Commit& commit = input_.commit;
+  ASSIGN_OR_RETURN(const BucketProperties* bucket, FindBucket(*scene.state, commit.bucket));
+  RETURN_IF_ERROR(Validate(commit));
+  RETURN_IF_ERROR(CheckRemovals(commit, *scene.state));
+  if (!AddedBy(commit).empty()) RETURN_IF_ERROR(CheckOpen(commit.bucket, *bucket));
+  const std::uint64_t max_future = max_future_seconds_ + scene.set_back_seconds;
+  RETURN_IF_ERROR(CheckEpoch(commit.epoch, *bucket, scene.now_seconds(), max_future));
+  // A seal far ahead would call seconds complete that have not happened yet.
+  if (commit.seal) {
+    RETURN_IF_ERROR(Annotate(
+        CheckEpoch(commit.seal->epoch, {.ttl_seconds = 0}, scene.now_seconds(), max_future),
+        "seal"));
+  }
+  const StorePlace place =
+      PlaceOf(*scene.state, commit.bucket, ManifestKey(commit.epoch, commit.dc));
+  return CheckRoute(*scene.state, input_.route, place.partition);
+}
+
+void CommitCoordinator::Start(Outbox* out) {
+  if (Status status = Check(out->scene()); !status.ok()) return Fail(std::move(status), out);
+  const Commit& commit = input_.commit;
+  version_ = out->scene().state->version;
+  wait_.End();
+  phase_ = Phase::kChecking;
+  filled_ = durable_ = false;
+  repairs_ = ChunkRepairs();
+  removals_ = ChunkRemovals();
+  stats_ = StatRounds();
+  std::vector<ChunkInfo> added = AddedBy(commit);
+  if (added.empty()) return Write(out);
+  // The successor of a chunk has one key, which every deletion of the chunk puts.
+  const auto scope = added.size() < commit.chunks.size() ? StatRounds::Scope::kContestedHomes
+                                                         : StatRounds::Scope::kHomes;
+  stats_.Start(commit.bucket, std::move(added), scope, out);
+}
+
+void CommitCoordinator::BeginAgain(Outbox* out) {
+  if (out->scene().state->version > version_) return Start(out);
+  wait_.Begin(out);
+}
+
+// Of a chunk that a home has with other bytes.
+Status CommitCoordinator::CheckContested(std::size_t chunk) const {
+  if (stats_.IsAgreed(chunk)) return OkStatus();
+  const ChunkInfo& info = stats_.chunks()[chunk];
+  const auto& others = stats_.Others(chunk);
+  if (std::ranges::any_of(others, [](const auto& one) { return one.second.value_bytes == 0; })) {
+    return FailedPrecondition("chunk {}", Message(IsNumberOfRemoved(info.key)));
+  }
+  if (stats_.IsFound(chunk) && stats_.MayBeAgreed(chunk)) {
+    return Unavailable(
+        "chunk {} is stored with other bytes, too, and too few homes answer to decide",
+        ToString(info.key));
+  }
+  const ChunkFound other = others.empty() ? ChunkFound() : others.front().second;
+  return FailedPrecondition("chunk {} is stored with {} bytes and crc {:08x}{}{} and {:08x}",
+                            ToString(info.key), other.value_bytes, other.value_crc, kOtherBytesMark,
+                            info.value_bytes, info.value_crc);
+}
+
+Status CommitCoordinator::CheckStored() const {
+  const std::vector<ChunkInfo>& chunks = stats_.chunks();
+  std::size_t missing = 0;
+  std::string first_missing;
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    if (stats_.IsContested(i)) {
+      RETURN_IF_ERROR(CheckContested(i));
+    } else if (!stats_.IsFound(i)) {
+      if (missing++ == 0) first_missing = ToString(chunks[i].key);
+    } else if (!stats_.IsAgreed(i) && stats_.IsUnclaimed(i)) {
+      return Unavailable(
+          "chunk {} is with too few of its homes, and with others in their place: those may have "
+          "other bytes, because its number does not say whose it is",
+          ToString(chunks[i].key));
+    }
+  }
+  if (missing == 0) return OkStatus();
+  if (!stats_.doubt().ok()) {
+    return Unavailable("{} of {} chunks were not found, the first is {}; not all were asked: {}",
+                       missing, chunks.size(), first_missing, Message(stats_.doubt()));
+  }
+  return FailedPrecondition("{} of {}{}the first is {}", missing, chunks.size(), kNotStoredMark,
+                            first_missing);
+}
+
+// Has a chunk that fewer than w homes have sent to those that are up and lack it: a write that was
+// acknowledged by others in their place, or never.
+bool CommitCoordinator::Fill(Outbox* out) {
+  if (std::exchange(filled_, true)) return false;
+  std::vector<ChunkRepairs::Order> orders;
+  for (std::size_t i = 0; i < stats_.chunks().size(); ++i) {
+    if (!stats_.IsFound(i) || stats_.IsAgreed(i)) continue;
+    std::vector<MemberIndex> lacking = stats_.HomesLacking(i);
+    if (lacking.empty()) continue;
+    orders.push_back(
+        {.id = i, .info = stats_.chunks()[i], .from = stats_.Having(i), .to = std::move(lacking)});
+  }
+  if (orders.empty()) return false;
+  phase_ = Phase::kFilling;
+  repairs_.Add(input_.commit.bucket, std::move(orders), out);
+  return true;
+}
+
+void CommitCoordinator::HandleFilled(Outbox* out) {
+  for (const ChunkRepairs::Result& result : repairs_.TakeResults()) {
+    if (result.status.ok() || result.status.code() == StatusCode::kAlreadyExists) {
+      stats_.NoteSent(result.id, result.home, result.status.ok());
+    }
+  }
+  HandleChecked(out);
+}
+
+void CommitCoordinator::HandleChecked(Outbox* out) {
+  if (stats_.stale_ring()) return BeginAgain(out);
+  if (Fill(out)) return;
+  if (Status status = CheckStored(); !status.ok()) return Fail(std::move(status), out);
+  Write(out);
+}
+
+// Requires: the bucket exists.
+ReplicaCommit CommitCoordinator::ToWrite(const Scene& scene, std::vector<ChunkInfo> chunks,
+                                         std::optional<Seal> seal) const {
+  const Commit& commit = input_.commit;
+  const BucketProperties& bucket = *scene.state->FindBucket(commit.bucket);
+  return {.place = PlaceOf(*scene.state, commit.bucket, ManifestKey(commit.epoch, commit.dc)),
+          .commit = {.bucket = commit.bucket,
+                     .epoch = commit.epoch,
+                     .dc = commit.dc,
+                     .chunks = std::move(chunks),
+                     .seal = seal},
+          .ttl_seconds = bucket.ttl_seconds,
+          .sync = bucket.sync};
+}
+
+void CommitCoordinator::Write(Outbox* out) {
+  const Commit& commit = input_.commit;
+  if (out->scene().state->FindBucket(commit.bucket) == nullptr) {
+    return Fail(NotFound("no bucket '{}'", commit.bucket), out);
+  }
+  phase_ = Phase::kWriting;
+  const bool seals_later = !commit.chunks.empty() && !out->scene().mutations.seals_with_chunks;
+  writes_.Start(
+      ToWrite(out->scene(), commit.chunks, seals_later ? std::optional<Seal>() : commit.seal),
+      commit.bucket, out);
+}
+
+// Once the manifest is durable other bytes under its keys can never be committed, and give way.
+void CommitCoordinator::Repair(Outbox* out) {
+  if (!durable_ || out->scene().mutations.commit_repairs_nothing) return;
+  std::vector<ChunkRepairs::Order> orders;
+  for (std::size_t i = 0; i < stats_.chunks().size(); ++i) {
+    if (!stats_.IsContested(i)) continue;
+    std::vector<MemberIndex> differing = stats_.HomesDiffering(i);
+    if (differing.empty() || !stats_.IsFound(i)) continue;
+    orders.push_back({.id = i,
+                      .info = stats_.chunks()[i],
+                      .from = stats_.Having(i),
+                      .to = differing,
+                      .replaces = true});
+    for (const MemberIndex home : differing) stats_.NoteSent(i, home, /*stored=*/true);
+  }
+  if (!orders.empty()) repairs_.Add(input_.commit.bucket, std::move(orders), out);
+}
+
+void CommitCoordinator::Remove(Outbox* out) {
+  const std::vector<ChunkKey> removed = RemovedIn(input_.commit);
+  if (!removed.empty() && !out->scene().mutations.removes_lines_only) {
+    removals_.Start(input_.commit.bucket, removed, out);
+  }
+}
+
+void CommitCoordinator::WriteSeal(Outbox* out) {
+  if (out->scene().state->FindBucket(input_.commit.bucket) == nullptr) {
+    return Fail(NotFound("no bucket '{}'", input_.commit.bucket), out);
+  }
+  phase_ = Phase::kSealing;
+  seal_writes_.Start(ToWrite(out->scene(), {}, input_.commit.seal), input_.commit.bucket, out);
+}
+
+void CommitCoordinator::Handle(StatDone done, Outbox* out) {
+  stats_.Handle(std::move(done), out);
+  Repair(out);
+  GoOn(out);
+}
+
+void CommitCoordinator::Handle(ReadDone done, Outbox* out) {
+  repairs_.Handle(std::move(done), out);
+  GoOn(out);
+}
+
+void CommitCoordinator::Handle(const WriteDone& done, Outbox* out) {
+  repairs_.Handle(done, out);
+  writes_.Handle(done, out);
+  seal_writes_.Handle(done, out);
+  removals_.Handle(done, out);
+  GoOn(out);
+}
+
+void CommitCoordinator::HandleTime(Outbox* out) {
+  if (phase_ != Phase::kAnswered && wait_.IsOver(out->scene()))
+    return Fail(StateWait::Error(), out);
+  if (!wait_.waits()) stats_.HandleTime(out);
+  if (phase_ >= Phase::kWriting) writes_.HandleTime(out);
+  removals_.HandleTime(out);
+  if (phase_ == Phase::kSealing) seal_writes_.HandleTime(out);
+  GoOn(out);
+}
+
+// Members have other places in a newer cluster state: nothing goes on that names them.
+void CommitCoordinator::HandleNewState(Outbox* out) {
+  if (phase_ != Phase::kAnswered) return Start(out);
+  writes_.AskNobodyElse();
+  seal_writes_.AskNobodyElse();
+  removals_.Stop();
+  repairs_ = ChunkRepairs();
+  stats_ = StatRounds();
+}
+
+void CommitCoordinator::GoOn(Outbox* out) {
+  if (wait_.waits()) return;
+  if (phase_ == Phase::kChecking && stats_.done()) HandleChecked(out);
+  if (phase_ == Phase::kFilling && repairs_.done()) HandleFilled(out);
+  if (phase_ == Phase::kWriting || phase_ == Phase::kSealing) HandleVerdict(out);
+  if (phase_ != Phase::kRepairing || !repairs_.done()) return;
+  if (!stats_.idle() && !stats_.late()) return;
+  switch (removals_.verdict()) {
+    case ReplicaWrites::Verdict::kWaiting:
+      return;
+    case ReplicaWrites::Verdict::kStale:
+      return BeginAgain(out);
+    case ReplicaWrites::Verdict::kLost:
+      return Fail(Unavailable("what is removed is listed no more, and is still stored: {}",
+                              Message(removals_.error())),
+                  out);
+    case ReplicaWrites::Verdict::kMet:
+      break;
+  }
+  const bool seals_now = input_.commit.seal && !input_.commit.chunks.empty();
+  return seals_now ? WriteSeal(out) : Answer(out);
+}
+
+void CommitCoordinator::HandleVerdict(Outbox* out) {
+  const bool sealing = phase_ == Phase::kSealing;
+  const ReplicaWrites& writes = sealing ? seal_writes_ : writes_;
+  switch (writes.verdict()) {
+    case ReplicaWrites::Verdict::kWaiting:
+      return;
+    case ReplicaWrites::Verdict::kStale:
+      return BeginAgain(out);
+    case ReplicaWrites::Verdict::kLost:
+      // Of a chunk that was removed: its writer is to put it again, and hears so.
+      if (writes.error().code() == StatusCode::kAlreadyExists) {
+        return Fail(FailedPrecondition("{}", Message(writes.error())), out);
+      }
+      return Fail(writes.error(), out);
+    case ReplicaWrites::Verdict::kMet:
+      if (sealing) return Answer(out);
+      phase_ = Phase::kRepairing;
+      durable_ = true;
+      stats_.AskAgain(out);
+      Remove(out);
+      return Repair(out);
+  }
+}
+
+void CommitCoordinator::Answer(Outbox* out) {
+  phase_ = Phase::kAnswered;
+  if (input_.commit.seal) {
+    out->scene().watermarks->Hear({.bucket = input_.commit.bucket,
+                                   .dc = input_.commit.dc,
+                                   .seal = *input_.commit.seal,
+                                   .heard_at = out->scene().now_seconds()});
+  }
+  out->AnswerWith(WriteAnswer{.cost = {.replicas_written = writes_.acks()},
+                              .already_stored = writes_.already_stored()});
+}
+
+}  // namespace carillon

@@ -1,0 +1,92 @@
+#pragma once
+
+#include "server/node/protocol/input.h"
+#include "server/node/protocol/outbox.h"
+#include "server/node/protocol/state_wait.h"
+#include "server/node/repair/chunk_repairs.h"
+#include "server/node/write/chunk_removals.h"
+#include "server/node/write/replica_writes.h"
+#include "server/node/write/stat_rounds.h"
+
+namespace carillon {
+
+// Carries one commit of a second: asks whether every chunk it names is stored as it says, has the
+// manifest written to its homes, has the named bytes put in the place of others, and answers.
+//
+//   Start --> checking --w homes have each--> writing --durable--> repairing --> (sealing) --+
+//      \         |  ^                                                                        v
+//       \        v  |                                                                    answered
+//        \     filling: homes that lack a chunk which too few have get it                    ^
+//         \--refused; a chunk is not stored, or most homes have other bytes------------------+
+//
+// What it removes is removed at its homes when the manifest says so, also while repairing: what a
+// crash keeps it from is done by RemovalUpkeep.
+//
+// A seal is written when the chunks of its commit are durable: whoever hears of it must find them.
+//
+// So two commits that name other bytes under one key are never both acknowledged, while homes are
+// not so far away that others stand in for them (docs/design/0012-one-key-one-value.md).
+//
+// Under a ring that has changed meanwhile it begins again with the new one.
+// Pure. One owner at a time.
+class CommitCoordinator {
+ public:
+  CommitCoordinator(CommitInput input, std::uint64_t max_future_seconds);
+
+  // Call once, first.
+  void Start(Outbox* out);
+  void Handle(StatDone done, Outbox* out);
+  void Handle(ReadDone done, Outbox* out);
+  void Handle(const WriteDone& done, Outbox* out);
+  void HandleTime(Outbox* out);
+  void HandleNewState(Outbox* out);
+
+  bool done() const {
+    return phase_ == Phase::kAnswered && writes_.settled() && seal_writes_.settled() &&
+           stats_.idle() && repairs_.done() && removals_.settled();
+  }
+
+ private:
+  enum class Phase : std::uint8_t {
+    kChecking,
+    kFilling,
+    kWriting,
+    kRepairing,
+    kSealing,
+    kAnswered
+  };
+
+  Status Check(const Scene& scene) const;
+  Status CheckStored() const;
+  Status CheckContested(std::size_t chunk) const;
+  void HandleChecked(Outbox* out);
+  bool Fill(Outbox* out);
+  void HandleFilled(Outbox* out);
+  void Write(Outbox* out);
+  ReplicaCommit ToWrite(const Scene& scene, std::vector<ChunkInfo> chunks,
+                        std::optional<Seal> seal) const;
+  void Repair(Outbox* out);
+  void Remove(Outbox* out);
+  void WriteSeal(Outbox* out);
+  // Goes on to the next phase as long as one is over.
+  void GoOn(Outbox* out);
+  void HandleVerdict(Outbox* out);
+  void Answer(Outbox* out);
+  void Fail(Status status, Outbox* out);
+  void BeginAgain(Outbox* out);
+
+  CommitInput input_;
+  const std::uint64_t max_future_seconds_;
+  StatRounds stats_;
+  ChunkRepairs repairs_;
+  ChunkRemovals removals_;
+  ReplicaWrites writes_;
+  ReplicaWrites seal_writes_;  // of a seal that comes with chunks
+  StateVersion version_;
+  StateWait wait_;
+  Phase phase_ = Phase::kChecking;
+  bool filled_ = false;
+  bool durable_ = false;  // the manifest
+};
+
+}  // namespace carillon

@@ -1,0 +1,145 @@
+#include "server/node/write/watermarks.h"
+
+#include <algorithm>
+#include <limits>
+
+namespace carillon {
+namespace {
+
+// Says up to where a dc is complete, among seals that are told to other nodes. Those of earlier
+// versions take it for a writer that has been gone for long.
+constexpr std::uint64_t kSaysComplete = std::numeric_limits<std::uint64_t>::max();
+
+}  // namespace
+
+void Watermarks::Writer::Hear(const Seal& seal, std::uint64_t heard) {
+  sealed = std::max(sealed, seal.epoch);
+  heard_at = std::max(heard_at, heard);
+  has_left = has_left || seal.leaves();
+}
+
+void Watermarks::Hear(const HeardSeal& heard) {
+  if (heard.seal.writer == kSaysComplete) {
+    return HearComplete(heard.bucket, heard.dc, heard.seal.epoch);
+  }
+  Writers& writers =
+      heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[{heard.bucket, heard.dc}];
+  writers[heard.seal.number()].Hear(heard.seal, heard.heard_at);
+  if (writers.size() > kMaxWriters) ForgetOldest(heard.dc, &writers);
+}
+
+void Watermarks::ForgetOldest(const std::string& dc, Writers* writers) const {
+  const auto heard_at = [&](const auto& one) { return Find(dc, one.first, one.second).heard_at; };
+  writers->erase(
+      std::min_element(writers->begin(), writers->end(),
+                       [&](const auto& a, const auto& b) { return heard_at(a) < heard_at(b); }));
+}
+
+void Watermarks::HearComplete(const std::string& bucket, const std::string& dc, Epoch epoch) {
+  Epoch& complete = complete_[{bucket, dc}];
+  complete = std::max(complete, epoch);
+}
+
+// With what the writer said for all its buckets.
+Watermarks::Writer Watermarks::Find(const std::string& dc, std::uint64_t number,
+                                    Writer writer) const {
+  const auto of_dc = of_all_buckets_.find(dc);
+  if (of_dc == of_all_buckets_.end()) return writer;
+  const auto found = of_dc->second.find(number);
+  if (found == of_dc->second.end()) return writer;
+  writer.sealed = std::max(writer.sealed, found->second.sealed);
+  writer.heard_at = std::max(writer.heard_at, found->second.heard_at);
+  writer.has_left = writer.has_left || found->second.has_left;
+  return writer;
+}
+
+Watermarks::Known Watermarks::KnownOf(const std::string& bucket) const {
+  Known known;
+  for (auto it = writers_.lower_bound({bucket, ""});
+       it != writers_.end() && it->first.first == bucket; ++it) {
+    const std::string& dc = it->first.second;
+    for (const auto& [number, writer] : it->second) {
+      known.seals.emplace(std::pair(dc, number), Find(dc, number, writer).sealed);
+    }
+  }
+  for (auto it = complete_.lower_bound({bucket, ""});
+       it != complete_.end() && it->first.first == bucket; ++it) {
+    known.complete.emplace(it->first.second, it->second);
+  }
+  return known;
+}
+
+Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& bucket,
+                                         std::uint64_t now_seconds) const {
+  Marks marks = known.complete;
+  for (auto it = writers_.lower_bound({bucket, ""});
+       it != writers_.end() && it->first.first == bucket; ++it) {
+    const std::string& dc = it->first.second;
+    std::optional<Epoch> greatest;
+    std::optional<Epoch> least_live;
+    bool is_new = false;  // a live writer that had sealed nothing then
+    for (const auto& [number, one] : it->second) {
+      const auto sealed = known.seals.find({dc, number});
+      const bool live = Find(dc, number, one).IsLive(now_seconds);
+      if (sealed == known.seals.end()) {
+        is_new = is_new || live;
+        continue;
+      }
+      greatest = std::max(greatest.value_or(sealed->second), sealed->second);
+      if (live) least_live = std::min(least_live.value_or(sealed->second), sealed->second);
+    }
+    const std::optional<Epoch> mark = least_live ? least_live : greatest;
+    if (is_new || !mark || *mark <= Seal::kNothing) continue;
+    const auto [said, fresh] = marks.emplace(dc, *mark);
+    if (!fresh) said->second = std::max(said->second, *mark);
+  }
+  return marks;
+}
+
+bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc,
+                               std::uint64_t now_seconds) const {
+  const auto writers = writers_.find({bucket, dc});
+  return writers != writers_.end() &&
+         std::any_of(writers->second.begin(), writers->second.end(), [&](const auto& one) {
+           return Find(dc, one.first, one.second).IsLive(now_seconds);
+         });
+}
+
+std::vector<HeardSeal> Watermarks::SealsOf(const std::string& bucket,
+                                           std::uint64_t now_seconds) const {
+  std::vector<HeardSeal> seals;
+  const auto is_recent = [now_seconds](const Writer& writer) {
+    return writer.heard_at + kWriterLifeSeconds >= now_seconds;
+  };
+  const auto add = [&](const std::string& dc, std::uint64_t writer, const Writer& of) {
+    seals.push_back(
+        {.bucket = bucket,
+         .dc = dc,
+         .seal = {.writer = writer | (of.has_left ? Seal::kLeaves : 0), .epoch = of.sealed},
+         .heard_at = of.heard_at});
+  };
+  for (auto it = writers_.lower_bound({bucket, ""});
+       it != writers_.end() && it->first.first == bucket; ++it) {
+    const auto greatest = std::max_element(
+        it->second.begin(), it->second.end(),
+        [](const auto& a, const auto& b) { return a.second.sealed < b.second.sealed; });
+    for (const auto& one : it->second) {
+      if (is_recent(Find(it->first.second, one.first, one.second)) ||
+          one.first == greatest->first) {
+        add(it->first.second, one.first, one.second);
+      }
+    }
+  }
+  for (const auto& [dc, writers] : of_all_buckets_) {
+    for (const auto& [number, writer] : writers) {
+      if (is_recent(writer)) add(dc, number | Seal::kOfAllBuckets, writer);
+    }
+  }
+  for (auto it = complete_.lower_bound({bucket, ""});
+       it != complete_.end() && it->first.first == bucket; ++it) {
+    add(it->first.second, kSaysComplete, {.sealed = it->second});
+  }
+  return seals;
+}
+
+}  // namespace carillon

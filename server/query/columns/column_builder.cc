@@ -1,0 +1,255 @@
+#include "server/query/columns/column_builder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "query/columns/column_maker.h"
+#include "ring/changes/bucket_change.h"
+
+namespace carillon {
+
+// What the list of an hour shows of its files.
+struct ColumnBuilder::Survey {
+  HourName hour;
+  ColumnGoal goal = ColumnGoal::kCheck;
+  std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
+  std::map<const OpenColumnFile*, std::uint64_t> found = {};  // how many of its chunks are ours
+  std::vector<ChunkInfo> lacking = {};
+  Digest ours = {};            // all chunks that this node computes
+  std::uint64_t listed = 0;    // chunks of all nodes
+  std::uint64_t left_out = 0;  // bytes of chunks that cannot be read or made into columns
+  bool is_certain = true;      // the next list shows the same, unless the token changes
+
+  // The files that hold a chunk which is removed, has expired, or has gone to another node.
+  ColumnFiles::Numbers Outdated() {
+    ColumnFiles::Numbers numbers;
+    if (columns == nullptr) return numbers;
+    for (const auto& file : columns->files()) {
+      if (found[file.get()] < file->chunks()) numbers.insert(file->number());
+    }
+    return numbers;
+  }
+};
+
+// A column file that is being written.
+class ColumnBuilder::Output {
+ public:
+  Output(std::unique_ptr<ColumnFiles::Writer> writer, const HourName& hour)
+      : writer_(std::move(writer)) {
+    content_.bucket = hour.bucket;
+    content_.hour = hour.hour;
+  }
+
+  Status Copy(const OpenColumnFile& file) {
+    for (const sql::ColumnBlock& block : file.content().blocks) {
+      ASSIGN_OR_RETURN(const Bytes bytes, file.ReadBlock(block));
+      content_.blocks.emplace_back(block).MoveTo(writer_->size());
+      RETURN_IF_ERROR(writer_->Append(bytes));
+    }
+    return OkStatus();
+  }
+  Status EndBlock(sql::ColumnMaker* maker) {
+    Bytes bytes;
+    content_.blocks.push_back(maker->Finish(writer_->size(), &bytes));
+    return writer_->Append(bytes);
+  }
+  bool empty() const { return content_.blocks.empty(); }
+  Status Finish(const std::optional<ColumnStamp>& stamp, std::uint64_t left_out,
+                const ColumnFiles::Numbers& replaced) {
+    if (stamp) content_.state = Encode(*stamp);
+    content_.left_out = left_out;
+    return writer_->Finish(content_, replaced);
+  }
+
+ private:
+  const std::unique_ptr<ColumnFiles::Writer> writer_;
+  sql::ColumnFile content_;
+};
+
+StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnGoal goal,
+                                                   const Digest& stored) {
+  using Looked = ColumnUpkeep::Looked;
+  const std::optional<BucketProperties> bucket = buckets_->FindBucket(hour.bucket);
+  if (!bucket) return NotFound("no bucket '{}'", hour.bucket);
+  // Its first chunks would expire while it grows, and each look would rebuild its files.
+  const bool is_brief = bucket->ttl_seconds != 0 && bucket->ttl_seconds < 2 * kHourSeconds;
+  if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
+  Survey survey{.hour = hour, .goal = goal, .columns = files_->Find(hour)};
+  if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
+    return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
+  }
+  const ChunkOwners owners = buckets_->Owners();
+  std::optional<ColumnStamp> stamp;
+  if (goal >= ColumnGoal::kComplete) {
+    refused_.erase(hour);
+    ASSIGN_OR_RETURN(const auto listed, BeginStamp(hour, owners));
+    stamp = ColumnStamp{.stored = stored, .listed = listed};
+  }
+  RETURN_IF_ERROR(List(owners, &survey));
+  if (stamp && stamp->listed) {
+    // Otherwise two members could have the same token for lists before and after a commit.
+    const StatusOr<HoursAnswer> after = ListTokens(buckets_, hour.bucket, EpochsOfHour(hour.hour));
+    const HourTokens unchanged = {{hour.hour, stamp->listed->token}};
+    if (!after.ok() || after->partial || after->tokens != unchanged) stamp->listed.reset();
+  }
+  if (const ColumnFiles::Numbers outdated = survey.Outdated(); !outdated.empty()) {
+    files_->Remove(hour, outdated);
+    return ColumnUpkeep::Look{.result = Looked::kRemoved, .listed_chunks = survey.listed};
+  }
+  RETURN_IF_ERROR(Write(goal, stamp, &survey));
+  return ColumnUpkeep::Look{.result = files_->Find(hour) ? Looked::kKept : Looked::kNeedsNone,
+                            .listed_chunks = survey.listed};
+}
+
+// All but the chunks. nullopt: the cluster has no certain token now, or a replica is down.
+StatusOr<std::optional<ColumnStamp::Listed>> ColumnBuilder::BeginStamp(
+    const HourName& hour, const ChunkOwners& owners) const {
+  const ChunkOwners::Shares shares = owners.SharesOf(hour.bucket);
+  const auto own =
+      std::ranges::find_if(shares, [&](const auto& share) { return owners.IsSelf(share.first); });
+  if (own == shares.end() || !buckets_->IsUpgraded()) return std::nullopt;
+  const StatusOr<HoursAnswer> tokens = ListTokens(buckets_, hour.bucket, EpochsOfHour(hour.hour));
+  if (!tokens.ok() || tokens->partial || !tokens->tokens.contains(hour.hour)) return std::nullopt;
+  ASSIGN_OR_RETURN(const std::uint64_t expires_at, FirstExpiry(hour));
+  return ColumnStamp::Listed{.token = tokens->tokens.at(hour.hour),
+                             .share = own->second,
+                             .expires_at = expires_at,
+                             .chunks = {}};
+}
+
+// Entries keep the ttl with which they were written, so the bucket's ttl does not tell. 0: never.
+StatusOr<std::uint64_t> ColumnBuilder::FirstExpiry(const HourName& hour) const {
+  constexpr std::size_t kPageEntries = 2000;
+  std::uint64_t first = 0;
+  ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
+  for (const PartitionId partition : partitions) {
+    Bytes after;
+    do {
+      if (*stopping_) return Cancelled("the node is shutting down");
+      ASSIGN_OR_RETURN(EntryPage page,
+                       store_->ListEntries(partition, hour.bucket, hour.hour, after, kPageEntries));
+      for (const SyncEntry& entry : page.entries) {
+        if (entry.expire_at != 0 && (first == 0 || entry.expire_at < first)) {
+          first = entry.expire_at;
+        }
+      }
+      after = std::move(page.next);
+    } while (!after.empty());
+  }
+  return first;
+}
+
+Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
+  const std::string& bucket = survey->hour.bucket;
+  const auto visit = [&](SecondsAnswer& page) -> Status {
+    if (*stopping_) return Cancelled("the node is shutting down");
+    survey->is_certain = survey->is_certain && !page.partial && page.unconfirmed.empty();
+    for (const Second& second : page.seconds) {
+      survey->listed += second.chunks.size();
+      for (const ChunkInfo& chunk : second.chunks) {
+        const std::size_t member = owners.Of(bucket, chunk.key);
+        if (member == ChunkOwners::kNobody || !owners.IsSelf(member)) continue;
+        RETURN_IF_ERROR(Sort(chunk, survey));
+      }
+    }
+    return OkStatus();
+  };
+  return ForEachPage(buckets_, bucket, EpochsOfHour(survey->hour.hour), {}, visit);
+}
+
+// Notes whether the files have a chunk that this node computes.
+Status ColumnBuilder::Sort(const ChunkInfo& chunk, Survey* survey) {
+  const std::uint64_t key_hash = Hash64(ToString(chunk.key));
+  survey->ours.Add(DigestOfChunk(key_hash, chunk.value_crc));
+  const HourColumns* const columns = survey->columns.get();
+  if (const auto place = columns ? columns->Find(key_hash, chunk.value_crc) : std::nullopt) {
+    ++survey->found[columns->blocks()[place->block]->file];
+    return OkStatus();
+  }
+  const auto refused = refused_.find(survey->hour);
+  const bool is_refused = refused != refused_.end() && refused->second.contains(key_hash);
+  if (is_refused || survey->goal == ColumnGoal::kCheck) return OkStatus();
+  survey->lacking.push_back(chunk);
+  if (survey->lacking.size() < kMaxLacking) return OkStatus();
+  // The list has not shown yet whether the other files are outdated, so none of them is touched.
+  ASSIGN_OR_RETURN(auto writer, files_->Write(survey->hour));
+  Output output(std::move(writer), survey->hour);
+  RETURN_IF_ERROR(
+      AddChunks({.uses = {}, .block_events = sql::ColumnMaker::kBlockEvents}, survey, &output));
+  return output.empty() ? OkStatus() : output.Finish(std::nullopt, survey->left_out, {});
+}
+
+Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey) {
+  const std::shared_ptr<const HourColumns> columns = files_->Find(survey->hour);
+  const HourColumns::Files files = columns ? columns->files() : HourColumns::Files();
+  if (stamp && !survey->is_certain) stamp->listed.reset();
+  if (stamp && stamp->listed) stamp->listed->chunks = survey->ours;
+  const bool is_stamped = columns != nullptr && stamp && columns->stamp() == stamp;
+  const bool may_merge = goal == ColumnGoal::kClose && files.size() > 1;
+  if (is_stamped && survey->lacking.empty() && !may_merge) return OkStatus();
+
+  std::vector<ColumnAmount> amounts;
+  for (const auto& file : files) {
+    amounts.push_back({.chunks = file->chunks(), .events = file->events(), .bytes = file->size()});
+  }
+  ColumnAmount lacking{.chunks = survey->lacking.size()};
+  for (const ChunkInfo& chunk : survey->lacking) {
+    lacking.events += chunk.events;
+    lacking.bytes += chunk.value_bytes;
+  }
+  const auto plan = PlanColumnFile(amounts, lacking, goal, !buckets_->IsUpgraded());
+  if (!plan) return OkStatus();
+
+  ASSIGN_OR_RETURN(auto writer, files_->Write(survey->hour));
+  Output output(std::move(writer), survey->hour);
+  ColumnFiles::Numbers replaced;
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    if (*stopping_) return Cancelled("the node is shutting down");
+    if (plan->uses[i] == ColumnPlan::Use::kStays) continue;
+    replaced.insert(files[i]->number());
+    if (plan->uses[i] == ColumnPlan::Use::kCopied) {
+      RETURN_IF_ERROR(output.Copy(*files[i]));
+      continue;
+    }
+    for (const sql::ColumnBlock& block : files[i]->content().blocks) {
+      for (const auto& chunk : block.chunks) survey->lacking.push_back(block.InfoOf(chunk));
+    }
+  }
+  RETURN_IF_ERROR(AddChunks(*plan, survey, &output));
+  if (stamp && survey->left_out > 0) stamp->listed.reset();
+  // A file without blocks only serves to stamp the others.
+  if (output.empty() && (!stamp || replaced.size() == files.size())) {
+    files_->Remove(survey->hour, replaced);
+    return OkStatus();
+  }
+  return output.Finish(stamp, survey->left_out, replaced);
+}
+
+// Makes blocks of the lacking chunks. Queries read the events of those that it leaves out.
+Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
+  std::vector<ChunkInfo> chunks = std::exchange(survey->lacking, {});
+  std::ranges::sort(chunks, {}, &ChunkInfo::key);
+  const std::string& bucket = survey->hour.bucket;
+  sql::ColumnMaker maker;
+  for (const ChunkInfo& chunk : chunks) {
+    if (*stopping_) return Cancelled("the node is shutting down");
+    const StatusOr<StoredChunk> stored =
+        store_->ReadChunk({.partition = {}, .bucket = bucket, .key = chunk.key});
+    const bool is_here = stored.ok() && stored->value_crc == chunk.value_crc;
+    const StatusOr<Bytes> events =
+        is_here ? opener_.Open(bucket, chunk.key, stored->value.view()) : NotFound("not here");
+    if (!events.ok() || !maker.Add(chunk, *events)) {
+      survey->left_out += std::max<std::uint64_t>(chunk.value_bytes, 1);
+      if (is_here && survey->goal == ColumnGoal::kExtend) {
+        refused_[survey->hour].insert(Hash64(ToString(chunk.key)));
+      }
+    }
+    if (maker.IsFull() || maker.events() >= plan.block_events) {
+      RETURN_IF_ERROR(output->EndBlock(&maker));
+    }
+  }
+  return maker.empty() ? OkStatus() : output->EndBlock(&maker);
+}
+
+}  // namespace carillon

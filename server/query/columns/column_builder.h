@@ -1,0 +1,54 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "server/local/local_store.h"
+#include "server/query/columns/column_files.h"
+#include "server/query/columns/column_upkeep.h"
+#include "storage/store.h"
+
+namespace carillon {
+
+// Brings the column files of an hour in line with its list: removes those that hold chunks which
+// this node does not compute any more, and writes what PlanColumnFile decides. One caller at a
+// time. Memory: the entries of kMaxLacking chunks, and what ColumnMaker takes.
+class ColumnBuilder {
+ public:
+  // All outlive it. Once `stopping` is set, calls end soon with CANCELLED.
+  ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files,
+                const std::atomic<bool>* stopping)
+      : buckets_(buckets), store_(store), files_(files), stopping_(stopping), opener_(buckets) {}
+
+  // `stored`: what the node stored of the hour before this call. Errors: of the list and the disks.
+  StatusOr<ColumnUpkeep::Look> LookAt(const HourName& hour, ColumnGoal goal, const Digest& stored);
+
+ private:
+  static constexpr std::size_t kMaxLacking = 100'000;  // so many chunks become a file at once
+  struct Survey;
+  class Output;
+
+  StatusOr<std::optional<ColumnStamp::Listed>> BeginStamp(const HourName& hour,
+                                                          const ChunkOwners& owners) const;
+  StatusOr<std::uint64_t> FirstExpiry(const HourName& hour) const;
+  Status List(const ChunkOwners& owners, Survey* survey);
+  Status Sort(const ChunkInfo& chunk, Survey* survey);
+  Status Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey);
+  Status AddChunks(const ColumnPlan& plan, Survey* survey, Output* output);
+
+  LocalStore* const buckets_;
+  const Store* const store_;
+  ColumnFiles* const files_;
+  const std::atomic<bool>* const stopping_;
+  ChunkOpener opener_;
+  // Of hours that grow: the key hashes of chunks that ColumnMaker has refused.
+  std::map<HourName, absl::flat_hash_set<std::uint64_t>> refused_;
+};
+
+}  // namespace carillon

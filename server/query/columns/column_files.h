@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/node/protocol/input.h"
+#include "server/query/columns/hour_columns.h"
+#include "storage/file_system.h"
+
+namespace carillon {
+
+// The column files of a node, in a folder of each data directory. An hour has one file, or several
+// while it grows. All of it is derived from chunks: what is lost or damaged is made again, so
+// nothing is synced. Threads: any, at once.
+class ColumnFiles {
+ public:
+  using Numbers = std::set<std::uint32_t>;  // of files of one hour
+
+  // `files` outlives it. `directories`: of the node's data, also of disks that have failed; none:
+  // there are no column files. Removes what a crash has left half done.
+  ColumnFiles(FileSystem* files, std::vector<std::string> directories);
+
+  // Null: the hour has no file, or one cannot be read now; if one is damaged, all are removed. What
+  // is returned can be read also after it was removed. Cost: the first time, reading the files'
+  // directories, and all other calls wait for that.
+  std::shared_ptr<const HourColumns> Find(const HourName& hour);
+  void Remove(const HourName& hour);
+  void Remove(const HourName& hour, const Numbers& numbers);
+  // Removes the hours of which somebody else has removed a file. Cost: a look at each name.
+  void ForgetLost();
+
+  // Notes that a query had to list an hour because its stamp is outdated.
+  void ReportOutdated(const HourName& hour);
+  // The hours that were reported since the last call.
+  std::set<HourName> TakeOutdated();
+
+  // The bytes of each hour's files.
+  std::map<HourName, std::uint64_t> List() const;
+  // How many bytes they may take in all: `percent` of the disks, but not what new data needs, which
+  // is refused while less than `min_free` of a disk is free.
+  std::uint64_t RoomFor(std::uint64_t percent, double min_free) const;
+
+  // Writes a new file of an hour. One caller at a time. After an error only the destructor may be
+  // called.
+  class Writer {
+   public:
+    ~Writer();  // removes what was not finished
+    Status Append(ByteSpan bytes);
+    std::uint64_t size() const { return size_; }
+    // `content`: all but the blocks' bytes, which were appended. The new file takes the place of
+    // those in `replaced` in one step, as far as Find can tell.
+    Status Finish(const sql::ColumnFile& content, const Numbers& replaced);
+
+   private:
+    friend class ColumnFiles;
+    Writer(ColumnFiles* all, HourName hour, std::string folder);
+    ColumnFiles* const all_;
+    const HourName hour_;
+    const std::string folder_;
+    const std::string temporary_;
+    std::unique_ptr<WritableFile> file_;
+    std::uint64_t size_ = 0;
+  };
+  // On the disk with the most room. UNAVAILABLE: there is none. Others: of FileSystem.
+  StatusOr<std::unique_ptr<Writer>> Write(const HourName& hour);
+
+ private:
+  static constexpr std::size_t kOpenBytes = std::size_t{64} << 20;  // of directories in memory
+  struct File {
+    std::string path;
+    std::uint64_t size = 0;
+    std::weak_ptr<const OpenColumnFile> open = {};
+  };
+  using Files = std::map<std::uint32_t, File>;  // by number; never empty
+  struct Entry {
+    HourName hour;
+    std::shared_ptr<const HourColumns> columns;
+    bool is_current = true;  // else it only keeps the hour's older files open
+  };
+
+  void Know(const std::string& folder);
+  std::uint64_t UsedOn(const std::string& directory) const;
+  // These require mutex_.
+  StatusOr<std::shared_ptr<const HourColumns>> Open(const HourName& hour, Files* files);
+  void RemoveKnown(const HourName& hour, const Numbers* numbers);  // null: all
+
+  FileSystem* const files_;
+  const std::vector<std::string> directories_;
+  mutable std::mutex mutex_;
+  std::map<HourName, Files> known_;
+  std::list<Entry> open_;  // the last used first
+  std::set<HourName> outdated_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,122 @@
+#include "server/query/columns/column_keeper.h"
+
+#include <time.h>
+
+#include <utility>
+
+#include "base/chunk/dictionary.h"
+#include "base/model/claim.h"
+#include "base/process/log.h"
+#include "feed/documents.h"
+
+namespace carillon {
+namespace {
+
+constexpr auto kLookEvery = std::chrono::seconds(3);
+constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothing is written to
+constexpr int kRestsPerLook = 50;  // what a look at all hours takes is so small a part of the time
+
+// On a busy machine this thread waits much longer than it works.
+Duration CpuTimeOfThread() {
+  timespec used{};
+  (void)::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);  // this clock always exists
+  return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
+                                              std::chrono::nanoseconds(used.tv_nsec));
+}
+
+}  // namespace
+
+ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
+                           const Options& options)
+    : parts_(parts),
+      store_(store),
+      files_(files),
+      options_(options),
+      tasks_(parts.scheduler),
+      builder_(parts.store, store, files, &tasks_.stopping()) {
+  tasks_.Add({.name = "column files",
+              .lane = TaskLane::kColumns,
+              .first_pause = kLookEvery,
+              .step = [this] { return Step(); }});
+}
+
+Duration ColumnKeeper::Step() {
+  ReadHours();
+  return knows_hours_ && KeepNext() ? Duration::zero() : kLookEvery;
+}
+
+// If something was written since the last time, and now and then: hours end and expire.
+void ColumnKeeper::ReadHours() {
+  const Instant began = parts_.clock->Now();
+  const StoreStats stats = store_->stats();  // before the hours are read
+  const bool is_due = stats.appended_bytes != written_ || began - looked_at_ > kExpiryEvery;
+  if (knows_hours_ && (!is_due || began < rests_until_)) return;
+  if (!knows_hours_ || stats.appended_bytes != written_) written_at_ = began;
+  const Duration used_before = CpuTimeOfThread();
+  const StatusOr<ColumnUpkeep::Hours> hours = ListHours();
+  const Duration used = CpuTimeOfThread() - used_before;
+  looked_at_ = parts_.clock->Now();
+  rests_until_ = looked_at_ + std::max<Duration>(kLookEvery, used * kRestsPerLook);
+  if (!hours.ok()) return;  // the disk fails
+  written_ = stats.appended_bytes;
+  upkeep_.HandleHours(*hours, Now(), parts_.store->IsUpgraded());
+  for (const auto& [bucket, chunks] : stats.removed_chunks) {
+    if (std::exchange(removed_[bucket], chunks) != chunks) upkeep_.HandleRemoval(bucket);
+  }
+  files_->ForgetLost();
+  if (!knows_hours_) KnowFiles();
+  knows_hours_ = true;
+}
+
+StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
+  ColumnUpkeep::Hours hours;
+  // A new view matters only once this node stores a part of it.
+  const bool is_idle = looked_at_ - written_at_ > kExpiryEvery;
+  ASSIGN_OR_RETURN(const sql::Views views,
+                   ReadViews(parts_.views, is_idle ? std::chrono::hours(1) : kExpiryEvery));
+  ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
+  for (const PartitionId partition : partitions) {
+    ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
+    for (const HourDigest& one : digests) {
+      const bool has_events = !views.contains(one.bucket) && one.bucket != kDictionaryBucket;
+      if (IsClaimSlot(one.hour) || !has_events) continue;
+      hours[{.bucket = one.bucket, .hour = one.hour}].Add(one.digest);
+    }
+  }
+  return hours;
+}
+
+// What was made before the start is looked at again only if the hour has changed.
+void ColumnKeeper::KnowFiles() {
+  for (const auto& [hour, size] : files_->List()) {
+    if (tasks_.stopping()) return;
+    const auto columns = files_->Find(hour);
+    if (columns && columns->stamp()) upkeep_.HandleFile(hour, columns->stamp()->stored);
+  }
+}
+
+// Looks at one hour, or removes its files. False: there is nothing to do.
+bool ColumnKeeper::KeepNext() {
+  for (const HourName& hour : files_->TakeOutdated()) upkeep_.HandleOutdated(hour);
+  const std::uint64_t room = files_->RoomFor(options_.percent, options_.min_free);
+  const auto step = upkeep_.Next(files_->List(), room, Now());
+  if (!step) return false;
+  if (step->removes) {
+    files_->Remove(step->hour);
+    return true;
+  }
+  const Digest state = upkeep_.StateOf(step->hour);
+  const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(step->hour, step->goal, state);
+  if (!looked.ok() && !tasks_.stopping()) {
+    if (step->may_have_removed) files_->Remove(step->hour);
+    if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {
+      LogInfo("columns of {}, hour {}: {}; queries read the events instead", step->hour.bucket,
+              step->hour.hour, Message(looked.status()));
+    }
+  }
+  const ColumnUpkeep::Look failed{.result = ColumnUpkeep::Looked::kFailed};
+  upkeep_.HandleLooked(*step, state, looked.value_or(failed), Now());
+  return true;
+}
+
+}  // namespace carillon

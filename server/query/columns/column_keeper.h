@@ -1,0 +1,50 @@
+#pragma once
+
+#include "feed/scheduler.h"
+#include "server/query/columns/column_builder.h"
+#include "server/query/columns/column_files.h"
+#include "server/query/columns/column_upkeep.h"
+#include "server/query/run/query_run.h"
+
+namespace carillon {
+
+// Makes column files from the chunks that this node computes with: one task that does what
+// ColumnUpkeep decides, and gives way to all others.
+class ColumnKeeper {
+ public:
+  struct Options {
+    std::uint64_t percent = 0;  // of the disks
+    double min_free = 0;        // of a disk: below it new data is refused
+  };
+
+  // All of `parts`, `store`, and `files` outlive it.
+  ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
+               const Options& options);
+  ~ColumnKeeper() { Stop(); }
+  void Stop() { tasks_.Stop(); }
+
+ private:
+  Duration Step();
+  void ReadHours();
+  StatusOr<ColumnUpkeep::Hours> ListHours() const;
+  void KnowFiles();
+  bool KeepNext();
+  std::uint64_t Now() const { return WallSeconds(parts_.clock->WallNow()); }
+
+  const NodeContext parts_;
+  const Store* const store_;
+  ColumnFiles* const files_;
+  const Options options_;
+  ColumnUpkeep upkeep_;
+  bool knows_hours_ = false;
+  Instant looked_at_{};    // at the hours
+  Instant rests_until_{};  // does not look before
+  Instant written_at_{};   // when it last saw new bytes in the store
+  // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
+  std::uint64_t written_ = 0;
+  std::map<std::string, std::uint64_t> removed_;
+  TaskGroup tasks_;
+  ColumnBuilder builder_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,64 @@
+#include "server/query/columns/column_plan.h"
+
+#include <algorithm>
+
+#include "query/columns/column_maker.h"
+
+namespace carillon {
+namespace {
+
+bool IsSmall(const ColumnAmount& file) {
+  return file.events < ColumnPlan::kSmallEvents;
+}
+
+// A few late events must not cost a copy of a large file each time.
+bool MergePays(const std::vector<ColumnAmount>& files, const ColumnAmount& lacking) {
+  constexpr std::uint64_t kCheapCopyBytes = 4 << 20;
+  std::uint64_t largest = 0;
+  std::uint64_t all = lacking.bytes;
+  for (const ColumnAmount& file : files) {
+    largest = std::max(largest, file.bytes);
+    all += file.bytes;
+  }
+  return largest <= kCheapCopyBytes || all - largest >= largest / 4;
+}
+
+bool IsWorthAFile(bool has_files, const ColumnAmount& lacking, ColumnGoal goal) {
+  if (goal == ColumnGoal::kCheck || (!has_files && lacking.bytes < ColumnPlan::kLeastBytes)) {
+    return false;
+  }
+  return goal != ColumnGoal::kExtend || lacking.events >= ColumnPlan::kLeastNewEvents ||
+         lacking.chunks >= ColumnPlan::kLeastNewChunks;
+}
+
+}  // namespace
+
+std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
+                                         const ColumnAmount& lacking, ColumnGoal goal,
+                                         bool one_file) {
+  using Use = ColumnPlan::Use;
+  if (!IsWorthAFile(!files.empty(), lacking, goal)) return std::nullopt;
+  std::size_t small_parts = lacking.chunks > 0 ? 1 : 0;
+  std::uint64_t small_events = lacking.events;
+  for (const ColumnAmount& file : files) {
+    if (!IsSmall(file) || file.chunks == 0) continue;
+    ++small_parts;
+    small_events += file.events;
+  }
+  const bool merges = one_file || (goal == ColumnGoal::kClose && MergePays(files, lacking));
+  const bool rebuilds = small_parts > 1 && (merges || small_parts > ColumnPlan::kMaxSmallFiles ||
+                                            small_events >= ColumnPlan::kSmallEvents);
+  ColumnPlan plan;
+  for (const ColumnAmount& file : files) {
+    const bool is_rebuilt = file.chunks == 0 || (rebuilds && IsSmall(file));
+    const Use otherwise = merges ? Use::kCopied : Use::kStays;
+    plan.uses.push_back(is_rebuilt ? Use::kRebuilt : otherwise);
+  }
+  constexpr std::uint64_t kFull = sql::ColumnMaker::kBlockEvents;
+  const std::uint64_t events = rebuilds ? small_events : lacking.events;
+  const std::uint64_t blocks = (events + kFull - 1) / kFull;
+  plan.block_events = blocks <= 1 ? kFull : (events + blocks - 1) / blocks;
+  return plan;
+}
+
+}  // namespace carillon

@@ -1,0 +1,102 @@
+#include "server/query/columns/column_upkeep.h"
+
+#include <algorithm>
+
+#include "base/model/epoch_set.h"
+
+namespace carillon {
+
+void ColumnUpkeep::HandleHours(const Hours& hours, std::uint64_t now, bool may_grow) {
+  may_grow_ = may_grow;
+  std::erase_if(hours_, [&](const auto& known) { return !hours.contains(known.first); });
+  for (const auto& [hour, state] : hours) {
+    Known& known = hours_[hour];
+    if (known.state == state) continue;
+    if (known.waits_since == 0 || known.looked_at == known.state) known.waits_since = now;
+    known.state = state;
+    known.changed_at = now;
+  }
+}
+
+void ColumnUpkeep::HandleFile(const HourName& hour, const Digest& state) {
+  const auto known = hours_.find(hour);
+  if (known == hours_.end()) return;
+  known->second.looked_at = state;
+  known->second.reached = ColumnGoal::kClose;
+}
+
+void ColumnUpkeep::HandleRemoval(const std::string& bucket) {
+  for (auto& [hour, known] : hours_) {
+    if (hour.bucket != bucket) continue;
+    known.may_have_removed = true;
+    known.rests_until = 0;
+  }
+}
+
+void ColumnUpkeep::HandleOutdated(const HourName& hour) {
+  const auto known = hours_.find(hour);
+  if (known != hours_.end()) known->second.reached = ColumnGoal::kCheck;
+}
+
+std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known& known,
+                                               bool has_files, std::uint64_t now) const {
+  const bool is_over = (hour.hour + 1) * kHourSeconds + kDelay <= now;
+  if (!is_over && !may_grow_) return std::nullopt;
+  const bool is_quiet =
+      is_over ? known.changed_at + kQuiet <= now || known.waits_since + kLongRest <= now
+              : known.changed_at + kPause <= now;
+  const ColumnGoal last = is_over ? ColumnGoal::kClose : ColumnGoal::kComplete;
+  // What was made, and is not there, was lost, damaged, or had chunks that were removed.
+  if (known.looked_at && !known.needs_none && !has_files && is_quiet) return last;
+  if (known.rests_until > now) return std::nullopt;
+  const bool is_changed = known.looked_at != known.state;
+  if (is_quiet && (is_changed || known.reached < last)) return last;
+  if (!is_changed) return std::nullopt;
+  if (!is_over) return ColumnGoal::kExtend;
+  return has_files && known.may_have_removed ? std::optional(ColumnGoal::kCheck) : std::nullopt;
+}
+
+std::optional<ColumnUpkeep::Step> ColumnUpkeep::Next(const std::map<HourName, std::uint64_t>& files,
+                                                     std::uint64_t room, std::uint64_t now) {
+  std::uint64_t used = 0;
+  const HourName* oldest = nullptr;
+  for (const auto& [hour, size] : files) {
+    if (!hours_.contains(hour)) return Step{.hour = hour, .removes = true};
+    used += size;
+    if (oldest == nullptr || hour.hour < oldest->hour) oldest = &hour;
+  }
+  if (used > room) {
+    first_ = std::max(first_, oldest->hour + 1);
+    return Step{.hour = *oldest, .removes = true};
+  }
+  if (used < room / 4 * 3) first_ = 0;
+  if (room == 0) return std::nullopt;
+  std::optional<Step> newest;
+  for (const auto& [hour, known] : hours_) {
+    if (hour.hour < first_ || (newest && hour.hour <= newest->hour.hour)) continue;
+    const std::optional<ColumnGoal> goal = GoalOf(hour, known, files.contains(hour), now);
+    if (!goal) continue;
+    newest = Step{.hour = hour, .goal = *goal, .may_have_removed = known.may_have_removed};
+  }
+  return newest;
+}
+
+void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Look& look,
+                                std::uint64_t now) {
+  const auto found = hours_.find(step.hour);
+  if (found == hours_.end()) return;
+  Known& known = found->second;
+  known.waits_since = now;
+  known.needs_none = look.result == Looked::kNeedsNone;
+  if (look.result == Looked::kFailed) {
+    known.rests_until = now + kLongRest;
+    known.looked_at.reset();
+    return;
+  }
+  known.rests_until = now + std::max(kRest, look.listed_chunks / kChunksPerRestSecond);
+  known.looked_at = state;
+  known.reached = look.result == Looked::kRemoved ? ColumnGoal::kCheck : step.goal;
+  known.may_have_removed = false;
+}
+
+}  // namespace carillon

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "server/node/protocol/input.h"
+#include "server/query/columns/column_plan.h"
+#include "storage/digest.h"
+
+namespace carillon {
+
+// Which hour's column files to look at or to remove next. Pure. One caller at a time.
+//
+// An hour that grows is extended again and again. An hour is completed when nothing has come for a
+// while; one that is over does not wait for that long, since late events may never end. A look does
+// not wait when the hour's files may have chunks that were removed. Each look lists its hour, so
+// the rest after it grows with the hour's chunks. The newest hours come first, and the oldest go
+// when there is no room.
+class ColumnUpkeep {
+ public:
+  // What a node stores of each hour.
+  using Hours = std::map<HourName, Digest>;
+  struct Step {
+    HourName hour;
+    bool removes = false;  // the files; else the hour is to be looked at
+    ColumnGoal goal = ColumnGoal::kClose;
+    bool may_have_removed = false;  // its files may hold chunks that were removed
+  };
+
+  // In seconds.
+  static constexpr std::uint64_t kDelay = 60;      // after the end of an hour, until it is over
+  static constexpr std::uint64_t kQuiet = 5;       // without anything new, in an hour that is over
+  static constexpr std::uint64_t kPause = 20;      // the same in one that is not
+  static constexpr std::uint64_t kRest = 15;       // between two looks, at least
+  static constexpr std::uint64_t kLongRest = 600;  // after a failure; the longest wait for quiet
+  static constexpr std::uint64_t kChunksPerRestSecond = 2500;
+
+  // All hours, as they are at `now` (seconds since 1970). `may_grow`: hours that are not over may
+  // have files.
+  void HandleHours(const Hours& hours, std::uint64_t now, bool may_grow = true);
+  // The files of an hour were completed when it was as `state`.
+  void HandleFile(const HourName& hour, const Digest& state);
+  // Some chunks of a bucket were removed, before the last HandleHours.
+  void HandleRemoval(const std::string& bucket);
+  // A query could not use the hour's stamp. Its token also changes with what other nodes store.
+  void HandleOutdated(const HourName& hour);
+
+  // `files`: the bytes of each hour's files; `room`: for all of them. nullopt: nothing now.
+  std::optional<Step> Next(const std::map<HourName, std::uint64_t>& files, std::uint64_t room,
+                           std::uint64_t now);
+
+  enum class Looked : std::uint8_t {
+    kKept,       // the goal is reached
+    kNeedsNone,  // columns would save nothing
+    kRemoved,    // files had removed chunks; they are rebuilt when the hour is quiet
+    kFailed,     // it is looked at again after a long rest
+  };
+  struct Look {
+    Looked result = Looked::kKept;
+    std::uint64_t listed_chunks = 0;
+  };
+  // The hour was as `state` when the step began.
+  void HandleLooked(const Step& step, const Digest& state, const Look& look, std::uint64_t now);
+
+  // Requires: it was among the hours.
+  const Digest& StateOf(const HourName& hour) const { return hours_.at(hour).state; }
+
+ private:
+  struct Known {
+    Digest state;
+    std::uint64_t changed_at = 0;
+    std::uint64_t waits_since = 0;    // the last look, or the first change after it
+    std::optional<Digest> looked_at;  // as it was then
+    ColumnGoal reached = ColumnGoal::kCheck;
+    std::uint64_t rests_until = 0;
+    bool may_have_removed = true;  // the files: chunks that are gone
+    bool needs_none = false;
+  };
+  // nullopt: no look is due.
+  std::optional<ColumnGoal> GoalOf(const HourName& hour, const Known& known, bool has_files,
+                                   std::uint64_t now) const;
+
+  std::map<HourName, Known> hours_;
+  bool may_grow_ = false;
+  std::uint64_t first_ = 0;  // for older hours there is no room
+};
+
+}  // namespace carillon

@@ -1,0 +1,94 @@
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "feed/bucket_store.h"
+#include "query/compute.h"
+#include "server/query/compute/compute_messages.h"
+#include "server/query/compute/compute_turns.h"
+#include "server/query/compute/partial_cache.h"
+#include "server/shell/node_loop.h"
+#include "storage/store.h"
+
+namespace carillon {
+
+class ColumnFiles;
+
+// Whoever asked has gone: whatever is computed for him stops soon.
+using CancelFlag = std::shared_ptr<std::atomic<bool>>;
+
+// A query's innermost SELECT over some chunks.
+struct ComputeTask {
+  std::shared_ptr<const sql::Query> query;  // whole: keeps the source alive
+  std::string bucket;
+  std::vector<ChunkInfo> chunks;  // by epoch
+  std::int64_t now_us = 0;        // when it was asked
+  // Of each thread. Its poll is called by all of them at once, and its error ends the task.
+  sql::Limits limits;
+  std::vector<AskedHour> hours = {};  // as of ComputeRequest
+  std::uint64_t share = 0;
+};
+struct Computed {
+  std::unique_ptr<sql::Partial> partial;
+  ComputeCounts counts;
+  std::vector<std::uint32_t> missing;  // places of chunks that are not whole on this node
+  ComputedHours hours;
+};
+
+// Computes partial results over the chunks that this node has on its disks. Each task gets a thread
+// at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
+// that write and read. Threads: any, at once.
+//
+// It works by pieces (compute_pieces.h). The result of a piece is kept under the query and exactly
+// the chunks that were read. So a question that is asked again costs what is new. Of a block of a
+// column file, events are read only for what the columns do not tell.
+class ChunkComputer {
+ public:
+  using Done = std::function<void(StatusOr<Computed>)>;
+
+  // All outlive it; `columns` may be null. `threads` compute at once. `kept_bytes`: of the results
+  // of pieces.
+  ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
+                std::size_t kept_bytes);
+  ~ChunkComputer();  // Stop
+
+  // `done` is called once, on one of the threads, and must not block. UNAVAILABLE, ABORTED:
+  // stopped. Otherwise as sql::Partial.
+  void Start(ComputeTask task, Done done);
+  // Ends what is under way soon, and everything later at once.
+  void Stop();
+
+  // For other work of queries that only computes.
+  ComputeTurns* turns() { return &turns_; }
+
+ private:
+  class Job;
+  // So many tasks get all threads that they can use, and so many more get one. The rest queue.
+  static constexpr std::size_t kWideTasks = 4;
+  static constexpr std::size_t kNarrowTasks = 128;
+  void Loop();
+
+  const Store* const store_;
+  ColumnFiles* const columns_;
+  const std::size_t width_;  // threads that compute at once
+  ComputeTurns turns_;
+  ChunkOpener opener_;
+  PartialCache kept_;
+  std::atomic<bool> stopping_{false};
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  std::deque<std::shared_ptr<Job>> jobs_;  // once for each thread that may help
+  std::size_t helping_ = 0;                // threads that have a job
+  std::vector<std::thread> threads_;       // made on demand
+};
+
+}  // namespace carillon

@@ -1,0 +1,117 @@
+#include "server/query/compute/compute_messages.h"
+
+#include "base/coding.h"
+#include "base/hash.h"
+#include "base/model/chunk_key.h"
+
+namespace carillon {
+
+Bytes Encode(const ComputeRequest& order) {
+  Bytes out;
+  PutString(&out, order.sql);
+  PutFixed(&out, static_cast<std::uint64_t>(order.now_us));
+  PutVarint(&out, order.parameters.size());
+  for (const sql::Value& value : order.parameters) sql::Encode(value, &out);
+  PutString(&out, order.bucket);
+  PutVarint(&out, order.chunks.size());
+  for (const ChunkInfo& chunk : order.chunks) {
+    PutString(&out, ToString(chunk.key));
+    PutVarint(&out, chunk.value_bytes);
+    PutFixed(&out, chunk.value_crc);
+  }
+  if (order.hours.empty()) return out;
+  PutFixed(&out, order.share);
+  PutVarint(&out, order.hours.size());
+  for (const AskedHour& hour : order.hours) {
+    PutVarint(&out, hour.hour);
+    PutFixed(&out, hour.token.low);
+    PutFixed(&out, hour.token.high);
+  }
+  return out;
+}
+
+StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
+  Decoder decoder(bytes);
+  ComputeRequest order;
+  order.sql = decoder.String();
+  order.now_us = static_cast<std::int64_t>(decoder.Fixed<std::uint64_t>());
+  for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+    order.parameters.push_back(sql::Decode(&decoder));
+  }
+  order.bucket = decoder.String();
+  for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+    ChunkInfo& chunk = order.chunks.emplace_back();
+    const ByteSpan text = decoder.String();
+    chunk.value_bytes = static_cast<std::uint32_t>(decoder.Varint());
+    chunk.value_crc = decoder.Fixed<std::uint32_t>();
+    if (decoder.failed()) break;
+    ASSIGN_OR_RETURN(chunk.key, ParseChunkKey(text));
+  }
+  if (decoder.remaining() > 0) {
+    order.share = decoder.Fixed<std::uint64_t>();
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      AskedHour& hour = order.hours.emplace_back();
+      hour.hour = decoder.Varint();
+      hour.token.low = decoder.Fixed<std::uint64_t>();
+      hour.token.high = decoder.Fixed<std::uint64_t>();
+    }
+  }
+  if (!decoder.Done()) return InvalidArgument("malformed compute request");
+  return order;
+}
+
+Bytes ComputeIdOf(ByteSpan request) {
+  const Hash128Value hash = Hash128(request);
+  Bytes id;
+  PutFixed(&id, hash.low);
+  PutFixed(&id, hash.high);
+  return id;
+}
+
+Bytes Encode(const ComputeReply& reply) {
+  Bytes out;
+  PutVarint(&out, reply.counts.chunks);
+  PutVarint(&out, reply.counts.events);
+  PutVarint(&out, reply.counts.bytes);
+  PutVarint(&out, reply.counts.unreadable);
+  PutVarint(&out, reply.counts.kept);
+  PutVarint(&out, reply.missing.size());
+  for (const std::uint32_t place : reply.missing) PutVarint(&out, place);
+  PutString(&out, reply.partial);
+  if (reply.hours.hours.empty()) return out;
+  PutVarint(&out, reply.hours.hours.size());
+  for (const std::uint64_t hour : reply.hours.hours) PutVarint(&out, hour);
+  PutVarint(&out, reply.hours.events);
+  PutVarint(&out, reply.hours.missing.size());
+  for (const ChunkKey& key : reply.hours.missing) PutString(&out, ToString(key));
+  return out;
+}
+
+StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
+  Decoder decoder(bytes);
+  ComputeReply reply;
+  reply.counts.chunks = decoder.Varint();
+  reply.counts.events = decoder.Varint();
+  reply.counts.bytes = decoder.Varint();
+  reply.counts.unreadable = decoder.Varint();
+  reply.counts.kept = decoder.Varint();
+  for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+    reply.missing.push_back(static_cast<std::uint32_t>(decoder.Varint()));
+  }
+  reply.partial = decoder.String();
+  if (decoder.remaining() > 0) {
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      reply.hours.hours.push_back(decoder.Varint());
+    }
+    reply.hours.events = decoder.Varint();
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      StatusOr<ChunkKey> key = ParseChunkKey(decoder.String());
+      if (!key.ok()) return DataLoss("malformed compute response");
+      reply.hours.missing.push_back(*std::move(key));
+    }
+  }
+  if (!decoder.Done()) return DataLoss("malformed compute response");
+  return reply;
+}
+
+}  // namespace carillon

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/model/chunk_info.h"
+#include "base/status.h"
+#include "query/values/value.h"
+#include "server/node/protocol/input.h"
+#include "server/query/columns/column_stamp.h"
+
+// What a node asks another one to compute over chunks that it holds: bodies of a call by frames
+// (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
+namespace carillon {
+
+// Below kLevel4 it precedes the SQL of a query that version 0.3 may compute differently. That
+// version refuses a request with it, and this one refuses such a query without it. The node that
+// asks then reads the chunks itself, so one version computes the whole answer.
+inline constexpr std::string_view kVersion4Mark("\0\4", 2);
+
+// The SQL goes as it came, with what now() was: both ends make the same plan of it.
+struct ComputeRequest {
+  std::string sql;
+  std::int64_t now_us = 0;
+  std::vector<sql::Value> parameters;  // their texts live elsewhere
+  std::string bucket;
+  std::vector<ChunkInfo> chunks;  // key, size, and CRC, as their manifest lists them
+  // From level 3, instead of chunks: hours to compute from column files whose stamp matches.
+  std::vector<AskedHour> hours = {};
+  std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
+};
+
+struct ComputeCounts {
+  std::uint64_t chunks = 0;
+  std::uint64_t events = 0;
+  std::uint64_t bytes = 0;       // of values
+  std::uint64_t unreadable = 0;  // lines that are no JSON objects
+  std::uint64_t kept = 0;        // events of parts that were computed before
+
+  void Add(const ComputeCounts& other) {
+    kept += other.kept;
+    chunks += other.chunks;
+    events += other.events;
+    bytes += other.bytes;
+    unreadable += other.unreadable;
+  }
+};
+
+// What a member has made of the hours of a request.
+struct ComputedHours {
+  std::vector<std::uint64_t> hours;  // those whose stamp matched; nothing of the others is computed
+  std::uint64_t events = 0;          // of their seconds in the query's range
+  std::vector<ChunkKey> missing;     // of their chunks: needed, and not whole here
+  friend bool operator==(const ComputedHours&, const ComputedHours&) = default;
+};
+
+struct ComputeReply {
+  Bytes partial;  // sql::Partial::Encode
+  ComputeCounts counts;
+  std::vector<std::uint32_t> missing;  // places of chunks that are not whole here
+  ComputedHours hours = {};
+};
+
+Bytes Encode(const ComputeRequest& order);
+// Its texts point into `bytes`. INVALID_ARGUMENT: malformed.
+StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes);
+// Names an encoded request in a call CallMethod::kCancelCompute.
+Bytes ComputeIdOf(ByteSpan request);
+Bytes Encode(const ComputeReply& reply);
+// DATA_LOSS: malformed.
+StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes);
+
+}  // namespace carillon

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/model/chunk_info.h"
+#include "query/plan/query.h"
+#include "server/query/columns/hour_columns.h"
+
+// How a member's share of a query is cut into pieces, which threads compute one at a time and whose
+// results are cached. A block of a column file is a piece. Other chunks form pieces by time:
+// minutes, and kEdgeSeconds where the range begins and where new seconds come. Pure.
+namespace carillon {
+
+inline constexpr std::uint64_t kEdgeSeconds = 5;
+
+struct ComputePiece {
+  std::vector<std::uint32_t> places;  // of its chunks in the list; none if the hour is not listed
+  std::shared_ptr<const HourColumns> columns;    // null: the events are read
+  const OpenColumnFile::Block* block = nullptr;  // of `columns`
+  std::vector<std::uint32_t> in_block;           // ascending, as `places`; none: all chunks
+  Digest chunks;                                 // the sum of their DigestOfChunk
+  bool is_whole = true;                          // no event is left out for its time
+};
+
+// The first second of the piece that a chunk without columns is in.
+std::uint64_t StartOfPiece(std::uint64_t epoch, const sql::TimeRange& times, std::int64_t now_us);
+
+// Of listed chunks, which are by epoch. `find`: the files of an hour, or null.
+using FindColumns = std::function<std::shared_ptr<const HourColumns>(std::uint64_t hour)>;
+std::vector<ComputePiece> CutChunks(const std::vector<ChunkInfo>& chunks,
+                                    const sql::TimeRange& times, std::int64_t now_us,
+                                    const FindColumns& find);
+
+// Appends the blocks of an hour that have seconds of `times`. Returns the events of these seconds.
+// Cost: the blocks, and the chunks of those that `times` cuts.
+std::uint64_t CutHour(const std::shared_ptr<const HourColumns>& columns,
+                      const sql::TimeRange& times, std::vector<ComputePiece>* pieces);
+
+}  // namespace carillon

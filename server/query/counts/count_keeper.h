@@ -1,0 +1,64 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/process/mailbox_thread.h"
+#include "feed/scheduler.h"
+#include "server/query/counts/count_index.h"
+#include "server/query/query_service.h"
+
+namespace carillon {
+
+struct BucketSizes {
+  std::map<std::string, ChunkTotals> buckets;
+  bool partial = false;  // too few nodes respond, or not all hours are counted yet
+};
+
+// Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
+// bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
+// Threads: any, at once. It works at low priority, and pauses between the pages of a list.
+class CountKeeper {
+ public:
+  using SizesDone = std::function<void(const BucketSizes&)>;
+
+  // All outlive it. `directory`: the node's first; empty: nothing is saved.
+  CountKeeper(const NodeContext& parts, const Store* store, const std::string& directory);
+  ~CountKeeper();  // Stop
+  CountKeeper(const CountKeeper&) = delete;
+  CountKeeper& operator=(const CountKeeper&) = delete;
+
+  // Begins to make blocks. Requires: the node has started.
+  void Start();
+  // What the committed chunks of each bucket come to. `done` is called once, and must not block.
+  void AskSizes(SizesDone done);
+  void Stop();
+
+ private:
+  Duration Step();
+  Duration AnswerSizes();
+  void LoadOnce();
+  void Load();
+  bool IsDue();
+  bool KeepAll();
+  void Save(const std::string& bucket);
+  BucketSizes CountSizes();
+
+  const NodeContext& parts_;
+  const Store* const store_;
+  const std::string folder_;
+  std::set<std::string> buckets_;  // that have had blocks
+  std::optional<std::uint64_t> written_;
+  Instant kept_at_;
+  bool has_more_ = false;
+  std::once_flag loaded_;
+  Mailbox<SizesDone> size_requests_;
+  TaskGroup::TaskId sizes_task_;
+  TaskGroup tasks_;
+};
+
+}  // namespace carillon

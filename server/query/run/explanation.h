@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "query/result/partial.h"
+#include "server/query/compute/compute_messages.h"
+
+namespace carillon {
+
+// What EXPLAIN tells: which seconds, which members, what was read. Pure.
+struct Explanation {
+  struct Share {  // of one member
+    std::uint64_t chunks = 0;
+    std::uint64_t bytes = 0;  // of their values
+    double seconds = 0;
+    ComputeCounts read;
+    bool failed = false;  // others took its chunks
+  };
+  std::uint64_t seconds = 0;      // that have events
+  std::uint64_t chunks = 0;       // listed in them
+  std::uint64_t passed_over = 0;  // of the chunks: their keys say that no event counts
+  std::uint64_t counted = 0;      // of the chunks: the lists say all that is asked
+  std::uint64_t fetched = 0;      // of the chunks: read by the node that was asked
+  std::uint64_t summed = 0;       // events that come from blocks of counts
+  std::uint64_t kept = 0;         // hours and days of a view
+  std::uint64_t unlisted = 0;     // hours that come from column files alone
+  std::map<std::string, Share> shares;
+
+  // One column, a line a row, as PostgreSQL answers.
+  sql::Result Tell(const sql::Query& source) const;
+};
+
+}  // namespace carillon

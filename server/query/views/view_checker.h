@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <vector>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "feed/follower.h"
+#include "server/query/views/view_pieces.h"
+
+namespace carillon {
+
+// Decides which stored pieces a query on a view may use: those that are known to match the events,
+// and those whose events have expired. It does not depend on the node that maintains the view.
+//
+// A piece matches if the hour has a token for which it matched before, on this node or by the
+// view's checkpoint. Otherwise the hour is listed. Before the cluster's upgrade is finished there
+// are no tokens, and pieces are used as they are. Threads: any, at once.
+class ViewChecker {
+ public:
+  // `store` and `feed` outlive it.
+  ViewChecker(BucketStore* store, SharedFeed* feed, const FeedMutations& mutations = {})
+      : store_(store), feed_(feed), mutations_(mutations) {}
+
+  struct Cover : StoredPieces::Cover {
+    bool partial = false;  // too few nodes answer: it may be outdated
+  };
+  // All of `range`, once: stored pieces, and the ranges whose events must be read. It begins with a
+  // whole minute; with a whole hour, if that is stored; with a whole day, if that is stored and
+  // `may_add_hours`.
+  // Cost: a list of the view's bucket, and of each hour that has changed in the last seconds.
+  StatusOr<Cover> CoverOf(const MaintainedView& view, EpochRange range, bool may_add_hours,
+                          bool allow_partial);
+
+ private:
+  static constexpr std::size_t kMaxRemembered = 500'000;  // 10 bytes each
+
+  // Takes the hours out of `stored` that do not match.
+  Status Check(const MaintainedView& view, const HourTokens& tokens, bool allow_partial,
+               StoredPieces* stored, bool* partial);
+  bool Knows(std::uint64_t match);
+  void Remember(std::uint64_t match);
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  const FeedMutations mutations_;
+  std::mutex mutex_;
+  absl::flat_hash_set<std::uint64_t> matches_;  // hashes of an hour's token and a piece's digest
+};
+
+}  // namespace carillon

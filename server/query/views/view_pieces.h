@@ -1,0 +1,116 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "base/model/chunk_info.h"
+#include "feed/bucket_store.h"
+#include "query/plan/view.h"
+
+// The pieces of time for which a view's groups are kept, as chunks of the view's own bucket.
+//
+// A chunk lies under the piece's first second, with the type "hour" or "day". Its number has a
+// count of its versions, and a digest of what it was made from: so a list alone tells whether it is
+// still right (docs/design/0017-views.md). Its subtype tells the SELECT: a view may be removed, and
+// another get its name, while groups of the first are still being stored. An hour's cell tells how
+// many seconds it had: a list also tells whether some have expired.
+namespace carillon {
+
+struct MaintainedView {
+  std::string name;
+  std::string sql;
+  std::string bucket;       // whose events it groups
+  std::uint64_t since = 0;  // the first second that counts
+};
+
+struct ViewPiece {
+  static constexpr std::uint64_t kHour = 3600;
+  static constexpr std::uint64_t kDay = 24 * kHour;
+
+  std::uint64_t start = 0;
+  std::uint64_t seconds = kHour;
+
+  std::uint64_t end() const { return start + seconds; }
+  EpochRange range() const { return {.first = Epoch(start), .limit = Epoch(end())}; }
+  friend auto operator<=>(const ViewPiece&, const ViewPiece&) = default;
+};
+
+// The key of a piece's chunk after `version` others. It has the lower 40 bits of `digest`.
+// `of_sql`: Hash64 of the SELECT; 0: of any.
+ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
+               std::uint64_t of_sql = 0);
+bool IsDay(const ChunkKey& key);
+std::uint64_t VersionOf(const ChunkKey& key);
+bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest);
+
+// What is listed of a view's bucket: the groups of one SELECT, as of KeyOf.
+class StoredPieces {
+ public:
+  explicit StoredPieces(std::uint64_t of_sql);
+
+  void Add(Second second);
+  // The piece does not count.
+  void Drop(const ViewPiece& piece) { pieces_.erase({piece.start, piece.seconds}); }
+  // Those that have a version, in no order.
+  std::vector<ViewPiece> pieces() const;
+  // What a new version takes the place of: all versions, also those of another SELECT.
+  std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
+  // Whether the piece has one version and nothing else, and that is made from `digest`.
+  bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
+
+  // All versions of a piece, the one that counts last. Usually there is one at most.
+  const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
+  // What counts of a day's hours, as far as they are there.
+  std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
+  // What the day must be made from (IsMadeFrom); nullopt: it has no hour.
+  std::optional<std::uint64_t> DigestOfHours(const ViewPiece& day) const;
+
+  struct Cover {
+    std::vector<ChunkInfo> kept;      // days that are made from their present hours, else hours
+    std::vector<EpochRange> missing;  // by time
+  };
+  // Everything of `range`, once. The first and the last hour may reach over its ends.
+  Cover CoverOf(const EpochRange& range) const;
+
+  bool partial = false;  // as of SecondsAnswer
+
+ private:
+  std::vector<ChunkKey> foreign_;  // of another SELECT
+  const std::uint64_t of_sql_;
+  const std::string subtype_;
+  absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::vector<ChunkInfo>>
+      pieces_;  // by start and seconds
+};
+
+// What is listed of an hour's events. A second whose events are deleted is still listed.
+struct ListedSeconds {
+  std::uint64_t digest = 0;  // DigestWith all of them
+  std::uint64_t count = 0;
+  std::uint64_t first = 0;  // if there are any
+  bool partial = false;     // as of SecondsAnswer
+
+  void Add(const Second& second);  // in their order
+  // The cell in the key of the hour that is made of them.
+  std::string Cell() const;
+  // Whether seconds are gone of which the hour with this key was made. They have expired, or were
+  // lost: no deletion does that. The hour then knows more than its events.
+  bool LacksSomeOf(const ChunkKey& hour) const;
+};
+
+// The start of the first hour of which a bucket still has all events, with a margin of seconds.
+// Without a bucket there is none: it returns the end of time.
+std::uint64_t FirstWholeHour(const std::optional<BucketProperties>& bucket, std::uint64_t now);
+
+// The pieces that begin in `range`, and the seconds of an hour's events. Errors: those of the list.
+StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view,
+                                  const EpochRange& range, bool allow_partial);
+StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedView& view,
+                                         const ViewPiece& hour, bool allow_partial);
+
+}  // namespace carillon
