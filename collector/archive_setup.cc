@@ -8,7 +8,7 @@
 #include "base/text/units.h"
 #include "client/chunk_decoder.h"
 #include "collector/agent.h"
-#include "feed/destination/aws_settings.h"
+#include "feed/services/destination/aws_settings.h"
 
 namespace carillon {
 namespace {

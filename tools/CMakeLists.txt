@@ -1,3 +1,6 @@
-# tools: the command line and the PostgreSQL extension. They never link the server.
+# tools: the command line, the libraries behind `load` and `riak`, and the PostgreSQL extension.
+# They never link the server.
+add_subdirectory(load)
+add_subdirectory(riak)
 add_subdirectory(carillon)
 add_subdirectory(postgres)

@@ -9,7 +9,7 @@
 #include "base/process/log.h"
 #include "base/random.h"
 #include "base/time/backoff.h"
-#include "feed/exports/export_directory.h"
+#include "feed/services/exports/export_directory.h"
 
 namespace carillon {
 namespace {

@@ -14,7 +14,7 @@
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
 #include "collector/archive/window_writer.h"
-#include "feed/destination/destination.h"
+#include "feed/services/destination/destination.h"
 #include "storage/file_system.h"
 
 namespace carillon {

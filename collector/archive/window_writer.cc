@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/process/log.h"
-#include "feed/exports/event_file.h"
-#include "feed/exports/store_events.h"
+#include "feed/services/exports/event_file.h"
+#include "feed/services/exports/store_events.h"
 
 namespace carillon {
 namespace {

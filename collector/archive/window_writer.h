@@ -12,8 +12,8 @@
 #include "base/status.h"
 #include "collector/archive/archive_log.h"
 #include "collector/archive/window_records.h"
-#include "feed/destination/destination.h"
-#include "feed/exports/window_files.h"
+#include "feed/services/destination/destination.h"
+#include "feed/services/exports/window_files.h"
 
 namespace carillon {
 

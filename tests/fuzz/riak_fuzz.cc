@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "net/http/request_reader.h"
-#include "tools/carillon/riak/http_codec.h"
-#include "tools/carillon/riak/protobuf_codec.h"
+#include "tools/riak/http_codec.h"
+#include "tools/riak/protobuf_codec.h"
 
 using namespace carillon;  // NOLINT: the function below must be global
 

@@ -6,8 +6,8 @@
 #include <simdjson.h>
 
 #include "base/check.h"
-#include "tools/carillon/riak/sereal.h"
-#include "tools/carillon/riak/values.h"
+#include "tools/riak/sereal.h"
+#include "tools/riak/values.h"
 
 using namespace carillon;  // NOLINT: the function below must be global
 

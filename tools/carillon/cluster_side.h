@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "client/client.h"
-#include "feed/copy/bandwidth.h"
-#include "feed/copy/side.h"
+#include "feed/services/copy/bandwidth.h"
+#include "feed/services/copy/side.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/carillon/input/time_text.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "client/group_member.h"
-#include "feed/exports/export_source.h"
 #include "feed/groups/group.h"
+#include "feed/services/exports/export_source.h"
 #include "tools/carillon/batch_reader.h"
 
 namespace carillon {

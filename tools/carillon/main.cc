@@ -5,10 +5,10 @@
 
 #include "base/process/process_tuning.h"
 #include "tools/carillon/command.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/session.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

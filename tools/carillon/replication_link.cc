@@ -16,8 +16,8 @@
 #include "base/time/backoff.h"
 #include "tools/carillon/deletions_to_repeat.h"
 #include "tools/carillon/http_get.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/session.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

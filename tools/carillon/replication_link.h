@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/admin/catalog.h"
-#include "feed/replication/replicator.h"
+#include "feed/services/replication/replicator.h"
 #include "tools/carillon/cluster_side.h"
 
 namespace carillon {

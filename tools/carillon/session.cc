@@ -20,9 +20,9 @@
 #include "client/admin/jobs.h"
 #include "net/tls/tls_door.h"
 #include "tools/carillon/http_get.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/password_input.h"
 #include "tools/carillon/tls_diagnosis.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

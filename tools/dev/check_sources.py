@@ -63,12 +63,12 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "tools/postgres/rows/cells", "server/node/",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",
         "server/ingest/event_cutter", "server/ingest/post_terms",
-        "feed/copy/", "feed/replication/",
-        "feed/exports/parquet_", "tools/carillon/riak/sereal", "tools/carillon/riak/values",
-        "tools/carillon/riak/protobuf_codec", "tools/carillon/riak/http_codec",
-        "feed/backup/catalog", "feed/backup/envelope", "feed/backup/names", "feed/backup/state",
-        "feed/backup/prune_plan", "feed/backup/restore_plan",
-        "feed/tail.", "feed/change_cursor", "feed/graphite/graphite_sender", "feed/graphite/series",
+        "feed/services/copy/", "feed/services/replication/",
+        "feed/services/exports/parquet_", "tools/riak/sereal", "tools/riak/values",
+        "tools/riak/protobuf_codec", "tools/riak/http_codec",
+        "feed/services/backup/catalog", "feed/services/backup/envelope", "feed/services/backup/names", "feed/services/backup/state",
+        "feed/services/backup/prune_plan", "feed/services/backup/restore_plan",
+        "feed/tail.", "feed/change_cursor", "feed/services/graphite/graphite_sender", "feed/services/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/views/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
         "feed/lane_queue", "feed/bucket_watch",
@@ -98,8 +98,8 @@ FORBIDDEN = [
 SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
              "server/query/columns/column_keeper", "server/query/counts/count_keeper")
 # Apart from the scheduler itself, S3, and the services that run in the command line.
-NOT_SCHEDULED = ("feed/scheduler.cc", "feed/destination/", "feed/backup/",
-                 "feed/exports/export_service")
+NOT_SCHEDULED = ("feed/scheduler.cc", "feed/services/destination/", "feed/services/backup/",
+                 "feed/services/exports/export_service")
 OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until)\b"
                 r"|\bSystemClock\(\)|_clock::now\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"

@@ -51,7 +51,7 @@ def prepare() -> dict[str, list[str]]:
         run("cmake", "--preset", "dev")
     protos = [path.relative_to(ROOT).with_suffix("") for path in ROOT.glob("proto/**/*.proto")]
     generated = [f"{proto}{end}" for proto in protos for end in (".pb.h", ".grpc.pb.h")]
-    generated.append("tools/carillon/riak/messages/riak_messages.pb.h")
+    generated.append("tools/riak/messages/riak_messages.pb.h")
     run("ninja", "-C", str(BUILD), *generated)
     commands = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):

@@ -1,7 +1,7 @@
 #include "tests/sim/feed/replication_scenario.h"
 
 #include "base/chunk/chunk_codec.h"
-#include "feed/replication/replicator.h"
+#include "feed/services/replication/replicator.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/cluster/retries.h"
 #include "tests/sim/feed/sim_side.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "feed/copy/side.h"
+#include "feed/services/copy/side.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/feed/sim_store.h"
 

@@ -14,7 +14,7 @@ class DestinationTest(backups.BackupTest):
     def test_s3_does_what_a_directory_does(self):
         weed = peers.SeaweedFs(self)
         done = subprocess.run(
-            [os.path.join(support.BINARIES, "feed_destination_test"),
+            [os.path.join(support.BINARIES, "feed_services_destination_test"),
              "--gtest_filter=AnyDestinationTest.*"],
             env={**weed.environment, "HOME": self.root, "TEST_TMPDIR": self.root + "/",
                  "CARILLON_TEST_DESTINATION": "s3://logs/a b"},

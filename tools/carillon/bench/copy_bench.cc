@@ -9,8 +9,8 @@
 
 #include "base/checksum.h"
 #include "client/write/rewrite_store.h"
-#include "feed/backup/bucket_restore.h"
-#include "feed/copy/copier.h"
+#include "feed/services/backup/bucket_restore.h"
+#include "feed/services/copy/copier.h"
 #include "tools/carillon/bench/benches.h"
 #include "tools/carillon/bench/local_cluster.h"
 #include "tools/carillon/bench/measurement.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/time/clock.h"
-#include "tools/carillon/input/loader.h"
+#include "tools/load/loader.h"
 
 namespace carillon {
 

@@ -4,7 +4,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/event_name.h"
-#include "tools/carillon/input/long_numbers.h"
+#include "tools/load/long_numbers.h"
 
 namespace carillon {
 

@@ -4,9 +4,9 @@
 #include "base/text/json_writer.h"
 #include "ring/placement/hash_ring.h"
 #include "ring/placement/preference_list.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/ring/ring_status.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

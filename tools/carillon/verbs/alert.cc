@@ -8,9 +8,9 @@
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
 #include "proto/json_of_message.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -7,12 +7,12 @@
 #include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "client/admin/catalog.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/backup_passes.h"
 #include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/backup_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

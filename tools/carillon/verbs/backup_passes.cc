@@ -5,8 +5,8 @@
 
 #include "client/admin/accounts.h"
 #include "client/admin/catalog.h"
-#include "feed/backup/backup_side.h"
-#include "feed/copy/copier.h"
+#include "feed/services/backup/backup_side.h"
+#include "feed/services/copy/copier.h"
 #include "ring/changes/bucket_change.h"
 #include "tools/carillon/cluster_side.h"
 

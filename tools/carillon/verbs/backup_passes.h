@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "feed/backup/check.h"
-#include "feed/backup/packs.h"
+#include "feed/services/backup/check.h"
+#include "feed/services/backup/packs.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/text/units.h"
-#include "tools/carillon/input/time_argument.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 

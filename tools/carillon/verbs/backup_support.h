@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "feed/backup/check.h"
-#include "feed/backup/repository.h"
+#include "feed/services/backup/check.h"
+#include "feed/services/backup/repository.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/session.h"
 

@@ -7,11 +7,11 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
-#include "feed/backup/prune.h"
-#include "tools/carillon/input/time_text.h"
+#include "feed/services/backup/prune.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/backup_verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "tools/carillon/collectors/collector_report.h"
 #include "tools/carillon/http_get.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

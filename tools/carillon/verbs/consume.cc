@@ -10,10 +10,10 @@
 #include "feed/groups/group_message.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

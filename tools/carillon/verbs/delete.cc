@@ -11,13 +11,13 @@
 #include "query/events/event_filter.h"
 #include "query/functions/warnings.h"
 #include "tools/carillon/event_question.h"
-#include "tools/carillon/input/time_argument.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/older_node.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -11,13 +11,13 @@
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
-#include "feed/exports/export_service.h"
 #include "feed/groups/group_message.h"
+#include "feed/services/exports/export_service.h"
 #include "tools/carillon/export_member.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "client/sql.h"
-#include "feed/graphite/graphite_sender.h"
+#include "feed/services/graphite/graphite_sender.h"
 #include "query/parser/sql.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"

@@ -6,10 +6,10 @@
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "feed/groups/group.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

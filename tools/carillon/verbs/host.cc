@@ -10,10 +10,10 @@
 #include "base/text/units.h"
 #include "client/second_writer.h"
 #include "collector/host/host_sampler.h"
-#include "tools/carillon/input/time_argument.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -3,9 +3,9 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "client/admin/jobs.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

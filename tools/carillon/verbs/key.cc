@@ -6,9 +6,9 @@
 #include "base/text/units.h"
 #include "collector/tenant/write_key.h"
 #include "ring/report/write_key_json.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

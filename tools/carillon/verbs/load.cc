@@ -12,9 +12,6 @@
 #include "client/second_writer.h"
 #include "client/write/rewrite_store.h"
 #include "ring/changes/bucket_change.h"
-#include "tools/carillon/input/loader.h"
-#include "tools/carillon/input/reject_file.h"
-#include "tools/carillon/input/stored_before.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/cell_writers.h"
@@ -22,6 +19,9 @@
 #include "tools/carillon/verbs/load_options.h"
 #include "tools/carillon/verbs/load_preview.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/loader.h"
+#include "tools/load/reject_file.h"
+#include "tools/load/stored_before.h"
 
 namespace carillon {
 namespace {

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/text/units.h"
-#include "feed/exports/export_directory.h"
+#include "feed/services/exports/export_directory.h"
 #include "tools/carillon/output/output.h"
 #include "tools/carillon/session.h"
 

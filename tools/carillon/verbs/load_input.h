@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "tools/carillon/input/input_files.h"
-#include "tools/carillon/input/loader.h"
 #include "tools/carillon/verbs/load_options.h"
+#include "tools/load/input_files.h"
+#include "tools/load/loader.h"
 
 namespace carillon {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "tools/carillon/command.h"
-#include "tools/carillon/input/input_reader.h"
+#include "tools/load/input_reader.h"
 
 namespace carillon {
 

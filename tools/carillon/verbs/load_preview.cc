@@ -2,12 +2,12 @@
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
-#include "tools/carillon/input/input_files.h"
-#include "tools/carillon/input/loader.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/output.h"
 #include "tools/carillon/session.h"
 #include "tools/carillon/verbs/load_input.h"
+#include "tools/load/input_files.h"
+#include "tools/load/loader.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

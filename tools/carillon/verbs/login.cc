@@ -6,9 +6,9 @@
 #include <fmt/ranges.h>
 
 #include "net/login/token.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

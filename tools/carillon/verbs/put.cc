@@ -3,8 +3,8 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/text/units.h"
-#include "tools/carillon/input/byte_source.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/byte_source.h"
 
 namespace carillon {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/text/units.h"
 #include "query/events/expired_range.h"
-#include "tools/carillon/input/time_text.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 

@@ -2,8 +2,8 @@
 
 #include "base/model/chunk_key.h"
 #include "base/model/event_name.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/session.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 

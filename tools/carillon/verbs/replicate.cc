@@ -5,11 +5,11 @@
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "tools/carillon/deletions_to_repeat.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/replication_link.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

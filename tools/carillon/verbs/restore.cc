@@ -10,11 +10,11 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/restore_run.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

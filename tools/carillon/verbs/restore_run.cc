@@ -11,7 +11,7 @@
 #include "proto/replicated_dc.h"
 #include "ring/changes/bucket_change.h"
 #include "tools/carillon/cluster_side.h"
-#include "tools/carillon/input/time_text.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

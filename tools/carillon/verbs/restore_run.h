@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "feed/backup/bucket_restore.h"
+#include "feed/services/backup/bucket_restore.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {

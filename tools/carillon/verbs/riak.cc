@@ -1,10 +1,10 @@
 #include <memory>
 
 #include "base/text/units.h"
-#include "tools/carillon/riak/gateway.h"
-#include "tools/carillon/riak/server.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/riak/gateway.h"
+#include "tools/riak/server.h"
 
 namespace carillon {
 namespace {

@@ -2,11 +2,11 @@
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/text/units.h"
 #include "client/sql.h"
-#include "feed/exports/parquet_rows.h"
+#include "feed/services/exports/parquet_rows.h"
 #include "query/events/field_survey.h"
 #include "query/parser/sql.h"
 #include "query/result/render.h"

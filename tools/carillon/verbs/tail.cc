@@ -8,12 +8,12 @@
 #include "client/chunk_decoder.h"
 #include "feed/tail.h"
 #include "query/events/event_filter.h"
-#include "tools/carillon/input/time_argument.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {

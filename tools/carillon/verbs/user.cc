@@ -4,11 +4,11 @@
 #include "base/text/units.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
-#include "tools/carillon/input/time_text.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/password_input.h"
 #include "tools/carillon/verbs/verbs.h"
+#include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {

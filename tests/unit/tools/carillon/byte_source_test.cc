@@ -1,4 +1,4 @@
-#include "tools/carillon/input/byte_source.h"
+#include "tools/load/byte_source.h"
 
 #include <cstdio>
 #include <fstream>

@@ -1,10 +1,10 @@
-#include "tools/carillon/input/event_parser.h"
+#include "tools/load/event_parser.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/carillon/input/long_numbers.h"
-#include "tools/carillon/input/stream_buffer.h"
+#include "tools/load/long_numbers.h"
+#include "tools/load/stream_buffer.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/carillon/input/input_plan.h"
+#include "tools/load/input_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "tools/carillon/input/input_reader.h"
+#include "tools/load/input_reader.h"
 
 #include <fstream>
 #include <set>

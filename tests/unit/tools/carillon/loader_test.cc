@@ -1,4 +1,4 @@
-#include "tools/carillon/input/loader.h"
+#include "tools/load/loader.h"
 
 #include <cstdio>
 #include <filesystem>
@@ -11,7 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/tools/carillon/support.h"
-#include "tools/carillon/input/reject_file.h"
+#include "tools/load/reject_file.h"
 
 namespace carillon {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/carillon/input/record_reader.h"
+#include "tools/load/record_reader.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

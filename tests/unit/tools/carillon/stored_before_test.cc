@@ -1,4 +1,4 @@
-#include "tools/carillon/input/stored_before.h"
+#include "tools/load/stored_before.h"
 
 #include <string>
 #include <vector>

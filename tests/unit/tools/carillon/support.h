@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "tools/carillon/input/input_reader.h"
+#include "tools/load/input_reader.h"
 
 namespace carillon {
 

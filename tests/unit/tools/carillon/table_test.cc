@@ -1,4 +1,4 @@
-#include "tools/carillon/input/table.h"
+#include "tools/load/table.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

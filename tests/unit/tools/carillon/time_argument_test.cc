@@ -1,4 +1,4 @@
-#include "tools/carillon/input/time_argument.h"
+#include "tools/load/time_argument.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,2 +1,0 @@
-# feed/copy: the copier behind replication, backup, and restore. Pure.
-carillon_library(base_chunk)

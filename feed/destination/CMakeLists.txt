@@ -1,2 +1,0 @@
-# feed/destination: a directory or an S3 bucket that stores files.
-carillon_library(net_http simdjson::simdjson OpenSSL::Crypto)

@@ -1,2 +1,0 @@
-# feed/exports: files of events, to a folder or to S3.
-carillon_library(feed_destination feed_groups query simdjson::simdjson zstd::libzstd_shared ZLIB::ZLIB)

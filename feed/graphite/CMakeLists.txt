@@ -1,2 +1,0 @@
-# feed/graphite: sends the values of a view to Graphite's carbon, and again when they change.
-carillon_library(query net_http)

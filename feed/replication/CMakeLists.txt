@@ -1,2 +1,0 @@
-# feed/replication: the order in which a replication copies, and what it seals. Pure.
-carillon_library(feed_copy)

@@ -1,0 +1,102 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/model/epoch_set.h"
+#include "feed/services/backup/packs.h"
+#include "feed/services/backup/repository.h"
+#include "feed/services/copy/side.h"
+
+namespace carillon::backup {
+
+// One bucket of a backup as a side of a Copier, which must work on one hour at a time, as RunPass
+// does. Values go into packs. A catalog makes them count: it is written when the hour is finished,
+// and in between after a bounded amount of work.
+//
+// A damaged or missing catalog does not stop it: the copier brings that catalog's chunks again.
+// Threads: one caller at a time. Memory: the lines of one hour.
+class BackupSide : public CopySide {
+ public:
+  // Both pointers outlive it. Sides may share `packs` if each calls Flush before the next one runs.
+  // A source needs no `packs`.
+  BackupSide(Repository* repository, PackWriter* packs, BucketLife bucket)
+      : repository_(repository), packs_(packs), bucket_(std::move(bucket)) {}
+
+  // Reads the catalogs of an hour, unless it is open. The result is valid until another is opened.
+  StatusOr<const LoadedHour*> Open(std::uint64_t hour);
+  // Frees the memory of the open hour. Requires: nothing is left to Flush.
+  void Close() {
+    is_open_ = false;
+    hour_ = {};
+  }
+  // Makes the commits so far durable. After an error they are forgotten, and lists do not show
+  // them.
+  Status Flush();
+  // The source hides the seconds before `first`. A longer ttl can show them again under the same
+  // token, so the token of their hour is not stored.
+  void SetFirstKept(Epoch first) { first_kept_ = first; }
+  // Of all its commits, without the rows of views.
+  std::uint64_t events() const { return events_; }
+  // In the hours that it has opened.
+  std::vector<Damage> damage() const;
+
+  const std::string& bucket() const override { return bucket_.name; }
+  StatusOr<BucketProperties> GetProperties() override;
+  // Asks the destination once an hour, so that an idle pass makes no request.
+  StatusOr<SideHours> ListHours(const EpochRange& range) override;
+  StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
+                                 Detail detail) override;
+
+  // These four are of the open hour. Each hour has its own copies of dictionaries.
+  Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override;
+  StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override;
+  StatusOr<std::set<ChunkKey>> ListDictionaries() override;
+  Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) override;
+
+  void StartPut(const ChunkInfo& chunk, SharedBytes value) override;
+  std::vector<Status> FinishPuts() override { return std::exchange(put_results_, {}); }
+  std::vector<Status> CommitAll(const std::vector<Commit>& commits) override;
+  Status FinishHour(std::uint64_t hour, const std::optional<Bytes>& source_token) override;
+
+ private:
+  struct PutValue {
+    PackWriter::Position position;
+    std::uint32_t dictionary = 0;
+  };
+  // What no catalog has yet.
+  struct Pending {
+    CatalogBuilder catalog;
+    std::uint64_t since = 0;
+    std::uint64_t last_time = 0;  // in its lines
+    EpochSet seconds = {};
+    std::set<ChunkKey> dictionaries = {};
+    std::map<ChunkKey, PutValue> values = {};  // put, and not committed
+  };
+
+  Pending& pending();
+  Status AddCommit(const Commit& commit);
+  Status WritePending(ByteSpan token);
+
+  Repository* const repository_;
+  PackWriter* const packs_;
+  const BucketLife bucket_;
+  Epoch first_kept_;
+  std::uint64_t events_ = 0;
+  std::map<std::uint64_t, FileSet> hours_;
+  std::optional<std::uint64_t> listed_at_;
+  std::map<std::uint64_t, std::vector<Damage>> damage_;
+
+  LoadedHour hour_;  // the one that was opened last
+  bool is_open_ = false;
+  std::optional<FileId> last_written_;  // of its catalogs, since it was opened
+  std::uint64_t last_time_ = 0;         // in its lines
+  std::optional<Pending> pending_;
+  std::vector<Status> put_results_;
+};
+
+}  // namespace carillon::backup

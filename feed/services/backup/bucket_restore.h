@@ -1,0 +1,135 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/chunk/chunk_rewrite.h"
+#include "feed/services/backup/catalog_page.h"
+#include "feed/services/backup/check.h"
+#include "feed/services/backup/restore_plan.h"
+#include "feed/services/backup/restore_source.h"
+
+namespace carillon::backup {
+
+struct RestoreRequest {
+  BucketLife bucket;
+  EpochRange range = kEveryEpoch;
+  // With an `as_of` other than kLatest, chunks that the target has deleted return.
+  LineFilter filter = {};
+  // Saved events from here on must fit the target's ttl. Older ones are left out.
+  Epoch must_fit_from = {};
+  // The backup's cluster has let the seconds before it expire.
+  Epoch expired_before = {};
+  // Prepare reads the values that are needed, and not only the sizes of their packs.
+  bool reads_first = true;
+};
+
+// What a restore would do.
+struct RestorePreview {
+  struct Returning {
+    std::uint64_t events = 0;
+    EpochRange seconds = {};  // from the first to the last of them
+  };
+
+  std::uint64_t chunks = 0;
+  std::uint64_t events = 0;
+  std::uint64_t value_bytes = 0;
+  std::map<std::uint64_t, Returning> returning;  // of `events`, as EventsByDeletion
+  // Of `events`, before `expired_before`. A deletion may have missed them.
+  std::uint64_t events_expired = 0;
+  std::uint64_t events_staying_deleted = 0;  // without an `as_of`
+  std::uint64_t events_removed = 0;          // of the target's chunks whose removal the backup has
+  std::uint64_t saved_hours = 0;             // of the bucket, in any range
+  std::uint64_t older_hours = 0;  // left out, because the target's ttl does not keep them
+
+  std::uint64_t events_present = 0;   // the target has them already
+  std::uint64_t last_written = 0;     // the time of the bucket's newest catalog
+  bool has_matching_streams = false;  // in the hours of the range
+  bool has_view_rows = false;         // its counts of events then have no meaning
+  bool has_deleted_values = false;    // that an earlier `as_of` would bring back
+
+  std::vector<Damage> damage;
+  // Events that a prune has removed, and the first `as_of` that needs none of them.
+  std::uint64_t pruned_events = 0;
+  std::uint64_t first_whole_time = 0;
+};
+
+struct RestoreResult {
+  std::uint64_t chunks = 0;
+  std::uint64_t events = 0;
+  std::uint64_t value_bytes = 0;
+  // Prepare could not see that a removed bucket with the same name had them.
+  std::uint64_t events_staying_deleted = 0;
+  bool has_stored_dictionaries = false;
+  std::uint64_t left_out = 0;  // chunks
+  Status last_left_out = {};   // names one of them, and the reason
+};
+
+// Brings a bucket of a backup into a bucket of a running cluster, newest hour first. It can be
+// killed and repeated, and stores no event twice. It undoes only the deletions that Prepare has
+// reported. Threads: one caller at a time. Memory: the lines of one hour, and 70 MiB.
+class BucketRestore {
+ public:
+  // `repository` outlives it.
+  BucketRestore(Repository* repository, RestoreRequest request, Progress progress);
+
+  // Changes nothing. `target`: null if the bucket is still to be created. `limits`: its properties
+  // during Run. FAILED_PRECONDITION: a chunk is too large or too old for them.
+  StatusOr<RestorePreview> Prepare(CopySide* target, const std::string& name,
+                                   const BucketProperties& limits);
+  // Requires: Prepare was OK. `store`: the same bucket as `target`; several threads use it at once.
+  Status Run(CopySide* target, RewriteStore* store);
+  // So far, also after an error.
+  const RestoreResult& result() const { return result_; }
+
+ private:
+  // Seconds of one hour that need work.
+  struct Step {
+    EpochRange range;
+    // Of the deletions that it undoes or copies. nullopt: the target could not be listed.
+    std::optional<std::uint64_t> shown;
+  };
+  struct ComparedSecond {
+    SideSecond saved;
+    SideSecond target;
+    std::vector<Fate> fates;  // of saved.chunks
+  };
+  struct Compared {
+    EpochRange range;
+    std::vector<ComparedSecond> seconds;
+    std::uint64_t deletions = 0;  // as Step::shown
+  };
+  struct Rewrite;
+
+  bool undoes() const { return request_.filter.as_of != kLatest; }
+  // Whether the restore stores the chunk.
+  bool Stores(const Fate& fate) const;
+  // With `is_one_page`, of the beginning of `range` only.
+  StatusOr<Compared> Compare(const Catalog& catalog, CopySide* target, const EpochRange& range,
+                             bool is_one_page) const;
+  bool Count(const Catalog& catalog, const ComparedSecond& second, RestorePreview* preview,
+             std::vector<const Line*>* needed) const;
+  Status PrepareHour(std::uint64_t hour, CopySide* target, RestorePreview* preview);
+  Status CheckLimits(const Catalog& catalog, const std::vector<const Line*>& needed) const;
+
+  Status RunStep(const Step& step, CopySide* target, RewriteStore* store);
+  StatusOr<bool> HasDictionary(const Catalog& catalog, const Line& line, CopySide* target);
+  Status OfferChunks(const Catalog& catalog, CopySide* target, Compared* compared);
+  Status CopyChunks(const Compared& compared, CopySide* target);
+  Status RewriteChunks(const std::vector<Rewrite>& rewrites, RewriteStore* store);
+  void LeaveOut(const ChunkKey& chunk, const Status& why);
+
+  Repository* const repository_;
+  const RestoreRequest request_;
+  const Progress progress_;
+  RestoreSource source_;
+  std::string name_;  // of the target
+  BucketProperties limits_;
+  std::vector<Step> steps_;
+  std::map<ChunkKey, bool> dictionaries_;  // whether the target has them
+  RestoreResult result_;
+};
+
+}  // namespace carillon::backup

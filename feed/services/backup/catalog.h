@@ -1,0 +1,125 @@
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/model/chunk_info.h"
+#include "base/status.h"
+#include "feed/services/backup/names.h"
+
+// What a backup knows of one hour of one bucket: which chunks it has, where their values are, and
+// when it saw them come and go. A file holds what one pass has added, and the hour is the union of
+// its files. Pure. Format: docs/FORMATS.md, "Backups".
+namespace carillon::backup {
+
+inline constexpr std::string_view kPackMagic = "CRLNPAK1";
+inline constexpr std::uint32_t kMaxPackBytes = 64U << 20;
+// A time after all passes.
+inline constexpr std::uint64_t kLatest = std::numeric_limits<std::uint64_t>::max();
+
+// A chunk key without its second and number.
+struct Stream {
+  std::string dc;
+  std::string cell;
+  std::string type;
+  std::string subtype;
+  friend auto operator<=>(const Stream&, const Stream&) = default;
+};
+
+struct Pack {
+  FileId id;
+  std::uint32_t bytes = 0;  // of the file
+  friend bool operator==(const Pack&, const Pack&) = default;
+};
+
+// One chunk, in 64 bytes: an hour can have a million. Times are seconds since 1970, rounded up.
+struct Line {
+  static constexpr std::uint32_t kNoPack = std::numeric_limits<std::uint32_t>::max();
+
+  std::uint64_t number = 0;
+  std::uint64_t events = 0;
+  std::uint64_t raw_bytes = 0;
+  std::uint32_t second = 0;  // of the hour
+  std::uint32_t stream = 0;  // an index of Catalog::streams
+  std::uint32_t value_bytes = 0;
+  std::uint32_t value_crc = 0;
+  std::uint32_t dictionary = 0;  // the id that the value names; 0: none
+  std::uint32_t pack = kNoPack;  // an index of Catalog::packs
+  std::uint32_t offset = 0;
+  std::uint32_t saved_at = 0;    // 0: only its removal was seen
+  std::uint32_t removed_at = 0;  // 0: it is not removed
+
+  // A removed chunk has no value if it was pruned, or never saved.
+  bool has_value() const { return pack != kNoPack; }
+  bool IsRemovedAt(std::uint64_t time) const { return removed_at != 0 && removed_at <= time; }
+  bool IsListedAt(std::uint64_t time) const {
+    return saved_at != 0 && saved_at <= time && !IsRemovedAt(time);
+  }
+  // In the order of chunk keys.
+  auto order() const { return std::tuple(second, stream, number); }
+  friend bool operator==(const Line&, const Line&) = default;
+};
+
+struct Catalog {
+  BucketHour hour;
+  std::vector<Stream> streams;  // ascending
+  std::vector<Pack> packs;      // by id
+  std::vector<Line> lines;      // by key, each key once
+  // By DictionaryKeyOf. The union of an hour has those that its values name.
+  std::map<ChunkKey, Bytes> dictionaries;
+
+  ChunkKey KeyOf(const Line& line) const;
+  ChunkInfo InfoOf(const Line& line) const;
+  // Requires: line.dictionary != 0. nullptr: it is lost.
+  const Bytes* DictionaryOf(const Line& line) const;
+  // nullptr: there is none. Cost: two binary searches.
+  const Line* Find(const ChunkKey& key) const;
+  // The lines of the seconds that are in `range`.
+  std::span<const Line> LinesIn(const EpochRange& range) const;
+  // The latest time in any line. Cost: one pass.
+  std::uint64_t LastChange() const;
+  friend bool operator==(const Catalog&, const Catalog&) = default;
+};
+
+// Collects lines in any order. The result does not depend on that order.
+//
+// Of several lines with one key, the result has the first time of saving, the first time of
+// removal, and the value in the newest pack. So all readers choose the same copy of a value, and a
+// prune never removes the copy that another prune relies on. A pruned value stays pruned.
+// Threads: one caller at a time. Memory: 64 bytes a line.
+class CatalogBuilder {
+ public:
+  explicit CatalogBuilder(BucketHour hour) { catalog_.hour = std::move(hour); }
+
+  // `line` has all but the key and the pack. Requires: `key` is of the hour.
+  void Add(const ChunkKey& key, Line line, const std::optional<FileId>& pack);
+  void AddPack(const Pack& pack);
+  void AddDictionary(const ChunkKey& key, ByteSpan bytes);
+  void AddAll(Catalog other);
+
+  std::size_t lines() const { return catalog_.lines.size(); }
+  // The result has only the streams and packs that its lines name.
+  // Requires: AddPack was called for each pack of Add.
+  Catalog Finish() &&;
+
+ private:
+  std::uint32_t IndexOf(Stream stream);
+  std::uint32_t IndexOf(const FileId& pack);
+
+  Catalog catalog_;
+  std::map<Stream, std::uint32_t> streams_;
+  std::map<FileId, std::uint32_t> packs_;
+};
+
+Bytes EncodeCatalog(const Catalog& catalog);
+// Every index, size, and name of the result is valid. Errors: as Unwrap.
+StatusOr<Catalog> DecodeCatalog(ByteSpan file);
+
+}  // namespace carillon::backup

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <vector>
+
+#include "feed/services/backup/repository.h"
+
+// Whether a backup has what its catalogs say. Errors are those of the Repository; damage is a
+// result.
+namespace carillon::backup {
+
+// Is called with the bytes of each value that was read. An error ends the work.
+using Progress = std::function<Status(std::uint64_t bytes)>;
+
+struct CheckedLines {
+  std::vector<Damage> damage;     // one entry for each file
+  std::vector<const Line*> lost;  // their values cannot be read or decoded
+};
+
+// Compares the sizes of the packs of `lines`, and looks for their dictionaries. With `reads`, it
+// also reads the values. Requires: each line is of `catalog`, and has a value.
+StatusOr<CheckedLines> CheckLines(Repository* repository, const Catalog& catalog,
+                                  std::span<const Line* const> lines, bool reads,
+                                  const Progress& progress);
+std::vector<const Line*> LinesWithValues(const Catalog& catalog);
+
+struct Verified {
+  std::vector<SavedBucket> buckets;
+  std::uint64_t hours = 0;
+  std::uint64_t packs = 0;
+  std::uint64_t chunks = 0;  // with a value, also if they are removed
+  std::uint64_t events = 0;
+  std::uint64_t value_bytes = 0;
+  std::vector<Damage> damage;
+};
+
+// Checks every state, and every catalog and pack of `only_bucket`, or of all buckets if that is
+// empty. Memory: the lines of one hour.
+StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
+                          const Progress& progress);
+
+// Records that a pass has gone through all hours of the bucket, unless an earlier one has.
+Status NoteWholePass(Repository* repository, const BucketLife& bucket);
+// A warning if no pass had gone through all hours of the bucket at `time`. Otherwise empty.
+StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,
+                                             std::uint64_t time = kLatest);
+
+// The states of `files` that are damaged or missing, and the newest of the others.
+struct CheckedStates {
+  std::map<FileId, Damage> damage;
+  SavedState newest;  // empty if there is none
+};
+StatusOr<CheckedStates> CheckStates(Repository* repository, const FileSet& files);
+
+}  // namespace carillon::backup

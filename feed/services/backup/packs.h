@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "feed/services/backup/repository.h"
+
+// A pack is kPackMagic, and then values end to end. Their CRCs are in the catalogs.
+namespace carillon::backup {
+
+// Fills one pack while another thread writes the one before.
+// Threads: one caller at a time. Memory: up to two packs.
+class PackWriter {
+ public:
+  struct Position {
+    FileId pack;
+    std::uint32_t offset = 0;
+  };
+
+  // `repository` outlives it. `max_bytes`: of a pack; only one value alone may exceed it.
+  explicit PackWriter(Repository* repository, std::uint32_t max_bytes = kMaxPackBytes)
+      : repository_(repository), max_bytes_(max_bytes) {}
+
+  // Begins the packs of an hour, and forgets any that were not finished. Their ids follow `after`.
+  void Start(const BucketHour& hour, const FileId& after);
+  // An error is that of an earlier pack. It lasts until Start.
+  StatusOr<Position> Append(ByteSpan value);
+  // Returns the packs since Start, once all are durable.
+  StatusOr<std::vector<Pack>> Finish();
+
+  std::size_t packs() const { return packs_.size(); }  // since Start
+  void FreeMemory();
+
+ private:
+  Status Await();
+  Status WriteOpenPack();
+
+  Repository* const repository_;
+  const std::uint32_t max_bytes_;
+  BucketHour hour_;
+  FileId last_id_;
+  std::vector<Pack> packs_;  // the last one is open unless `open_` is empty
+  Status failure_;
+  Bytes open_;
+  Bytes written_;                // belongs to `writing_` while that is valid
+  std::future<Status> writing_;  // last, so that it is waited for first
+};
+
+// Gets the index of a line, and its value or the reason (DATA_LOSS) why its pack lacks it. An
+// error ends the read.
+using TakePacked = std::function<Status(std::size_t, StatusOr<SharedBytes>)>;
+
+// Reads the values of `lines` in their order, and checks their CRCs. Neighbours in a pack cost one
+// request together. Requires: each line is of `catalog`, and has a value. Memory: 36 MiB.
+Status ReadPacked(Repository* repository, const Catalog& catalog,
+                  std::span<const Line* const> lines, const TakePacked& take);
+
+}  // namespace carillon::backup

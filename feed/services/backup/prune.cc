@@ -1,0 +1,204 @@
+#include "feed/services/backup/prune.h"
+
+#include <algorithm>
+
+#include "feed/services/backup/packs.h"
+
+namespace carillon::backup {
+namespace {
+
+class Pruner {
+ public:
+  Pruner(Repository* repository, const PruneOptions& options)
+      : repository_(repository), options_(options), packs_(repository) {}
+
+  Status Run() {
+    RETURN_IF_ERROR(repository_->ReadIdentity().status());
+    ASSIGN_OR_RETURN(const SavedState state, PruneStates());
+    ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(options_.only_bucket));
+    for (const SavedBucket& bucket : buckets) {
+      ASSIGN_OR_RETURN(const auto hours, repository_->ListHoursWithFiles(bucket.life));
+      for (const std::uint64_t hour : hours) {
+        RETURN_IF_ERROR(options_.progress(0));
+        RETURN_IF_ERROR(IsHourExpired(bucket, hour, rules()) ? RemoveHour({bucket.life, hour})
+                                                             : PruneHour({bucket.life, hour}));
+      }
+    }
+    if (options_.is_dry_run) return OkStatus();
+    return repository_->RemoveLeftovers(rules().now + 1 -
+                                        std::min(rules().now, rules().keep_unfinished));
+  }
+
+  const Pruned& pruned() const { return pruned_; }
+
+ private:
+  const PruneRules& rules() const { return options_.rules; }
+
+  Status Remove(const std::string& name, std::uint64_t bytes = 0) {
+    const Status status = options_.is_dry_run ? OkStatus() : repository_->Remove(name);
+    if (status.code() == StatusCode::kPermissionDenied ||
+        status.code() == StatusCode::kFailedPrecondition) {
+      pruned_.refusal = status;
+    }
+    RETURN_IF_ERROR(status);
+    pruned_.keeps_versions = repository_->KeepsVersions();
+    pruned_.removed_files += 1;
+    pruned_.removed_bytes += bytes;
+    return OkStatus();
+  }
+
+  // Returns the newest one. If that is damaged, an older one might have a shorter ttl.
+  StatusOr<SavedState> PruneStates() {
+    ASSIGN_OR_RETURN(FileSet files, repository_->ListStates());
+    ASSIGN_OR_RETURN(CheckedStates checked, CheckStates(repository_, files));
+    if (!checked.damage.empty()) {
+      ASSIGN_OR_RETURN(checked, CheckStates(repository_, files));  // as in PruneHour
+    }
+    std::set<FileId> intact = files.files;
+    std::set<FileId> unneeded;
+    for (const auto& [id, damage] : checked.damage) {
+      pruned_.damage.push_back(damage);
+      intact.erase(id);
+      if (options_.drops_damage) unneeded.insert(id);
+    }
+    const bool lacks_newest = !checked.damage.empty() &&
+                              (intact.empty() || *intact.rbegin() < checked.damage.rbegin()->first);
+    if (lacks_newest) {
+      for (SavedBucket& bucket : checked.newest.buckets) bucket.properties.ttl_seconds = 0;
+    }
+    for (const FileId& id : ExpiredStates(intact, rules())) unneeded.insert(id);
+    if (!options_.only_bucket.empty()) unneeded.clear();
+    for (const FileId& id : unneeded) {
+      RETURN_IF_ERROR(Remove(ReceiptName(StateName(id), "")));
+      RETURN_IF_ERROR(Remove(StateName(id)));
+    }
+    return std::move(checked.newest);
+  }
+
+  // The receipts go last here, so that a half-removed hour is never taken for a whole one.
+  Status RemoveHour(const BucketHour& hour) {
+    const std::string catalogs = DirectoryOf(kCatalogsRoot, hour);
+    std::vector<std::pair<std::string, std::uint64_t>> files;
+    RETURN_IF_ERROR(repository_->ForEachFile(catalogs, [&](const ParsedName& name, std::uint64_t) {
+      files.emplace_back(CatalogName(hour, name.id), 0);
+    }));
+    ASSIGN_OR_RETURN(const auto packs, repository_->ListPacks(hour));
+    for (const auto& [id, bytes] : packs) files.emplace_back(PackName(hour, id), bytes);
+    RETURN_IF_ERROR(repository_->ForEachFile(
+        kReceiptsRoot + catalogs, [&](const ParsedName& name, std::uint64_t) {
+          files.emplace_back(ReceiptName(CatalogName(hour, name.id), name.token), 0);
+        }));
+    for (const auto& [name, bytes] : files) RETURN_IF_ERROR(Remove(name, bytes));
+    pruned_.expired_hours += files.empty() ? 0 : 1;
+    return OkStatus();
+  }
+
+  // Copies the values of the packs `from` into new packs. DATA_LOSS names a damaged one.
+  StatusOr<Catalog> MoveValues(Catalog catalog, const std::set<std::uint32_t>& from,
+                               const FileId& newest_pack) {
+    std::vector<const Line*> lines = LinesWithValues(catalog);
+    std::erase_if(lines, [&](const Line* line) { return !from.contains(line->pack); });
+    CatalogBuilder builder(catalog.hour);
+    packs_.Start(catalog.hour, newest_pack);
+    const auto move = [&](std::size_t i, const StatusOr<SharedBytes>& value) -> Status {
+      Line line = *lines[i];
+      if (!value.ok()) {
+        const std::string name = PackName(catalog.hour, catalog.packs[line.pack].id);
+        pruned_.damage.push_back({name, std::string(Message(value.status()))});
+        return value.status();
+      }
+      ASSIGN_OR_RETURN(const PackWriter::Position position, packs_.Append(value->view()));
+      line.offset = position.offset;
+      builder.Add(catalog.KeyOf(line), line, position.pack);
+      return options_.progress(line.value_bytes);
+    };
+    RETURN_IF_ERROR(ReadPacked(repository_, catalog, lines, move));
+    ASSIGN_OR_RETURN(const std::vector<Pack> written, packs_.Finish());
+    for (const Pack& pack : written) {
+      builder.AddPack(pack);
+      pruned_.written_bytes += pack.bytes;
+    }
+    builder.AddAll(std::move(catalog));  // of two copies, the one in the newer pack counts
+    return std::move(builder).Finish();
+  }
+
+  // Replaces the hour's catalogs by one. Afterwards `hour->catalog` names none of `wasteful`.
+  Status Rewrite(LoadedHour* hour, const std::set<std::uint32_t>& wasteful, ByteSpan token) {
+    Catalog& catalog = hour->catalog;
+    const FileSet& files = hour->files;
+    if (options_.is_dry_run) {
+      for (auto pack = wasteful.rbegin(); pack != wasteful.rend(); ++pack) {
+        catalog.packs.erase(catalog.packs.begin() + *pack);
+      }
+    } else {
+      const FileId newest = hour->named_packs.empty() ? FileId() : *hour->named_packs.rbegin();
+      ASSIGN_OR_RETURN(catalog, MoveValues(std::move(catalog), wasteful, newest));
+      if (!catalog.lines.empty()) {
+        const FileId id = repository_->NewId(*files.files.rbegin());
+        RETURN_IF_ERROR(repository_->WriteCatalog(id, catalog, token));
+      }
+    }
+    for (const auto& [id, old_token] : files.receipts) {
+      RETURN_IF_ERROR(Remove(ReceiptName(CatalogName(catalog.hour, id), old_token)));
+    }
+    for (const FileId& id : files.files) RETURN_IF_ERROR(Remove(CatalogName(catalog.hour, id)));
+    pruned_.rewritten_hours += 1;
+    return OkStatus();
+  }
+
+  // Damage is given up only when a second read confirms it: a proxy may garble one answer.
+  Status PruneHour(const BucketHour& which, bool is_second_read = false) {
+    ASSIGN_OR_RETURN(LoadedHour hour, repository_->LoadHour(which));
+    Catalog& catalog = hour.catalog;
+    ASSIGN_OR_RETURN(const CheckedLines checked,
+                     CheckLines(repository_, catalog, LinesWithValues(catalog),
+                                options_.drops_damage, options_.progress));
+    std::ranges::copy(checked.damage, std::back_inserter(hour.damage));
+    const bool is_damaged = !hour.damage.empty();
+    if (is_damaged && options_.drops_damage && !is_second_read) {
+      hour = {};
+      return PruneHour(which, /*is_second_read=*/true);
+    }
+    std::ranges::copy(hour.damage, std::back_inserter(pruned_.damage));
+    if (is_damaged && !options_.drops_damage) return OkStatus();
+
+    const DroppedValues dropped = DropValues(rules(), checked.lost, &catalog);
+    std::set<std::uint32_t> wasteful = PacksWithWaste(catalog);
+    for (std::uint32_t pack = 0; pack < catalog.packs.size(); ++pack) {
+      const std::string name = PackName(which, catalog.packs[pack].id);
+      if (std::ranges::count(checked.damage, name, &Damage::file) > 0) wasteful.insert(pack);
+    }
+    if (is_damaged || dropped.has_changed || !wasteful.empty() ||
+        hour.named_packs.size() > catalog.packs.size() ||
+        IsWorthMerging(which.hour, hour.files.files, rules())) {
+      const Status status = Rewrite(&hour, wasteful, is_damaged ? Bytes() : hour.files.Token());
+      if (status.code() == StatusCode::kDataLoss) return OkStatus();  // it is in `damage`
+      RETURN_IF_ERROR(status);
+      pruned_.dropped.deleted_chunks += dropped.deleted_chunks;
+      pruned_.dropped.deleted_events += dropped.deleted_events;
+      pruned_.dropped.lost_chunks += dropped.lost_chunks;
+      pruned_.dropped.lost_events += dropped.lost_events;
+    }
+    ASSIGN_OR_RETURN(const auto stored, repository_->ListPacks(which));
+    for (const FileId& id : UnneededPacks(catalog, hour.named_packs, stored, rules())) {
+      RETURN_IF_ERROR(Remove(PackName(which, id), stored.at(id)));
+    }
+    return OkStatus();
+  }
+
+  Repository* const repository_;
+  const PruneOptions& options_;
+  PackWriter packs_;
+  Pruned pruned_;
+};
+
+}  // namespace
+
+StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options) {
+  Pruner pruner(repository, options);
+  const Status status = pruner.Run();
+  if (status.ok() || !pruner.pruned().refusal.ok()) return pruner.pruned();
+  return status;
+}
+
+}  // namespace carillon::backup

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "feed/services/backup/check.h"
+#include "feed/services/backup/prune_plan.h"
+#include "feed/services/backup/repository.h"
+
+namespace carillon::backup {
+
+struct PruneOptions {
+  PruneRules rules;
+  std::string only_bucket = {};  // empty: all, and the states
+  // Reads all values, and gives up what is damaged or missing. Otherwise such an hour stays as it
+  // is.
+  bool drops_damage = false;
+  bool is_dry_run = false;  // changes nothing, and counts the packs that it would move as removed
+  Progress progress = [](std::uint64_t) { return OkStatus(); };
+};
+
+struct Pruned {
+  std::uint64_t expired_hours = 0;
+  std::uint64_t rewritten_hours = 0;
+  DroppedValues dropped;
+  std::uint64_t removed_files = 0;
+  std::uint64_t removed_bytes = 0;  // of packs
+  std::uint64_t written_bytes = 0;  // likewise
+  std::vector<Damage> damage;       // that it has met
+  bool keeps_versions = false;      // the destination still has the removed files
+  Status refusal;                   // the destination allows no removal, so the prune ended there
+};
+
+// The only code that removes files of a backup. It may run beside passes and other prunes, and may
+// be killed at any moment: an hour's new catalog is durable before an old file goes.
+// Cost: reads every catalog. Memory: the lines of one hour, and two packs.
+StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options);
+
+}  // namespace carillon::backup

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "base/model/epoch_set.h"
+#include "feed/services/backup/catalog.h"
+#include "feed/services/backup/state.h"
+
+// What a prune removes. Pure.
+namespace carillon::backup {
+
+// All in seconds.
+struct PruneRules {
+  std::uint64_t now = 0;
+  std::uint64_t keep = 0;  // of events; 0: forever
+  std::uint64_t keep_deleted = 7 * kDaySeconds;
+  std::uint64_t keep_unfinished = kDaySeconds;  // of packs that no catalog names
+};
+
+// Whether all files of the hour go. An hour stays while the bucket's ttl keeps it, because the next
+// pass would save it again.
+bool IsHourExpired(const SavedBucket& bucket, std::uint64_t hour, const PruneRules& rules);
+
+// The states that no moment within `keep` needs. Never the newest.
+std::vector<FileId> ExpiredStates(const std::set<FileId>& states, const PruneRules& rules);
+
+struct DroppedValues {
+  std::uint64_t deleted_chunks = 0;
+  std::uint64_t deleted_events = 0;
+  std::uint64_t lost_chunks = 0;  // they were not removed
+  std::uint64_t lost_events = 0;
+  bool has_changed = false;
+};
+// Takes the values out of lines that were removed `keep_deleted` ago or are in `lost`, and then the
+// dictionaries that no value names. A lost line that is not removed goes entirely, so that a pass
+// saves it again. Requires: `lost` points into `catalog`.
+DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>& lost,
+                         Catalog* catalog);
+
+// The indexes of the packs that have bytes which no line names. Their values must move.
+std::set<std::uint32_t> PacksWithWaste(const Catalog& catalog);
+
+// Whether the catalogs of an hour are merged even if nothing else changes.
+bool IsWorthMerging(std::uint64_t hour, const std::set<FileId>& catalogs, const PruneRules& rules);
+
+// The packs of `stored` to remove once `catalog` is the hour's only one. `named`: by the catalogs
+// that it has replaced. Any other pack may be that of a pass which is still running.
+std::vector<FileId> UnneededPacks(const Catalog& catalog, const std::set<FileId>& named,
+                                  const std::map<FileId, std::uint64_t>& stored,
+                                  const PruneRules& rules);
+
+}  // namespace carillon::backup

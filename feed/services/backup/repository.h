@@ -1,0 +1,119 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "base/time/clock.h"
+#include "feed/services/backup/catalog.h"
+#include "feed/services/backup/state.h"
+#include "feed/services/destination/destination.h"
+
+namespace carillon::backup {
+
+// A file that is missing, or has wrong bytes.
+struct Damage {
+  std::string file;
+  std::string reason;
+  friend auto operator<=>(const Damage&, const Damage&) = default;
+};
+// "packs/events~1/...: missing".
+std::string ToString(const Damage& damage);
+
+// The catalogs of an hour, or the states, with their receipts. A receipt is written after its file
+// and removed before it, so a receipt without a file shows a loss.
+struct FileSet {
+  std::set<FileId> files;
+  std::set<std::pair<FileId, Bytes>> receipts;  // with their tokens
+
+  std::vector<FileId> Missing() const;
+  // Of the newest receipt that has one. Empty: there is none, or a file is missing.
+  Bytes Token() const;
+  friend bool operator==(const FileSet&, const FileSet&) = default;
+};
+
+struct LoadedHour {
+  FileSet files;
+  Catalog catalog;               // the union of the intact files
+  std::set<FileId> named_packs;  // by any of them; `catalog` lacks those with only second copies
+  std::vector<Damage> damage;
+};
+
+// A backup that has reported to its cluster.
+struct KnownBackup {
+  std::string place;   // Destination::place
+  std::string bucket;  // empty: all
+};
+
+// The files of a backup in a destination. It never replaces a file. Any number of processes may
+// write, read, and prune at once.
+//
+// Errors are those of the destination, which is asked again while it is UNAVAILABLE.
+// Threads: any, at once.
+class Repository {
+ public:
+  // Both pointers outlive it. `patience`: how long one request is repeated.
+  Repository(Destination* destination, const Clock* clock, Duration patience)
+      : destination_(destination), clock_(clock), patience_(patience) {}
+
+  const std::string& place() const { return destination_->place(); }
+  bool KeepsVersions() const { return destination_->KeepsVersions(); }
+  std::uint64_t Now() const { return WallSeconds(clock_->WallNow()); }
+  FileId NewId(const FileId& after) const;
+
+  // The cluster whose backup it is. NOT_FOUND: it is no backup. DATA_LOSS: the identity is damaged
+  // or lost. FAILED_PRECONDITION: its format is newer.
+  StatusOr<Uuid> ReadIdentity();
+  // Makes it a backup of `cluster`, unless it is one. FAILED_PRECONDITION: it is another cluster's,
+  // or has other files. DATA_LOSS: it has no backup, although one of `known` went to it. Read
+  // `known` before the call, so that a backup that another process begins is not taken for lost.
+  Status Claim(const Uuid& cluster, const std::vector<KnownBackup>& known = {});
+  // DATA_LOSS: the claimed backup has gone, as when its disk is unmounted.
+  Status CheckClaim(const Uuid& cluster);
+
+  StatusOr<FileSet> ListStates();
+  // DATA_LOSS names a damaged or missing file.
+  StatusOr<SavedState> ReadState(const FileId& id);
+  // The newest state that was saved until `time`, with its id. nullopt: there is none.
+  StatusOr<std::optional<std::pair<FileId, SavedState>>> FindState(std::uint64_t time = kLatest);
+  Status WriteState(const FileId& id, const SavedState& state);
+
+  // The hours with a catalog or a receipt. Cost: a request for 1,000 files.
+  StatusOr<std::map<std::uint64_t, FileSet>> ListHours(const BucketLife& bucket);
+  // Those, and the hours that have only packs.
+  StatusOr<std::set<std::uint64_t>> ListHoursWithFiles(const BucketLife& bucket);
+  // `known`: an earlier result for the hour, whose files are not read again.
+  StatusOr<LoadedHour> LoadHour(const BucketHour& hour, LoadedHour known = {});
+  // Writes the catalog, and then its receipt.
+  Status WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token);
+  // With their sizes.
+  StatusOr<std::map<FileId, std::uint64_t>> ListPacks(const BucketHour& hour);
+
+  // Single files, by name. Create requires a name that nobody else uses for other bytes.
+  Status Create(const std::string& name, const FileContent& content);
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range = {});
+  Status Remove(const std::string& name);
+  Status RemoveLeftovers(std::uint64_t before);
+  // Calls `visit` with each file of a backup below `prefix`, and with its size.
+  Status ForEachFile(const std::string& prefix,
+                     const std::function<void(const ParsedName&, std::uint64_t)>& visit);
+
+ private:
+  template <typename Request>
+  auto Repeat(const Request& request) -> decltype(request());
+  // By hour; the states are under 0.
+  StatusOr<std::map<std::uint64_t, FileSet>> ListSets(const std::string& prefix);
+  // False: a file has gone since the list.
+  StatusOr<bool> ReadCatalogs(const FileSet& files, LoadedHour* hour);
+
+  Destination* const destination_;
+  const Clock* const clock_;
+  const Duration patience_;
+};
+
+}  // namespace carillon::backup

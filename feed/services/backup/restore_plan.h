@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "feed/services/backup/catalog.h"
+#include "feed/services/copy/side.h"
+
+// What has become of saved chunks in the cluster that a restore writes to. Pure.
+//
+// A removed key is never used again, and a deletion of single events leaves a remainder under a
+// later key of the chunk's chain (docs/design/0015-removal.md). So the chain decides.
+namespace carillon::backup {
+
+struct Fate {
+  enum class Kind : std::uint8_t {
+    kPresent,        // under its key, or with all its events under a later one
+    kMissing,        // its key is free
+    kOtherBytes,     // `chunk` is listed in its place with other bytes, which may hold its events
+    kDeleted,        // nothing of it is listed; it can return under `chunk.key`
+    kPartlyDeleted,  // `chunk` is its remainder
+    kBlocked,        // it has several remainders, or its chain has no free key
+  };
+  Kind kind = Kind::kPresent;
+  ChunkInfo chunk = {};
+  friend bool operator==(const Fate&, const Fate&) = default;
+};
+
+// One for each of saved.chunks. `target`: the same second and dc, or empty.
+// `has_documents`: the bucket holds definitions.
+//
+// A definition or a stored piece of a view is a version of a document. It counts as present if the
+// target has a version of which the backup knows nothing.
+// Cost: O(n log n), and kMaxNextNumbers steps for each removed chunk.
+std::vector<Fate> FatesOf(const SideSecond& saved, const SideSecond& target, bool has_documents);
+
+// The chunks of `target` that go when the removals of `saved` are copied.
+std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecond& target);
+
+// Events by the time at which the backup saw their deletion; under kLatest if it has not seen it.
+using EventsByDeletion = std::map<std::uint64_t, std::uint64_t>;
+// The deleted events that return with `line`, whose fate is kMissing, kDeleted, or kPartlyDeleted.
+EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate);
+
+// The first second that a bucket with this ttl still takes when a restore gets to it.
+Epoch FirstTaken(std::uint64_t ttl_seconds, std::uint64_t now);
+
+}  // namespace carillon::backup

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/model/bucket.h"
+#include "base/model/chunk_key.h"
+#include "base/status.h"
+#include "feed/services/backup/names.h"
+
+// What a backup keeps of the cluster state: buckets, users, and tenants. Pure.
+// Format: docs/FORMATS.md, "Backups".
+namespace carillon::backup {
+
+struct SavedBucket {
+  BucketLife life;
+  BucketProperties properties;   // the last ones before its removal
+  bool has_events = false;       // a backup has been told to save them
+  std::uint64_t removed_at = 0;  // when a pass first missed it; 0: it exists
+
+  // Its chunks hold the cluster's own documents, and no events.
+  bool is_system() const;
+  friend bool operator==(const SavedBucket&, const SavedBucket&) = default;
+};
+
+// Whether the chunk holds rows of a view. Its count of events then has no meaning.
+bool IsViewPiece(const ChunkKey& key);
+
+// As the cluster exports them.
+struct SavedAccounts {
+  Bytes users;
+  Bytes tenants;
+  friend bool operator==(const SavedAccounts&, const SavedAccounts&) = default;
+};
+
+// Orders the cluster states of one cluster.
+struct ClusterVersion {
+  std::uint64_t generation = 0;
+  std::uint64_t version = 0;
+  friend auto operator<=>(const ClusterVersion&, const ClusterVersion&) = default;
+};
+
+struct SavedState {
+  ClusterVersion version;
+  std::vector<SavedBucket> buckets;  // by life; also all that were ever removed
+  std::optional<SavedAccounts> accounts;
+
+  // The one that is not removed. nullptr: there is none.
+  const SavedBucket* FindBucket(const std::string& name) const;
+  const SavedBucket* FindLife(const BucketLife& life) const;
+  // Also the removed ones. `name`: empty for all. NOT_FOUND: none has that name.
+  StatusOr<std::vector<SavedBucket>> BucketsWithEvents(const std::string& name) const;
+  friend bool operator==(const SavedState&, const SavedState&) = default;
+};
+
+// What a pass sees.
+struct SeenState {
+  Uuid cluster;
+  ClusterVersion version;
+  std::map<std::string, BucketProperties> buckets;  // all that are not being removed
+  std::optional<SavedAccounts> accounts;
+};
+
+// Whether the events of a bucket belong into a backup. Those of `jobs` would delete again, claims
+// and status lines are short-lived, and each hour has its own copy of the dictionaries.
+bool IsWorthSaving(const std::string& name, const BucketProperties& properties);
+
+// The state to save at `now`; nullopt: `last` says the same, or is newer than `seen`.
+// `only_bucket`: the pass saves the events of no other.
+std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,
+                                    const std::optional<std::string>& only_bucket,
+                                    std::uint64_t now);
+
+// Errors: as Unwrap.
+Bytes EncodeState(const SavedState& state);
+StatusOr<SavedState> DecodeState(ByteSpan file);
+Bytes EncodeIdentity(const Uuid& cluster);
+StatusOr<Uuid> DecodeIdentity(ByteSpan file);
+
+}  // namespace carillon::backup

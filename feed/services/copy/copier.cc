@@ -1,0 +1,346 @@
+#include "feed/services/copy/copier.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/chunk/chunk_codec.h"
+#include "base/model/event_origin.h"
+#include "base/model/removed_chunk.h"
+#include "feed/services/copy/difference.h"
+#include "feed/services/copy/divergence.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::string_view kSourceRemoved = "its removals are not copied";
+
+// A second that is about to expire at the target would be refused there.
+constexpr std::uint64_t kExpiryMarginSeconds = 60;
+// One list costs a round trip, so it may include so many equal seconds between two that differ.
+constexpr std::size_t kMaxEqualSecondsInList = 16;
+
+Status SourceRemoved(const std::string& bucket, std::string_view state) {
+  return FailedPrecondition("the source's bucket '{}' {}: {}", bucket, state, kSourceRemoved);
+}
+
+// Whether the error concerns one chunk or commit, so that the others can be copied.
+bool IsOfOneChunk(const Status& status) {
+  const StatusCode code = status.code();
+  return code == StatusCode::kNotFound || code == StatusCode::kDataLoss ||
+         code == StatusCode::kAlreadyExists || code == StatusCode::kOutOfRange ||
+         code == StatusCode::kInvalidArgument || code == StatusCode::kFailedPrecondition;
+}
+
+// Null: `seconds`, which are by epoch and dc, do not have it.
+const SideSecond* FindSame(const std::vector<SideSecond>& seconds, const SideSecond& wanted) {
+  const auto place = [](const SideSecond& one) { return std::tie(one.epoch, one.dc); };
+  const auto found = std::ranges::lower_bound(seconds, place(wanted), {}, place);
+  return found != seconds.end() && place(*found) == place(wanted) ? &*found : nullptr;
+}
+
+std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
+                                         const std::vector<SideSecond>& target) {
+  std::vector<EpochRange> ranges;
+  std::size_t equal = 0;  // since the last one that differs
+  for (const SideSecond& second : source) {
+    const SideSecond* const same = FindSame(target, second);
+    if (same != nullptr && same->digest == second.digest) {
+      ++equal;
+      continue;
+    }
+    const bool is_new =
+        ranges.empty() || (equal > kMaxEqualSecondsInList && second.epoch >= ranges.back().limit);
+    if (is_new) ranges.push_back({.first = second.epoch, .limit = second.epoch});
+    ranges.back().limit = Epoch(second.epoch.value() + 1);
+    equal = 0;
+  }
+  return ranges;
+}
+
+// Takes out a remainder, and the removals of its predecessors.
+void WithholdChain(const ChunkKey& remainder, std::vector<Commit>* commits) {
+  for (Commit& commit : *commits) {
+    std::erase_if(commit.chunks, [&](const ChunkInfo& line) {
+      return line.key == remainder ||
+             (IsRemoval(line.key) && IsRemainderOf(remainder, RemovedBy(line.key)));
+    });
+  }
+  std::erase_if(*commits, [](const Commit& commit) { return commit.chunks.empty(); });
+}
+
+bool RemovesChunks(const Commit& commit) {
+  return std::ranges::any_of(commit.chunks,
+                             [](const ChunkInfo& line) { return IsRemoval(line.key); });
+}
+
+// How many of `commits` the next batch has, and the bytes of their values.
+std::pair<std::ptrdiff_t, std::uint64_t> NextBatch(const std::deque<Commit>& commits,
+                                                   std::uint64_t max_bytes) {
+  std::ptrdiff_t count = 0;
+  std::uint64_t bytes = 0;
+  for (const Commit& commit : commits) {
+    const std::uint64_t more = ValueBytesOf(commit);
+    if (count != 0 && bytes + more > max_bytes) break;
+    bytes += more;
+    ++count;
+  }
+  return {count, bytes};
+}
+
+}  // namespace
+
+std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes) {
+  return NextBatch(plan.commits, max_bytes).second;
+}
+
+bool IsSourceRemoved(const Status& status) {
+  return status.code() == StatusCode::kFailedPrecondition &&
+         Message(status).find(kSourceRemoved) != std::string_view::npos;
+}
+
+struct Copier::Batch {
+  std::vector<Commit> commits;
+  bool is_whole = true;
+  // The target's. They are listed for each batch, because a target may lose its data.
+  std::optional<std::set<ChunkKey>> dictionaries;
+};
+
+Copier::Copier(CopySide* source, CopySide* target, const Clock* clock, CopyOptions options)
+    : source_(source), target_(target), clock_(clock), options_(std::move(options)) {}
+
+Status Copier::RunPass(HourSchedule* schedule) {
+  RETURN_IF_ERROR(Refresh(schedule));
+  for (const auto& task : schedule->DueTasks(clock_->Now(), WallSeconds(clock_->WallNow()))) {
+    ASSIGN_OR_RETURN(const bool is_whole, CopyRange(EpochsOfHour(task.hour)));
+    RETURN_IF_ERROR(
+        target_->FinishHour(task.hour, is_whole ? std::optional(task.source_token) : std::nullopt));
+    schedule->HandleCompared(task, is_whole, clock_->Now());
+    ++totals_.compared_hours;
+  }
+  return OkStatus();
+}
+
+Status Copier::Refresh(HourSchedule* schedule) {
+  ASSIGN_OR_RETURN(const BucketProperties from, source_->GetProperties());
+  ASSIGN_OR_RETURN(const BucketProperties to, target_->GetProperties());
+  if (from.max_chunk_bytes == 0) return SourceRemoved(source_->bucket(), "is being removed");
+  if (to.max_chunk_bytes == 0) {
+    return FailedPrecondition("the target's bucket '{}' is being removed", target_->bucket());
+  }
+  if (to.max_chunk_bytes < from.max_chunk_bytes) {
+    return FailedPrecondition(
+        "the source has chunks of up to {0} bytes, but the target's bucket '{1}' takes {2}: run "
+        "carillon bucket set {1} --max-chunk-bytes {0}",
+        from.max_chunk_bytes, target_->bucket(), to.max_chunk_bytes);
+  }
+  std::uint64_t kept = to.ttl_seconds - std::min(kExpiryMarginSeconds, to.ttl_seconds / 4);
+  if (kept == 0 || (from.ttl_seconds != 0 && from.ttl_seconds < kept)) kept = from.ttl_seconds;
+  // An hour that was cut by the old ttl may have more to copy.
+  if (std::exchange(kept_seconds_, kept) != kept) schedule->HandleTokens({}, {});
+
+  const EpochRange range = KeptRange();
+  SideHours source;
+  SideHours target;
+  if (range.first < range.limit) {
+    ASSIGN_OR_RETURN(source, source_->ListHours(range));
+    ASSIGN_OR_RETURN(target, target_->ListHours(range));
+  }
+  schedule->HandleTokens(source.tokens, target);
+  return OkStatus();
+}
+
+EpochRange Copier::KeptRange() const {
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
+  EpochRange range = options_.range;
+  if (kept_seconds_ != 0 && now > kept_seconds_) {
+    range.first = std::min(std::max(range.first, Epoch(now - kept_seconds_)), range.limit);
+  }
+  return range;
+}
+
+// Removing a bucket removes each of its chunks. The bucket is closed first, so a check after a list
+// finds the cause of the list's removals.
+Status Copier::CheckSource() {
+  const StatusOr<BucketProperties> properties = source_->GetProperties();
+  if (properties.status().code() == StatusCode::kNotFound) {
+    return SourceRemoved(source_->bucket(), "was removed");
+  }
+  RETURN_IF_ERROR(properties.status());
+  if (properties->max_chunk_bytes == 0) return SourceRemoved(source_->bucket(), "is being removed");
+  if (!options_.source_removed_at) return OkStatus();
+  ASSIGN_OR_RETURN(const std::uint64_t removed_at, source_->GetRemovalTime());
+  if (removed_at <= *options_.source_removed_at) return OkStatus();
+  return SourceRemoved(source_->bucket(), "was removed and created again");
+}
+
+StatusOr<std::vector<SideSecond>> Copier::ListAll(CopySide* side, EpochRange range,
+                                                  CopySide::Detail detail) {
+  std::vector<SideSecond> seconds;
+  while (range.first < range.limit) {
+    ASSIGN_OR_RETURN(SidePage page, side->ListSeconds(range, options_.filter, detail));
+    std::ranges::move(page.seconds, std::back_inserter(seconds));
+    range.first = page.next_from.value_or(range.limit);
+  }
+  return seconds;
+}
+
+StatusOr<CopyPlan> Copier::Compare(const EpochRange& range) {
+  CopyPlan plan{.range = range};
+  const EpochRange kept = KeptRange();
+  EpochRange listed{.first = std::max(range.first, kept.first),
+                    .limit = std::min(range.limit, kept.limit)};
+  if (listed.first >= listed.limit) return plan;
+  ASSIGN_OR_RETURN(SidePage page,
+                   source_->ListSeconds(listed, options_.filter, CopySide::Detail::kDigests));
+  if (page.next_from) plan.range.limit = *page.next_from;
+  plan.watermarks = std::move(page.watermarks);
+  plan.idle_dcs = std::move(page.idle_dcs);
+  if (page.seconds.empty()) return plan;
+
+  listed = EpochsFrom(page.seconds.front().epoch.value(), page.seconds.back().epoch.value() + 1);
+  ASSIGN_OR_RETURN(const auto there, ListAll(target_, listed, CopySide::Detail::kDigests));
+  // Those that are not resolved are found again.
+  totals_.conflicts.erase(totals_.conflicts.lower_bound({.epoch = listed.first}),
+                          totals_.conflicts.lower_bound({.epoch = listed.limit}));
+  for (const EpochRange& differs : RangesThatDiffer(page.seconds, there)) {
+    RETURN_IF_ERROR(AddDifferences(differs, &plan));
+  }
+  if (std::ranges::any_of(plan.commits, RemovesChunks)) RETURN_IF_ERROR(CheckSource());
+  return plan;
+}
+
+Status Copier::AddDifferences(const EpochRange& range, CopyPlan* plan) {
+  ASSIGN_OR_RETURN(const auto here, ListAll(source_, range, CopySide::Detail::kLines));
+  ASSIGN_OR_RETURN(const auto there, ListAll(target_, range, CopySide::Detail::kLines));
+  const SideSecond empty;
+  for (const SideSecond& second : here) {
+    const SideSecond* const same = FindSame(there, second);
+    SecondDifference difference =
+        Difference(second, same == nullptr ? empty : *same, target_->bucket());
+    for (const ChunkKey& key : difference.conflicts) NoteConflict(key);
+    // Only a cluster has a removal time. A backup as the source is simply older than its target.
+    if (same != nullptr && options_.source_removed_at) {
+      for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
+      ASSIGN_OR_RETURN(const auto diverged,
+                       FindDivergedRemainders(source_, second, target_, *same));
+      for (const ChunkKey& key : diverged) {
+        NoteConflict(key);
+        WithholdChain(key, &difference.commits);
+      }
+    }
+    std::ranges::move(difference.commits, std::back_inserter(plan->commits));
+  }
+  return OkStatus();
+}
+
+void Copier::NoteConflict(const ChunkKey& chunk) {
+  if (totals_.conflicts.size() < CopyTotals::kMaxConflicts) totals_.conflicts.insert(chunk);
+}
+
+Status Copier::Apply(CopyPlan* plan, std::uint64_t max_bytes) {
+  const auto [taken, bytes] = NextBatch(plan->commits, max_bytes);
+  if (taken == 0) return OkStatus();
+  Batch batch{.commits = {plan->commits.begin(), plan->commits.begin() + taken}};
+  if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(bytes));
+  RETURN_IF_ERROR(MoveValues(&batch));
+  RETURN_IF_ERROR(CommitBatch(&batch));
+  plan->commits.erase(plan->commits.begin(), plan->commits.begin() + taken);
+  plan->is_whole = plan->is_whole && batch.is_whole;
+  return OkStatus();
+}
+
+StatusOr<bool> Copier::CopyRange(const EpochRange& range) {
+  bool is_whole = true;
+  for (Epoch first = range.first; first < range.limit;) {
+    ASSIGN_OR_RETURN(CopyPlan plan, Compare({.first = first, .limit = range.limit}));
+    while (!plan.commits.empty()) RETURN_IF_ERROR(Apply(&plan, options_.batch_bytes));
+    is_whole = is_whole && plan.is_whole;
+    first = plan.range.limit;
+  }
+  return is_whole;
+}
+
+Status Copier::CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* batch) {
+  if (id == 0) return OkStatus();
+  if (!batch->dictionaries) {
+    ASSIGN_OR_RETURN(batch->dictionaries, target_->ListDictionaries());
+  }
+  const ChunkKey key = DictionaryKeyOf(chunk, target_->bucket(), id);
+  if (batch->dictionaries->contains(key)) return OkStatus();
+  const StatusOr<Bytes> bytes =
+      source_->ReadDictionary(DictionaryKeyOf(chunk, source_->bucket(), id));
+  const Status stored = bytes.ok() ? target_->StoreDictionary(key, *bytes) : bytes.status();
+  if (stored.ok()) batch->dictionaries->insert(key);
+  return Annotate(stored, fmt::format("dictionary {}", id));
+}
+
+Status Copier::HandleRefusal(const ChunkKey& chunk, const Status& why, Commit* commit,
+                             Batch* batch) {
+  if (!IsOfOneChunk(why)) return why;
+  Withhold(chunk, commit);
+  batch->is_whole = false;
+  ++totals_.left_out;
+  totals_.last_left_out = Annotate(why, fmt::format("chunk {} was not copied", ToString(chunk)));
+  return OkStatus();
+}
+
+Status Copier::MoveValues(Batch* batch) {
+  std::vector<ChunkInfo> chunks;
+  std::vector<Commit*> commit_of;
+  for (Commit& commit : batch->commits) {
+    for (const ChunkInfo& line : commit.chunks) {
+      if (IsRemoval(line.key)) continue;
+      chunks.push_back(line);
+      commit_of.push_back(&commit);
+    }
+  }
+  if (chunks.empty()) return OkStatus();
+
+  std::vector<std::size_t> started;
+  const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
+    const ChunkKey& key = chunks[i].key;
+    const Status ready =
+        value.ok() ? CopyDictionary(key, DictionaryIdOf(value->view()), batch) : value.status();
+    if (!ready.ok()) return HandleRefusal(key, ready, commit_of[i], batch);
+    target_->StartPut(chunks[i], *std::move(value));
+    started.push_back(i);
+    return OkStatus();
+  });
+  const std::vector<Status> puts = target_->FinishPuts();
+  RETURN_IF_ERROR(read);
+  for (std::size_t put = 0; put < puts.size(); ++put) {
+    if (puts[put].ok()) continue;
+    const std::size_t i = started[put];
+    if (KeyConflictOf(puts[put]) == KeyConflict::kOtherBytes) NoteConflict(chunks[i].key);
+    RETURN_IF_ERROR(HandleRefusal(chunks[i].key, puts[put], commit_of[i], batch));
+  }
+  return OkStatus();
+}
+
+Status Copier::CommitBatch(Batch* batch) {
+  std::erase_if(batch->commits, [](const Commit& commit) { return commit.chunks.empty(); });
+  std::vector<Status> results = target_->CommitAll(batch->commits);
+  Status failure;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    Commit& commit = batch->commits[i];
+    // Another copier has removed a chunk. One replica may have taken the commit all the same, and
+    // then the next list would show lines that are not durable.
+    while (TakeRemovedChunk(results[i], &commit)) {
+      results[i] = commit.chunks.empty() ? OkStatus() : target_->CommitAll({commit}).front();
+    }
+    if (!results[i].ok()) {
+      const ChunkKey first = RemovedBy(commit.chunks.front().key);
+      failure.Update(HandleRefusal(first, results[i], &commit, batch));
+      continue;
+    }
+    for (const ChunkInfo& line : commit.chunks) {
+      ++(IsRemoval(line.key) ? totals_.removals : totals_.chunks);
+      totals_.events += line.events;
+      totals_.value_bytes += line.value_bytes;
+    }
+  }
+  return failure;
+}
+
+}  // namespace carillon

@@ -1,0 +1,122 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/model/epoch_set.h"
+#include "base/time/clock.h"
+#include "feed/services/copy/hour_schedule.h"
+#include "feed/services/copy/side.h"
+
+namespace carillon {
+
+struct CopyOptions {
+  EpochRange range = kEveryEpoch;
+  CopyFilter filter = {};
+  // The source's GetRemovalTime when the copy was set up. After a later one, no removal is copied.
+  // nullopt: the copier does not ask.
+  std::optional<std::uint64_t> source_removed_at = {};
+  // Is called before each batch, with the bytes of its values. It may wait, print progress, or end
+  // the work with an error.
+  std::function<Status(std::uint64_t bytes)> before_batch = {};
+  // Of the values of one batch, which is committed before the next one is read. This is no buffer:
+  // the sides bound the memory.
+  std::uint64_t batch_bytes = std::uint64_t{256} << 20;
+};
+
+// Since the copier was made.
+struct CopyTotals {
+  static constexpr std::size_t kMaxConflicts = 10'000;
+
+  std::uint64_t compared_hours = 0;  // by RunPass
+  std::uint64_t chunks = 0;          // committed at the target
+  std::uint64_t events = 0;
+  std::uint64_t value_bytes = 0;
+  std::uint64_t removals = 0;
+  // The target has these keys with other bytes. Beyond kMaxConflicts, they are not counted.
+  std::set<ChunkKey> conflicts;
+  // How often a chunk could not be read, or was refused. A later pass tries it again.
+  std::uint64_t left_out = 0;
+  Status last_left_out;  // names the chunk and the reason
+};
+
+// What the target lacks of a range.
+struct CopyPlan {
+  EpochRange range = {};
+  std::deque<Commit> commits = {};  // not made yet
+  bool is_whole = true;             // no chunk was left out so far
+  // The source's, from before it was listed: the plan has every commit that they promise.
+  std::map<std::string, Epoch> watermarks = {};
+  std::vector<std::string> idle_dcs = {};
+};
+
+// Of the values that Apply moves with this `max_bytes`.
+std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes);
+
+// Whether an error of the copier means that the source's bucket is being removed, or was removed.
+bool IsSourceRemoved(const Status& status);
+
+// Brings to a target what it lacks of a source: it compares hours by their tokens, seconds by their
+// digests, and then lines. It decodes only the remainders of divergence.h. It keeps no position, so
+// any call may be interrupted and repeated, and two copiers may work on one target.
+//
+// It reaches the outside only through its sides and its clock, so the simulator runs it.
+// Threads: one caller at a time. Memory: a page of lines of each side.
+class Copier {
+ public:
+  // All three outlive it.
+  Copier(CopySide* source, CopySide* target, const Clock* clock, CopyOptions options);
+
+  // One pass: Refresh, and then each hour that is due, newest first. After an error, the hours
+  // before it stay finished. A chunk that is left out is no error: see totals(), and the schedule's
+  // CountIncomplete.
+  Status RunPass(HourSchedule* schedule);
+
+  // The steps of a pass, for callers with an order of their own.
+
+  // Reads the properties of both buckets, and gives their tokens to `schedule`.
+  // FAILED_PRECONDITION: the target's chunks are smaller than the source's, or a bucket is being
+  // removed.
+  Status Refresh(HourSchedule* schedule);
+  // The seconds that are to be copied and that both sides keep, as of the last Refresh.
+  EpochRange KeptRange() const;
+  // Compares the beginning of `range`, as far as one page of the source reaches. The plan's range
+  // says how far that is. Seconds outside KeptRange are taken as equal.
+  StatusOr<CopyPlan> Compare(const EpochRange& range);
+  // Makes the first commits of `plan`: those that add up to `max_bytes`, and at least one.
+  // Dictionaries go first, then values, then lines. After an error, the plan still has the commits.
+  Status Apply(CopyPlan* plan, std::uint64_t max_bytes);
+  // Compares and applies until the end of `range`. False: a chunk was left out.
+  StatusOr<bool> CopyRange(const EpochRange& range);
+
+  const CopyTotals& totals() const { return totals_; }
+
+ private:
+  struct Batch;
+
+  Status CheckSource();
+  StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,
+                                            CopySide::Detail detail);
+  Status AddDifferences(const EpochRange& range, CopyPlan* plan);
+  Status CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* batch);
+  Status MoveValues(Batch* batch);
+  Status CommitBatch(Batch* batch);
+  Status HandleRefusal(const ChunkKey& chunk, const Status& why, Commit* commit, Batch* batch);
+  void NoteConflict(const ChunkKey& chunk);
+
+  CopySide* const source_;
+  CopySide* const target_;
+  const Clock* const clock_;
+  const CopyOptions options_;
+  std::uint64_t kept_seconds_ = 0;  // by both sides; 0: forever
+  CopyTotals totals_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,120 @@
+#include "feed/services/copy/difference.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/model/event_origin.h"
+#include "base/model/restore_mark.h"
+
+namespace carillon {
+namespace {
+
+// Lines that must become visible together.
+using LineGroup = std::vector<ChunkInfo>;
+
+auto StreamOf(const ChunkKey& key) {
+  return std::tie(key.cell, key.type, key.subtype);
+}
+
+struct StreamLines {
+  std::vector<ChunkInfo> added;
+  std::vector<ChunkKey> removed;
+};
+
+// Each addition with its restore mark and the removals of its predecessors. Every other removal is
+// alone.
+std::vector<LineGroup> GroupByRemainders(const StreamLines& stream) {
+  std::vector<LineGroup> groups;
+  std::map<std::uint64_t, std::size_t> group_of_number;
+  for (const ChunkInfo& chunk : stream.added) {
+    group_of_number[chunk.key.number] = groups.size();
+    if (!stream.removed.empty()) group_of_number[RestoreMarkOf(chunk.key).number] = groups.size();
+    groups.push_back({chunk});
+  }
+  for (const ChunkKey& removed : stream.removed) {
+    std::uint64_t number = removed.number;
+    auto remainder = group_of_number.find(number);
+    for (int i = 0; i < kMaxNextNumbers && remainder == group_of_number.end(); ++i) {
+      number = NextChunkNumber(number);
+      remainder = group_of_number.find(number);
+    }
+    LineGroup& group =
+        remainder == group_of_number.end() ? groups.emplace_back() : groups[remainder->second];
+    group.push_back(RemovalLine(removed));
+  }
+  return groups;
+}
+
+std::vector<LineGroup> GroupsOf(const StreamLines& stream) {
+  if (stream.removed.empty() || stream.added.size() + stream.removed.size() > kMaxChunksPerCommit) {
+    return GroupByRemainders(stream);
+  }
+  LineGroup all = stream.added;
+  for (const ChunkKey& removed : stream.removed) all.push_back(RemovalLine(removed));
+  return {std::move(all)};
+}
+
+}  // namespace
+
+SecondDifference Difference(const SideSecond& source, const SideSecond& target,
+                            const std::string& bucket) {
+  SecondDifference difference;
+  const std::set<ChunkKey> removed(target.removed.begin(), target.removed.end());
+  std::map<ChunkKey, const ChunkInfo*> listed;
+  for (const ChunkInfo& chunk : target.chunks) listed.emplace(chunk.key, &chunk);
+
+  std::map<std::tuple<std::string, std::string, std::string>, StreamLines> streams;
+  for (const ChunkInfo& chunk : source.chunks) {
+    if (removed.contains(chunk.key)) continue;
+    const auto there = listed.find(chunk.key);
+    if (there == listed.end()) {
+      streams[StreamOf(chunk.key)].added.push_back(chunk);
+    } else if (there->second->value_crc != chunk.value_crc ||
+               there->second->value_bytes != chunk.value_bytes) {
+      difference.conflicts.push_back(chunk.key);
+    }
+  }
+  for (const ChunkKey& key : source.removed) {
+    if (!removed.contains(key)) streams[StreamOf(key)].removed.push_back(key);
+  }
+
+  std::vector<Commit>& commits = difference.commits;
+  std::uint64_t bytes = 0;  // of the last commit
+  for (const auto& [name, stream] : streams) {
+    for (LineGroup& group : GroupsOf(stream)) {
+      if (commits.empty() || bytes >= kCopyCommitBytes ||
+          commits.back().chunks.size() + group.size() > kMaxChunksPerCommit) {
+        commits.push_back({.bucket = bucket, .epoch = source.epoch, .dc = source.dc});
+        bytes = 0;
+      }
+      for (ChunkInfo& line : group) {
+        bytes += line.value_bytes;
+        commits.back().chunks.push_back(std::move(line));
+      }
+    }
+  }
+  return difference;
+}
+
+void Withhold(const ChunkKey& chunk, Commit* commit) {
+  const auto is_of_stream = [&](const ChunkInfo& line) {
+    return StreamOf(line.key) == StreamOf(chunk);
+  };
+  const bool removes = std::ranges::any_of(commit->chunks, [&](const ChunkInfo& line) {
+    return IsRemoval(line.key) && is_of_stream(line);
+  });
+  std::erase_if(commit->chunks, [&](const ChunkInfo& line) {
+    return removes ? is_of_stream(line) : line.key == chunk;
+  });
+}
+
+std::uint64_t ValueBytesOf(const Commit& commit) {
+  std::uint64_t bytes = 0;
+  for (const ChunkInfo& line : commit.chunks) bytes += line.value_bytes;
+  return bytes;
+}
+
+}  // namespace carillon

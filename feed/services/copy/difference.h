@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "feed/services/copy/side.h"
+
+// What a target lacks of a source's second. Pure.
+namespace carillon {
+
+// A commit is ended at this size if it can be, so that a slow link makes progress in small steps.
+inline constexpr std::uint64_t kCopyCommitBytes = std::uint64_t{4} << 20;
+
+struct SecondDifference {
+  // The values of their chunks must be put first. They may be made in any order.
+  std::vector<Commit> commits;
+  // The target lists these keys with other bytes, and keeps its own.
+  std::vector<ChunkKey> conflicts;
+};
+
+// * A chunk is added if the target neither lists nor has removed its key.
+// * A chunk is removed only if the source lists its removal. A missing chunk may have expired.
+// * The removals and additions of one stream (cell, type, and subtype) are in one commit, so that
+//   readers never see both a chunk and its replacement, or neither. If they exceed
+//   kMaxChunksPerCommit, each remainder stays with the removals of its predecessors.
+//
+// `target`: the same second and dc, or empty. `bucket`: the target's. Cost: O(n log n) of the
+// lines.
+SecondDifference Difference(const SideSecond& source, const SideSecond& target,
+                            const std::string& bucket);
+
+// Takes a chunk that could not be copied out of `commit`. If the commit also removes chunks of its
+// stream, the chunk may be their replacement, so the whole stream is taken out.
+void Withhold(const ChunkKey& chunk, Commit* commit);
+
+// Of the values that `commit` adds.
+std::uint64_t ValueBytesOf(const Commit& commit);
+
+}  // namespace carillon

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/time/clock.h"
+#include "feed/services/copy/side.h"
+
+namespace carillon {
+
+// Decides which hours a copier compares. An hour is finished while both sides have the tokens that
+// they had before its last whole comparison. The copier's own commits change the target's token,
+// so each hour that it has written to is compared once more.
+//
+// Pure. Threads: one caller at a time. Memory: 200 bytes an hour.
+class HourSchedule {
+ public:
+  // How long a changed hour rests after a comparison. With the defaults, it is due at once.
+  struct Options {
+    // An hour whose tokens are still changing, such as the current one.
+    Duration busy_rest = {};
+    // An hour of which a chunk was left out.
+    Duration retry_rest = {};
+    // An hour that ended more than `old_after_seconds` ago.
+    Duration old_rest = {};
+    std::uint64_t old_after_seconds = 86'400;
+  };
+  // An hour to compare, with its tokens from before the comparison.
+  struct Task {
+    std::uint64_t hour = 0;
+    Bytes source_token = {};
+    Bytes target_token = {};  // empty: it has none
+  };
+
+  HourSchedule() = default;
+  explicit HourSchedule(const Options& options) : options_(options) {}
+
+  // All tokens of both sides. Hours that the source does not have are forgotten.
+  void HandleTokens(const SideTokens& source, const SideHours& target);
+  // The hour was compared, and the difference copied. `is_whole`: no chunk was left out.
+  void HandleCompared(const Task& task, bool is_whole, Instant now);
+
+  // The hours that are not finished and do not rest, newest first.
+  std::vector<Task> DueTasks(Instant now, std::uint64_t now_seconds) const;
+  // The hours that are not finished by the last tokens, oldest first.
+  std::vector<std::uint64_t> UnfinishedHours() const;
+  // The hours whose last comparison left out a chunk.
+  std::size_t CountIncomplete() const;
+
+ private:
+  struct Hour {
+    Task seen;  // the last tokens
+    bool is_finished = false;
+    bool is_busy = false;        // the last tokens differ from those before
+    bool is_incomplete = false;  // its last comparison left out a chunk
+    std::optional<Instant> compared_at = {};
+  };
+  Duration RestOf(const Hour& hour, std::uint64_t now_seconds) const;
+
+  Options options_;
+  std::map<std::uint64_t, Hour> hours_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <string>
+
+#include "base/status.h"
+#include "feed/services/destination/aws_environment.h"
+
+// Finds S3 and its credentials where the AWS SDKs do; docs/operating/S3.md gives the order. Unlike
+// the SDKs, it asks an instance's metadata service only if the user says so. Threads: any.
+namespace carillon {
+
+// Who we are at S3, and where it is.
+struct AwsSettings {
+  AwsCredentials credentials = {};
+  std::string region;          // "us-east-1" when nothing says another one
+  std::string endpoint = {};   // "https://HOST:PORT"; empty: Amazon's
+  std::string ca_file = {};    // whom to trust; empty: whom the system trusts
+  bool sends_checksum = true;  // x-amz-checksum-sha256
+  friend bool operator==(const AwsSettings&, const AwsSettings&) = default;
+};
+
+// The first source of credentials that is configured decides: if it fails, no other is tried.
+// FAILED_PRECONDITION: none is configured, or a setting is wrong; the message says what to set.
+// UNAVAILABLE: a program or a service gave no credentials.
+StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around);
+
+// FAILED_PRECONDITION as above. Runs no program, and calls no service.
+Status CheckAwsSettings(const AwsEnvironment& around);
+
+// AwsSettings::endpoint, unchecked. Runs no program, and calls no service.
+std::string FindS3Endpoint(const AwsEnvironment& around);
+
+}  // namespace carillon

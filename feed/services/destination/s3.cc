@@ -1,0 +1,444 @@
+#include "feed/services/destination/s3.h"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <set>
+#include <thread>
+#include <vector>
+
+#include <curl/curl.h>
+
+#include "base/check.h"
+#include "base/model/chunk_key.h"
+#include "base/text/base64.h"
+#include "base/time/clock.h"
+#include "feed/services/destination/aws_request.h"
+#include "feed/services/destination/aws_session.h"
+#include "feed/services/destination/sha256.h"
+#include "feed/services/destination/xml_text.h"
+#include "net/http/curl_request.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::size_t kMaxAnswer = 64 * 1024;
+constexpr auto kConnectWithin = std::chrono::seconds(10);
+constexpr auto kPatience = std::chrono::seconds(90);  // while nothing moves
+
+constexpr std::size_t kMaxListBytes = 16 << 20;  // of a page; a key has at most 1,024
+constexpr std::size_t kMaxReserved = 128 << 20;  // for a range, before its bytes arrive
+constexpr std::size_t kMaxIdleConnections = 16;
+
+// What the answer says; "" if nothing.
+std::string HeaderOf(CURL* easy, const char* name) {
+  curl_header* header = nullptr;
+  return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value
+                                                                                 : "";
+}
+
+// 0: there was no answer.
+long CodeOf(CURL* easy) {
+  long code = 0;
+  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &code);
+  return code;
+}
+
+// An object that was written without versioning has the version "null".
+bool ShowsVersioning(CURL* easy) {
+  const std::string version = HeaderOf(easy, "x-amz-version-id");
+  return HeaderOf(easy, "x-amz-delete-marker") == "true" || (!version.empty() && version != "null");
+}
+
+class S3 final : public Destination {
+ public:
+  S3(std::string bucket, std::string prefix, const std::string& endpoint)
+      : bucket_(std::move(bucket)),
+        prefix_(std::move(prefix)),
+        place_(fmt::format("s3://{}/{}{}{}", bucket_, prefix_, endpoint.empty() ? "" : " at ",
+                           endpoint)),
+        session_([this] { return FindAwsSettings(MachineAwsEnvironment(&is_stopping_)); }) {}
+
+  const std::string& place() const override { return place_; }
+
+  // Asks for a file that is not there: a wrong key or bucket has another answer. Who may write need
+  // not be allowed to read.
+  Status Check() override {
+    const Status status = SizeOf(".carillon").status();
+    return status.code() == StatusCode::kPermissionDenied ? OkStatus() : status;
+  }
+
+  Status Put(const std::string& name, const FileContent& content,
+             const IsWanted& is_wanted) override {
+    return Ask({.method = "PUT", .name = name}, content, is_wanted).status();
+  }
+  Status Create(const std::string& name, const FileContent& content,
+                const IsWanted& is_wanted) override {
+    if (!lacks_conditions_) {
+      Status status =
+          Ask({.method = "PUT", .name = name, .header = std::string(kIfAbsent)}, content, is_wanted)
+              .status();
+      if (status.code() != StatusCode::kUnimplemented) return status;
+      lacks_conditions_ = true;
+    }
+    const StatusOr<std::optional<std::uint64_t>> size = SizeOf(name);
+    if (size.status().code() != StatusCode::kPermissionDenied) RETURN_IF_ERROR(size.status());
+    if (size.ok() && size->has_value()) return AlreadyExists("{} exists", Describe(name));
+    return Put(name, content, is_wanted);
+  }
+
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
+    constexpr std::uint64_t kLargest = std::uint64_t{1} << 60;  // so that no sum overflows
+    const std::uint64_t first = std::min(range.offset, kLargest);
+    const std::uint64_t length = std::min(range.length, kLargest);
+    const std::uint64_t last = first + std::max<std::uint64_t>(length, 1) - 1;
+    Request request{.method = "GET", .name = name, .max_bytes = length};
+    if (first > 0 || length < kLargest)
+      request.header = fmt::format("Range: bytes={}-{}", first, last);
+    ASSIGN_OR_RETURN(std::optional<Object> object, Ask(request));
+    if (!object) return std::nullopt;
+    if (object->offset.value_or(first) != first) {
+      return FailedPrecondition("{}: the server ignores the Range header", Describe(name));
+    }
+    object->body.resize(std::min(object->body.size(), length));
+    return std::move(object->body);
+  }
+  // Not by HEAD, whose errors have no body that says which they are.
+  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
+    ASSIGN_OR_RETURN(const std::optional<Object> object,
+                     Ask({.method = "GET", .name = name, .header = "Range: bytes=0-0"}));
+    if (!object) return std::nullopt;
+    return object->size;
+  }
+
+  StatusOr<FilePage> List(const FileQuery& query) override {
+    FileQuery of_keys = query;
+    of_keys.prefix = prefix_ + query.prefix;
+    ASSIGN_OR_RETURN(const std::optional<Object> object, Ask({.method = "GET",
+                                                              .name = query.prefix,
+                                                              .query = S3ListQuery(of_keys),
+                                                              .max_bytes = kMaxListBytes}));
+    if (!object) return FailedPrecondition("{}: 404 for a list", Describe(query.prefix));
+    return ParseS3List(object->body, prefix_);
+  }
+
+  Status Remove(const std::string& name) override {
+    return Ask({.method = "DELETE", .name = name}).status();
+  }
+
+  bool KeepsVersions() const override { return keeps_versions_; }
+
+  void Stop() override { is_stopping_ = true; }
+
+ protected:
+  Status FindCredentials() override { return session_.Get().status(); }
+
+ private:
+  static constexpr std::string_view kIfAbsent = "If-None-Match: *";
+
+  struct Request {
+    std::string method;
+    std::string name;
+    std::string header = {};    // one more
+    std::string query = {};     // if there is one, the request goes to the bucket
+    std::size_t max_bytes = 0;  // of the answer's body that are needed
+  };
+  struct Object {
+    Bytes body;
+    std::uint64_t size = 0;
+    std::optional<std::uint64_t> offset = {};  // of the body; nullopt: the range is past the end
+  };
+
+  std::string Describe(const std::string& name) const {
+    return fmt::format("s3://{}/{}{}", bucket_, prefix_, name);
+  }
+
+  // A request without a body costs little, and its failure would make the caller build a file
+  // again.
+  StatusOr<std::optional<Object>> Ask(const Request& request) {
+    constexpr int kAttempts = 3;
+    for (int attempt = 1;; ++attempt) {
+      auto object = Ask(request, FileContent(""), [] { return true; });
+      if (object.status().code() != StatusCode::kUnavailable || attempt == kAttempts) return object;
+    }
+  }
+
+  // nullopt: there is no such object.
+  StatusOr<std::optional<Object>> Ask(const Request& request, const FileContent& content,
+                                      const IsWanted& is_wanted) {
+    RETURN_IF_ERROR(WaitForTurn());
+    const StatusOr<AwsSettings> settings = session_.Get();
+    if (is_stopping_) return Aborted("stopped");
+    RETURN_IF_ERROR(settings.status());
+    CurlHandle easy = TakeHandle();
+    auto object = Send(easy.get(), *settings, request, content, is_wanted);
+    // Servers differ in how they name an expired key: Ceph says AccessDenied.
+    if (const long code = CodeOf(easy.get()); code == 400 || code == 401 || code == 403) {
+      const bool is_denied_read = object.status().code() == StatusCode::kPermissionDenied;
+      if (const auto renewed = session_.RenewRefused(*settings, is_denied_read)) {
+        curl_easy_reset(easy.get());
+        object = Send(easy.get(), *renewed, request, content, is_wanted);
+      } else if (const Status lacking = session_.Get().status(); !lacking.ok()) {
+        object = lacking;
+      }
+    }
+    curl_easy_reset(easy.get());  // keeps the connection
+    const std::lock_guard lock(mutex_);
+    if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(easy));
+    return object;
+  }
+
+  CurlHandle TakeHandle() {
+    const std::lock_guard lock(mutex_);
+    if (idle_.empty()) idle_.emplace_back(curl_easy_init(), &curl_easy_cleanup);
+    CurlHandle easy = std::move(idle_.back());
+    idle_.pop_back();
+    CHECK(easy != nullptr);
+    return easy;
+  }
+
+  StatusOr<std::optional<Object>> Send(CURL* easy, const AwsSettings& settings,
+                                       const Request& request, const FileContent& content,
+                                       const IsWanted& is_wanted) {
+    const std::string& method = request.method;
+    const std::string& name = request.name;
+    std::vector<std::string> lines = {"x-amz-content-sha256: " + HexOf(content.sha256())};
+    if (method == "PUT") {
+      lines.emplace_back(name.ends_with(".json") ? "Content-Type: application/json"
+                                                 : "Content-Type: application/octet-stream");
+      // Buckets that lock their objects want a checksum of their own.
+      if (settings.sends_checksum)
+        lines.push_back("x-amz-checksum-sha256: " + ToBase64(content.sha256()));
+    }
+    if (!request.header.empty()) lines.emplace_back(request.header);
+    const CurlHeaders headers = SignedHeaders(lines, settings.credentials);
+    CurlAnswer answer{.body = {}, .limit = request.max_bytes + kMaxAnswer};
+    if (request.query.empty() && request.max_bytes <= kMaxReserved) {
+      answer.body.reserve(request.max_bytes);
+    }
+    const std::string url = request.query.empty()
+                                ? S3Url(settings, bucket_, prefix_ + name)
+                                : S3Url(settings, bucket_, "") + "?" + request.query;
+    SetCurlRequest(easy, {.url = url,
+                          .method = method,
+                          .body = content.bytes(),
+                          .headers = headers.get(),
+                          .answer = &answer,
+                          .connect_timeout = kConnectWithin,
+                          .patience = kPatience,
+                          .ca_file = settings.ca_file});
+    curl_easy_setopt(easy, CURLOPT_PROXY, nullptr);  // the environment's
+    SetSignature(easy, settings.credentials, settings.region, "s3");
+    curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+    const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
+    if (!goes_on()) return Aborted("the write of {} was cancelled", name);
+    curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &goes_on);
+    curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &Look);
+    int sends = 0;
+    if (request.header == kIfAbsent) {
+      curl_easy_setopt(easy, CURLOPT_PREREQDATA, &sends);
+      curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, &SendOnce);
+    }
+    const CURLcode result = curl_easy_perform(easy);
+    if (sends > 1) return Unavailable("{}: the server closed the connection", Describe(name));
+    const long code = CodeOf(easy);
+    const std::string what = Describe(name);
+    const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
+    if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
+    if (code / 100 == 2) {
+      RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
+      if (ShowsVersioning(easy)) keeps_versions_ = true;
+      return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
+    }
+    if (code == 416) return Object();  // an empty object has no first byte
+    const std::string reason = S3ErrorText(answer.body);
+    const bool is_gone = method != "PUT" && code == 404;  // Amazon says 204 to DELETE, others 404
+    if (is_gone && reason.find("NoSuchBucket") == std::string::npos) return std::nullopt;
+    const bool is_denied = reason.find("AccessDenied") != std::string::npos;
+    if (method == "GET" && (is_denied || code == 405 || code == 501)) {
+      return MakeStatus(StatusCode::kPermissionDenied, fmt::format("{}: {}", what, reason));
+    }
+    if (request.header == kIfAbsent) {
+      if (code == 412) return AlreadyExists("{} exists", what);
+      if (code == 501 || reason.starts_with("NotImplemented")) return Unimplemented("{}", reason);
+    }
+    return Judge(what, code, answer.body, easy, settings);
+  }
+
+  // S3 may fail after it has sent the status 200. Only the body of an object can be anything.
+  static Status CheckBodyOfSuccess(const Request& request, const std::string& body) {
+    if (request.method == "GET" && request.query.empty()) return OkStatus();
+    const auto has = [&body](const char* tag) { return body.find(tag) != std::string::npos; };
+    if (has("<Error>")) return Unavailable("{}", S3ErrorText(body));
+    if (has("<ListBucketResult") && !has("</ListBucketResult>")) {
+      return Unavailable("the list of objects is incomplete");
+    }
+    return OkStatus();
+  }
+
+  // Of the whole object, whether the server has sent the range or all of it.
+  static std::uint64_t SizeIn(CURL* easy) {
+    const std::string range = HeaderOf(easy, "Content-Range");  // "bytes 0-0/1234"
+    const std::string size =
+        range.empty() ? HeaderOf(easy, "Content-Length") : range.substr(range.rfind('/') + 1);
+    return ParseDecimal("size", size, kMaxChunkNumber).value_or(0);
+  }
+
+  static std::uint64_t OffsetIn(CURL* easy) {
+    const std::string range = HeaderOf(easy, "Content-Range");
+    const std::size_t begin = range.find(' ') + 1;
+    return ParseDecimal("offset", range.substr(begin, range.find('-') - begin), kMaxChunkNumber)
+        .value_or(0);
+  }
+
+  // curl repeats a request if a kept connection closes without an answer. A repeated Create could
+  // find its own file, and the caller would take it for another writer's.
+  static int SendOnce(void* sends, char* /*peer*/, char* /*own*/, int /*peer_port*/,
+                      int /*own_port*/) {
+    return ++*static_cast<int*>(sends) > 1 ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+  }
+
+  // Called by curl at least once a second; 1 ends the request.
+  static int Look(void* goes_on, curl_off_t /*to_receive*/, curl_off_t /*received*/,
+                  curl_off_t /*to_send*/, curl_off_t /*sent*/) {
+    return (*static_cast<const IsWanted*>(goes_on))() ? 0 : 1;
+  }
+
+  static Status FailureOf(const std::string& what, CURLcode result) {
+    const std::string text = fmt::format("{}: {}", what, curl_easy_strerror(result));
+    const bool is_final = result == CURLE_URL_MALFORMAT || result == CURLE_UNSUPPORTED_PROTOCOL ||
+                          result == CURLE_PEER_FAILED_VERIFICATION ||
+                          result == CURLE_SSL_CACERT_BADFILE;
+    if (is_final) return FailedPrecondition("{}", text);
+    return result == CURLE_ABORTED_BY_CALLBACK ? Aborted("{}", text) : Unavailable("{}", text);
+  }
+
+  Status Judge(const std::string& what, long code, const std::string& body, CURL* easy,
+               const AwsSettings& used) {
+    static const std::set<std::string> kPassing = {"RequestTimeout",
+                                                   "OperationAborted",
+                                                   "TemporaryRedirect",
+                                                   "IncompleteBody",
+                                                   "BadDigest",
+                                                   "InternalError",
+                                                   "XAmzContentSHA256Mismatch",
+                                                   "ConditionalRequestConflict"};
+    const std::string reason = XmlText(body, "Code");
+    std::string text = fmt::format("{}: {} {}", what, code, S3ErrorText(body));
+    if (const std::string region = HeaderOf(easy, "x-amz-bucket-region");
+        !region.empty() && region != used.region) {
+      text += fmt::format(" (the bucket is in {}: set AWS_REGION)", region);
+    }
+    if (used.sends_checksum && (code == 400 || code == 501) &&
+        body.find("checksum") != std::string::npos) {
+      text += " (try AWS_REQUEST_CHECKSUM_CALCULATION=when_required)";
+    }
+    if (reason == "RequestTimeTooSkewed") text += " (this host's clock is wrong)";
+    if (code == 503 || code == 429) Rest(easy);
+    if (code / 100 == 5 || code == 429 || code == 408 || code == 307 || kPassing.contains(reason)) {
+      return Unavailable("{}", text);
+    }
+    return FailedPrecondition("{}", text);
+  }
+
+  // Nobody asks until the server's pause is over.
+  void Rest(CURL* easy) {
+    constexpr curl_off_t kUsual = 1;
+    constexpr curl_off_t kLongest = 60;
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+    const std::lock_guard lock(mutex_);
+    rest_until_ = SystemClock().Now() +
+                  std::chrono::seconds(std::clamp<curl_off_t>(seconds, kUsual, kLongest));
+  }
+
+  Status WaitForTurn() {
+    constexpr auto kLook = std::chrono::milliseconds(100);
+    while (!is_stopping_) {
+      {
+        const std::lock_guard lock(mutex_);
+        if (SystemClock().Now() >= rest_until_) return OkStatus();
+      }
+      std::this_thread::sleep_for(kLook);
+    }
+    return Aborted("stopped");
+  }
+
+  const std::string bucket_;
+  const std::string prefix_;  // empty, or with a '/' at its end
+  const std::string place_;
+  std::atomic<bool> is_stopping_{false};
+  std::atomic<bool> lacks_conditions_{false};  // the server refuses kIfAbsent
+  std::atomic<bool> keeps_versions_{false};
+  AwsSession session_;
+  std::mutex mutex_;  // guards what follows
+  Instant rest_until_{};
+  std::vector<CurlHandle> idle_;  // each keeps its connection
+};
+
+}  // namespace
+
+std::string S3Url(const AwsSettings& settings, const std::string& bucket, const std::string& key) {
+  const bool has_host = settings.endpoint.empty() && bucket.find('.') == std::string::npos;
+  if (has_host) {
+    return fmt::format("https://{}.s3.{}/{}", bucket, AwsDomain(settings.region), EscapePath(key));
+  }
+  std::string endpoint = settings.endpoint;
+  if (endpoint.empty()) endpoint = "https://s3." + AwsDomain(settings.region);
+  while (endpoint.ends_with('/')) endpoint.pop_back();
+  return fmt::format("{}/{}/{}", endpoint, bucket, EscapePath(key));
+}
+
+std::string S3ListQuery(const FileQuery& query) {
+  std::string text;
+  if (!query.token.empty()) text += "continuation-token=" + EscapeValue(query.token) + "&";
+  if (query.is_shallow) text += "delimiter=%2F&";
+  text += fmt::format("list-type=2&max-keys={}", query.max_entries);
+  if (!query.prefix.empty()) text += "&prefix=" + EscapeValue(query.prefix);
+  return text;
+}
+
+StatusOr<FilePage> ParseS3List(std::string_view xml, std::string_view root) {
+  const Status unreadable = FailedPrecondition("the server's answer is no list of S3 objects");
+  if (xml.find("</ListBucketResult>") == std::string_view::npos) return unreadable;
+  FilePage page;
+  for (const std::string_view entry : XmlElements(xml, "Contents")) {
+    const std::string key = XmlText(entry, "Key");
+    const auto size = ParseDecimal("size", XmlText(entry, "Size"), kMaxChunkNumber);
+    if (!key.starts_with(root) || !size.ok()) return unreadable;
+    // Consoles create such objects to show an empty directory.
+    if (!key.ends_with('/')) page.files.push_back({.name = key.substr(root.size()), .size = *size});
+  }
+  for (const std::string_view entry : XmlElements(xml, "CommonPrefixes")) {
+    const std::string prefix = XmlText(entry, "Prefix");
+    if (!prefix.starts_with(root)) return unreadable;
+    page.directories.push_back(prefix.substr(root.size()));
+  }
+  if (XmlText(xml, "IsTruncated") == "true") {
+    page.next = XmlText(xml, "NextContinuationToken");
+    if (page.next.empty()) return FailedPrecondition("the server does not support ListObjectsV2");
+  }
+  return page;
+}
+
+std::string S3ErrorText(const std::string& body) {
+  const std::string code = XmlText(body, "Code");
+  const std::string message = XmlText(body, "Message");
+  if (code.empty() && message.empty()) return "no readable error message";
+  if (code.empty() || message.empty()) return code + message;
+  return code + ": " + message;
+}
+
+StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place) {
+  const std::size_t slash = std::min(place.find('/'), place.size());
+  const std::string bucket = place.substr(0, slash);
+  std::string prefix = place.substr(std::min(slash + 1, place.size()));
+  if (bucket.empty())
+    return InvalidArgument("s3://{} has no bucket: expected s3://BUCKET/PREFIX", place);
+  RETURN_IF_ERROR(CheckName("S3 bucket", bucket));
+  while (prefix.ends_with('/')) prefix.pop_back();
+  if (!prefix.empty()) prefix += '/';
+  return std::make_unique<S3>(bucket, prefix, FindS3Endpoint(MachineAwsEnvironment()));
+}
+
+}  // namespace carillon

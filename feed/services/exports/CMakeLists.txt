@@ -1,0 +1,2 @@
+# feed/services/exports: files of events, to a folder or to S3.
+carillon_library(feed_services_destination feed_groups query simdjson::simdjson zstd::libzstd_shared ZLIB::ZLIB)

@@ -1,0 +1,112 @@
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "feed/services/destination/destination.h"
+#include "feed/services/exports/window_files.h"
+
+namespace carillon {
+
+// The export that writes the files of one bucket and its types to a destination.
+struct ExportOwner {
+  std::string cluster;      // its id
+  std::string group;        // the export's consumer group, which stands for its settings
+  std::string destination;  // Destination::place
+  std::string schema = {};  // of Parquet files, such as "parquet ms:double"; empty: NDJSON
+};
+// A line of JSON, and back. DATA_LOSS: no owner.
+std::string EncodeExportOwner(const ExportOwner& owner);
+StatusOr<ExportOwner> DecodeExportOwner(std::string_view text);
+
+// One export's way to its destination. It keeps two rules:
+//
+// * A destination has one owner for each bucket and list of types, named in an owner file that is
+//   written before the first file of events. Any other export is refused. When the owner has been
+//   removed, only an export with the same schema, or with `overwrite`, takes its place.
+// * The first version of a file never replaces other rows, and a manifest never replaces one that
+//   lists unknown files. This also protects files without an owner file, such as those of 0.2.0.
+//
+// If the destination cannot be read, only its conditional writes keep the rules.
+//
+// FAILED_PRECONDITION: a rule forbids the write; the message says what to do. Other errors are the
+// Destination's. Threads: any, at once.
+class ExportFiles {
+ public:
+  struct Options {
+    ExportOwner owner;
+    std::string owner_file;  // WindowFiles::OwnerName
+    bool is_new = false;     // the group was created a moment ago, and so has written nothing
+    bool overwrite = false;  // the second rule is off
+    // Whether the cluster has a group of this name.
+    std::function<StatusOr<bool>(const std::string&)> has_group;
+    // Prints a line for the user.
+    std::function<void(const std::string&)> warn;
+  };
+  // `destination` outlives it.
+  ExportFiles(Destination* destination, Options options)
+      : destination_(destination), options_(std::move(options)) {}
+
+  // Writes nothing. False: the owner file is not there, or cannot be read. Warns when it has gone.
+  // Writes rely on the last check that found it.
+  StatusOr<bool> CheckOwner();
+
+  struct Version {
+    std::uint32_t number = 0;    // of the file in its window
+    std::uint32_t revision = 0;  // how often it has lost events
+  };
+  // Without `content` the file has no events, and is removed.
+  Status PutFile(const WindowFiles& window, Version version, const FileContent* content,
+                 const Destination::IsWanted& is_wanted);
+  // Returns the paths of those of `files` that are not in the destination. The manifest sets them
+  // apart.
+  StatusOr<std::vector<std::string>> PutManifest(const WindowFiles& window,
+                                                 std::vector<ExportedFile> files,
+                                                 const Destination::IsWanted& is_wanted);
+
+  // The paths of the window's files that are missing or have another size, or of its manifest if
+  // that is missing or malformed. None if the destination cannot be read.
+  StatusOr<std::vector<std::string>> FindMissing(const WindowFiles& window);
+  // Names the first of `paths`, and says what to do. Requires: `paths` is not empty.
+  std::string ExplainMissing(const std::set<std::string>& paths) const;
+
+ private:
+  enum class Ownership : std::uint8_t { kOurs, kNobodys, kAbandoned, kUnreadable };
+
+  StatusOr<Ownership> ReadOwner();
+  Status Claim();
+  StatusOr<std::optional<Bytes>> Read(const std::string& path);
+  StatusOr<bool> IsMissing(const std::string& path, const ExportedFile& file);
+  StatusOr<bool> AdoptFile(const std::string& path, const FileContent& content,
+                           const Destination::IsWanted& is_wanted);
+  Status CreateFile(const std::string& path, const FileContent& content,
+                    const Destination::IsWanted& is_wanted);
+  StatusOr<std::vector<std::string>> UnknownFiles(const WindowFiles& window,
+                                                  const std::set<std::string>& known);
+  Status Refusal(const std::string& path) const;
+  std::string HowToWriteAgain() const;
+  // Whether this is the first call for `path`.
+  bool NoteAttempt(const std::string& path);
+  void NoteWritten(const std::string& path);
+  // Whether it was noted; forgets it.
+  bool TakeWritten(const std::string& path);
+
+  Destination* const destination_;
+  const Options options_;
+  std::atomic<bool> may_read_{false};   // a read has returned bytes
+  std::atomic<bool> was_owner_{false};  // at the last look
+  std::mutex claiming_;
+  bool has_claimed_blindly_ = false;  // under claiming_
+  std::mutex mutex_;
+  std::set<std::string> attempted_;  // writes whose outcome is not known
+  // The newest files and manifests that this object wrote, which it need not look for.
+  std::set<std::string> written_;
+};
+
+}  // namespace carillon

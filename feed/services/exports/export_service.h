@@ -1,0 +1,68 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time/clock.h"
+#include "feed/services/exports/exporter.h"
+
+namespace carillon {
+
+// Runs an Exporter on several threads, until a range is done or somebody stops it. An error that
+// may pass is reported, and the work is tried again. Any other error ends the run, unless it is a
+// service that has written files.
+class ExportService {
+ public:
+  static constexpr std::uint64_t kMaxThreads = 64;
+
+  struct Options {
+    std::optional<EpochRange> range;  // nullopt: a service, without an end
+    std::uint64_t threads = 2;
+    // Prints a line for the user. Any thread calls it.
+    std::function<void(const std::string&)> warn;
+    // Words an error for the user.
+    std::function<std::string(const Status&)> explain;
+    // Waits until then. True: the user wants the run to stop. Only the caller of Run calls it.
+    std::function<bool(Instant)> wait_until;
+  };
+  // `source` and `destination` outlive it.
+  ExportService(const ExportSettings& settings, Options options, ExportSource* source,
+                Destination* destination);
+
+  // Call once. DATA_LOSS: the range is done, but files of it are missing in the destination; the
+  // message says what to do. ABORTED: the group was removed. Other errors: as Exporter.
+  Status Run();
+
+  const ExportCounts& counts() const { return exporter_.counts(); }
+  std::vector<std::string> ColumnWarnings() const { return exporter_.ColumnWarnings(); }
+  // The user stopped the run before the range was done.
+  bool is_cut_off() const { return is_stopped_ && options_.range.has_value(); }
+
+ private:
+  Status RunRange(const EpochRange& range);
+  Status RunService();
+  // Runs the threads until `is_done`, which is called once a second.
+  Status RunThreads(const std::function<bool()>& is_done);
+  Status Retry(const std::function<Status()>& attempt);
+  void Work();
+  // False: the error ends the run.
+  bool Report(const Status& status);
+
+  const ExportSettings settings_;
+  const Options options_;
+  ExportSource* const source_;
+  Destination* const destination_;
+  Exporter exporter_;
+  std::atomic<bool> ending_{false};
+  bool is_stopped_ = false;
+  std::mutex mutex_;
+  Status failure_;
+  std::string told_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,294 @@
+#include "feed/services/exports/exporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "base/model/epoch_set.h"
+#include "base/text/units.h"
+#include "feed/groups/window.h"
+#include "feed/services/exports/export_directory.h"
+#include "feed/services/exports/key_fields.h"
+#include "feed/services/exports/store_events.h"
+#include "query/events/event_lines.h"
+
+namespace carillon {
+namespace {
+
+// A service whose files are taken away all the time must not grow.
+constexpr std::size_t kMaxMissingPaths = 100'000;
+
+std::string SchemaTextOf(const ExportSettings& settings) {
+  if (!settings.parquet) return "";
+  std::string text(kParquetEnding);
+  for (const ExportColumn& column : *settings.parquet) text += " " + column.Text();
+  return text;
+}
+
+}  // namespace
+
+Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* destination,
+                   Warn warn)
+    : settings_(std::move(settings)),
+      source_(source),
+      destination_(destination),
+      warn_(std::move(warn)),
+      files_(destination,
+             {.owner = {.cluster = settings_.cluster,
+                        .group = settings_.group.name,
+                        .destination = settings_.group.purpose,
+                        .schema = SchemaTextOf(settings_)},
+              .owner_file = NamesOf(0).OwnerName(),
+              .is_new = settings_.is_new,
+              .overwrite = settings_.overwrite,
+              .has_group = [source](const std::string& name) { return source->HasGroup(name); },
+              .warn = warn_}) {}
+
+StatusOr<bool> Exporter::ExpectsFiles(const std::optional<EpochRange>& range) {
+  const Group& group = settings_.group;
+  const bool is_service = group.since != Group::kNever;
+  const StatusOr<bool> has_written = source_->HasWritten(EpochsFrom(0, kMaxEpoch));
+  if (has_written.status().code() == StatusCode::kPermissionDenied) {
+    warn_(fmt::format("warning: {} has no files of this export's earlier runs",
+                      destination_->place()));
+    if (!is_service) return false;
+    ASSIGN_OR_RETURN(const std::optional<EpochRange> last, FindLastWindow());
+    return last.has_value();
+  }
+  if (!has_written.value_or(false) || is_service || !range) return has_written;
+  ASSIGN_OR_RETURN(
+      const bool is_repeated,
+      source_->HasWritten(EpochsFrom(group.WindowOf(range->first.value()), range->limit.value())));
+  return !is_repeated;
+}
+
+Status Exporter::CheckStart(const std::optional<EpochRange>& range) {
+  ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_));
+  if (is_blank && !settings_.is_new) {
+    ASSIGN_OR_RETURN(expects_files_, ExpectsFiles(range));
+  }
+  return CheckOwner();
+}
+
+Status Exporter::CheckOwner() {
+  RETURN_IF_ERROR(CheckDirectory());
+  return files_.CheckOwner().status();
+}
+
+Status Exporter::CheckDirectory() {
+  const bool expects_files = expects_files_;  // before the list: other threads write meanwhile
+  ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_));
+  if (!is_blank) expects_files_ = true;
+  if (!is_blank || !expects_files) return OkStatus();
+  return FailedPrecondition(
+      "the files of this export have gone from {}: mount its disk, or bring them back. To begin "
+      "anew there, run carillon group remove {}, and start the export again",
+      destination_->place(), settings_.group.name);
+}
+
+StatusOr<bool> Exporter::ExportOne() {
+  ASSIGN_OR_RETURN(const std::optional<ExportBatch> batch, source_->Next());
+  if (!batch) return false;
+  StatusOr<std::string> result = batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch);
+  if (!result.ok()) {
+    // What the destination has by now may be the other member's work.
+    const bool is_lost = source_->IsLost(*batch);
+    source_->GiveBack(*batch);
+    return is_lost ? Aborted("batch {} belongs to another member", batch->id) : result.status();
+  }
+  const Status finished = source_->Finish(*batch, *std::move(result));
+  // It has changed meanwhile, or somebody else has it, and makes the same.
+  if (finished.code() == StatusCode::kAborted) return true;
+  RETURN_IF_ERROR(finished);
+  return true;
+}
+
+WindowFiles Exporter::NamesOf(std::uint64_t window) const {
+  return {.bucket = settings_.group.bucket,
+          .types = settings_.group.types,
+          .window = EpochsFrom(window, window + settings_.group.window),
+          .ending = std::string(settings_.parquet ? kParquetEnding : EndingOf(settings_.packing)),
+          .source = {},
+          .with_key = settings_.with_key};
+}
+
+void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
+  if (settings_.with_key || told_of_keys_) return;
+  const std::vector<std::string> lost = PartsOnlyInKey(key, events);
+  if (lost.empty() || told_of_keys_.exchange(true)) return;
+  warn_(
+      fmt::format("warning: events of {} have no field for their {}, so the files lose that. To "
+                  "keep it, export with --with-key to another destination",
+                  ToString(key), fmt::join(lost, ", ")));
+}
+
+StatusOr<Bytes> Exporter::ReadAsLines(const ExportBatch& batch, ExportedFile* file) {
+  const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
+  const EventLines form{.with_key = settings_.with_key};
+  RETURN_IF_ERROR(source_->Read(
+      batch,
+      [&](const ChunkKey& key, Bytes lines) -> Status {
+        CheckKeyParts(key, lines);
+        ASSIGN_OR_RETURN(lines, form.Of(ToString(key), std::move(lines)));
+        if (!lines.empty() && lines.back() != '\n') lines += '\n';
+        events->Add(lines);
+        return OkStatus();
+      },
+      &file->damaged));
+  file->events = events->events();
+  file->raw_bytes = events->raw_bytes();
+  return events->Take();
+}
+
+StatusOr<Bytes> Exporter::ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+                                        std::vector<ColumnCounts>* columns) {
+  ParquetEvents events(*settings_.parquet);
+  RETURN_IF_ERROR(source_->Read(
+      batch,
+      [&events](const ChunkKey& key, const Bytes& lines) {
+        events.Add(key, lines);
+        return OkStatus();
+      },
+      &file->damaged));
+  file->events = events.events();
+  file->raw_bytes = events.raw_bytes();
+  if (events.unreadable() > 0 && !settings_.parquet->empty()) {
+    const std::lock_guard lock(mutex_);
+    warn_(
+        fmt::format("warning: the window at second {} has {} with null columns: not a JSON object",
+                    batch.window.first.value(), Counted(events.unreadable(), "line")));
+  }
+  *columns = events.counts();
+  for (const ColumnCounts& column : *columns) file->unfit += column.unfit;
+  return events.Take();
+}
+
+// A service has no end at which to report, so the first unfit value of a column is reported now.
+void Exporter::CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  column_counts_.resize(columns.size());
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    if (columns[i].unfit > 0 && column_counts_[i].unfit == 0) {
+      warn_(fmt::format("warning: {} is the first file with values that do not fit the column {}",
+                        path, (*settings_.parquet)[i].Text()));
+    }
+    column_counts_[i].written += columns[i].written;
+    column_counts_[i].unfit += columns[i].unfit;
+  }
+}
+
+std::vector<std::string> Exporter::ColumnWarnings() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> warnings;
+  for (std::size_t i = 0; i < column_counts_.size(); ++i) {
+    const std::string column = (*settings_.parquet)[i].Text();
+    if (column_counts_[i].unfit > 0) {
+      warnings.push_back(
+          fmt::format("{} of another type became null in the column {}; the column "
+                      "event has the originals",
+                      Counted(column_counts_[i].unfit, "value"), column));
+    } else if (column_counts_[i].written == 0) {
+      warnings.push_back(fmt::format(
+          "the column {} is null in every new row; carillon types lists the fields", column));
+    }
+  }
+  return warnings;
+}
+
+StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
+  ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
+  ExportedFile counted{.late = batch.late};
+  std::vector<ColumnCounts> columns;
+  ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
+                                                  : ReadAsLines(batch, &counted));
+  const auto is_wanted = [&] { return !source_->IsLost(batch); };
+  if (!is_wanted()) return Aborted("batch {} belongs to another member", batch.id);
+  const WindowFiles names = NamesOf(batch.window.first.value());
+  const FinishedFile finished =
+      FinishFile(std::move(counted), names.FileName(id.number), std::move(bytes));
+  RETURN_IF_ERROR(CheckDirectory());
+  RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
+                                 finished.content.get(), is_wanted));
+  if (id.revision > 0 && destination_->KeepsVersions() && !told_of_versions_.exchange(true)) {
+    warn_(fmt::format("warning: {}", kKeptVersionsWarning));
+  }
+  const ExportedFile& file = finished.file;
+  if (file.events > 0) CountColumns(columns, names.FileName(id.number));
+  counts_.files += file.events > 0 ? 1 : 0;
+  counts_.events += file.events;
+  counts_.bytes += file.bytes;
+  counts_.damaged += file.damaged;
+  return EncodeExportedFile(file);
+}
+
+StatusOr<std::string> Exporter::MakeManifest(const ExportBatch& batch) {
+  std::vector<ExportedFile> files;
+  for (const std::string& result : batch.results) {
+    ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));
+    files.push_back(std::move(file));
+  }
+  RETURN_IF_ERROR(CheckDirectory());
+  ASSIGN_OR_RETURN(const std::vector<std::string> missing,
+                   files_.PutManifest(NamesOf(batch.window.first.value()), std::move(files),
+                                      [&] { return !source_->IsLost(batch); }));
+  NoteMissing(missing);
+  return batch.digest;
+}
+
+StatusOr<std::set<std::uint64_t>> Exporter::WindowsOf(const EpochRange& range) {
+  std::set<std::uint64_t> windows;
+  RETURN_IF_ERROR(source_->ForEachEpoch(
+      range, [&](Epoch epoch) { windows.insert(settings_.group.WindowOf(epoch.value())); }));
+  return windows;
+}
+
+Status Exporter::CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range) {
+  for (; !windows->empty(); windows->erase(windows->begin())) {
+    const WindowFiles names = NamesOf(*windows->begin());
+    ASSIGN_OR_RETURN(const std::vector<std::string> missing, files_.FindMissing(names));
+    if (missing.empty()) continue;
+    // The events may have been deleted, or have expired, before the group came to them.
+    ASSIGN_OR_RETURN(const std::set<std::uint64_t> still,
+                     WindowsOf({.first = std::max(range.first, names.window.first),
+                                .limit = std::min(range.limit, names.window.limit)}));
+    if (!still.empty()) NoteMissing(missing);
+  }
+  return OkStatus();
+}
+
+Status Exporter::CheckLastWindow() {
+  ASSIGN_OR_RETURN(const std::optional<EpochRange> last, FindLastWindow());
+  if (!last) return OkStatus();
+  std::set<std::uint64_t> windows = {settings_.group.WindowOf(last->first.value())};
+  return CheckWindows(&windows, *last);
+}
+
+StatusOr<std::optional<EpochRange>> Exporter::FindLastWindow() {
+  ASSIGN_OR_RETURN(const Epoch until, source_->WrittenUntil());
+  const Group& group = settings_.group;
+  std::uint64_t limit = group.WindowOf(until.value());
+  // Each step goes twice as far back, so a quiet bucket costs few lists and a busy one a short one.
+  for (std::uint64_t back = group.window; limit > group.since; back *= 2) {
+    const EpochRange range = EpochsFrom(limit - std::min(back, limit - group.since), limit);
+    ASSIGN_OR_RETURN(const std::set<std::uint64_t> windows, WindowsOf(range));
+    if (!windows.empty()) {
+      const std::uint64_t last = *windows.rbegin();
+      return EpochsFrom(std::max(last, group.since), last + group.window);
+    }
+    limit = range.first.value();
+  }
+  return std::nullopt;
+}
+
+void Exporter::NoteMissing(const std::vector<std::string>& paths) {
+  const std::lock_guard lock(mutex_);
+  if (missing_.size() < kMaxMissingPaths) missing_.insert(paths.begin(), paths.end());
+}
+
+std::string Exporter::MissingFiles() const {
+  const std::lock_guard lock(mutex_);
+  return missing_.empty() ? "" : files_.ExplainMissing(missing_);
+}
+
+}  // namespace carillon

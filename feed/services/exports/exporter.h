@@ -1,0 +1,104 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "feed/groups/group.h"
+#include "feed/services/destination/destination.h"
+#include "feed/services/exports/event_file.h"
+#include "feed/services/exports/export_files.h"
+#include "feed/services/exports/export_source.h"
+#include "feed/services/exports/parquet_events.h"
+
+namespace carillon {
+
+struct ExportSettings {
+  Group group;
+  std::string cluster;  // its id
+  EventFile::Compression packing = EventFile::Compression::kZstd;
+  // The files are Parquet with these further columns; `packing` and `with_key` do not count then.
+  std::optional<std::vector<ExportColumn>> parquet = {};
+  bool with_key = false;   // as EventLines
+  bool is_new = false;     // as ExportFiles::Options
+  bool overwrite = false;  // likewise
+};
+
+// What was done so far.
+struct ExportCounts {
+  std::atomic<std::uint64_t> files{0};
+  std::atomic<std::uint64_t> events{0};
+  std::atomic<std::uint64_t> bytes{0};
+  std::atomic<std::uint64_t> damaged{0};  // chunks that are left out
+};
+
+// Makes files of the batches of a group (Group::files), and compares the destination with what the
+// group has written. A batch is one file, whoever makes it and however often.
+//
+// UNAVAILABLE: try again. FAILED_PRECONDITION: the destination refuses, or ExportFiles does.
+// Threads: any, at once.
+class Exporter {
+ public:
+  using Warn = std::function<void(const std::string&)>;
+  // `source` and `destination` outlive it. `warn` prints a line for the user.
+  Exporter(ExportSettings settings, ExportSource* source, Destination* destination, Warn warn);
+
+  // Call it first. Refuses a blank directory (IsBlankDirectory) to which the group has written,
+  // unless `range` asks for written windows again and the export has never been a service.
+  Status CheckStart(const std::optional<EpochRange>& range);
+  // As ExportFiles::CheckOwner. Like each write, it refuses a directory that has become blank.
+  Status CheckOwner();
+  // Waits a moment for a batch, and makes its file. False: there was none.
+  StatusOr<bool> ExportOne();
+
+  // The first seconds of the windows of `range` that have events now.
+  StatusOr<std::set<std::uint64_t>> WindowsOf(const EpochRange& range);
+  // Looks for the files of `windows`, which WindowsOf(range) returned before they were exported.
+  // Takes out each window that it has checked.
+  Status CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range);
+  // Looks for the files of the last window that a service has written.
+  Status CheckLastWindow();
+
+  const ExportCounts& counts() const { return counts_; }
+  // Which of the export's files were found missing, and what to do; empty: none.
+  std::string MissingFiles() const;
+  // A sentence for each Parquet column that had values of another type, or no values at all, in the
+  // files that were written so far.
+  std::vector<std::string> ColumnWarnings() const;
+
+ private:
+  StatusOr<bool> ExpectsFiles(const std::optional<EpochRange>& range);
+  Status CheckDirectory();
+  // The part from `since` on of the last window with events that a service has written.
+  StatusOr<std::optional<EpochRange>> FindLastWindow();
+  WindowFiles NamesOf(std::uint64_t window) const;
+  StatusOr<std::string> MakeFile(const ExportBatch& batch);
+  // These two count in `file`, and return its bytes.
+  StatusOr<Bytes> ReadAsLines(const ExportBatch& batch, ExportedFile* file);
+  StatusOr<Bytes> ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+                                std::vector<ColumnCounts>* columns);
+  void CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path);
+  StatusOr<std::string> MakeManifest(const ExportBatch& batch);
+  void CheckKeyParts(const ChunkKey& key, ByteSpan events);
+  void NoteMissing(const std::vector<std::string>& paths);
+
+  const ExportSettings settings_;
+  ExportSource* const source_;
+  Destination* const destination_;
+  const Warn warn_;
+  ExportFiles files_;
+  ExportCounts counts_;
+  std::atomic<bool> told_of_keys_{false};
+  std::atomic<bool> told_of_versions_{false};
+  std::atomic<bool> expects_files_{false};  // a blank directory is an error
+  mutable std::mutex mutex_;                // guards what follows
+  std::set<std::string> missing_;
+  std::vector<ColumnCounts> column_counts_;  // of settings_.parquet; empty before the first file
+};
+
+}  // namespace carillon

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "feed/services/destination/destination.h"
+#include "feed/services/exports/event_file.h"
+#include "feed/services/exports/window_files.h"
+
+namespace carillon {
+
+struct FinishedFile {
+  ExportedFile file;
+  std::unique_ptr<FileContent> content;  // null: it has no events
+};
+// Completes `file` with its name and with what `bytes` say, which are to be stored as `path`.
+FinishedFile FinishFile(ExportedFile file, const std::string& path, Bytes bytes);
+
+// Ends `events`, stores them as `path`, and says what is there. A file without events is removed:
+// all of its events were deleted. `damaged`: chunks that it lacks. Errors: as Destination::Put.
+StatusOr<ExportedFile> StoreEvents(EventFile* events, const std::string& path,
+                                   std::uint64_t damaged, bool late, Destination* destination,
+                                   const Destination::IsWanted& is_wanted);
+
+}  // namespace carillon

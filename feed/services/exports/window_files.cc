@@ -1,0 +1,160 @@
+#include "feed/services/exports/window_files.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include <fmt/chrono.h>
+#include <simdjson.h>
+
+#include "base/hash.h"
+#include "base/text/json_writer.h"
+
+namespace carillon {
+namespace {
+
+std::string LengthText(std::uint64_t seconds) {
+  constexpr std::uint64_t kMinute = 60;
+  constexpr std::uint64_t kHour = 3600;
+  if (seconds % kHour == 0) return fmt::format("{}h", seconds / kHour);
+  if (seconds % kMinute == 0) return fmt::format("{}m", seconds / kMinute);
+  return fmt::format("{}s", seconds);
+}
+
+std::chrono::sys_seconds TimeOf(Epoch epoch) {
+  return std::chrono::sys_seconds(std::chrono::seconds(epoch.value()));
+}
+
+std::string IsoText(Epoch epoch) {
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(TimeOf(epoch)));
+}
+
+void AppendFile(const ExportedFile& file, JsonWriter* json) {
+  json->BeginObject().Field("name", file.name).Field("events", file.events);
+  json->Field("bytes", file.bytes).Field("raw_bytes", file.raw_bytes);
+  json->Field("sha256", file.sha256).Key("late").Bool(file.late);
+  if (file.damaged > 0) json->Field("damaged_chunks", file.damaged);
+  if (file.unfit > 0) json->Field("unfit_values", file.unfit);
+  json->EndObject();
+}
+
+std::optional<ExportedFile> ExportedFileOf(
+    const simdjson::simdjson_result<simdjson::dom::element>& object) {
+  ExportedFile file;
+  std::string_view name;
+  std::string_view sha256;
+  if (object["name"].get(name) != simdjson::SUCCESS ||
+      object["events"].get(file.events) != simdjson::SUCCESS ||
+      object["bytes"].get(file.bytes) != simdjson::SUCCESS ||
+      object["raw_bytes"].get(file.raw_bytes) != simdjson::SUCCESS ||
+      object["sha256"].get(sha256) != simdjson::SUCCESS ||
+      object["late"].get(file.late) != simdjson::SUCCESS) {
+    return std::nullopt;
+  }
+  if (object["damaged_chunks"].get(file.damaged) != simdjson::SUCCESS) file.damaged = 0;
+  if (object["unfit_values"].get(file.unfit) != simdjson::SUCCESS) file.unfit = 0;
+  file.name = name;
+  file.sha256 = sha256;
+  return file;
+}
+
+}  // namespace
+
+std::string WindowFiles::Subject() const {
+  constexpr std::size_t kLongest = 100;  // a name of a file has 255 bytes at most
+  std::string kind = bucket;
+  if (!types.empty()) kind += "~" + types;
+  for (char& c : kind) c = c == ',' ? '~' : c;
+  if (kind.size() > kLongest) kind = fmt::format("{}~{:016x}", bucket, Hash64(types));
+  return kind;
+}
+
+std::string WindowFiles::Stem() const {
+  const auto time = fmt::gmtime(TimeOf(window.first));
+  return fmt::format("{0:%Y/%m/%d/%H}/{1}-{0:%Y%m%dT%H%M%SZ}-{2}{3}{4}", time, Subject(),
+                     LengthText(window.limit.value() - window.first.value()),
+                     source.empty() ? "" : "-", source);
+}
+
+std::string WindowFiles::FileName(std::uint32_t number) const {
+  return fmt::format("{}-{}.{}{}", Stem(), number, ending == kParquetEnding ? "" : "ndjson.",
+                     ending);
+}
+
+std::string WindowFiles::ManifestName() const {
+  std::string path = Stem() + ".manifest.json";
+  if (ending == kParquetEnding) path.insert(path.rfind('/') + 1, "_");
+  return path;
+}
+
+std::string WindowFiles::PathOf(const std::string& name) const {
+  const std::string stem = Stem();
+  return stem.substr(0, stem.rfind('/') + 1) + name;
+}
+
+std::string WindowFiles::OwnerName() const {
+  return fmt::format("_{}.manifest", Subject());
+}
+
+std::string EncodeExportedFile(const ExportedFile& file) {
+  JsonWriter json;
+  AppendFile(file, &json);
+  return json.Take();
+}
+
+StatusOr<ExportedFile> DecodeExportedFile(std::string_view text) {
+  simdjson::dom::parser parser;
+  std::optional<ExportedFile> file = ExportedFileOf(parser.parse(text));
+  if (!file) return DataLoss("malformed record of an exported file: {}", text.substr(0, 100));
+  return *std::move(file);
+}
+
+StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text) {
+  simdjson::dom::parser parser;
+  const auto object = parser.parse(text);
+  std::vector<ExportedFile> files;
+  for (const bool is_missing : {false, true}) {
+    simdjson::dom::array entries;
+    if (object[is_missing ? "missing" : "files"].get(entries) != simdjson::SUCCESS) {
+      if (is_missing) break;
+      return DataLoss("malformed manifest");
+    }
+    for (const simdjson::dom::element entry : entries) {
+      std::optional<ExportedFile> file = ExportedFileOf(simdjson::dom::element(entry));
+      // A name is never a path: it may come from anybody who can write to the destination.
+      if (!file || file->name.find('/') != std::string::npos) return DataLoss("malformed manifest");
+      file->is_missing = is_missing;
+      files.push_back(*std::move(file));
+    }
+  }
+  return files;
+}
+
+std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files) {
+  std::uint64_t events = 0;
+  std::uint64_t bytes = 0;
+  for (const ExportedFile& file : files) {
+    if (file.is_missing) continue;
+    events += file.events;
+    bytes += file.bytes;
+  }
+  JsonWriter json;
+  json.BeginObject().Field("bucket", window.bucket).Field("types", window.types);
+  if (!window.source.empty()) json.Field("source", window.source);
+  if (window.with_key) json.Key("with_key").Bool(true);
+  json.Field("from", IsoText(window.window.first)).Field("to", IsoText(window.window.limit));
+  json.Field("events", events).Field("bytes", bytes).Key("files").BeginArray();
+  for (const ExportedFile& file : files) {
+    if (file.events > 0 && !file.is_missing) AppendFile(file, &json);
+  }
+  if (std::ranges::any_of(files, &ExportedFile::is_missing)) {
+    json.EndArray().Key("missing").BeginArray();
+    for (const ExportedFile& file : files) {
+      if (file.is_missing) AppendFile(file, &json);
+    }
+  }
+  return json.EndArray().EndObject().Take() + "\n";
+}
+
+}  // namespace carillon

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "feed/services/graphite/protocol.h"
+
+namespace carillon {
+
+// Graphite's carbon daemon, which never answers. Threads: one caller at a time.
+class Carbon {
+ public:
+  // `address`: HOST:PORT. It connects when there is something to send.
+  static std::unique_ptr<Carbon> Open(std::string address, bool pickle);
+  virtual ~Carbon() = default;
+
+  // UNAVAILABLE: some of the points may not have arrived.
+  virtual Status Send(const std::vector<GraphitePoint>& points) = 0;
+  // Whether a connection has broken since the last call. Carbon may have lost what it was sent
+  // last.
+  virtual bool TakeBreak() = 0;
+};
+
+}  // namespace carillon

@@ -1,0 +1,109 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/model/epoch_set.h"
+#include "feed/services/graphite/carbon.h"
+#include "feed/services/graphite/graphite_source.h"
+#include "feed/services/graphite/series.h"
+
+namespace carillon {
+
+// Sends the recent values of a view to carbon, and from then on each value that changes, of any
+// age.
+//
+// It queries only the bins of the seconds that the change log names. After a gap in the log it
+// queries the hours whose tokens differ. Without the log of the whole cluster, or without the right
+// to read it, it queries the recent bins at each step, and says so.
+//
+// Carbon cannot delete a value. When a deletion empties a group, its counts and sums are set to 0.
+//
+// It takes the time as an argument, and waits only in its source and in carbon. One caller at a
+// time. Memory: kMaxRemembered points, or those of the recent bins if they are more.
+class GraphiteSender {
+ public:
+  static constexpr std::size_t kMaxRemembered = 200'000;
+
+  struct Options {
+    std::string view;
+    std::string paths;  // as SeriesOf
+    // Prints a line for the user.
+    std::function<void(const std::string&)> warn;
+  };
+  // `source` and `carbon` outlive it.
+  GraphiteSender(Options options, GraphiteSource* source, Carbon* carbon);
+
+  // Sends the values from the second `recent` on, and follows nothing. Returns how many.
+  StatusOr<std::size_t> SendRecent(Epoch recent);
+  // Sends what has changed since the last step; the first step sends the recent values. After an
+  // error the next step catches up. INVALID_ARGUMENT: it will not get better.
+  Status Step(Epoch recent, Epoch now);
+
+  // The last step left work for the next one.
+  bool is_behind() const { return !pending_.empty(); }
+  // Several numbers had one path and second, and carbon got only one of them.
+  bool has_shared_path() const { return has_shared_path_; }
+
+ private:
+  struct Sent {
+    double value = 0;
+    bool is_total = false;
+    bool is_sure = true;  // false: carbon may have lost it
+  };
+  using Bin = std::map<std::string, Sent>;  // by path
+  using Bins = std::map<std::uint64_t, Bin>;
+
+  // All of this is of one definition of the view.
+  struct Following {
+    std::string cursor;       // of the events' bucket
+    std::string view_cursor;  // of the view's own
+    std::optional<GraphiteSource::Tokens> tokens;
+    std::optional<GraphiteSource::Tokens> next_tokens;
+    Epoch tokens_at;
+    bool has_begun = false;
+    bool needs_recent = true;
+    bool is_denied = false;  // the user may not read the events' bucket
+    // The changes of the last one or two periods. The view may store them only later, and carbon
+    // may lose them.
+    EpochSet lately;
+    EpochSet earlier;
+    Epoch period_began;
+    std::optional<Epoch> known_from;  // sent_ has every point of the bins from here on
+  };
+
+  Status ReadSeries();
+  Status FollowEvents(Epoch now);
+  Status CompareTokens(Epoch now, bool has_gap);
+  Status FollowView();
+  void NoteChange(const EpochRange& range);
+  void HandleBreak(Epoch recent);
+  EpochRange NextRange() const;
+  EpochRange BinsOver(const EpochRange& range) const;
+  StatusOr<std::size_t> SendRange(const EpochRange& range);
+  Bins BinsOf(const std::vector<ViewRow>& rows);
+  Status HandleVanished(const EpochRange& range, Bins* fresh);
+  void Forget(Epoch recent);
+  void WarnOnce(const std::string& text);
+
+  const Options options_;
+  GraphiteSource* const source_;
+  Carbon* const carbon_;
+  std::string select_;
+  Series series_;
+  Following following_;
+  EpochSet pending_;  // seconds whose bins are to be queried
+  std::uint64_t bins_per_query_;
+  Bins sent_;
+  std::size_t sent_count_ = 0;
+  bool has_shared_path_ = false;
+  std::set<std::string> warned_;
+};
+
+}  // namespace carillon

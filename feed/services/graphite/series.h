@@ -1,0 +1,45 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "feed/services/graphite/protocol.h"
+
+// What the rows of a view are to Graphite. Pure.
+namespace carillon {
+
+struct Series {
+  std::string bucket;             // of the view's events
+  std::string query;              // for the rows whose time is from the second $1 up to $2
+  std::size_t time = 0;           // the column
+  std::uint64_t bin_seconds = 1;  // of the time; at most
+  std::vector<std::string> names;
+  std::vector<std::size_t> keys;    // columns that tell groups apart: parts of the paths
+  std::vector<std::size_t> values;  // aggregates
+  std::vector<bool> is_total;       // by column: a count or a sum, which is 0 without events
+  std::string paths;                // with {names}
+};
+
+// `select`: the view's SQL. `paths`: empty, or a template. INVALID_ARGUMENT: the template would
+// give different numbers one path.
+StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
+                          const std::string& paths);
+
+// A value of a row. A time counts in seconds since 1970.
+struct ViewCell {
+  std::string text;
+  std::optional<double> number;  // nullopt: a string, or null
+};
+using ViewRow = std::vector<ViewCell>;
+
+struct SeriesPoint {
+  GraphitePoint point;
+  bool is_total = false;
+};
+// Requires: each row has a cell for each of series.names.
+std::vector<SeriesPoint> PointsOf(const std::vector<ViewRow>& rows, const Series& series);
+
+}  // namespace carillon

@@ -1,0 +1,126 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/model/epoch_set.h"
+#include "feed/services/copy/bandwidth.h"
+#include "feed/services/copy/copier.h"
+
+namespace carillon {
+
+struct ReplicationOptions {
+  std::string dc;
+  Epoch since = {};
+  std::optional<std::uint64_t> source_removed_at = {};  // as of CopyOptions
+  std::uint64_t writer = 0;                             // of its seals, below Seal::kMarks
+  std::uint64_t bytes_per_second = 0;                   // of values; 0: no limit
+};
+
+struct ReplicationProgress {
+  // The target has what the source had in this second of the wall clock; 0: not yet.
+  std::uint64_t current_at = 0;
+  Epoch complete_to = {};  // what it has sealed
+  std::uint64_t pending_hours = 0;
+  std::uint64_t pending_bytes = 0;  // of the values that it knows to be missing
+  Status left_out;                  // why a chunk is still missing; OK: none is
+};
+
+// Keeps one dc of a bucket in a target equal to that of a source. It takes turns between two lanes:
+//
+//   new seconds   the seconds after the sealed ones, four times a second
+//   backlog       one slice of: seconds with late commits, or else seconds that hold back the seal,
+//                 or else hours whose tokens have changed; each newest first
+//
+// It is a writer of the dc in the target, and seals the source's watermark when it has copied all
+// seconds up to it. A second counts only if it was listed after the watermark had passed it.
+// Design: docs/design/0023-copier.md.
+//
+// It reaches the outside only through its sides and its clock, so the simulator runs it.
+// Threads: one caller at a time.
+class Replicator {
+ public:
+  static constexpr Duration kNewSecondsEvery = std::chrono::milliseconds(250);
+  static constexpr Duration kChangesEvery = std::chrono::seconds(1);
+  static constexpr Duration kTokensEvery = std::chrono::seconds(10);
+  static constexpr Duration kRepeatSealEvery = std::chrono::seconds(20);
+  // Seconds that are older belong to the backlog.
+  static constexpr std::uint64_t kNewSeconds = 10;
+
+  // The sides and the clock outlive it.
+  Replicator(CopySide* source, CopySide* target, const Clock* clock, ReplicationOptions options);
+
+  // Works for about a second at most, and returns how long to wait before the next call. After an
+  // error, call it again. The errors are those of Copier.
+  StatusOr<Duration> Step();
+  // Seals what has become complete, or repeats the seal, so that the target goes on waiting for the
+  // dc. Call it after each Step, also after a failed one. It does not need the source.
+  Status Seal();
+
+  ReplicationProgress progress() const;
+  const CopyTotals& totals() const { return copier_.totals(); }
+
+ private:
+  // A range that is being copied, a page at a time.
+  struct Lane {
+    EpochRange rest = {};  // not compared yet
+    std::optional<CopyPlan> plan = {};
+    std::optional<Epoch> mark = {};               // the source's watermark before `plan` was listed
+    std::optional<HourSchedule::Task> task = {};  // if the range is its hour
+    bool is_whole = true;
+    bool has_copied = false;
+
+    bool is_idle() const { return !plan && rest.first >= rest.limit; }
+  };
+
+  Status ReadTargetMark();
+  Status ReadTokens();
+  Status ReadChanges();
+  Status CopyNewSeconds();
+  // False: there is nothing to do.
+  StatusOr<bool> CopyBacklog();
+  void ChooseBacklog();
+  Status Advance(Lane* lane);
+  Status ApplySlice(CopyPlan* plan);
+  // The seconds before it are verified.
+  Epoch VerifiedLimit() const;
+  // The seconds that hold back the seal, and are not new any more.
+  EpochSet Unverified() const;
+  bool IsCurrent() const;
+  std::uint64_t NowSeconds() const { return WallSeconds(clock_->WallNow()); }
+
+  CopySide* const source_;
+  CopySide* const target_;
+  const Clock* const clock_;
+  const ReplicationOptions options_;
+  Copier copier_;
+  HourSchedule hours_;
+  Bandwidth bandwidth_;
+  std::uint64_t slice_bytes_;
+
+  std::optional<Epoch> source_mark_;
+  bool is_source_idle_ = false;
+  std::optional<Epoch> target_mark_;  // as last read; 0: it has none
+  EpochSet verified_;                 // the target has all that the watermark promises of them
+  EpochSet late_;                     // changed at the source, and not compared since
+  EpochSet resting_;                  // a chunk was left out: not before the next tokens
+  std::string cursor_;                // of the source's changes
+  Lane new_;
+  Lane backlog_;
+  std::uint64_t new_began_ = 0;  // when `new_` began, by the wall clock
+  std::uint64_t current_at_ = 0;
+  Epoch sealed_;
+
+  bool has_tokens_ = false;
+  bool has_tokens_after_mark_ = false;
+  bool is_backlogs_turn_ = false;
+  Instant new_at_ = Instant::min();
+  Instant changes_at_ = Instant::min();
+  Instant tokens_at_ = Instant::min();
+  Instant hours_at_ = Instant::min();  // until then, comparisons in vain have used up their time
+  Instant seal_at_ = Instant::min();
+};
+
+}  // namespace carillon

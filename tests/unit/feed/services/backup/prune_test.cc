@@ -1,0 +1,278 @@
+#include "feed/services/backup/prune.h"
+
+#include <map>
+#include <mutex>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/checksum.h"
+#include "base/chunk/dictionary.h"
+#include "feed/services/backup/backup_side.h"
+#include "tests/unit/server/access/set_clock.h"
+
+namespace carillon::backup {
+namespace {
+
+// Files in memory. After `changes_left` changes it refuses all others, as if its user were killed.
+class MemoryDestination final : public Destination {
+ public:
+  std::map<std::string, Bytes> files;
+  std::set<std::string> garbled_once;
+  int changes_left = std::numeric_limits<int>::max();
+
+  Status Check() override { return OkStatus(); }
+  const std::string& place() const override { return place_; }
+  Status Put(const std::string& name, const FileContent&, const IsWanted&) override {
+    ADD_FAILURE() << name << " may have been replaced";
+    return OkStatus();
+  }
+  Status Create(const std::string& name, const FileContent& content, const IsWanted&) override {
+    const std::lock_guard lock(mutex_);
+    if (--changes_left < 0) return Aborted("killed");
+    EXPECT_TRUE(files.emplace(name, content.bytes()).second) << name;
+    return OkStatus();
+  }
+  Status Remove(const std::string& name) override {
+    const std::lock_guard lock(mutex_);
+    if (--changes_left < 0) return Aborted("killed");
+    files.erase(name);
+    return OkStatus();
+  }
+  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
+    const std::lock_guard lock(mutex_);
+    if (!files.contains(name)) return std::nullopt;
+    if (garbled_once.erase(name) > 0) return Bytes("<Error/>");
+    return files[name].substr(std::min(range.offset, files[name].size()), range.length);
+  }
+  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string&) override {
+    return Unimplemented("not needed");
+  }
+  StatusOr<FilePage> List(const FileQuery& query) override {
+    const std::lock_guard lock(mutex_);
+    FilePage page;
+    for (const auto& [name, bytes] : files) {
+      if (!name.starts_with(query.prefix)) continue;
+      const std::size_t slash = name.find('/', query.prefix.size());
+      if (query.is_shallow && slash != std::string::npos) {
+        page.directories.push_back(name.substr(0, slash + 1));
+      } else {
+        page.files.push_back({name, bytes.size()});
+      }
+    }
+    return page;
+  }
+
+ private:
+  const std::string place_ = "memory";
+  std::mutex mutex_;
+};
+
+class PruneTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kHour = 400'000;
+  static constexpr std::uint64_t kStart = (kHour + 3) * kHourSeconds;
+
+  PruneTest() {
+    SetTime(kStart);
+    EXPECT_EQ(repository_.Claim(Uuid{{1}}), OkStatus());
+    SaveState({{"shop", {}}});
+  }
+
+  void SetTime(std::uint64_t seconds) {
+    clock_.passed += WallTime(std::chrono::seconds(seconds)) - clock_.WallNow();
+  }
+
+  void SaveState(std::map<std::string, BucketProperties> buckets) {
+    const SeenState seen{
+        .cluster = {}, .version = {}, .buckets = std::move(buckets), .accounts = {}};
+    state_ = *NextState(state_, seen, {}, repository_.Now());
+    EXPECT_EQ(repository_.WriteState(repository_.NewId({}), state_), OkStatus());
+  }
+
+  static ChunkKey KeyOf(std::uint64_t number) {
+    return {Epoch(kHour * kHourSeconds), "1", "c", "WEB", "", number};
+  }
+
+  // As a copier does after it has compared. Three values fill a pack.
+  static Status Save(BackupSide* side, const std::vector<std::uint64_t>& added,
+                     const std::vector<std::uint64_t>& removed = {}) {
+    RETURN_IF_ERROR(side->Open(kHour).status());
+    Commit commit{.bucket = "shop", .epoch = KeyOf(0).epoch, .dc = "1"};
+    for (const std::uint64_t number : added) {
+      const Bytes value = fmt::format("<value {}>", number);
+      commit.chunks.push_back({KeyOf(number), 1, 9, 9, Crc32c(value)});
+      side->StartPut(commit.chunks.back(), SharedBytes(value));
+    }
+    for (const std::uint64_t number : removed) commit.chunks.push_back(RemovalLine(KeyOf(number)));
+    for (const Status& put : side->FinishPuts()) RETURN_IF_ERROR(put);
+    RETURN_IF_ERROR(side->CommitAll({commit}).front());
+    return side->FinishHour(kHour, "token");
+  }
+
+  // The values that a restore would read.
+  std::string Listed() {
+    BackupSide side(&repository_, nullptr, kShop);
+    std::string values;
+    const SidePage page = *side.ListSeconds(EpochsOfHour(kHour), {}, CopySide::Detail::kLines);
+    if (page.seconds.empty()) return values;
+    EXPECT_EQ(side.ReadValues(page.seconds[0].chunks,
+                              [&](std::size_t, const StatusOr<SharedBytes>& value) {
+                                if (value.ok()) values += value->view()[7];
+                                return value.status();
+                              }),
+              OkStatus());
+    return values;
+  }
+
+  int CountCopies(int number) const {
+    return static_cast<int>(std::ranges::count_if(destination_.files, [&](const auto& file) {
+      return file.second.find(fmt::format("<value {}>", number)) != Bytes::npos;
+    }));
+  }
+
+  std::vector<Damage> FindDamage() {
+    return Verify(&repository_, "", true, PruneOptions().progress)->damage;
+  }
+
+  StatusOr<Pruned> PruneAt(std::uint64_t now, std::uint64_t keep = 0) {
+    SetTime(now);
+    return Prune(&repository_, {.rules = {.now = now, .keep = keep}});
+  }
+
+  const BucketLife kShop{"shop", 1};
+  SetClock clock_;
+  MemoryDestination destination_;
+  Repository repository_{&destination_, &clock_, Duration(0)};
+  PackWriter packs_{&repository_, 8 + 3 * 9};
+  BackupSide side_{&repository_, &packs_, kShop};
+  SavedState state_;
+};
+
+TEST_F(PruneTest, APassThatFailsAtAnyWriteLeavesAllOfItsCommitOrNone) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  const auto before = destination_.files;
+  for (int changes = 0;; ++changes) {
+    destination_.files = before;
+    destination_.changes_left = changes;
+    const Status saved = Save(&side_, {2, 3, 4, 5}, {1});
+    (void)side_.Flush();  // as after any error
+    EXPECT_EQ(Listed(), changes < 3 ? "1" : "2345") << changes;
+    EXPECT_EQ(FindDamage(), std::vector<Damage>());
+    if (saved.ok()) break;
+  }
+}
+
+TEST_F(PruneTest, ErasesEveryCopyOfADeletedValueHoweverOftenItIsKilled) {
+  BackupSide rival(&repository_, &packs_, kShop);
+  ASSERT_EQ(Save(&side_, {1, 2, 3, 4}), OkStatus());
+  ASSERT_EQ(Save(&rival, {2, 5}), OkStatus());
+  ASSERT_EQ(Save(&side_, {6}, {2}), OkStatus());
+  ASSERT_TRUE(PruneAt(kStart + 1).ok());
+  ASSERT_EQ(CountCopies(2), 1);
+  ASSERT_EQ(Save(&rival, {2}), OkStatus());
+  const auto before = destination_.files;
+  for (int changes = 0;; ++changes) {
+    destination_.files = before;
+    destination_.changes_left = changes;
+    const bool is_done = PruneAt(kStart + 8 * kDaySeconds).ok();
+    destination_.changes_left = 1000;
+    EXPECT_EQ(Listed(), "13456") << changes;
+    EXPECT_EQ(FindDamage(), std::vector<Damage>()) << changes;
+    ASSERT_TRUE(PruneAt(kStart + 10 * kDaySeconds).ok());
+    EXPECT_EQ(Listed(), "13456") << changes;
+    for (int number = 1; number <= 6; ++number) EXPECT_EQ(CountCopies(number), number != 2);
+    EXPECT_EQ(repository_.ListHours(kShop)->at(kHour).Token(), "token");
+    if (is_done) break;
+  }
+}
+
+TEST_F(PruneTest, LeavesThePacksOfARunningPassWhichGivesUpBeforeTheyGo) {
+  ASSERT_TRUE(side_.Open(kHour).ok());
+  Commit commit{.bucket = "shop", .epoch = KeyOf(0).epoch, .dc = "1"};
+  for (std::uint64_t number = 1; number <= 7; ++number) {
+    commit.chunks.push_back({KeyOf(number), 1, 9, 9, 0});
+    side_.StartPut(commit.chunks.back(), SharedBytes(fmt::format("<value {}>", number)));
+  }
+  ASSERT_EQ(side_.CommitAll({commit}).front(), OkStatus());
+  ASSERT_TRUE(packs_.Finish().ok());
+  ASSERT_TRUE(PruneAt(kStart + kDaySeconds - 1).ok());
+  EXPECT_EQ(CountCopies(1), 1);
+  ASSERT_TRUE(PruneAt(kStart + kDaySeconds).ok());
+  EXPECT_EQ(CountCopies(1), 0);
+  EXPECT_EQ(side_.Flush().code(), StatusCode::kAborted);
+  EXPECT_EQ(Listed(), "");
+}
+
+TEST_F(PruneTest, AHalfRemovedHourIsDamagedAndNotAnEarlierOne) {
+  ASSERT_EQ(Save(&side_, {1, 2}), OkStatus());
+  ASSERT_EQ(Save(&side_, {}, {1}), OkStatus());
+  destination_.changes_left = 1;
+  ASSERT_FALSE(PruneAt(kStart + 9 * kDaySeconds, /*keep=*/1).ok());
+  EXPECT_THAT(FindDamage(), testing::SizeIs(1));
+  destination_.changes_left = 1000;
+  EXPECT_EQ(PruneAt(kStart + 9 * kDaySeconds, /*keep=*/1)->expired_hours, 1);
+  EXPECT_EQ(destination_.files.size(), 3);  // the identity, and a state with its receipt
+}
+
+TEST_F(PruneTest, KeepsARemovedBucketAsLongAsDeletedEvents) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  SetTime(kStart + 10);
+  SaveState({});
+  ASSERT_TRUE(PruneAt(kStart + 9 + 7 * kDaySeconds).ok());
+  EXPECT_EQ(CountCopies(1), 1);
+  ASSERT_TRUE(PruneAt(kStart + 10 + 7 * kDaySeconds).ok());
+  EXPECT_EQ(CountCopies(1), 0);
+}
+
+TEST_F(PruneTest, ADamagedNewestStateExpiresNothingByAnOlderTtl) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  SetTime(kStart + 10);
+  SaveState({{"shop", {.ttl_seconds = 0}}});
+  destination_.files.rbegin()->second += "x";
+  const StatusOr<Pruned> pruned = PruneAt(kStart + 30 * kDaySeconds, /*keep=*/1);
+  EXPECT_THAT(pruned->damage, testing::SizeIs(1));
+  EXPECT_EQ(Listed(), "1");
+  EXPECT_EQ(repository_.FindState().status().code(), StatusCode::kDataLoss);
+}
+
+TEST_F(PruneTest, GivesUpNoFileForOneGarbledAnswer) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  const auto before = destination_.files;
+  for (const auto& [name, bytes] : before) {
+    destination_.garbled_once = {name};
+    (void)Prune(&repository_, {.rules = {.now = kStart}, .drops_damage = true});  // it may fail
+    EXPECT_EQ(destination_.files, before) << name;
+  }
+}
+
+TEST_F(PruneTest, AClockThatGoesBackNeverShowsAChunkBesideItsRemainder) {
+  ASSERT_EQ(Save(&side_, {1}), OkStatus());
+  SetTime(kStart + 200);
+  ASSERT_EQ(Save(&side_, {2}, {1}), OkStatus());
+  SetTime(kStart + 100);
+  ASSERT_EQ(Save(&side_, {3}, {2}), OkStatus());
+  const Catalog catalog = repository_.LoadHour({kShop, kHour})->catalog;
+  for (std::uint64_t time = kStart; time < kStart + 300; ++time) {
+    const auto is_listed = [&](const Line& line) { return line.IsListedAt(time); };
+    ASSERT_EQ(std::ranges::count_if(catalog.lines, is_listed), 1) << time;
+  }
+}
+
+TEST(PrunePlanTest, ADictionaryGoesWithTheLastValueThatNeedsIt) {
+  CatalogBuilder builder({{"shop", 1}, 0});
+  const ChunkKey key{Epoch(0), "1", "c", "WEB", "app", 1};
+  builder.Add(key, {.dictionary = 7, .saved_at = 1, .removed_at = 10}, FileId());
+  builder.Add({Epoch(1), "1", "c", "WEB", "", 1},
+              {.dictionary = 7, .saved_at = 1, .removed_at = 20}, FileId());
+  builder.AddDictionary(DictionaryKeyOf(key, "shop", 7), "phrases");
+  Catalog catalog = std::move(builder).Finish();
+  EXPECT_EQ(DropValues({.now = 24, .keep_deleted = 5}, {}, &catalog).deleted_chunks, 1);
+  EXPECT_EQ(catalog.dictionaries.size(), 1);
+  EXPECT_EQ(DropValues({.now = 25, .keep_deleted = 5}, {}, &catalog).deleted_chunks, 1);
+  EXPECT_EQ(catalog.dictionaries.size(), 0);
+  EXPECT_EQ(catalog.lines.size(), 2);  // the removals stay
+}
+
+}  // namespace
+}  // namespace carillon::backup

@@ -1,0 +1,250 @@
+#include "feed/services/copy/copier.h"
+
+#include <gmock/gmock.h>
+
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/dictionary.h"
+#include "base/model/event_origin.h"
+#include "base/random.h"
+#include "tests/unit/feed/services/copy/memory_side.h"
+
+namespace carillon {
+namespace {
+
+class CopierTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kNow = CopyTestClock::kBegin;
+
+  Status Pass() { return copier_.RunPass(&hours_); }
+  ChunkKey Replace(const ChunkKey& key) {
+    source_.Remove(key);
+    return source_.Add(key.epoch.value(), NextChunkNumber(key.number), "rest");
+  }
+
+  CopyTestClock clock_;
+  MemorySide source_;
+  MemorySide target_{"copy"};
+  Copier copier_{&source_, &target_, &clock_, {.source_removed_at = 0}};
+  HourSchedule hours_;
+};
+
+TEST_F(CopierTest, EndsEqualWhicheverCallFailsAndNeverShowsAChunkWithItsRemainder) {
+  const ChunkKey replaced = source_.Add(kNow - 9000, 1);
+  const MemorySide before = source_;
+  const ChunkKey remainder = Replace(replaced);
+  for (std::uint64_t i = 0; i < 12; ++i) source_.Add(kNow - i * 400, 1);
+  for (int failing = 1;; ++failing) {
+    MemorySide target = before;
+    int calls = 0;
+    source_.before_call = target.before_call = [&] {
+      const auto visible = target.Visible();
+      EXPECT_NE(visible.contains(replaced), visible.contains(remainder));
+      return ++calls == failing ? Unavailable("down") : OkStatus();
+    };
+    Copier copier(&source_, &target, &clock_, {});
+    HourSchedule hours;
+    const Status first = copier.RunPass(&hours);
+    ASSERT_EQ(first.ok(), calls < failing);
+    if (first.ok()) break;
+    ASSERT_EQ(copier.RunPass(&hours), OkStatus());
+    ASSERT_EQ(target.Visible(), source_.Visible()) << failing;
+  }
+}
+
+TEST_F(CopierTest, AnIdlePassListsNoSecondAlsoIfTheTargetJoinedAfterADeletion) {
+  Replace(source_.Add(kNow - 9000, 1));
+  ASSERT_EQ(Pass(), OkStatus());
+  source_.listed.clear();
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(source_.listed.size(), 1);  // the digests are equal
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(source_.listed.size(), 1);
+  EXPECT_EQ(source_.bytes_read, 4);
+}
+
+TEST_F(CopierTest, ALostChunkHoldsBackOnlyItsStreamUntilItReturns) {
+  const ChunkKey old = source_.Add(kNow, 1);
+  ASSERT_EQ(Pass(), OkStatus());
+  const ChunkKey lost = Replace(old);
+  const ChunkKey other = source_.Add(kNow, 1, "value", "api");
+  source_.values.erase(lost);
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(other), testing::Key(old)));
+  EXPECT_THAT(ToString(copier_.totals().last_left_out), testing::HasSubstr(ToString(lost)));
+  EXPECT_EQ(hours_.CountIncomplete(), 1);
+  source_.values[lost] = "rest";
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+}
+
+TEST_F(CopierTest, ACommitIsRepeatedWithoutAChunkThatAnotherCopierHasRemoved) {
+  const ChunkKey removed = source_.Add(kNow, 1);
+  const ChunkKey kept = source_.Add(kNow, 2);
+  CopyPlan plan = copier_.Compare(kEveryEpoch).value();
+  target_.Remove(removed);
+  ASSERT_EQ(copier_.Apply(&plan, 100), OkStatus());
+  EXPECT_TRUE(plan.is_whole);
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(kept)));
+}
+
+TEST_F(CopierTest, ADeletionInASourceThatHasLostLaterOnesIsAConflict) {
+  const ChunkKey remainder = Replace(source_.Add(kNow, 1));
+  const MemorySide earlier = source_;
+  Replace(remainder);
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_TRUE(copier_.totals().conflicts.empty());
+  source_.lines = earlier.lines;
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(copier_.totals().conflicts, testing::ElementsAre(remainder));
+}
+
+TEST_F(CopierTest, ALongerChainOfOtherDeletionsIsAConflictUntilTheSourceRepeatsTheTargets) {
+  const auto rewrite = [](MemorySide* side, const ChunkKey& key, const char* lines) {
+    side->Remove(key);
+    return side->Add(kNow, NextChunkNumber(key.number), EncodeChunkValue(lines));
+  };
+  const ChunkKey whole = source_.Add(kNow, 1, EncodeChunkValue("a\nb\nc\nd\n"));
+  ASSERT_EQ(Pass(), OkStatus());
+  const ChunkKey own = rewrite(&target_, whole, "b\nc\nd\n");
+  const ChunkKey other = rewrite(&source_, rewrite(&source_, whole, "a\nc\nd\n"), "a\nd\n");
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(copier_.totals().conflicts, testing::ElementsAre(other));
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(own)));
+
+  for (const char* lines : {"d\n", "a\nb\nc\nd\n"}) {  // a deletion, and then its undoing
+    const ChunkKey next = rewrite(&source_, source_.Visible().begin()->first, lines);
+    ASSERT_EQ(Pass(), OkStatus());
+    EXPECT_TRUE(copier_.totals().conflicts.empty());
+    EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(next)));
+  }
+}
+
+// The events of one chunk are the bits of a number.
+class ChainOfSide {
+ public:
+  static constexpr unsigned kAll = 31;
+  explicit ChainOfSide(MemorySide* side) : side_(side) {}
+
+  unsigned Events() const {
+    unsigned events = 0;
+    for (const auto& [key, value] : side_->Visible()) {
+      const Bytes lines = DecodeChunkValue(value).value();
+      for (const char c : lines) events |= c == '\n' ? 0 : 1U << (c - 'a');
+    }
+    return events;
+  }
+  // As a deletion or its undoing does.
+  void Change(unsigned events) {
+    const auto visible = side_->Visible();
+    ChunkKey key{Epoch(CopyTestClock::kBegin), "1", "cell0", "web", "", 1};
+    if (!visible.empty()) side_->Remove(key = visible.begin()->first);
+    while (side_->lines.contains(RemovalOf(key))) key.number = NextChunkNumber(key.number);
+    if (events == 0) return side_->Remove(key);
+    std::string lines;
+    for (char bit = 0; bit < 5; ++bit) {
+      if ((events >> bit & 1) != 0) lines += {static_cast<char>('a' + bit), '\n'};
+    }
+    side_->Add(key.epoch.value(), key.number, EncodeChunkValue(lines));
+  }
+
+ private:
+  MemorySide* const side_;
+};
+
+TEST_F(CopierTest, FollowsAnyDeletionsAndUndoingsOfTheSourceHoweverManyAPassHasMissed) {
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    Random random(seed);
+    MemorySide source;
+    MemorySide target;
+    ChainOfSide chain(&source);
+    Copier copier(&source, &target, &clock_, {.source_removed_at = 0});
+    chain.Change(ChainOfSide::kAll);
+    for (int step = 0; step < 10; ++step) {
+      const unsigned events = random.Next() % 3 == 0 ? 0 : random.Next() & ChainOfSide::kAll;
+      if (events != chain.Events()) chain.Change(events);
+      if (random.Next() % 2 == 0) continue;
+      ASSERT_EQ(copier.CopyRange(kEveryEpoch).status(), OkStatus());
+      ASSERT_EQ(target.Visible(), source.Visible()) << seed;
+      ASSERT_TRUE(copier.totals().conflicts.empty()) << seed;
+    }
+  }
+}
+
+TEST_F(CopierTest, AfterDeletionsOnBothSidesNoEventReturnsAndOneThatStaysIsAConflict) {
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    Random random(seed);
+    MemorySide source;
+    MemorySide target;
+    ChainOfSide here(&source);
+    ChainOfSide there(&target);
+    here.Change(ChainOfSide::kAll);
+    there.Change(ChainOfSide::kAll);
+    for (int step = 0; step < 5; ++step) {
+      ChainOfSide& chain = random.Next() % 2 == 0 ? here : there;
+      const unsigned events =
+          chain.Events() & (random.Next() % 8 == 0 ? 0 : ~(1U << random.Next() % 5));
+      if (events != chain.Events()) chain.Change(events);
+    }
+    const unsigned before = there.Events();
+    Copier copier(&source, &target, &clock_, {.source_removed_at = 0});
+    ASSERT_EQ(copier.CopyRange(kEveryEpoch).status(), OkStatus());
+    ASSERT_EQ(there.Events() & ~before, 0) << seed;
+    ASSERT_TRUE((there.Events() & ~here.Events()) == 0 || !copier.totals().conflicts.empty())
+        << seed;
+  }
+}
+
+TEST_F(CopierTest, ADictionaryGoesFirstUnderTheTargetsBucket) {
+  // The header of a zstd frame that names the dictionary 9.
+  const ChunkKey chunk = source_.Add(kNow, 1, Bytes("\x28\xb5\x2f\xfd\x21\x09\x01\x09\0\0a", 11));
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_TRUE(target_.lines.empty());
+  source_.dictionaries[DictionaryKeyOf(chunk, "events", 9)] = "words";
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.dictionaries[DictionaryKeyOf(chunk, "copy", 9)], "words");
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+}
+
+TEST_F(CopierTest, CopiesWhatBothKeepAndMoreWhenTheTtlGrows) {
+  source_.Add(kNow - 590, 1);
+  const ChunkKey kept = source_.Add(kNow - 500, 1);
+  target_.properties.ttl_seconds = 600;
+  for (int pass = 0; pass < 2; ++pass) ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(kept)));
+  target_.properties.ttl_seconds = 900;
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+}
+
+TEST_F(CopierTest, RefusesATargetWithSmallerChunks) {
+  source_.Add(kNow, 1);
+  target_.properties.max_chunk_bytes = 1000;
+  EXPECT_THAT(ToString(Pass()), testing::HasSubstr("bucket set copy --max-chunk-bytes 512000"));
+  EXPECT_TRUE(target_.values.empty());
+}
+
+TEST_F(CopierTest, TheRemovalOfTheSourcesBucketRemovesNothingWheneverItBegins) {
+  for (const bool is_created_again : {false, true}) {
+    for (int moment = 1; moment <= 4; ++moment) {
+      MemorySide source;
+      const ChunkKey chunk = source.Add(kNow, 1);
+      MemorySide target = source;
+      source.Add(kNow, 2);
+      int calls = 0;
+      source.before_call = [&] {
+        if (++calls != moment) return OkStatus();
+        source.Remove(chunk);
+        is_created_again ? source.removal_time = kNow : source.properties.max_chunk_bytes = 0;
+        return OkStatus();
+      };
+      HourSchedule hours;
+      const Status pass =
+          Copier(&source, &target, &clock_, {.source_removed_at = 0}).RunPass(&hours);
+      EXPECT_TRUE(IsSourceRemoved(pass)) << moment << ToString(pass);
+      EXPECT_TRUE(target.Visible().contains(chunk));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace carillon

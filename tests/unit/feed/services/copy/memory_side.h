@@ -1,0 +1,157 @@
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/checksum.h"
+#include "base/model/epoch_set.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/second_digest.h"
+#include "base/time/clock.h"
+#include "feed/services/copy/side.h"
+
+namespace carillon {
+
+struct CopyTestClock final : Clock {
+  static constexpr std::uint64_t kBegin = 1'800'001'800;  // the middle of an hour
+  Instant Now() const override { return Instant(passed); }
+  WallTime WallNow() const override { return WallTime(std::chrono::seconds(kBegin) + passed); }
+  Duration passed{};
+};
+
+// A bucket in memory. A key keeps its first value, and a removal wins.
+class MemorySide final : public CopySide {
+ public:
+  explicit MemorySide(std::string name = "events") : name_(std::move(name)) {}
+
+  BucketProperties properties{.ttl_seconds = 0};
+  std::map<ChunkKey, ChunkInfo> lines;
+  std::map<ChunkKey, Bytes> values;
+  std::map<ChunkKey, Bytes> dictionaries;
+  std::map<std::string, Epoch> watermarks;
+  int seals = 0;
+  std::uint64_t removal_time = 0;
+  std::function<Status()> before_call = OkStatus;
+  std::vector<EpochRange> listed;
+  std::uint64_t bytes_read = 0;
+
+  ChunkKey Add(std::uint64_t epoch, std::uint64_t number, const Bytes& value = "value",
+               const std::string& type = "web") {
+    const ChunkKey key{Epoch(epoch), "1", "cell0", type, "", number};
+    values[key] = value;
+    lines[key] = {.key = key,
+                  .events = 1,
+                  .value_bytes = static_cast<std::uint32_t>(value.size()),
+                  .value_crc = Crc32c(value)};
+    return key;
+  }
+  void Remove(const ChunkKey& key) {
+    lines[RemovalOf(key)] = RemovalLine(key);
+    values.erase(key);
+  }
+  // The values of the listed chunks.
+  std::map<ChunkKey, Bytes> Visible() {
+    std::map<ChunkKey, Bytes> visible;
+    for (const auto& [key, line] : lines) {
+      if (!lines.contains(RemovalOf(key))) visible[key] = values.at(key);
+    }
+    return visible;
+  }
+
+  const std::string& bucket() const override { return name_; }
+  StatusOr<BucketProperties> GetProperties() override {
+    RETURN_IF_ERROR(before_call());
+    return properties;
+  }
+  StatusOr<SideHours> ListHours(const EpochRange& /*range*/) override {
+    RETURN_IF_ERROR(before_call());
+    std::map<std::uint64_t, std::size_t> counts;
+    for (const auto& [key, line] : lines) ++counts[key.epoch.value() / kHourSeconds];
+    SideHours hours;
+    for (const auto& [hour, count] : counts) hours.tokens[hour] = std::to_string(count);
+    return hours;
+  }
+  StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& /*filter*/,
+                                 Detail /*detail*/) override {
+    constexpr std::size_t kSecondsOfPage = 5;
+    RETURN_IF_ERROR(before_call());
+    listed.push_back(range);
+    SidePage page{.watermarks = watermarks};
+    for (auto line = lines.lower_bound({.epoch = range.first});
+         line != lines.end() && line->first.epoch < range.limit; ++line) {
+      const ChunkKey& key = line->first;
+      if (page.seconds.empty() || page.seconds.back().epoch != key.epoch) {
+        if (page.seconds.size() == kSecondsOfPage) {
+          page.next_from = key.epoch;
+          break;
+        }
+        page.seconds.push_back({.epoch = key.epoch, .dc = key.dc});
+      }
+      if (IsRemoval(key)) page.seconds.back().removed.push_back(RemovedBy(key));
+      page.seconds.back().chunks.push_back(line->second);
+    }
+    for (SideSecond& one : page.seconds) {
+      LeaveOutRemoved(&one.chunks, &one.removed_crcs);
+      one.digest = DigestOfListed(one.chunks, one.removed);
+    }
+    return page;
+  }
+
+  Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override {
+    for (std::size_t i = 0; i < chunks.size(); ++i) {
+      RETURN_IF_ERROR(before_call());
+      const auto found = values.find(chunks[i].key);
+      bytes_read += chunks[i].value_bytes;
+      RETURN_IF_ERROR(found == values.end() ? take(i, NotFound("lost"))
+                                            : take(i, SharedBytes(found->second)));
+    }
+    return OkStatus();
+  }
+  StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override {
+    if (!dictionaries.contains(key)) return NotFound("no such dictionary");
+    return dictionaries[key];
+  }
+  StatusOr<std::uint64_t> GetRemovalTime() override { return removal_time; }
+
+  StatusOr<std::set<ChunkKey>> ListDictionaries() override {
+    std::set<ChunkKey> keys;
+    for (const auto& [key, bytes] : dictionaries) keys.insert(key);
+    return keys;
+  }
+  Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) override {
+    dictionaries[key] = bytes;
+    return OkStatus();
+  }
+  void StartPut(const ChunkInfo& chunk, SharedBytes value) override {
+    puts_.push_back(before_call());
+    if (puts_.back().ok()) values.try_emplace(chunk.key, value.view());
+  }
+  std::vector<Status> FinishPuts() override { return std::exchange(puts_, {}); }
+  std::vector<Status> CommitAll(const std::vector<Commit>& commits) override {
+    std::vector<Status> results;
+    for (const Commit& commit : commits) {
+      results.push_back(Validate(commit));
+      results.back().Update(before_call());
+      for (const ChunkInfo& line : commit.chunks) {
+        if (IsRemoval(line.key) || !lines.contains(RemovalOf(line.key))) continue;
+        results.back().Update(FailedPrecondition("{}", Message(IsNumberOfRemoved(line.key))));
+      }
+      if (!results.back().ok()) continue;
+      for (const ChunkInfo& line : commit.chunks) lines[line.key] = line;
+      seals += commit.seal ? 1 : 0;
+      if (commit.seal) watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
+    }
+    return results;
+  }
+
+ private:
+  const std::string name_;
+  std::vector<Status> puts_;
+};
+
+}  // namespace carillon

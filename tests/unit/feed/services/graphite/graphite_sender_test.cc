@@ -1,0 +1,178 @@
+#include "feed/services/graphite/graphite_sender.h"
+
+#include <utility>
+
+#include <gmock/gmock.h>
+
+namespace carillon {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+// A view with bins of a minute, its cluster, and carbon.
+class GraphiteSenderTest : public testing::Test, public GraphiteSource, public Carbon {
+ public:
+  static constexpr std::uint64_t kNow = 1'700'002'800;  // a whole hour
+  static constexpr std::uint64_t kOld = kNow - 30 * kDaySeconds;
+
+  StatusOr<std::string> ViewSql(const std::string& /*view*/) override {
+    return "SELECT date_bin('1 min', time) AS t, page, count(*) AS n, max(ms) AS ms FROM events "
+           "GROUP BY 1, 2";
+  }
+  StatusOr<std::vector<ViewRow>> Query(const Series& /*series*/, const EpochRange& range) override {
+    ++queries_;
+    std::vector<ViewRow> rows;
+    for (const auto& [group, count] : counts_) {
+      if (Epoch(group.first) < range.first || Epoch(group.first) >= range.limit) continue;
+      rows.push_back({{"", group.first}, {group.second, {}}, {"", count}, {"", max_ms_}});
+    }
+    return rows;
+  }
+  StatusOr<BucketChanges> ListChanges(const std::string& bucket,
+                                      const std::string& cursor) override {
+    if (bucket == "events") RETURN_IF_ERROR(log_error_);
+    BucketChanges changes = std::exchange(logs_[bucket], {});
+    changes.has_gap = changes.has_gap || cursor.empty();
+    changes.cursor = "on";
+    return changes;
+  }
+  StatusOr<Tokens> ListHours(const std::string& /*bucket*/) override { return tokens_; }
+  StatusOr<bool> HasDeletions(const std::string& /*bucket*/, const EpochRange& range) override {
+    return deleted_.Overlaps(range);
+  }
+  Status Send(const std::vector<GraphitePoint>& points) override {
+    if (is_carbon_down_ && !points.empty()) return Unavailable("carbon is down");
+    for (const GraphitePoint& one : points) {
+      lines_.push_back(fmt::format("{} {} {}", one.path, one.value, kNow - one.epoch));
+    }
+    return OkStatus();
+  }
+  bool TakeBreak() override { return std::exchange(has_broken_, false); }
+
+ protected:
+  // A commit to the second `epoch` leaves `count` events in its bin.
+  void Set(std::uint64_t epoch, const std::string& page, double count) {
+    const std::pair group(epoch / 60 * 60, page);
+    if (count < counts_[group]) deleted_.Add(EpochsFrom(epoch, epoch + 1));
+    counts_[group] = count;
+    if (count == 0) counts_.erase(group);
+    logs_["events"].changed.Add(EpochsFrom(epoch, epoch + 1));
+    tokens_[EpochsOfHour(epoch / kHourSeconds).first] += "x";
+  }
+  // Returns "PATH VALUE AGE" of each point that is sent.
+  std::vector<std::string> Step() {
+    queries_ = 0;
+    EXPECT_EQ(sender_.Step(Epoch(kNow - 120), Epoch(kNow)).ok(), !is_carbon_down_);
+    return std::exchange(lines_, {});
+  }
+  std::vector<std::string> Begin() {
+    logs_.clear();
+    return Step();
+  }
+
+  std::map<std::pair<std::uint64_t, std::string>, double> counts_;
+  std::optional<double> max_ms_;
+  std::map<std::string, BucketChanges> logs_;
+  Status log_error_;
+  Tokens tokens_;
+  EpochSet deleted_;
+  bool is_carbon_down_ = false;
+  bool has_broken_ = false;
+  int queries_ = 0;
+  std::vector<std::string> lines_;
+  std::vector<std::string> warnings_;
+  GraphiteSender sender_{
+      {.view = "v", .paths = "", .warn = [this](const auto& text) { warnings_.push_back(text); }},
+      this,
+      this};
+};
+
+TEST_F(GraphiteSenderTest, SendsTheRecentValuesAndThenQueriesNothing) {
+  Set(kOld, "a", 1);
+  Set(kNow - 60, "a", 2);
+  EXPECT_THAT(Begin(), ElementsAre("v.a.n 2 60"));
+  EXPECT_THAT(Step(), IsEmpty());
+  EXPECT_EQ(queries_, 0);
+  EXPECT_THAT(warnings_, IsEmpty());
+}
+
+TEST_F(GraphiteSenderTest, SendsTheBinOfALateEventOfAnyAge) {
+  Set(kOld - 60, "a", 1);
+  Set(kOld + 60, "a", 1);
+  Begin();
+  Set(kOld + 59, "a", 5);
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 5 2592000"));
+  EXPECT_EQ(queries_, 1);
+}
+
+TEST_F(GraphiteSenderTest, SetsTheCountOfADeletedGroupToZeroOnce) {
+  max_ms_ = 9;
+  Set(kNow - 60, "a", 2);
+  Set(kNow - 60, "b", 2);
+  Begin();
+  Set(kNow - 60, "a", 0);
+  Set(kNow - 60, "b", 1);
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 0 60", "v.b.n 1 60"));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("cannot delete its other values")));
+  Set(kNow - 60, "b", 3);
+  EXPECT_THAT(Step(), ElementsAre("v.b.n 3 60"));
+}
+
+TEST_F(GraphiteSenderTest, KeepsTheValuesOfRowsThatHaveExpired) {
+  Set(kNow - 60, "a", 2);
+  Begin();
+  counts_.clear();
+  Set(kNow - 60, "b", 1);
+  EXPECT_THAT(Step(), ElementsAre("v.b.n 1 60"));
+}
+
+TEST_F(GraphiteSenderTest, SaysThatItCannotCorrectWhatItNeverSent) {
+  Set(kOld, "a", 2);
+  Begin();
+  Set(kOld, "a", 0);
+  EXPECT_THAT(Step(), IsEmpty());
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("does not know which paths")));
+}
+
+TEST_F(GraphiteSenderTest, AfterAGapQueriesTheHoursWhoseTokensDiffer) {
+  Set(kOld - kHourSeconds, "a", 1);
+  Begin();
+  Set(kOld, "a", 4);
+  logs_["events"] = {.has_gap = true};
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 4 2592000"));
+}
+
+TEST_F(GraphiteSenderTest, QueriesAgainWhenTheViewStoresTheHour) {
+  Begin();
+  Set(kOld + 60, "a", 1);
+  Step();
+  counts_[{kOld + 60, "a"}] = 2;
+  logs_["v"].changed.Add(EpochsFrom(kOld, kOld + 1));
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 2 2591940"));
+}
+
+TEST_F(GraphiteSenderTest, SendsWhatChangedWhileCarbonWasDown) {
+  Set(kNow - 60, "a", 2);
+  Begin();
+  has_broken_ = is_carbon_down_ = true;
+  Set(kOld, "a", 1);
+  Step();
+  is_carbon_down_ = false;
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 2 60", "v.a.n 1 2592000"));
+}
+
+TEST_F(GraphiteSenderTest, PollsTheRecentBinsWithoutALog) {
+  double count = 0;
+  for (const StatusCode code : {StatusCode::kUnimplemented, StatusCode::kPermissionDenied}) {
+    log_error_ = MakeStatus(code, "no");
+    Step();
+    Set(kNow - 60, "a", ++count);
+    EXPECT_THAT(Step(), ElementsAre(fmt::format("v.a.n {} 60", count)));
+  }
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("upgrade"), HasSubstr("right to read")));
+}
+
+}  // namespace
+}  // namespace carillon

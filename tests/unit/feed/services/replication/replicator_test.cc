@@ -1,0 +1,131 @@
+#include "feed/services/replication/replicator.h"
+
+#include <gmock/gmock.h>
+
+#include "tests/unit/feed/services/copy/memory_side.h"
+
+namespace carillon {
+namespace {
+
+class ReplicatorTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kBegin = CopyTestClock::kBegin;
+
+  ReplicatorTest() {
+    source_.before_call = [this] {
+      clock_.passed += std::chrono::milliseconds(1);
+      return is_cut_ ? Unavailable("the link is cut") : OkStatus();
+    };
+  }
+  void Start(std::uint64_t bytes_per_second = 0) {
+    replicator_.emplace(&source_, &target_, &clock_,
+                        ReplicationOptions{.dc = "1", .bytes_per_second = bytes_per_second});
+  }
+  std::uint64_t Now() const { return WallSeconds(clock_.WallNow()); }
+
+  // The source seals each second at its end. No complete second of the target may lack a chunk.
+  void RunFor(int seconds) {
+    const Duration until = clock_.passed + std::chrono::seconds(seconds);
+    while (clock_.passed < until) {
+      source_.watermarks["1"] = Epoch(Now() - 1);
+      const Duration pause = replicator_->Step().value_or(std::chrono::seconds(1));
+      ASSERT_EQ(replicator_->Seal(), OkStatus());
+      for (const auto& [key, line] : source_.lines) {
+        if (key.epoch > Mark() || late_.contains(key)) continue;
+        ASSERT_TRUE(target_.lines.contains(key)) << ToString(key);
+      }
+      clock_.passed += pause;
+    }
+  }
+  Epoch Mark() { return target_.watermarks["1"]; }
+
+  CopyTestClock clock_;
+  MemorySide source_;
+  MemorySide target_;
+  std::set<ChunkKey> late_;
+  bool is_cut_ = false;
+  std::optional<Replicator> replicator_;
+};
+
+TEST_F(ReplicatorTest, InSyncItListsNoOldHourAndFindsALateEventByTheTokens) {
+  for (std::uint64_t hour = 1; hour <= 192; ++hour) source_.Add(kBegin - hour * 3600, 1);
+  Start();
+  RunFor(40);
+  EXPECT_GE(Mark().value(), Now() - 2);
+  EXPECT_GE(replicator_->progress().current_at, Now() - 1);
+  source_.listed.clear();
+  RunFor(60);
+  EXPECT_LE(source_.listed.size(), 4 * 60 + 1);
+  for (const EpochRange& range : source_.listed) ASSERT_GE(range.first.value(), kBegin);
+  late_.insert(source_.Add(kBegin - 7 * kDaySeconds, 2));
+  RunFor(21);
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+}
+
+TEST_F(ReplicatorTest, AfterAnOutageNewSecondsGoFirstWithinTheBandwidth) {
+  constexpr std::uint64_t kRate = 10'000;
+  const Bytes value(1000, 'x');
+  Start(kRate);
+  RunFor(2);
+  is_cut_ = true;
+  const Epoch before = Mark();
+  for (int i = 0; i < 300; ++i) {
+    source_.Add(Now(), 1, value);
+    RunFor(1);
+  }
+  EXPECT_EQ(Mark(), before);
+  is_cut_ = false;
+  RunFor(5);
+  const ChunkKey fresh = source_.Add(Now(), 1, value);
+  RunFor(2);
+  EXPECT_TRUE(target_.lines.contains(fresh));
+  EXPECT_LE(source_.bytes_read, 8 * kRate);
+  EXPECT_LT(replicator_->progress().current_at, kBegin + 3);
+  RunFor(26);
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+  EXPECT_EQ(source_.bytes_read, 301 * value.size());
+  EXPECT_GE(Mark().value(), Now() - 2);
+}
+
+TEST_F(ReplicatorTest, ItStopsSealingIfTheSourceHasLostItsWatermark) {
+  Start();
+  RunFor(5);
+  source_.watermarks.clear();
+  Start();
+  const int seals = target_.seals;
+  for (const Duration until = clock_.passed + std::chrono::minutes(2); clock_.passed < until;) {
+    clock_.passed += *replicator_->Step();
+    ASSERT_EQ(replicator_->Seal(), OkStatus());
+  }
+  EXPECT_GT(seals, 0);
+  EXPECT_EQ(target_.seals, seals);
+}
+
+TEST_F(ReplicatorTest, AChunkThatCannotBeReadHoldsBackTheSeal) {
+  Start();
+  RunFor(2);
+  const ChunkKey lost = source_.Add(Now(), 1);
+  source_.values.clear();
+  RunFor(30);
+  EXPECT_LT(Mark(), lost.epoch);
+  EXPECT_THAT(ToString(replicator_->progress().left_out), testing::HasSubstr(ToString(lost)));
+  source_.values[lost] = "value";
+  RunFor(25);
+  EXPECT_GE(Mark().value(), Now() - 2);
+  EXPECT_EQ(replicator_->progress().left_out, OkStatus());
+}
+
+TEST_F(ReplicatorTest, ATargetThatLostItsDataIsFilledBeforeItIsSealedAgain) {
+  for (std::uint64_t hour = 1; hour <= 3; ++hour) source_.Add(kBegin - hour * 3600, 1);
+  Start();
+  RunFor(30);
+  target_.lines.clear();
+  target_.values.clear();
+  target_.watermarks.clear();
+  RunFor(5);
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+  EXPECT_GE(Mark().value(), Now() - 2);
+}
+
+}  // namespace
+}  // namespace carillon

@@ -1,5 +1,0 @@
-# tools/carillon/riak: the gateway for Riak's clients, behind `carillon riak`.
-add_subdirectory(messages)
-carillon_library(tools_carillon_riak_messages client net_http query ring
-  simdjson::simdjson Snappy::snappy ZLIB::ZLIB)
-target_link_libraries(tools_carillon_riak PRIVATE base_ingest)

@@ -1,0 +1,2 @@
+# tools/load: reads the files that `carillon load` takes, and times in arguments.
+carillon_library(base_chunk base_ingest collector_formats ZLIB::ZLIB PkgConfig::archive)

@@ -1,0 +1,117 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/model/event_origin.h"
+#include "client/client.h"
+#include "tools/load/event_parser.h"
+
+namespace carillon {
+
+// Passes on the events of one input that an earlier load of it has not stored.
+//
+// Chunks of an input are found by their numbers (ChunkNumberOf). Where one begins, events are held
+// back until they are as many bytes as it has: then its number says whether it holds these lines.
+// So an input may have been cut anywhere, or have grown since.
+//
+// A chunk from which single events were removed (RemoveEvents) is made whole again, in its place.
+//
+// A chunk may hold the same records as other JSON (stored_form.h). If a chunk begins at a record
+// and its number does not fit, it is read, and its events are compared one by one. Chunks of other
+// inputs can begin there too, so that search ends after kMaxVainReads in a row.
+//
+// One caller at a time. Memory: kMaxHeldBytes, and kMaxKnownChunks of what the lists say. Cost: a
+// list for each 10,000 chunks that the bucket has in the range of the events.
+class StoredBefore {
+ public:
+  // What the bucket has in a range, of the events' dc and cell.
+  using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
+  // Stores the lines of a chunk that has only some of them now. IsRemoved: the chunk is gone.
+  using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
+  // The lines of a chunk. Null: the input has only one form, and no chunk is read.
+  using Read = std::function<StatusOr<Bytes>(const EventPlace&, std::uint64_t number)>;
+  // An event as JSON, and as the input has it.
+  struct Text {
+    std::string_view json;
+    std::string_view source;
+  };
+  using Sink = std::function<Status(const EventOrigin&, const EventPlace&, const Text&)>;
+
+  StoredBefore(std::uint64_t source, List list, Read read, Restore restore, Sink sink)
+      : source_(source),
+        list_(std::move(list)),
+        read_(std::move(read)),
+        restore_(std::move(restore)),
+        sink_(std::move(sink)) {}
+
+  // Errors are those of the functions above. FAILED_PRECONDITION: events were deleted from a chunk
+  // that has another form, so it is unknown where that chunk ends.
+  Status Add(std::uint64_t record, const EventPlace& place, const Text& text);
+  // Passes on what is still held back. Events may follow.
+  Status Flush();
+
+  // Events that were stored before.
+  std::uint64_t events() const { return events_; }
+
+  static constexpr std::size_t kMaxHeldBytes = 64u << 20;
+  static constexpr std::size_t kMaxKnownChunks = 500'000;
+  static constexpr int kMaxVainReads = 64;
+
+ private:
+  // The events of one second, type, and subtype.
+  using Stream = std::pair<Epoch, std::uint64_t>;
+  struct Known {
+    std::uint64_t number = 0;
+    std::uint64_t raw_bytes = 0;
+    std::uint64_t events = 0;
+  };
+  struct Line {
+    std::uint64_t record = 0;
+    std::size_t end = 0;  // in Held::lines, behind its newline
+    std::string source;   // empty: the same as the line
+  };
+  struct Held {
+    std::string type;
+    std::string subtype;
+    Bytes lines;
+    std::vector<Line> records;
+    std::vector<Known> chunks;  // that may hold them, all larger
+
+    Text TextAt(std::size_t index) const;
+  };
+  using HeldStreams = std::map<Stream, Held>;
+
+  Status Look(Epoch epoch);
+  void Learn(const SecondsPage& page);
+  Status Pass(std::uint64_t record, const EventPlace& place, const Text& text);
+  Status Hold(HeldStreams::iterator held, std::uint64_t record, const Text& text);
+  StatusOr<bool> FindOtherForm(const Stream& stream, const Held& held);
+  StatusOr<bool> SkipOtherForm(const Stream& stream, std::uint64_t record, const EventPlace& place,
+                               const Text& text);
+  Status Release(HeldStreams::iterator held);
+  Held Take(HeldStreams::iterator held);
+
+  const std::uint64_t source_;
+  const List list_;
+  const Read read_;
+  const Restore restore_;
+  const Sink sink_;
+  std::map<Epoch, Epoch> looked_;  // ranges that were asked for: beginnings, ends
+  std::uint64_t look_back_ = 0;    // seconds, for an input that goes back in time
+  std::multimap<std::pair<Stream, std::uint64_t>, Known> known_;  // by the place in their number
+  HeldStreams held_;
+  // The events of chunks in another form that no record has matched yet.
+  std::map<Stream, std::deque<std::string>> other_forms_;
+  int vain_reads_ = 0;
+  std::size_t held_bytes_ = 0;
+  std::uint64_t events_ = 0;
+};
+
+}  // namespace carillon

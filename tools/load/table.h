@@ -1,0 +1,66 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/load/record_reader.h"
+#include "tools/load/table_number.h"
+#include "tools/load/table_row.h"
+
+// Tables as spreadsheets and databases write them (RFC 4180): a line of names, then a line a row,
+// values between commas, semicolons, tabs, or bars, in quotes where they need them. The logs of
+// IIS, CloudFront (both W3C), and Zeek are tables too, with their names in a line "#Fields".
+namespace carillon {
+
+enum class TableKind : std::uint8_t { kPlain, kW3c, kZeek };
+
+struct TableColumn {
+  std::string name;  // not empty, and unique in its table
+  bool is_number = false;
+  DecimalMark mark = DecimalMark::kPoint;
+  bool has_thousands = false;  // if not, 1,200 is no number
+  bool is_list = false;        // a set or a vector of Zeek
+};
+
+struct TableShape {
+  TableKind kind = TableKind::kPlain;
+  RowSyntax syntax;
+  std::uint64_t lines_before = 0;  // the header: titles, sep=
+  std::vector<TableColumn> columns;
+  std::vector<std::string> string_columns;  // as in TableChoices
+  std::vector<std::string> warnings;        // about guesses that the sample left open
+};
+
+// What the user said.
+struct TableChoices {
+  std::optional<DecimalMark> decimal;
+  std::vector<std::string> string_columns;
+};
+
+// The table in a text that begins with `text`: a header, perhaps below titles, and rows that fit
+// it. Of the columns, only the names are set. nullopt: none, or, if `text` is not whole, none so
+// far. Lines end with '\n'. Pure.
+std::optional<TableShape> FindTable(std::string_view text, bool whole);
+// The table in a text that is said to have one, with the quoting and the types that its rows show.
+TableShape GuessTable(std::string_view text, const TableChoices& choices = {});
+// Sets the types of the columns from `rows`. A column has numbers if at least half of its values
+// are numbers, and none is an identifier (CellKind).
+void ChooseColumnTypes(std::string_view rows, const TableChoices& choices, TableShape* shape);
+// Sets the types of `columns` if `line` is Zeek's "#types". False: it is another line.
+bool TakeZeekTypes(std::string_view line, const TableShape& shape,
+                   std::vector<TableColumn>* columns);
+// The columns that a header row, or a line "#Fields", names. Empty: `line` is no such line.
+std::vector<TableColumn> ColumnsOfHeader(std::string_view line, const TableShape& shape);
+
+// A record a row: {"name":value,..}. Empty cells and rows are left out. In a column of numbers, a
+// missing value is left out too, and any other cell that is no number stays a string; the reader
+// warns of both. A row with a malformed quote or too many cells comes with a problem, and so does
+// a line above the header that is as wide as a row, or a row of a log with too few cells.
+std::unique_ptr<RecordReader> ReadTable(std::unique_ptr<StreamBuffer> buffer, TableShape shape,
+                                        char line_end = '\n');
+
+}  // namespace carillon

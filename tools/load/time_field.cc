@@ -1,0 +1,130 @@
+#include "tools/load/time_field.h"
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include <fmt/ranges.h>
+
+#include "base/text/ascii.h"
+#include "base/time/event_time.h"
+
+namespace carillon {
+namespace {
+
+struct KnownTimeField {
+  std::string_view name;  // as NameInPointer gives it
+  std::string_view type;
+};
+
+// The first that an event has is its time.
+constexpr auto kKnownTimeFields = std::to_array<KnownTimeField>({
+    {"realtimetimestamp", "journal"},  // journalctl -o json
+    {"timestamp"},
+    {"eventtime"},
+    {"datetime"},
+    {"ts"},
+    {"time"},
+    {"date"},
+});
+
+// In lower case, and only its letters and digits. A nested field keeps its '/'.
+std::string NameInPointer(std::string_view pointer) {
+  std::string name;
+  for (const char written : pointer.substr(1)) {
+    const char c = AsciiLower(written);
+    if (IsDigit(c) || (c >= 'a' && c <= 'z') || c == '/') name += c;
+  }
+  return name;
+}
+
+bool HasClock(std::string_view time) {
+  const std::optional<WrittenTime> written = ScanWholeTime(time);
+  return !written.has_value() || (written->has_clock && !time.ends_with("00:00:00"));
+}
+
+// A time of day, or a value with a year in a field whose name speaks of a time.
+bool ResemblesTime(const FieldText& field) {
+  constexpr std::size_t kMaxBytes = 64;
+  const std::string name = NameInPointer(field.pointer);
+  const bool is_named = name.find("time") != name.npos || name.find("date") != name.npos;
+  const bool has_year = field.text.find("20") != std::string::npos &&
+                        field.text.find_first_not_of("0123456789.") != std::string::npos;
+  return field.text.size() <= kMaxBytes &&
+         (ContainsClock(field.text) || (is_named && (has_year || IsSpreadsheetDay(field.text))));
+}
+
+bool HasTimeOfDay(const FieldText& field) {
+  return ContainsClock(field.text) && !field.text.ends_with("00:00:00") && ResemblesTime(field);
+}
+
+std::string Advise(std::span<const FieldText> fields, const std::vector<std::string>& pointers) {
+  constexpr std::size_t kMaxAdvised = 4;
+  if (!pointers.empty()) {
+    const std::span first(pointers.data(), std::min(pointers.size(), kMaxAdvised));
+    return fmt::format("try --time-field {}", fmt::join(first, " or "));
+  }
+  auto odd = std::ranges::find_if(fields, HasTimeOfDay);
+  if (odd == fields.end()) odd = std::ranges::find_if(fields, ResemblesTime);
+  if (odd == fields.end()) return "--time now gives all events one";
+  return fmt::format("for '{}', give --time-field {} and --time-format {}", odd->text, odd->pointer,
+                     IsSpreadsheetDay(odd->text) ? "excel" : "strptime:PATTERN");
+}
+
+}  // namespace
+
+TimeFieldGuess GuessTimeField(std::span<const FieldText> fields, const TimeReader& times) {
+  std::vector<std::string> names;
+  std::vector<std::string> pointers;
+  std::vector<bool> is_day;
+  for (const FieldText& field : fields) {
+    std::string name = NameInPointer(field.pointer);
+    // A monotonic clock counts from the start of its machine.
+    if (!times.IsTime(field.text) || name.find("monotonic") != name.npos) continue;
+    const std::string clock = FindClockField(fields, field);
+    names.push_back(std::move(name));
+    pointers.push_back(clock.empty() ? field.pointer : field.pointer + '+' + clock);
+    is_day.push_back(clock.empty() && !HasClock(field.text));
+  }
+  const bool has_clock_elsewhere =
+      std::ranges::count(is_day, false) > 0 || std::ranges::any_of(fields, HasTimeOfDay);
+  for (const KnownTimeField& known : kKnownTimeFields) {
+    const auto at = static_cast<std::size_t>(std::ranges::find(names, known.name) - names.begin());
+    if (at == names.size() || (is_day[at] && has_clock_elsewhere)) continue;
+    return {.pointer = pointers[at], .type = std::string(known.type)};
+  }
+  // A day alone would put the events at midnight.
+  for (std::size_t at = pointers.size(); at-- > 0;) {
+    if (is_day[at] && has_clock_elsewhere) {
+      pointers.erase(pointers.begin() + static_cast<std::ptrdiff_t>(at));
+    }
+  }
+  return {.advice = Advise(fields, pointers)};
+}
+
+std::string FindClockField(std::span<const FieldText> fields, const FieldText& date) {
+  if (HasClock(date.text)) return "";
+  // "Order Date" goes with "Order Time". Other clocks may be durations.
+  std::string wanted = NameInPointer(date.pointer);
+  const std::size_t at = wanted.rfind("date");
+  if (at != wanted.npos) wanted.replace(at, 4, "time");
+  std::string found;
+  for (const FieldText& field : fields) {
+    if (!IsClock(field.text)) continue;
+    const std::string name = NameInPointer(field.pointer);
+    if (name == wanted) return field.pointer;
+    if (name == "time" || name == "timeofday" || name == "clock" || name == "uhrzeit") {
+      found = field.pointer;
+    }
+  }
+  return found;
+}
+
+bool IsSpreadsheetDay(std::string_view text) {
+  constexpr std::int64_t kYear1990 = 32'874;
+  constexpr std::int64_t kYear2100 = 73'051;
+  const std::int64_t days = TimeOfNumber(text, TimeUnit::kSeconds).value_or(0) / kSecondUs;
+  return days >= kYear1990 && days < kYear2100;
+}
+
+}  // namespace carillon

@@ -1,0 +1,94 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/process/budget.h"
+#include "base/process/log_pace.h"
+#include "client/chunk_decoder.h"
+#include "client/client.h"
+#include "tools/riak/recent_puts.h"
+#include "tools/riak/request.h"
+
+namespace carillon {
+class AdminCalls;
+}
+
+namespace carillon::riak {
+
+// Answers Riak's requests from one bucket of a cluster. A value of `data` is a chunk, and a value
+// of `metadata` is the commit of a second. It has no state that a restart would miss, so any number
+// of gateways can serve the same bucket.
+//
+// Threads: any, at once; calls wait for the cluster.
+class Gateway {
+ public:
+  // With less, the events of a value of 500 KB may not fit into one chunk.
+  static constexpr std::uint32_t kWantedChunkBytes = 2 << 20;
+  // For the puts of Sereal in progress. Those that do not fit take turns.
+  static constexpr std::size_t kSerealMemoryBytes = 256 << 20;
+
+  struct Options {
+    ClientOptions client;
+    std::string bucket;
+    bool sereal = false;  // as of EventsOfContent and ContentOfEvents
+    // Prints a line for the user. Any thread calls it.
+    std::function<void(const std::string&)> warn;
+  };
+  // Connects lazily. Errors: as of Client::Connect.
+  static StatusOr<std::unique_ptr<Gateway>> Open(Options options);
+  ~Gateway();
+
+  // A key that does not exist is no error, so the error is never NOT_FOUND. ALREADY_EXISTS: the key
+  // of a put has other events, was deleted, or exists against if_none_match. FAILED_PRECONDITION: a
+  // list names a key that is not stored, or the bucket is gone. Other errors: as of Client.
+  StatusOr<Response> Answer(const Request& request);
+
+ private:
+  Gateway(Options options, std::unique_ptr<Client> client, std::unique_ptr<Client> single_attempts,
+          std::unique_ptr<AdminCalls> admin);
+
+  StatusOr<Response> Dispatch(const Request& request);
+  StatusOr<Response> Get(const Request& request);
+  StatusOr<Response> Put(const Request& request);
+  StatusOr<Response> ListKeys(const Request& request);
+  StatusOr<Response> Preflist(const Request& request);
+  StatusOr<std::uint32_t> ReplicaCount();
+
+  StatusOr<Bytes> GetOnce(const ChunkKey& key);
+  StatusOr<std::optional<Bytes>> FindValue(const ChunkKey& key);
+  Status PutData(const Request& request);
+  Status StoreEvents(const Request& request, const Events& events);
+  Status DeleteData(const ChunkKey& key);
+
+  // `second`: a key with an epoch and a dc.
+  StatusOr<SecondsPage> List(const ChunkKey& second, bool allow_partial);
+  StatusOr<std::vector<ChunkKey>> ListedKeys(const ChunkKey& second);
+  Status PutMetadata(const Request& request);
+  Status DeleteMetadata(const Request& request);
+  Status Describe(const std::vector<ChunkKey>& keys, std::vector<ChunkInfo>* chunks);
+  Status CommitAllButRemoved(Commit commit);
+
+  std::optional<ChunkInfo> FindRecent(const ChunkKey& key);
+  void NoteStored(const ChunkInfo& chunk, const std::string& why_wrapped);
+
+  const Options options_;
+  const std::unique_ptr<Client> client_;
+  const std::unique_ptr<Client> single_attempts_;
+  const std::unique_ptr<AdminCalls> admin_;
+  ChunkDecoder decoder_;
+  const std::shared_ptr<Budget> sereal_memory_ =
+      std::make_shared<Budget>(Budget::Options{.limit = kSerealMemoryBytes});
+  std::mutex large_put_mutex_;  // held by the one put that exceeds sereal_memory_
+  LogPace wrapped_warnings_{1, std::chrono::minutes(10)};
+  std::mutex mutex_;  // guards what follows
+  RecentPuts recent_;
+  std::uint64_t wrapped_ = 0;
+  Instant lists_decide_until_{};
+};
+
+}  // namespace carillon::riak

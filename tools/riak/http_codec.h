@@ -1,0 +1,40 @@
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/status.h"
+#include "net/http/incoming_request.h"
+#include "tools/riak/request.h"
+
+// Riak's HTTP API, with its old paths (/riak/B/K) and its new ones (/buckets/B/keys/K, also below
+// /types/default). Unknown parameters are ignored. Pure; threads: any.
+namespace carillon::riak {
+
+// PERMISSION_DENIED: a web page may have sent it. NOT_FOUND: there is no such route. Other errors:
+// as of RequestAt and Unsupported.
+StatusOr<Request> ParseHttpRequest(const IncomingRequest& http);
+
+struct HttpReply {
+  int status = 200;
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  Bytes body = {};
+};
+// Requires: the request is not for a list of keys.
+HttpReply ReplyTo(const Request& request, Response response);
+HttpReply ErrorReply(const Status& status);
+
+// The body of a list of keys, page by page. One caller at a time.
+class KeyListBody {
+ public:
+  // `page`: the response to `request`. The last page ends the body.
+  std::string Next(const Request& request, const Response& page);
+
+ private:
+  bool has_begun_ = false;
+  bool has_keys_ = false;
+};
+
+}  // namespace carillon::riak

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "net/http/server_host.h"
+#include "net/http/socket_server.h"
+#include "tools/riak/gateway.h"
+
+// What the connections of the gateway's two ports do with their bytes.
+namespace carillon::riak {
+
+// All of it outlives the loop and the tasks.
+struct Port {
+  ServerHost* host = nullptr;
+  Gateway* gateway = nullptr;
+  // Runs a task that may wait for the cluster, on another thread.
+  std::function<void(std::function<void()>)> run;
+};
+
+// Both answer the requests of a connection one after the other, and stream lists of keys as fast
+// as the client reads them.
+std::unique_ptr<LoopService> NewProtobufService(const Port& port, SocketLoop* loop);
+std::unique_ptr<LoopService> NewHttpService(const Port& port, SocketLoop* loop);
+
+}  // namespace carillon::riak

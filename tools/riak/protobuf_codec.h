@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/status.h"
+#include "tools/riak/request.h"
+
+// Riak's Protocol Buffers API. A frame is a big-endian length of 4 bytes and then a message: one
+// byte for its code, and its fields. Pure; threads: any.
+namespace carillon::riak {
+
+inline constexpr std::size_t kLengthBytes = 4;
+
+// `message`: a frame without its length. INVALID_ARGUMENT: it is malformed. Other errors: as of
+// RequestAt and Unsupported.
+StatusOr<Request> ParseMessage(ByteSpan message);
+
+// Whether the success of `message` is a bare code. Riak's Java client 1.4 reads the error of such a
+// request until the connection closes.
+bool HasBareResponse(ByteSpan message);
+
+// A whole frame. A list of keys has one for each page.
+Bytes ResponseFrame(const Request& request, Response response);
+Bytes ErrorFrame(const Status& status);
+
+}  // namespace carillon::riak
