@@ -2,7 +2,7 @@
 
 #include "base/model/chunk_key.h"
 #include "base/text/json_writer.h"
-#include "feed/alerts/json_members.h"
+#include "feed/alerts/json_fields.h"
 #include "feed/hooks/allowed_hosts.h"
 
 namespace carillon {
@@ -80,7 +80,7 @@ std::string EncodeAlert(const Alert& alert) {
 StatusOr<Alert> DecodeAlert(std::string_view line) {
   simdjson::dom::parser parser;
   const auto object = parser.parse(line);
-  JsonMembers json(object);
+  JsonFields json(object);
   Alert alert{.name = json.Text("name"),
               .sql = json.Text("sql"),
               .buckets = json.Texts("buckets"),
@@ -91,7 +91,7 @@ StatusOr<Alert> DecodeAlert(std::string_view line) {
               .link = json.Text("link"),
               .owner = json.Text("owner"),
               .id = json.Number("id")};
-  JsonMembers source(object["anomalies"]);
+  JsonFields source(object["anomalies"]);
   if (alert.sql.empty()) {
     alert.anomalies = AnomalySource{.bucket = source.Text("bucket"),
                                     .where = source.Text("where"),

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "feed/alerts/json_members.h"
+#include "feed/alerts/json_fields.h"
 
 namespace carillon {
 namespace {
@@ -36,7 +36,7 @@ void ForgetOldChanges(std::vector<AlertChange>* changes) {
 }
 
 std::optional<AlertInstance> ReadInstance(simdjson::dom::element element) {
-  JsonMembers json(element);
+  JsonFields json(element);
   AlertInstance instance{
       .row = {.labels = json.TextsByName("labels"), .values = json.TextsByName("values")},
       .active_at = json.Number("active_at"),
@@ -145,7 +145,7 @@ std::string EncodeAlertState(const AlertState& state) {
 StatusOr<AlertState> DecodeAlertState(std::string_view line) {
   const Status malformed = DataLoss("malformed state of an alert");
   simdjson::dom::parser parser;
-  JsonMembers json(parser.parse(line));
+  JsonFields json(parser.parse(line));
   AlertState state{.evaluated_at = json.Number("evaluated_at"),
                    .trouble = json.Text("trouble"),
                    .warnings = json.Texts("warnings"),
@@ -158,7 +158,7 @@ StatusOr<AlertState> DecodeAlertState(std::string_view line) {
   for (const simdjson::dom::element element : json.Elements("changes")) {
     std::optional<AlertInstance> instance = ReadInstance(element);
     if (!instance) return malformed;
-    JsonMembers marks(element);
+    JsonFields marks(element);
     state.changes.push_back({.instance = *std::move(instance),
                              .is_stored = marks.Get<bool>("stored"),
                              .is_sent = marks.Get<bool>("sent")});

@@ -4,7 +4,7 @@
 
 #include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
-#include "feed/alerts/json_members.h"
+#include "feed/alerts/json_fields.h"
 
 namespace carillon {
 namespace {
@@ -21,7 +21,7 @@ std::string EncodeSavedItem(const v1::SavedItem& item) {
 
 StatusOr<v1::SavedItem> DecodeSavedItem(std::string_view line) {
   simdjson::dom::parser parser;
-  JsonMembers json(parser.parse(line));
+  JsonFields json(parser.parse(line));
   v1::SavedItem item;
   item.set_name(json.Text("name"));
   item.set_kind(json.Text("kind"));

@@ -108,6 +108,7 @@ MAX_FILE_LINES = 600
 MAX_FUNCTION_LINES = 70
 
 problems = []
+type_headers: dict[str, str] = {}  # by the qualified name of a type
 
 
 def complain(path, line, text):
@@ -180,6 +181,22 @@ def check_habits(path, lines):
             complain(path, number, f"{len(line)} columns, at most 100")
 
 
+def check_type_names(path: str, lines: list[str]) -> None:
+    """The linker takes two types of one name for one, and may call the wrong destructor."""
+    if not path.endswith(".h") or path.startswith("tests/"):
+        return
+    namespaces: list[str] = []
+    for number, line in enumerate(lines, 1):
+        if opens := re.match(r"namespace ([\w:]+) \{$", line):
+            namespaces.append(opens[1])
+        elif line.startswith("}  // namespace "):
+            del namespaces[-1:]
+        elif defines := re.match(r"(?:class|struct|enum class) (\w+) (?:final )?[:{]", line):
+            name = "::".join([*namespaces, defines[1]])
+            if type_headers.setdefault(name, path) != path:
+                complain(path, number, f"{name} is also defined in {type_headers[name]}")
+
+
 def main():
     listed = subprocess.run(
         ["git", "ls-files", "-co", "--exclude-standard", "*.h", "*.cc", ":!tests/data"],
@@ -195,6 +212,7 @@ def main():
         check_scheduled(path, lines)
         check_sizes(path, lines)
         check_habits(path, lines)
+        check_type_names(path, lines)
     for problem in problems:
         print(problem)
     return 1 if problems else 0

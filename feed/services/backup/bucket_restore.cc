@@ -128,7 +128,7 @@ Status BucketRestore::OfferChunks(const Catalog& catalog, CopySide* target, Comp
 
 Status BucketRestore::CopyChunks(const Compared& compared, CopySide* target) {
   constexpr std::uint64_t kBatchBytes = std::uint64_t{256} << 20;
-  CopyPlan plan;
+  PendingCopy plan;
   std::set<ChunkKey> new_keys;
   for (const ComparedSecond& second : compared.seconds) {
     std::ranges::move(Difference(second.saved, second.target, name_).commits,

@@ -90,7 +90,7 @@ std::pair<std::ptrdiff_t, std::uint64_t> NextBatch(const std::deque<Commit>& com
 
 }  // namespace
 
-std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes) {
+std::uint64_t BytesOfBatch(const PendingCopy& plan, std::uint64_t max_bytes) {
   return NextBatch(plan.commits, max_bytes).second;
 }
 
@@ -185,8 +185,8 @@ StatusOr<std::vector<SideSecond>> Copier::ListAll(CopySide* side, EpochRange ran
   return seconds;
 }
 
-StatusOr<CopyPlan> Copier::Compare(const EpochRange& range) {
-  CopyPlan plan{.range = range};
+StatusOr<PendingCopy> Copier::Compare(const EpochRange& range) {
+  PendingCopy plan{.range = range};
   const EpochRange kept = KeptRange();
   EpochRange listed{.first = std::max(range.first, kept.first),
                     .limit = std::min(range.limit, kept.limit)};
@@ -210,7 +210,7 @@ StatusOr<CopyPlan> Copier::Compare(const EpochRange& range) {
   return plan;
 }
 
-Status Copier::AddDifferences(const EpochRange& range, CopyPlan* plan) {
+Status Copier::AddDifferences(const EpochRange& range, PendingCopy* plan) {
   ASSIGN_OR_RETURN(const auto here, ListAll(source_, range, CopySide::Detail::kLines));
   ASSIGN_OR_RETURN(const auto there, ListAll(target_, range, CopySide::Detail::kLines));
   const SideSecond empty;
@@ -238,7 +238,7 @@ void Copier::NoteConflict(const ChunkKey& chunk) {
   if (totals_.conflicts.size() < CopyTotals::kMaxConflicts) totals_.conflicts.insert(chunk);
 }
 
-Status Copier::Apply(CopyPlan* plan, std::uint64_t max_bytes) {
+Status Copier::Apply(PendingCopy* plan, std::uint64_t max_bytes) {
   const auto [taken, bytes] = NextBatch(plan->commits, max_bytes);
   if (taken == 0) return OkStatus();
   Batch batch{.commits = {plan->commits.begin(), plan->commits.begin() + taken}};
@@ -253,7 +253,7 @@ Status Copier::Apply(CopyPlan* plan, std::uint64_t max_bytes) {
 StatusOr<bool> Copier::CopyRange(const EpochRange& range) {
   bool is_whole = true;
   for (Epoch first = range.first; first < range.limit;) {
-    ASSIGN_OR_RETURN(CopyPlan plan, Compare({.first = first, .limit = range.limit}));
+    ASSIGN_OR_RETURN(PendingCopy plan, Compare({.first = first, .limit = range.limit}));
     while (!plan.commits.empty()) RETURN_IF_ERROR(Apply(&plan, options_.batch_bytes));
     is_whole = is_whole && plan.is_whole;
     first = plan.range.limit;

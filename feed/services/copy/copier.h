@@ -48,7 +48,7 @@ struct CopyTotals {
 };
 
 // What the target lacks of a range.
-struct CopyPlan {
+struct PendingCopy {
   EpochRange range = {};
   std::deque<Commit> commits = {};  // not made yet
   bool is_whole = true;             // no chunk was left out so far
@@ -58,7 +58,7 @@ struct CopyPlan {
 };
 
 // Of the values that Apply moves with this `max_bytes`.
-std::uint64_t BytesOfBatch(const CopyPlan& plan, std::uint64_t max_bytes);
+std::uint64_t BytesOfBatch(const PendingCopy& plan, std::uint64_t max_bytes);
 
 // Whether an error of the copier means that the source's bucket is being removed, or was removed.
 bool IsSourceRemoved(const Status& status);
@@ -89,10 +89,10 @@ class Copier {
   EpochRange KeptRange() const;
   // Compares the beginning of `range`, as far as one page of the source reaches. The plan's range
   // says how far that is. Seconds outside KeptRange are taken as equal.
-  StatusOr<CopyPlan> Compare(const EpochRange& range);
+  StatusOr<PendingCopy> Compare(const EpochRange& range);
   // Makes the first commits of `plan`: those that add up to `max_bytes`, and at least one.
   // Dictionaries go first, then values, then lines. After an error, the plan still has the commits.
-  Status Apply(CopyPlan* plan, std::uint64_t max_bytes);
+  Status Apply(PendingCopy* plan, std::uint64_t max_bytes);
   // Compares and applies until the end of `range`. False: a chunk was left out.
   StatusOr<bool> CopyRange(const EpochRange& range);
 
@@ -104,7 +104,7 @@ class Copier {
   Status CheckSource();
   StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,
                                             CopySide::Detail detail);
-  Status AddDifferences(const EpochRange& range, CopyPlan* plan);
+  Status AddDifferences(const EpochRange& range, PendingCopy* plan);
   Status CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* batch);
   Status MoveValues(Batch* batch);
   Status CommitBatch(Batch* batch);

@@ -198,7 +198,7 @@ Status Replicator::Advance(Lane* lane) {
     }
     lane->mark = source_mark_;
   }
-  CopyPlan& plan = *lane->plan;
+  PendingCopy& plan = *lane->plan;
   if (!plan.commits.empty()) {
     lane->has_copied = true;
     RETURN_IF_ERROR(ApplySlice(&plan));
@@ -215,7 +215,7 @@ Status Replicator::Advance(Lane* lane) {
   return OkStatus();
 }
 
-Status Replicator::ApplySlice(CopyPlan* plan) {
+Status Replicator::ApplySlice(PendingCopy* plan) {
   const std::uint64_t rate = bandwidth_.bytes_per_second();
   const std::uint64_t allowed = rate == 0 ? slice_bytes_ : std::min(slice_bytes_, rate / 2);
   const std::uint64_t bytes = BytesOfBatch(*plan, allowed);

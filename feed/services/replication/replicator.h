@@ -66,7 +66,7 @@ class Replicator {
   // A range that is being copied, a page at a time.
   struct Lane {
     EpochRange rest = {};  // not compared yet
-    std::optional<CopyPlan> plan = {};
+    std::optional<PendingCopy> plan = {};
     std::optional<Epoch> mark = {};               // the source's watermark before `plan` was listed
     std::optional<HourSchedule::Task> task = {};  // if the range is its hour
     bool is_whole = true;
@@ -83,7 +83,7 @@ class Replicator {
   StatusOr<bool> CopyBacklog();
   void ChooseBacklog();
   Status Advance(Lane* lane);
-  Status ApplySlice(CopyPlan* plan);
+  Status ApplySlice(PendingCopy* plan);
   // The seconds before it are verified.
   Epoch VerifiedLimit() const;
   // The seconds that hold back the seal, and are not new any more.

@@ -164,7 +164,7 @@ class ReplicationWorld {
       ASSIGN_OR_RETURN(const auto hours, from->ListHours(kEveryEpoch));
       for (const auto& [hour, token] : hours.tokens) {
         for (EpochRange rest = EpochsOfHour(hour); rest.first < rest.limit;) {
-          ASSIGN_OR_RETURN(const CopyPlan plan, copier.Compare(rest));
+          ASSIGN_OR_RETURN(const PendingCopy plan, copier.Compare(rest));
           if (!plan.commits.empty()) return fmt::format("a pass would change hour {}", hour);
           rest.first = plan.range.limit;
         }

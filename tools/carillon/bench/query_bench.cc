@@ -121,7 +121,7 @@ class QueryBench {
       RETURN_IF_ERROR(AwaitCalm(target));
       if (is_arriving_) break;
       ASSIGN_OR_RETURN(const TextRows plan,
-                       carillon().Ask(SqlOf(kPlan, Dialect::kCarillon, *target, 0)));
+                       carillon().Ask(SqlOf(kPlan, SqlDialect::kCarillon, *target, 0)));
       const auto lists_nothing = [](const auto& row) { return row[0].starts_with("0 seconds "); };
       if (std::ranges::any_of(plan, lists_nothing)) break;
     }
@@ -239,7 +239,7 @@ class QueryBench {
       const std::span<const BenchQuery> queries = QueriesOfBusyHours();
       for (Instant next = SystemClock().Now(); with_queries && !is_loaded && asked.ok();) {
         const BenchQuery& query = queries[++variation_ % queries.size()];
-        asked = carillon().Ask(SqlOf(query, Dialect::kCarillon, closed, variation_)).status();
+        asked = carillon().Ask(SqlOf(query, SqlDialect::kCarillon, closed, variation_)).status();
         next += std::chrono::seconds(1);
         std::this_thread::sleep_for(next - SystemClock().Now());
       }

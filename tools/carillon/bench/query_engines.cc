@@ -31,7 +31,7 @@ class CarillonEngine final : public QueryEngine {
   }
 
   const char* name() const override { return "carillon"; }
-  Dialect dialect() const override { return Dialect::kCarillon; }
+  SqlDialect dialect() const override { return SqlDialect::kCarillon; }
   std::vector<int> pids() const override {
     std::vector<int> all;
     for (std::size_t i = 0; i < cluster_->endpoints().size(); ++i) {
@@ -180,7 +180,7 @@ require('readline').createInterface({input: process.stdin}).on('line', (line) =>
 class ClickHouseEngine final : public ShellEngine {
  public:
   const char* name() const override { return "clickhouse"; }
-  Dialect dialect() const override { return Dialect::kClickHouse; }
+  SqlDialect dialect() const override { return SqlDialect::kClickHouse; }
   Status Load(const std::string& table, const std::string& path) override {
     RETURN_IF_ERROR(
         Ask("SET use_query_condition_cache = 0, format_tsv_null_representation = ''").status());
@@ -202,7 +202,7 @@ class ClickHouseEngine final : public ShellEngine {
 class DuckDbEngine final : public ShellEngine {
  public:
   const char* name() const override { return "duckdb"; }
-  Dialect dialect() const override { return Dialect::kDuckDb; }
+  SqlDialect dialect() const override { return SqlDialect::kDuckDb; }
   Status Load(const std::string& table, const std::string& path) override {
     const std::string events =
         fmt::format("SELECT epoch_ms(\"timestamp\") AS time, * FROM read_ndjson('{}')", path);

@@ -17,7 +17,7 @@ class QueryEngine {
   virtual ~QueryEngine() = default;
 
   virtual const char* name() const = 0;
-  virtual Dialect dialect() const = 0;
+  virtual SqlDialect dialect() const = 0;
   virtual std::vector<int> pids() const = 0;
   // Of its processes so far, and of the programs that have loaded files for it.
   virtual double CpuSeconds() const = 0;

@@ -51,7 +51,7 @@ constexpr BenchQuery kBusyQueries[] = {
 constexpr BenchQuery kQuietQueries[] = {
     {"count", "SELECT count(*) $FROM"}, kErrorsByPage, kUsersByCountry};
 
-// What the dialects spell differently, in the order of Dialect.
+// What the dialects spell differently, in the order of SqlDialect.
 struct Spelling {
   const char* placeholder;
   std::array<const char*, 3> sql;
@@ -71,24 +71,24 @@ constexpr Spelling kSpellings[] = {
 };
 
 // ClickHouse reads a path of its JSON column fastest when the query names the type.
-std::string FieldIn(Dialect dialect, std::string_view name) {
-  if (dialect != Dialect::kClickHouse) return std::string(name);
+std::string FieldIn(SqlDialect dialect, std::string_view name) {
+  if (dialect != SqlDialect::kClickHouse) return std::string(name);
   const bool is_integer = name == "status" || name == "bytes";
   const char* const other = name == "ms" || name == "price" ? "Float64" : "String";
   return fmt::format("event.{}.:{}", name, is_integer ? "Int64" : other);
 }
 
-std::string SourceIn(Dialect dialect, const QueryTarget& target, std::uint64_t variation) {
+std::string SourceIn(SqlDialect dialect, const QueryTarget& target, std::uint64_t variation) {
   const std::uint64_t first = target.seconds.first.value();
   const std::uint64_t limit = target.seconds.limit.value();
   switch (dialect) {
-    case Dialect::kCarillon:
+    case SqlDialect::kCarillon:
       return fmt::format("FROM {} WHERE epoch >= {} AND epoch < {} AND dc <> 'none{}'",
                          target.table, first, limit, variation);
-    case Dialect::kClickHouse:
+    case SqlDialect::kClickHouse:
       return fmt::format("FROM {} WHERE time >= toDateTime({}) AND time < toDateTime({})",
                          target.table, first, limit);
-    case Dialect::kDuckDb:
+    case SqlDialect::kDuckDb:
       break;
   }
   return fmt::format("FROM {} WHERE time >= epoch_ms({}000) AND time < epoch_ms({}000)",
@@ -120,7 +120,7 @@ std::span<const BenchQuery> QueriesOfQuietWeek() {
   return kQuietQueries;
 }
 
-std::string SqlOf(const BenchQuery& query, Dialect dialect, const QueryTarget& target,
+std::string SqlOf(const BenchQuery& query, SqlDialect dialect, const QueryTarget& target,
                   std::uint64_t variation) {
   std::string sql = query.sql;
   for (const Spelling& one : kSpellings) {

@@ -12,7 +12,7 @@
 // The queries of `carillon bench query` over ShopEvents, in the SQL of each program. Pure.
 namespace carillon {
 
-enum class Dialect : std::uint8_t { kCarillon, kClickHouse, kDuckDb };
+enum class SqlDialect : std::uint8_t { kCarillon, kClickHouse, kDuckDb };
 
 struct BenchQuery {
   const char* name;
@@ -34,7 +34,7 @@ struct QueryTarget {
 
 // `variation` becomes a condition that is always true and reads no field. Carillon finds no cached
 // result for a number that it has not seen.
-std::string SqlOf(const BenchQuery& query, Dialect dialect, const QueryTarget& target,
+std::string SqlOf(const BenchQuery& query, SqlDialect dialect, const QueryTarget& target,
                   std::uint64_t variation);
 
 // Null is empty, and a time is its milliseconds since 1970.

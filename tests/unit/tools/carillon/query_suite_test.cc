@@ -12,11 +12,11 @@ namespace {
 TEST(QuerySuiteTest, EachVariationOfEachQueryIsNewToTheCache) {
   const QueryTarget target{.table = "t", .seconds = {Epoch(10), Epoch(20)}, .id = "i", .user = "u"};
   for (const BenchQuery& query : QueriesOfBusyHours()) {
-    const auto one = sql::ParseSql(SqlOf(query, Dialect::kCarillon, target, 1), {});
-    const auto other = sql::ParseSql(SqlOf(query, Dialect::kCarillon, target, 2), {});
+    const auto one = sql::ParseSql(SqlOf(query, SqlDialect::kCarillon, target, 1), {});
+    const auto other = sql::ParseSql(SqlOf(query, SqlDialect::kCarillon, target, 2), {});
     ASSERT_TRUE(one.ok() && other.ok()) << query.name << ": " << one.status();
     EXPECT_NE(sql::FingerprintOf(sql::SourceOf(**one)), sql::FingerprintOf(sql::SourceOf(**other)));
-    for (const Dialect peer : {Dialect::kClickHouse, Dialect::kDuckDb}) {
+    for (const SqlDialect peer : {SqlDialect::kClickHouse, SqlDialect::kDuckDb}) {
       EXPECT_EQ(SqlOf(query, peer, target, 1).find_first_of("$@"), std::string::npos);
     }
   }

@@ -80,7 +80,7 @@ TEST_F(CopierTest, ALostChunkHoldsBackOnlyItsStreamUntilItReturns) {
 TEST_F(CopierTest, ACommitIsRepeatedWithoutAChunkThatAnotherCopierHasRemoved) {
   const ChunkKey removed = source_.Add(kNow, 1);
   const ChunkKey kept = source_.Add(kNow, 2);
-  CopyPlan plan = copier_.Compare(kEveryEpoch).value();
+  PendingCopy plan = copier_.Compare(kEveryEpoch).value();
   target_.Remove(removed);
   ASSERT_EQ(copier_.Apply(&plan, 100), OkStatus());
   EXPECT_TRUE(plan.is_whole);

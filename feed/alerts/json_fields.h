@@ -11,11 +11,10 @@ namespace carillon {
 
 // Reads the members of a stored JSON object, and remembers whether one was missing or of another
 // type. The parser of `object` outlives it. Pure.
-class JsonMembers {
+class JsonFields {
  public:
-  explicit JsonMembers(simdjson::simdjson_result<simdjson::dom::element> object)
-      : object_(object) {}
-  explicit JsonMembers(simdjson::dom::element object) : object_(simdjson::dom::element(object)) {}
+  explicit JsonFields(simdjson::simdjson_result<simdjson::dom::element> object) : object_(object) {}
+  explicit JsonFields(simdjson::dom::element object) : object_(simdjson::dom::element(object)) {}
 
   bool ok() const { return ok_; }
 
