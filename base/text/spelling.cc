@@ -35,11 +35,12 @@ std::size_t Distance(std::string_view a, std::string_view b) {
 }  // namespace
 
 std::optional<std::string> NearestSpelling(std::string_view typed,
-                                           const std::vector<std::string>& known) {
+                                           const std::vector<std::string>& known,
+                                           std::size_t max_letters) {
   const std::string lower = LowerCase(typed);
   const std::size_t dashes = std::min(typed.find_first_not_of('-'), typed.size());
   // More letters off is another word.
-  std::size_t most = std::min<std::size_t>((typed.size() - dashes + 2) / 3, 3);
+  std::size_t most = std::min((typed.size() - dashes + 2) / 3, max_letters);
   std::optional<std::string> nearest;
   for (const std::string& word : known) {
     const std::size_t distance = Distance(lower, LowerCase(word));

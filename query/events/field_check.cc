@@ -77,7 +77,8 @@ std::vector<std::string> NearestFields(const FieldPath& path, const FieldSurvey&
     last_parts.push_back(last_part(names.back()));
   }
   const std::optional<std::string> whole = NearestSpelling(typed, names);
-  const std::optional<std::string> last = NearestSpelling(last_part(typed), last_parts);
+  // A field in another object is a weaker guess: "home" must not suggest service.name.
+  const std::optional<std::string> last = NearestSpelling(last_part(typed), last_parts, 1);
   std::vector<std::string> nearest;
   std::size_t i = 0;
   for (const auto& [name, field] : survey.fields()) {

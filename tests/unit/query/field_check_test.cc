@@ -29,6 +29,7 @@ TEST(FieldCheckTest, NamesWhatMayHaveBeenMeant) {
   const std::pair<std::string, std::string> cases[] = {
       {"pgae = 'a'", "pgae; did you mean page?|"},
       {"status > 1", "status; did you mean http.status?|"},
+      {"stauts > 1", "stauts; did you mean http.status?|"},
       {"http.stauts > 1", "http.stauts; did you mean http.status?|"},
       {"duration > 1", "duration; did you mean duration_ms?|"},
       {R"("userid" = 1)", R"("userid"; did you mean "userId"?|)"},
