@@ -11,7 +11,6 @@ BucketWatch::BucketWatch(const Runtime& runtime, std::string bucket)
     : runtime_(runtime), bucket_(std::move(bucket)) {
   runtime_.feed->SetListener(this, [this](const Feed::News& news, std::uint64_t /*asked_at*/) {
     if (news.has_gap || news.has_lost_member || !news.Of(bucket_).empty()) Invalidate();
-    polled_at_ = runtime_.store->clock().Now();
   });
 }
 
@@ -20,10 +19,9 @@ BucketWatch::~BucketWatch() {
 }
 
 bool BucketWatch::FeedIsComplete() {
-  constexpr Duration kPollLasts = std::chrono::seconds(1);
-  if (!runtime_.store->IsUpgraded()) return false;
-  const bool is_recent = runtime_.store->clock().Now() < polled_at_.load() + kPollLasts;
-  return (is_recent || runtime_.feed->Poll().ok()) && runtime_.feed->SeesAll(bucket_);
+  return runtime_.store->IsUpgraded() &&
+         runtime_.feed->PollUnlessRecent(std::chrono::seconds(1)).ok() &&
+         runtime_.feed->SeesAll(bucket_);
 }
 
 Status BucketWatch::ReadIfChanged(const std::function<Status()>& read) {

@@ -23,7 +23,7 @@ class BucketWatch {
   //   * may have changed since the last successful read began; or
   //   * was last read an hour ago, because the feed does not report expiry.
   //
-  // Cost: a Poll of the feed, unless another caller has polled it within a second.
+  // Cost: SharedFeed::PollUnlessRecent, with an age of one second.
   Status ReadIfChanged(const std::function<Status()>& read);
   // The next ReadIfChanged reads in any case.
   void Invalidate() { is_stale_ = true; }
@@ -34,7 +34,6 @@ class BucketWatch {
   const Runtime runtime_;
   const std::string bucket_;
   std::atomic<bool> is_stale_{true};
-  std::atomic<Instant> polled_at_{Instant::min()};
   std::uint64_t read_at_seconds_ = 0;
 };
 

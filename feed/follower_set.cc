@@ -52,13 +52,16 @@ void FollowerSet::Retire(const SharedEntry& entry, Status why, bool is_kept) {
   BeginIfDue(entry, store_->clock().Now());
 }
 
-void FollowerSet::FindOwners() {
+bool FollowerSet::FindOwners() {
   const BucketStore::IsOwner is_owner = store_->Ownership();
   const std::lock_guard lock(mutex_);
+  bool needs_news = false;
   for (const auto& [name, entry] : entries_) {
     const FollowerSpec& spec = entry->follower->spec();
     entry->subscription.SetOwner(is_owner(spec.system_bucket, spec.owner_key));
+    needs_news = needs_news || (entry->subscription.is_owner() && !spec.bucket.empty());
   }
+  return needs_news;
 }
 
 void FollowerSet::HandleNews(const Feed::News& news, std::uint64_t asked_at) {

@@ -45,8 +45,9 @@ class FollowerSet {
   // Removes all followers, each after it has stored its progress.
   void Close();
 
-  // Asks the ring which followers are this node's. Cost: a hash for each.
-  void FindOwners();
+  // Asks the ring which followers are this node's. Returns whether one of them follows a bucket,
+  // and so waits for the feed's news. Cost: a hash for each.
+  bool FindOwners();
   // As SharedFeed::Listener.
   void HandleNews(const Feed::News& news, std::uint64_t asked_at);
   // The follower has a request: it gets a turn at once, also if this node is not its owner.

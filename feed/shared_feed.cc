@@ -17,12 +17,23 @@ Status SharedFeed::Poll() {
   const ChangeCursor cursor = feed_.cursor();
   lock.unlock();
   const std::uint64_t now = store_->NowSeconds();
+  const Instant began = store_->clock().Now();
   ASSIGN_OR_RETURN(ChangesAnswer answer, store_->ListChanges(cursor));
   lock.lock();
+  polled_at_ = std::max(polled_at_, began);
   feed_.ExpirePages(store_->clock().Now());
   const Feed::News news = feed_.HandleChanges(std::move(answer), now);
   for (const auto& [owner, listener] : listeners_) listener(news, now);
   return OkStatus();
+}
+
+Status SharedFeed::PollUnlessRecent(Duration max_age) {
+  std::unique_lock lock(mutex_);
+  const int others = static_cast<int>(feed_.cursor().size()) - 1;
+  const Duration pause = Duration(std::chrono::seconds(others)) / kIdleRequestsPerSecond;
+  const Instant due = polled_at_ + std::max(max_age, std::min(pause, kLongestIdlePause));
+  lock.unlock();
+  return store_->clock().Now() < due ? OkStatus() : Poll();
 }
 
 bool SharedFeed::SeesAll(const std::string& bucket) {

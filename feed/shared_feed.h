@@ -27,6 +27,12 @@ class SharedFeed {
 
   // Reads the members' change logs. Cost: one small request to each member.
   Status Poll();
+  // For callers that only watch for rare changes: a Poll, unless one began within `max_age`. In a
+  // larger cluster that time grows, up to kLongestIdlePause, so that these polls cost a node at
+  // most kIdleRequestsPerSecond.
+  static constexpr int kIdleRequestsPerSecond = 8;
+  static constexpr Duration kLongestIdlePause = std::chrono::seconds(30);
+  Status PollUnlessRecent(Duration max_age);
 
   // Whether the last Poll had every acknowledged commit to a bucket.
   bool SeesAll(const std::string& bucket);
@@ -45,6 +51,7 @@ class SharedFeed {
   BucketStore* const store_;
   std::mutex mutex_;  // guards what follows
   Feed feed_;
+  Instant polled_at_ = Instant::min();  // the start of the latest successful Poll
   std::vector<std::pair<const void*, Listener>> listeners_;
 };
 

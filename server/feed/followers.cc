@@ -28,13 +28,12 @@ Followers::~Followers() {
 }
 
 void Followers::Tick() {
-  (void)Refresh();  // what cannot be read now is read the next time
-  set_.FindOwners();
+  (void)Refresh(/*needs_news=*/set_.FindOwners());  // a failed read is repeated by the next tick
   set_.Dispatch();
 }
 
 void Followers::Take(std::vector<GroupCall> calls) {
-  const Status refreshed = Refresh();
+  const Status refreshed = Refresh(/*needs_news=*/true);
   for (GroupCall& call : calls) {
     const auto found = groups_.running.find(call.request.group());
     if (found == groups_.running.end()) {
@@ -46,7 +45,7 @@ void Followers::Take(std::vector<GroupCall> calls) {
   }
 }
 
-Status Followers::Refresh() {
+Status Followers::Refresh(bool needs_news) {
   std::vector<Shelf*> shelves;
   for (Shelf* const shelf : {&groups_, &hooks_, &views_}) {
     if (!shelf->running.empty() || parts_.store->FindBucket(shelf->kind.bucket)) {
@@ -59,7 +58,7 @@ Status Followers::Refresh() {
     shelves.push_back(&alerts_);
   }
   if (shelves.empty()) return OkStatus();
-  RETURN_IF_ERROR(parts_.feed->Poll());
+  RETURN_IF_ERROR(needs_news ? parts_.feed->Poll() : parts_.feed->PollUnlessRecent(kTickEvery));
   Status first_failure;
   for (Shelf* const shelf : shelves) {
     if (!shelf->is_stale.exchange(false)) continue;

@@ -39,7 +39,8 @@ class Followers {
   Followers& operator=(const Followers&) = delete;
 
   // Reads the feed and the definitions that have changed, and begins the turns that are due. Call
-  // it every kTickEvery. It asks nobody while the cluster has no system bucket.
+  // it every kTickEvery. It asks nobody while the cluster has no system bucket. A node that runs no
+  // view, hook, or group reads the feed only to learn of new definitions, and so less often.
   void Tick();
   // Hands calls to their groups, as they are defined now. NOT_FOUND: no such group.
   void Take(std::vector<GroupCall> calls);
@@ -73,7 +74,7 @@ class Followers {
     std::map<std::string, Running> running;  // by the names of their definitions
   };
 
-  Status Refresh();
+  Status Refresh(bool needs_news);
   Definitions Parse(const std::vector<StoredLine>& lines, const std::string& type) const;
   std::optional<Definition> ParseOne(const StoredLine& line) const;
   void Apply(Shelf* shelf);

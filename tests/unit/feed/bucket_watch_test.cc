@@ -16,10 +16,16 @@ class BucketsWithChanges final : public SharedBuckets {
   StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& /*cursor*/) override {
     ++polls;
     next.silent_members = silent_members;
+    for (std::uint8_t member = 0; member < members; ++member) {
+      Uuid uuid;
+      uuid.bytes[0] = member;
+      next.cursor[NodeId(uuid)] = {};
+    }
     return std::exchange(next, {});
   }
 
   bool is_upgraded = true;
+  std::uint8_t members = 3;
   std::uint32_t silent_members = 0;
   ChangesAnswer next;
   int polls = 0;
@@ -51,6 +57,18 @@ TEST_F(BucketWatchTest, AnUnchangedBucketIsReadOnceAnHour) {
   EXPECT_EQ(ReadsIn(1800), 1);
   EXPECT_EQ(store_.polls, 1800);
   EXPECT_EQ(ReadsIn(1), 1);
+}
+
+TEST_F(BucketWatchTest, ALargerClusterIsPolledLessOftenAndNoChangeIsLost) {
+  for (const std::uint8_t members : {30, 100, 240}) {
+    store_.members = members;
+    ReadsIn(1);
+    store_.polls = 0;
+    Change("events");
+    EXPECT_EQ(ReadsIn(300), 1);
+    EXPECT_LE(store_.polls * (members - 1), 600 * SharedFeed::kIdleRequestsPerSecond);
+    EXPECT_GE(store_.polls, 600 / 30);
+  }
 }
 
 TEST_F(BucketWatchTest, AChangeAGapAndALostMemberEachCostOneRead) {
