@@ -17,12 +17,26 @@ bool IsNear(Duration a, Duration b) {
   return std::chrono::abs(a - b) <= MemberClocks::kTolerance;
 }
 
-// "30 days", "2 hours", "12 minutes".
+bool IsInStep(Duration difference) {
+  return std::chrono::abs(difference) <= MemberClocks::kSkewTolerance;
+}
+
+// "30 days", "2 hours", "12 minutes", "20 seconds".
 std::string LengthOf(Duration length) {
-  const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(length).count();
+  using std::chrono::round;
+  if (length < std::chrono::minutes(2)) {
+    return fmt::format("{} seconds", round<std::chrono::seconds>(length).count());
+  }
+  const auto minutes = round<std::chrono::minutes>(length).count();
   if (minutes < 120) return fmt::format("{} minutes", minutes);
-  return minutes < 48 * 60 ? fmt::format("{} hours", minutes / 60)
-                           : fmt::format("{} days", minutes / (24 * 60));
+  return minutes < 48 * 60 ? fmt::format("{} hours", round<std::chrono::hours>(length).count())
+                           : fmt::format("{} days", round<std::chrono::days>(length).count());
+}
+
+std::string DifferenceText(Duration ahead) {
+  return fmt::format("its clock is {} {} the other members' clocks",
+                     LengthOf(std::chrono::abs(ahead)),
+                     ahead > Duration::zero() ? "ahead of" : "behind");
 }
 
 // The other members that have a part in the ring, from this node on.
@@ -47,6 +61,14 @@ Duration AheadOfMiddle(std::vector<Duration> others, std::optional<Duration> bef
   const Duration middle = before && IsNear(later, -*before) ? later : earlier;
   if (IsNear(middle, Duration::zero())) return Duration::zero();
   return before && IsNear(middle, -*before) ? *before : -middle;  // no small steps
+}
+
+Duration SkewOf(std::vector<Duration> others) {
+  const std::size_t clocks = others.size() + 1;
+  std::erase_if(others, IsInStep);
+  if (2 * others.size() <= clocks) return Duration::zero();
+  std::sort(others.begin(), others.end());
+  return -others[others.size() / 2];
 }
 
 Bytes AnswerEcho(Bytes payload, WallTime own) {
@@ -100,7 +122,7 @@ void MemberClocks::Handle(const PeerReplied& replied, Outbox* out) {
 bool MemberClocks::IsConfirmed(const NodeTime& time) const {
   const Duration own = OffsetOf(time.wall + time.ahead, time.now);
   const auto agree = static_cast<std::size_t>(std::count_if(
-      answers_.begin(), answers_.end(), [own](Duration one) { return IsNear(one, own); }));
+      answers_.begin(), answers_.end(), [own](Duration one) { return IsInStep(one - own); }));
   return 2 * (agree + 1) > asked_ + 1;
 }
 
@@ -126,6 +148,9 @@ void MemberClocks::Conclude(Outbox* out) {
     asked_ = 0;
     return;
   }
+  // A node that was held up has read the answers late, so they seem to be behind.
+  const bool is_punctual = time.now <= due_ + kAnswerWithin;
+  const Duration skew_before = std::exchange(skew_, Duration::zero());
   state_ = State::kKnown;
   waits_for_.clear();
   due_ = time.now + kAskEvery;
@@ -140,10 +165,11 @@ void MemberClocks::Conclude(Outbox* out) {
     const Duration own = OffsetOf(time.wall + time.ahead, time.now);
     std::vector<Duration> others;
     for (const Duration one : answers_) others.push_back(one - own);
+    skew_ = is_punctual ? SkewOf(others) : skew_before;
     const Duration ahead =
         AheadOfMiddle(std::move(others), confirmed_ ? std::optional(time.ahead) : std::nullopt);
     confirmed_ = true;
-    if (ahead != Duration::zero()) due_ = time.now + kAskAgain;
+    if (ahead != Duration::zero() || skew_ != Duration::zero()) due_ = time.now + kAskAgain;
     GoBy(ahead, /*knows_time=*/ahead == Duration::zero(), out);
   }
   SayTrouble(out);
@@ -165,16 +191,17 @@ void MemberClocks::SayTrouble(Outbox* out) {
   const Instant now = out->scene().time.now;
   const bool is_off = !IsNear(ahead_, Duration::zero());
   if (told_.knows_time && !is_off) {
-    trouble_.clear();
+    trouble_ = skew_ == Duration::zero()
+                   ? ""
+                   : DifferenceText(skew_) +
+                         ": the times of posted events and of ranges differ as much; set the clock";
     say_at_.reset();
     return;
   }
   if (!say_at_) say_at_ = is_off ? now : now + kAskEvery;
   if (is_off) {
-    trouble_ = fmt::format(
-        "its clock is {} {} the other members' clocks: it uses their time and removes no expired "
-        "data; set the clock",
-        LengthOf(std::chrono::abs(ahead_)), ahead_ > Duration::zero() ? "ahead of" : "behind");
+    trouble_ =
+        DifferenceText(ahead_) + ": it uses their time and removes no expired data; set the clock";
   } else if (now >= *say_at_) {
     trouble_ = "no other member has reported the time since it started: it removes no expired data";
   }

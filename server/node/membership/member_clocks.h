@@ -19,6 +19,10 @@ namespace carillon {
 // 0: this machine's clock is within MemberClocks::kTolerance.
 Duration AheadOfMiddle(std::vector<Duration> others, std::optional<Duration> before);
 
+// How far this machine's clock is ahead of the middle one of those that differ from it by more than
+// MemberClocks::kSkewTolerance. 0: those are at most half of all clocks. `others`: as above.
+Duration SkewOf(std::vector<Duration> others);
+
 // The question for the time, as the payload of an EchoRequest. Version 0.1 sends it back as it is.
 inline constexpr std::string_view kTimeQuestion = "time?";
 // What an echo is answered with by a machine whose clock says `own`.
@@ -40,6 +44,8 @@ std::optional<WallTime> TimeOfEcho(const Bytes& payload);
 class MemberClocks {
  public:
   static constexpr Duration kTolerance = std::chrono::minutes(5);
+  // A larger difference is reported. Answers are whole seconds, and take up to kAnswerWithin.
+  static constexpr Duration kSkewTolerance = std::chrono::seconds(5);
   static constexpr Duration kAskEvery = std::chrono::minutes(1);
   static constexpr Duration kAskAgain = std::chrono::seconds(5);  // while it is off, or not known
   static constexpr Duration kAnswerWithin = std::chrono::seconds(1);
@@ -87,6 +93,7 @@ class MemberClocks {
   bool confirmed_ = false;         // other clocks have decided, in this life
   SetClock told_;                  // the last one
   Duration ahead_{};
+  Duration skew_{};  // as of SkewOf
   Duration change_{};
   std::string trouble_;
   std::optional<Instant> say_at_;  // to the log; nullopt: there is no trouble

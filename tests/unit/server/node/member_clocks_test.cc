@@ -165,6 +165,35 @@ TEST_F(MemberClocksTest, SaysOnceAMinuteThatItsClockIsOff) {
   EXPECT_THAT(alarms_.back(), HasSubstr("3 days behind"));
 }
 
+TEST_F(MemberClocksTest, ReportsADifferenceOfSecondsAndKeepsItsOwnTime) {
+  own_ = seconds(20);
+  Start(3);
+  Answer();
+  EXPECT_THAT(clocks_.trouble(), HasSubstr("20 seconds ahead of"));
+  EXPECT_EQ(TimeIsOffBy(), seconds(20));
+  EXPECT_TRUE(last_.knows_time);
+  SetOwn({});
+  Pass(MemberClocks::kAskAgain);
+  Answer();
+  EXPECT_THAT(clocks_.trouble(), IsEmpty());
+}
+
+TEST_F(MemberClocksTest, DoesNotBlameItselfForTheClockThatAnswersFirst) {
+  Start(3);
+  clocks_of_others_[NodeOf(2)] = minutes(4);
+  Answer();
+  EXPECT_TRUE(clocks_.is_known());
+  EXPECT_THAT(clocks_.trouble(), IsEmpty());
+}
+
+TEST_F(MemberClocksTest, AnswersThatAreReadLateShowNoDifference) {
+  Start(3);
+  now_ += seconds(30);
+  for (auto& [node, clock] : clocks_of_others_) clock = -seconds(30);
+  Answer();
+  EXPECT_THAT(clocks_.trouble(), IsEmpty());
+}
+
 TEST_F(MemberClocksTest, OneAnswerIsEnoughWhenThreeClocksAreRight) {
   Start(3);
   clocks_of_others_.erase(NodeOf(3));
