@@ -17,6 +17,15 @@ std::string AdvertisedHost(const ServerConfig& config) {
   return host == "0.0.0.0" || host == "::" ? "" : host;
 }
 
+ClusterProblem GossipKeyProblem(const std::string& node) {
+  return {.kind = "gossip_key",
+          .node = node,
+          .text = fmt::format("{} uses TLS, but derives the key of its gossip from the cluster's "
+                              "id, which is no secret: give all nodes the same gossip.key",
+                              node),
+          .next = "openssl rand -hex 32 > gossip.key"};
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<NodeCertificates>> NodeCertificates::Open(const ServerConfig& config) {
@@ -33,6 +42,7 @@ StatusOr<std::unique_ptr<NodeCertificates>> NodeCertificates::Open(const ServerC
   ASSIGN_OR_RETURN(opened->files_, TlsFiles::Open(std::move(paths), role));
   opened->door_ = {.files = opened->files_.get(), .mode = mode};
   if (!opened->door_.takes_tls()) return opened;
+  opened->has_gossip_key_ = !GossipKeyOf(config).empty();
   const CertificateReport report = opened->files_->report();
   const WallTime now = SystemClock().WallNow();
   RETURN_IF_ERROR(config.join.empty() ? CheckDates(report, now) : CheckCertificates(report, now));
@@ -48,7 +58,14 @@ Status NodeCertificates::Check(const ServerConfig& config) {
 }
 
 void NodeCertificates::Register(ServerCore* core) const {
-  core->AddProblemSource([this](const std::string& node) { return Problems(node); });
+  core->AddProblemSource([this, core](const std::string& node) {
+    ClusterProblems problems = Problems(node);
+    // A single node does not gossip.
+    if (watch_ && !has_gossip_key_ && core->node()->state()->members.size() > 1) {
+      problems.push_back(GossipKeyProblem(node));
+    }
+    return problems;
+  });
   core->metrics()->AddGauges(
       "certificate_expiry_timestamp_seconds",
       "With TLS: when the node's certificate and its CA expire, in Unix time.", "certificate",

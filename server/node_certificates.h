@@ -38,6 +38,7 @@ class NodeCertificates {
   std::unique_ptr<TlsFiles> files_;
   std::optional<CertificateWatch> watch_;
   TlsDoor door_;
+  bool has_gossip_key_ = false;
 };
 
 // `gossip_key`, or else the file gossip.key among the certificates, if there is one.

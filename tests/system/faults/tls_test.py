@@ -63,6 +63,16 @@ class TlsTest(cluster.ClusterTest):
         self.assertEqual(refused.returncode, 1)
         self.assertIn(b"speaks TLS only", refused.stderr)
 
+    def test_gossip_without_a_key_is_a_problem(self):
+        self.speak_tls()
+        first, second = self.make_member("node1"), self.make_member("node2")
+        for member in (first, second):
+            os.unlink(os.path.join(self.certs, member.name, "gossip.key"))
+        self.assert_done(first.start().cli("ring", "status"))
+        second.start(join=first)
+        self.wait_until(lambda: first.cli("ring", "status").stdout.count(b"same gossip.key") == 2,
+                        "both nodes name it")
+
     def test_a_ring_that_begins_with_tls_takes_no_strangers(self):
         self.speak_tls()
         first, *_ = self.make_cluster(3)
