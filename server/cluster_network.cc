@@ -94,6 +94,8 @@ void ClusterNetwork::PollStrangers() {
   const bool was_heard = stranger_heard_ && now - *stranger_heard_ < kRemembered;
   const std::uint64_t packets = gossip_->counters().dropped_bad_seal;
   const bool is_heard = std::exchange(strange_packets_, packets) != packets;
+  if (!first_polled_) first_polled_ = now;
+  if (now - stranger_heard_.value_or(*first_polled_) >= kRemembered) has_been_quiet_ = true;
   if (is_heard) stranger_heard_ = now;
   hears_strangers_ = was_heard && (is_heard || hears_strangers_);
 }

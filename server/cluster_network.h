@@ -44,6 +44,8 @@ class ClusterNetwork {
   void PollStrangers();
   // Whether such gossip keeps arriving. Any thread.
   bool hears_strangers() const { return hears_strangers_; }
+  // Whether it has arrived without a break since shortly after the start. Any thread.
+  bool hears_strangers_since_start() const { return hears_strangers_ && !has_been_quiet_; }
   // Whether another process runs as `self` at `address`, which is not this one's own: asks there,
   // for AddressProbe::kWaitAtMost if nobody answers; where the address is a name, looks it up
   // first, which may take seconds. Before SetSink.
@@ -65,7 +67,9 @@ class ClusterNetwork {
   StateVersion learned_{0};
   std::uint64_t strange_packets_ = 0;
   std::optional<Instant> stranger_heard_;
+  std::optional<Instant> first_polled_;
   std::atomic<bool> hears_strangers_{false};
+  std::atomic<bool> has_been_quiet_{false};
   std::mutex probe_mutex_;
   std::condition_variable probe_heard_;
   std::optional<AddressProbe> probe_;  // under way

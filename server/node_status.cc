@@ -49,9 +49,10 @@ void RegisterStatus(const StatusParts& parts) {
     return ProblemsOfFollowers(node, parts.followers->Statuses());
   });
   parts.core->AddProblemSource([parts](const std::string& node) {
-    return ProblemsOfSolitude(
-        *parts.core->node()->state(), node,
-        {.ignored_join = parts.join, .hears_strangers = parts.network->hears_strangers()});
+    return ProblemsOfSolitude(*parts.core->node()->state(), node,
+                              {.ignored_join = parts.join,
+                               .hears_strangers = parts.network->hears_strangers(),
+                               .since_start = parts.network->hears_strangers_since_start()});
   });
   parts.core->AddProblemSource([parts](const std::string& /*node*/) {
     return parts.members->collectors()->Problems(SystemClock().Now());

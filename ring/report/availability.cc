@@ -44,10 +44,23 @@ std::size_t CountAble(const std::vector<MemberIndex>& members, const std::vector
 struct Outage {
   std::size_t unwritable = 0;
   std::size_t unreadable = 0;
+  std::size_t partial =
+      0;  // enough replicas respond, but the nodes that are down may hold a commit
 };
+
+// The members that are down, and may hold commits as replicas or as fallbacks.
+std::size_t CountSilent(const ClusterState& state, const Abilities& able) {
+  std::size_t silent = 0;
+  for (std::size_t i = 0; i < state.members.size(); ++i) {
+    const Member& member = state.members[i];
+    if (!able.reads[i] && member.role != MemberRole::kJoining && !IsGoneForGood(member)) ++silent;
+  }
+  return silent;
+}
 
 Outage OutageOf(const ClusterState& state, const BucketRules& rules, const Abilities& able) {
   Outage outage;
+  const std::size_t silent = CountSilent(state, able);
   for (std::size_t p = 0; p < state.placement.size(); ++p) {
     const PartitionHomes& partition = state.placement[p];
     const std::vector<MemberIndex> homes = WriteSetsOf(partition, rules.MostHomes()).members;
@@ -65,7 +78,12 @@ Outage OutageOf(const ClusterState& state, const BucketRules& rules, const Abili
       return CountAble(quorum.homes, able.reads) < quorum.wanted;
     };
     if (std::ranges::any_of(WriteQuorumsOf(partition, rules), lacks_writers)) ++outage.unwritable;
-    if (std::ranges::any_of(ReadQuorumsOf(partition, rules), lacks_readers)) ++outage.unreadable;
+    const auto may_miss_commits = [&](const Quorum& quorum) {
+      return silent > quorum.homes.size() - quorum.wanted;
+    };
+    const auto read_quorums = ReadQuorumsOf(partition, rules);
+    if (std::ranges::any_of(read_quorums, lacks_readers)) ++outage.unreadable;
+    if (std::ranges::any_of(read_quorums, may_miss_commits)) ++outage.partial;
   }
   return outage;
 }
@@ -84,6 +102,7 @@ void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblem
   std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint32_t, std::uint32_t>, Outage> by_rules;
   std::vector<std::string> unwritable;
   std::vector<std::string> unreadable;
+  std::vector<std::string> partial;
   Outage worst;
   for (const auto& [name, bucket] : state.buckets) {
     if (IsClosed(bucket)) continue;
@@ -95,6 +114,7 @@ void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblem
     const Outage& outage = known->second;
     if (outage.unwritable > 0) unwritable.push_back(name);
     if (outage.unreadable > 0) unreadable.push_back(name);
+    if (outage.unreadable == 0 && outage.partial > 0) partial.push_back(name);
     worst.unwritable = std::max(worst.unwritable, outage.unwritable);
     worst.unreadable = std::max(worst.unreadable, outage.unreadable);
   }
@@ -119,6 +139,15 @@ void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblem
                          "few replicas respond",
                          worst.unreadable, state.partitions(), NamesOfUnable(state, able.reads)),
          .next = "carillon ring members"});
+  }
+  if (!partial.empty()) {
+    problems->push_back({.kind = "reads_partial",
+                         .severity = Severity::kCritical,
+                         .buckets = std::move(partial),
+                         .text = fmt::format("lists and queries are partial: {} may hold commits "
+                                             "that no other node has; start them",
+                                             NamesOfUnable(state, able.reads)),
+                         .next = "carillon ring members"});
   }
 }
 

@@ -152,7 +152,8 @@ ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string&
   constexpr std::string_view kWayBack =
       "export the events that it has accepted since, stop it, empty its data directories, and "
       "start it with `join`";
-  // The node stays ready: anybody can send it packets that look like another cluster's gossip.
+  // Anybody can send packets that look like another cluster's gossip. They must not stop a node
+  // that has been serving without them.
   if (facts.hears_strangers) {
     return {{.kind = "alone",
              .severity = Severity::kCritical,
@@ -161,7 +162,8 @@ ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string&
                  "{} is alone in a cluster of its own, but another cluster expects a member at its "
                  "address: if it started on an empty data directory by mistake, {}",
                  node, kWayBack),
-             .next = "carillon help ring readmit"}};
+             .next = "carillon help ring readmit",
+             .stops_node = facts.since_start}};
   }
   if (facts.ignored_join.empty()) return {};
   return {

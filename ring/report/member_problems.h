@@ -60,6 +60,7 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
 struct SolitudeFacts {
   std::string ignored_join = {};  // the address in its configuration, unless that is its own
   bool hears_strangers = false;   // nodes of another cluster keep gossiping to it
+  bool since_start = false;       // they have done so ever since the node started
 };
 // Empty unless the node is the only member of `state`.
 ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,

@@ -216,6 +216,27 @@ class RingTest(Problems, shim.ShimTest):
         found = self.await_problems(first, "no_majority", "writes_fail", "reads_fail")
         self.assertEqual(found["reads_fail"]["buckets"], ["events", "rollups", "single"])
 
+    def test_a_first_node_that_has_lost_its_directory_is_not_ready(self):
+        first, *_ = self.make_cluster(3)
+        first.kill()
+        shutil.rmtree(first.directory)
+        first.start()
+        self.await_problems(first, "alone")
+        ready = self.get(first, "/readyz")
+        self.assertEqual(ready.status, 503)
+        self.assertIn(b"another cluster expects a member", ready.body)
+
+    def test_a_clock_that_is_wrong_by_seconds_is_named(self):
+        first, _, third = self.make_cluster(3)
+        third.stop()
+        third.set_clock_ahead(40)
+        third.start()
+        problem = self.await_problems(first, "clock")["clock"]
+        self.assertEqual(problem["node"], "node3")
+        self.assertIn("seconds ahead of", problem["text"])
+        third.set_clock_ahead(0)
+        self.await_all_well(first)
+
     def test_a_disk_that_fails_is_named(self):
         node, = self.make_cluster(1)
         node.fail(shim.WRITES)

@@ -124,6 +124,27 @@ TEST(ClusterProblemsTest, NamesWhatNodesThatAreDownCost) {
   });
 }
 
+// They share no partition, but both may have been fallbacks of one commit.
+TEST(ClusterProblemsTest, TwoNodesOfOneRackThatAreDownMakeReadsPartial) {
+  Situation situation(6);
+  situation.state = RingOf(6, 3, /*racks=*/3);
+  situation.Kill(1);
+  EXPECT_THAT(situation.Summary(), ElementsAre("warning away of n20", "warning replicas_down"));
+  situation.Kill(4);
+  EXPECT_THAT(situation.Summary(),
+              ElementsAre("critical reads_partial events,rollups", "warning away of n20",
+                          "warning away of n50", "warning replicas_down"));
+}
+
+TEST(ClusterProblemsTest, OnlyGossipThatArrivesSinceTheStartStopsANodeThatIsAlone) {
+  for (const bool since_start : {false, true}) {
+    const ClusterProblems problems =
+        ProblemsOfSolitude(RingOf(1), "n10", {.hears_strangers = true, .since_start = since_start});
+    ASSERT_EQ(problems.size(), 1U);
+    EXPECT_EQ(problems[0].stops_node, since_start);
+  }
+}
+
 TEST(ClusterProblemsTest, NamesWhatDisksCost) {
   const auto space = [](std::uint64_t free) {
     return DiskFacts{.directories = {{"/a", 900, 1000}, {"/b", free, 1000}}, .min_free = 0.05};
