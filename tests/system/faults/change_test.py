@@ -98,7 +98,8 @@ class ChangeTest(cluster.ClusterTest):
         def shrunk():
             return all(member.allocated_bytes() < allocated[member.name] for member in old)
         try:
-            self.wait_until(shrunk, "the old nodes gave space back", 30)
+            self.wait_until(shrunk, "the old nodes gave space back",
+                            support.promised(30))
         finally:
             self.say("allocated, before and after: " + ", ".join(
                 f"{member.name} {allocated[member.name] / 1e6:.0f} -> "

@@ -156,7 +156,8 @@ class FullDiskTest(cluster.ClusterTest):
         load = self.start_load()
         cluster.pause(QUIET_SECONDS)
         filler = self.fill(second)
-        self.wait_until(lambda: second.metric("carillon_disk_full") == 1, "it knows", 30)
+        self.wait_until(lambda: second.metric("carillon_disk_full") == 1, "it knows",
+                        support.promised(30))
         begin = cluster.now()
         cluster.pause(FAULT_SECONDS)
         writes = self.history.between(begin, cluster.now())
@@ -167,7 +168,8 @@ class FullDiskTest(cluster.ClusterTest):
         with second.client() as client:
             self.assertEqual(client.get("/readyz").status, 200, "a full disk is still read")
         os.unlink(filler)
-        self.wait_until(lambda: second.metric("carillon_disk_full") == 0, "it took it up again", 30)
+        self.wait_until(lambda: second.metric("carillon_disk_full") == 0, "it took it up again",
+                        support.promised(30))
         cluster.pause(QUIET_SECONDS)
         load.stop()
         self.check_operations()
@@ -182,7 +184,8 @@ class FullDiskTest(cluster.ClusterTest):
         cluster.pause(1)
         load.stop()
         filler = self.fill(alone)
-        self.wait_until(lambda: alone.metric("carillon_disk_full") == 1, "it knows", 30)
+        self.wait_until(lambda: alone.metric("carillon_disk_full") == 1, "it knows",
+                        support.promised(30))
         key = f"{load.first_epoch}:1:cell0:T::chunk1"
         with alone.client() as client:
             answer = client.put_chunk(key, b"x" * 1000, cluster.BUCKET)
@@ -190,7 +193,8 @@ class FullDiskTest(cluster.ClusterTest):
             self.assertIn(b"full", answer.body)
             self.say(f"{answer}")
             os.unlink(filler)
-            self.wait_until(lambda: alone.metric("carillon_disk_full") == 0, "it goes on", 30)
+            self.wait_until(lambda: alone.metric("carillon_disk_full") == 0, "it goes on",
+                            support.promised(30))
             value = self.history.add_value(key, 1, 1000)
             self.assertEqual(client.put_chunk(key, value, cluster.BUCKET).status, 201)
         alone.kill()

@@ -125,7 +125,8 @@ class FirstStartTest(shim.ShimTest):
         first = self.make_member("node1").start()
         member = self.make_member("node2").start(join=first)
         self.assert_done(first.cli("ring", "remove", "node2"))
-        self.wait_until(lambda: self.ready(member).status == 503, "it is not ready", 20)
+        self.wait_until(lambda: self.ready(member).status == 503, "it is not ready",
+                        support.promised(20))
         self.assertIn(b"no member of the ring", self.ready(member).body)
         self.assertIn("no member of the ring", member.node.log())
         self.assertIn(b"no member of the ring", member.cli("ring", "status").stdout)

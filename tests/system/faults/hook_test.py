@@ -9,10 +9,12 @@ from harness import cluster
 from harness.hook_program import Program
 
 
-class HookTest(cluster.ClusterTest):
+class HookCase(cluster.ClusterTest):
+    nodes = 3
+
     def setUp(self):
         super().setUp()
-        self.make_cluster(3)
+        self.make_cluster(self.nodes)
         self.number = 0
         self.loads = collections.Counter()  # by second
 
@@ -36,6 +38,24 @@ class HookTest(cluster.ClusterTest):
         self.assert_done(self.alive()[0].cli("hook", "create", name, program.url, "--events",
                                              "--since", "-1m", *options))
 
+
+class OneOwnerTest(HookCase):
+    """No other node can take the hook over, so nothing is a reason to repeat a second."""
+
+    nodes = 1
+
+    def test_each_second_comes_once(self):
+        program = self.program()
+        wanted = self.load(200)
+        self.create("all", program)
+        self.wait_until(lambda: wanted <= program.numbers(), "all seconds were delivered")
+        # Seconds come in their order, so a repeat of the others would come before this one.
+        marker = self.load(1, ago=0)
+        self.wait_until(lambda: marker <= program.numbers(), "a later second was delivered")
+        self.assertEqual(sorted(event["n"] for event in program.events), sorted(wanted | marker))
+
+
+class HookTest(HookCase):
     def test_every_second_comes_though_nodes_die(self):
         program = self.program()
         wanted = self.load(200)  # these are not late

@@ -41,7 +41,8 @@ class IdentityTest(cluster.ClusterTest):
         """At the same address: the others take it for dead, and give it nothing."""
         wiped.start()
         self.assertIn("created a new cluster", wiped.node.log())
-        self.wait_until(lambda: self.health(first, "node3") == "dead", "it is seen dead", 30)
+        self.wait_until(lambda: self.health(first, "node3") == "dead", "it is seen dead",
+                        support.promised(30))
         self.assertNotEqual(wiped.view()["cluster"], first.view()["cluster"])
         self.assertEqual([one["name"] for one in wiped.view()["members"]], ["node3"])
         self.loaded()  # the others, that is
@@ -68,7 +69,8 @@ class IdentityTest(cluster.ClusterTest):
         self.addCleanup(copy.kill)
         self.start_unseen(copy, third)
         notices = lambda member: "two run as node" in member.node.log()
-        self.wait_until(lambda: NO_MORE in copy.node.log(), "the copy hears so", 30)
+        self.wait_until(lambda: NO_MORE in copy.node.log(), "the copy hears so",
+                        support.promised(30))
         self.loaded()  # through the members, with the copy there
         for member in (first, second):  # one of them, if the copy had not heard so before it spoke
             if notices(member):
@@ -173,7 +175,8 @@ class IdentityTest(cluster.ClusterTest):
         at = second.grpc_port
         second.grpc_port = third.grpc_port
         second.start()
-        self.wait_until(lambda: b"is taken by node3" in self.readiness(second), "it says why", 20)
+        self.wait_until(lambda: b"is taken by node3" in self.readiness(second), "it says why",
+                        support.promised(20))
         second.stop()
         second.grpc_port = at
         second.start()
@@ -189,7 +192,8 @@ class IdentityTest(cluster.ClusterTest):
             return client.get("/readyz").body
 
     def shows_two(self, member, name):
-        self.wait_until(lambda: member.metric("carillon_duplicate_members") == 1, "it counts", 10)
+        self.wait_until(lambda: member.metric("carillon_duplicate_members") == 1, "it counts",
+                        support.promised(10))
         status = member.cli("ring", "status").stdout.decode()
         self.assertIn(f"two processes run as {name}", status)
         status = json.loads(member.cli("ring", "status", "--format", "json").stdout)
@@ -228,7 +232,8 @@ class IdentityTest(cluster.ClusterTest):
         shutil.rmtree(third.directory)
         os.rename(copy, third.directory)
         third.start()
-        self.wait_until(lambda: NO_MORE in third.node.log(), "it notices", 20)
+        self.wait_until(lambda: NO_MORE in third.node.log(), "it notices",
+                        support.promised(20))
         self.members.remove(third)
         return third
 
@@ -256,7 +261,8 @@ class IdentityTest(cluster.ClusterTest):
         for _ in range(2):
             third.kill()
             third.start()
-            self.wait_until(lambda: NO_MORE in third.node.log(), "it knows", 5)
+            self.wait_until(lambda: NO_MORE in third.node.log(), "it knows",
+                            support.promised(5))
             self.refused(third)
             self.refuses(third)
         self.loaded()

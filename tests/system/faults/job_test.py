@@ -27,6 +27,7 @@ class JobTest(cluster.ClusterTest):
             return json.loads(shown.stdout or "{}").get("state")
 
         self.wait_until(lambda: state() == "done", "the job is done", 120)
+        self.assertNotIn(f"job {job['name']} (", first.node.log(), "it ended before the kill")
         read = self.assert_done(second.cli("read", "--from", start))
         numbers = sorted(json.loads(line)["n"] for line in read.stdout.splitlines())
         self.assertEqual(numbers, list(range(0, 2 * SECONDS, 2)))

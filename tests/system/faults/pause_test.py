@@ -40,7 +40,8 @@ class PauseTest(cluster.ClusterTest):
         self.make_cluster(4)
         left = self.members[3]
         self.change_ring(self.members[0], "leave", left.name)
-        self.wait_until(lambda: left.name not in str(left.view()["members"]), "it knows", 30)
+        self.wait_until(lambda: left.name not in str(left.view()["members"]), "it knows",
+                        support.promised(30))
         self.assert_done(left.cli("bucket", "create", "other"))
 
     def list_seconds(self, member):

@@ -4,7 +4,7 @@ import json
 import os
 import time
 
-from harness import cluster
+from harness import cluster, support
 
 SECONDS = 40
 EVENTS_A_SECOND = 30
@@ -58,7 +58,8 @@ class RemovalTest(cluster.ClusterTest):
         second.kill()
         self.assert_done(first.cli("delete", *self.range, "--yes"))
         second.start()
-        self.wait_until(lambda: second.view() is not None, "it is back", 20)
+        self.wait_until(lambda: second.view() is not None, "it is back",
+                        support.promised(20))
         self.load(first)
         self.assertEqual(sum(self.counts(first)[0].values()), self.all)
 

@@ -127,7 +127,7 @@ class LoadInputsTest(support.NodeTest):
         path = self.write("app.log", self.lines(range(3)))
         self.stop(self.node)
         loading = self.begin("--timeout", "90", "load", path)
-        time.sleep(2)  # more than six tries take
+        self.assertIn(b"waiting for it", loading.stderr.readline())
         self.assertIsNone(loading.poll())
         self.node = self.start()
         said = loading.stderr.read()

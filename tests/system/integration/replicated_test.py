@@ -167,8 +167,8 @@ class ReplicatedTest(WithCollector):
         waiting = self.spawn(
             collector.COLLECTOR, "--config", config, "--endpoint", self.node.grpc, "--http",
             "127.0.0.1:0", "--spool", os.path.join(self.root, "a"), "--open", "acme",
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        time.sleep(1.5)
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.assertTrue(any(b"is not known" in line for line in waiting.stderr), "it says why")
         self.assertIsNone(waiting.poll())
         waiting.terminate()
         self.assertEqual(waiting.communicate(timeout=support.STOP_SECONDS)[0], b"")
