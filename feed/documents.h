@@ -23,7 +23,7 @@ struct StoredLine {
 // By time. If there is no such bucket, there are none.
 StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
-// Stores lines as a chunk, and takes those out that it replaces, together.
+// Stores lines as a chunk, and removes the chunks that it replaces, in one commit.
 Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& key, ByteSpan lines,
                  const std::vector<ChunkKey>& replaced = {});
 
@@ -66,7 +66,7 @@ class VersionedDocument {
 };
 
 // The small documents of a bucket's second 0 in dc 1, where definitions are. They are read again
-// when the second has changed; else a list is all that a look costs. Threads: any, at once.
+// when the second has changed; otherwise a read costs one list. Threads: any, at once.
 class DefinitionCache {
  public:
   using Lines = std::shared_ptr<const std::vector<StoredLine>>;
@@ -75,8 +75,8 @@ class DefinitionCache {
   DefinitionCache(BucketStore* store, std::string bucket)
       : store_(store), bucket_(std::move(bucket)) {}
 
-  // None before there is the bucket. `max_age`: what was listed so lately counts. `allow_partial`:
-  // with too few replicas, what was read last, or else what they have.
+  // Empty if the bucket does not exist. A result younger than `max_age` is reused. `allow_partial`:
+  // if too few replicas respond, returns the last result, or else the partial one.
   StatusOr<Lines> Read(Duration max_age = {}, bool allow_partial = false);
 
  private:

@@ -8,11 +8,11 @@
 #include "base/model/system_buckets.h"
 #include "base/status.h"
 
-// A consumer group has each chunk of a bucket once: its members share them as batches.
+// A consumer group gets each chunk of a bucket once. Its members share the chunks as batches.
 namespace carillon {
 
-// kGroupsBucket has the definitions, in second 0, and what groups have had, window by window.
-// Chunks there: their type; the subtype is the group's name.
+// kGroupsBucket has the definitions, in second 0, and the groups' progress, window by window.
+// These are the types of its chunks; the subtype is the group's name.
 inline constexpr char kGroupType[] = "group";
 inline constexpr char kGroupRangeType[] = "range";
 inline constexpr char kGroupWindowType[] = "window";
@@ -25,17 +25,17 @@ struct Group {
   std::string name;
   std::string bucket = "events";
   std::string types;                    // "web,api"; empty: all
-  std::uint64_t generation = 0;         // another one has had nothing yet: how a group begins anew
+  std::uint64_t generation = 0;         // a new generation starts without progress
   std::uint64_t since = 0;              // the first second; kNever: only ranges that are asked for
-  std::uint64_t window = 60;            // seconds of which one record is kept
+  std::uint64_t window = 60;            // the seconds that one progress record covers
   std::uint64_t batch_bytes = 4 << 20;  // of chunks; a larger one comes alone
-  // A window's batches become files: they come when the window is over and complete, a batch comes
-  // again when chunks of it were removed, and once all are done a report of them comes.
+  // The members write files. A window's batches are delivered when the window is over and complete,
+  // and again if their chunks are removed. A report follows when all of them are done.
   bool files = false;
   std::string purpose;  // for people: where its files go
   friend bool operator==(const Group&, const Group&) = default;
 
-  // Of its windows' records.
+  // The cell of the group's progress records.
   std::string RecordCell() const { return "g" + std::to_string(generation); }
   std::uint64_t WindowOf(std::uint64_t epoch) const { return epoch / window * window; }
 };
@@ -47,7 +47,7 @@ Status Validate(const Group& group);
 std::string EncodeGroup(const Group& group);
 StatusOr<Group> DecodeGroup(std::string_view line);
 
-// Seconds that a group is to have, or to compare again with what is stored.
+// A requested range: the group gets its seconds, or compares them again with the bucket.
 std::string EncodeGroupRange(const EpochRange& range);
 StatusOr<EpochRange> DecodeGroupRange(std::string_view line);
 

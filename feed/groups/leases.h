@@ -11,30 +11,30 @@
 
 namespace carillon {
 
-// Which member works at which batch. A member that is not heard for kLease has lost its batches.
-// A batch that has changed is the old one's until its member is done or lost: nobody writes over
-// the new one then. Pure. One caller at a time.
+// Tracks which member holds which batch. A member that is silent for kLease loses its batches. All
+// revisions of a batch share one lease, so the output of an old revision cannot overwrite that of a
+// new one. Pure. One caller at a time.
 class BatchLeases {
  public:
   static constexpr Duration kLease = std::chrono::seconds(30);
 
-  // The member has a free batch for kLease from now. False: somebody works at it.
+  // Leases a free batch to the member for kLease. False: the batch is not free.
   bool Take(const BatchId& id, const std::string& member, Instant now);
-  // It works on at what it has, or had when nobody else has taken it. False: another one has it.
+  // Extends the member's lease, even an expired one. False: another member holds the batch.
   bool Renew(const BatchId& id, const std::string& member, Instant now);
-  // Another member works at it.
+  // Whether another member holds the batch.
   bool IsOthers(const BatchId& id, const std::string& member, Instant now) const;
-  // Nothing, if it is another one's.
+  // Frees the batch, unless another member holds it.
   void GiveBack(const BatchId& id, const std::string& member);
 
-  // What a member says of itself: why it does not get on, and since which second.
+  // The error that a member reports, and the second in which it began.
   struct Trouble {
     std::string text;  // empty: nothing is wrong
     std::uint64_t since = 0;
   };
-  // A member is there, with or without a batch. Forgets who was not heard for kLease.
+  // Records a member's call. Forgets the members that were silent for kLease.
   void Hear(const std::string& member, Instant now, Trouble trouble);
-  // It says goodbye: what it had is free.
+  // Removes the member, and frees its batches.
   void Leave(const std::string& member);
 
   struct MemberWork {
@@ -42,7 +42,7 @@ class BatchLeases {
     std::size_t batches = 0;
     Trouble trouble;
   };
-  // Who was heard within kLease, by name.
+  // The members that have called within kLease, by name.
   std::vector<MemberWork> Members(Instant now) const;
 
  private:

@@ -27,8 +27,8 @@ std::string ToString(const BatchId& id);
 // INVALID_ARGUMENT: not what ToString writes.
 StatusOr<BatchId> ParseBatchId(std::string_view text);
 
-// What one member is given at once. Its content is written down before anybody has it, so that it
-// is the same each time it comes.
+// The chunks that one member gets at once. A batch is stored before its first delivery, so every
+// delivery has the same chunks.
 struct GroupBatch {
   std::uint32_t number = 0;         // in its window, from 1
   std::uint32_t revision = 0;       // of a file: how often it has lost chunks
@@ -38,10 +38,10 @@ struct GroupBatch {
   std::uint64_t bytes = 0;  // of the chunks' values
   bool late = false;        // added after the rest of their time
   bool done = false;
-  std::string result;  // what the member said when it was done
+  std::string result;  // from the member that finished the batch
 };
 
-// What a group has had, and is to have, of a window of time. Pure. One caller at a time.
+// A group's finished and open batches in one window of time. Pure. One caller at a time.
 class GroupWindow {
  public:
   explicit GroupWindow(std::uint64_t start) : start_(start) {}
@@ -81,7 +81,7 @@ class GroupWindow {
   bool IsReportDue(const Group& group) const;
   // The digest of the results that a report has; Finish wants it back as the result.
   std::string ResultsDigest() const;
-  // Batches, or a report, are to be done; this one is.
+  // Whether any batch or report is open; whether this one is.
   bool HasOpen(const Group& group) const;
   bool IsOpen(const Group& group, const BatchId& id) const;
 

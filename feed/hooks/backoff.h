@@ -6,29 +6,29 @@
 
 namespace carillon {
 
-// How long a program that fails is left alone, and when a second is put off. Pauses grow while
-// nothing succeeds, whichever seconds are tried. A program that has just failed for one second is
-// asked once for each of the next: so it is asked every kLongestPause while it is broken, and has
-// put off what it was asked for meanwhile. Pure. One caller at a time.
+// Decides the pause after a hook's program fails, and when a second is postponed. Pauses grow until
+// a request succeeds, whichever seconds are tried. After one second was postponed, each following
+// second gets one attempt. So a broken program gets a request every kLongestPause, and the seconds
+// of those requests are postponed. Pure. One caller at a time.
 class HookBackoff {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(500);
   static constexpr Duration kLongestPause = std::chrono::seconds(30);
 
   enum class Failure : std::uint8_t {
-    kRefused,  // the program does not take this second, or broke off
-    kFailed,   // it takes too long, or says that it cannot now
-    kAway,     // nobody listens: nothing is put off
+    kRefused,  // the program rejects this second, or closes the connection
+    kFailed,   // the request times out, or the program reports a temporary error
+    kAway,     // the program is unreachable; no second is postponed
   };
 
-  // The program failed for `epoch`. True: the second is to be put off.
+  // The program failed for `epoch`. True: the second is postponed.
   bool HandleFailure(std::uint64_t epoch, Failure failure);
-  // True: the program was broken, and what was put off is worth another try.
+  // True: the program was broken, so the postponed seconds should be retried.
   bool HandleSuccess();
 
-  // Before the next request, whatever it is about; 0 after a success.
+  // The pause before the next request, for any second; 0 after a success.
   Duration pause() const;
-  // In a row.
+  // Consecutive failures.
   std::uint64_t failures() const { return failures_; }
 
  private:

@@ -11,8 +11,8 @@
 
 namespace carillon {
 
-// What a hook has had of one hour: each second with the revision that was delivered, so that late
-// events are seen. Pure. One caller at a time.
+// A hook's delivery record of one hour: each second with the revision that was delivered, so that
+// late events are seen. Pure. One caller at a time.
 class Delivered {
  public:
   static constexpr std::uint64_t kHour = 3600;
@@ -20,21 +20,21 @@ class Delivered {
   explicit Delivered(std::uint64_t hour = 0) : hour_(hour) {}
 
   std::uint64_t hour() const { return hour_; }
-  // Everything before it was delivered, or put off.
+  // All earlier seconds were delivered or postponed.
   std::uint64_t end() const { return end_; }
   void AdvanceTo(std::uint64_t end) { end_ = std::max(end_, end); }
 
   bool Has(std::uint64_t epoch, std::uint64_t revision) const;
-  // Whether it was delivered or put off, in whichever revision.
+  // Whether the second was delivered or postponed, in any revision.
   bool Knows(std::uint64_t epoch) const;
   void Add(std::uint64_t epoch, std::uint64_t revision);
-  // The program refused a second: it is tried again later.
+  // Postpones a second that the program has rejected.
   void PutOff(std::uint64_t epoch, std::string why);
-  // It is not tried again.
+  // Drops a postponed second without a retry.
   void Forget(std::uint64_t epoch) { put_off_.erase(epoch); }
   const std::map<std::uint64_t, std::string>& put_off() const { return put_off_; }
 
-  // What keeps it from going on; empty: nothing.
+  // The error that holds the hook up; empty: none.
   std::string trouble;
 
   std::string Encode() const;

@@ -11,13 +11,13 @@
 // A hook hands each second of a bucket to a program that listens for HTTP.
 namespace carillon {
 
-// kHooksBucket has the definitions, in second 0, and what hooks have had, hour by hour.
-// Chunks there: their type; the subtype is the hook's name.
+// kHooksBucket has the definitions, in second 0, and the hooks' delivery records, hour by hour.
+// These are the types of its chunks; the subtype is the hook's name.
 inline constexpr char kHookType[] = "hook";
 inline constexpr char kReplayType[] = "replay";
 inline constexpr char kDeliveredType[] = "delivered";
 
-// Of the chunks with the answers of a hook, whose name is their subtype.
+// The cell of the chunks that store a hook's responses. Their subtype is the hook's name.
 inline constexpr char kAnswerCell[] = "hook";
 
 inline constexpr std::size_t kMaxHooks = 32;       // of a ring
@@ -32,18 +32,18 @@ struct Hook {
   bool events = false;      // the body has the events, not the keys of their chunks
   std::string store;        // BUCKET:TYPE for the events in answers; empty: none are stored
   std::uint64_t since = 0;  // the first second
-  std::uint64_t id = 0;     // tells it from earlier hooks of its name; any number
+  std::uint64_t id = 0;     // distinguishes it from earlier hooks of its name
   // A second is delivered so many seconds after its end. What comes later is delivered as late.
   std::uint64_t delay = kMinHookDelay;
   friend bool operator==(const Hook&, const Hook&) = default;
 
   bool Wants(std::string_view type) const;
-  // Not what it has answered itself: that would come back to it for ever.
+  // False for the hook's own stored responses, which would cause an endless loop.
   bool Wants(const ChunkKey& key) const;
   // The parts of `store`.
   std::string StoreBucket() const;
   std::string StoreType() const;
-  // The cell in the keys of what it has had.
+  // The cell of this hook's delivery records.
   std::string RecordCell() const;
 };
 

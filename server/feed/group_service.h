@@ -6,8 +6,8 @@
 
 namespace carillon {
 
-// Answers the members of consumer groups: those whose batches this node shares out itself, others
-// by asking the node that does. Threads: any, at once.
+// Serves the members of consumer groups. A request for a group that another node runs is forwarded
+// to that node. Threads: any, at once.
 class GroupService {
  public:
   static constexpr std::size_t kMaxResultBytes = 1000;  // of a batch that is done
@@ -20,7 +20,7 @@ class GroupService {
   // `done` is called once, from any thread. NOT_FOUND: no such group.
   // INVALID_ARGUMENT: too long a result. UNAVAILABLE: ask again.
   void Take(v1::TakeBatchesRequest request, Done done);
-  // What another node was asked: it is answered here, or not at all.
+  // For a request that another node has forwarded. It is not forwarded again.
   void TakeHere(const SharedBytes& request, std::function<void(StatusOr<Rope>)> done);
 
  private:

@@ -15,14 +15,14 @@
 
 namespace carillon {
 
-// A member's call, and whom to tell its answer.
+// A member's request, and the callback for its response.
 struct GroupCall {
   v1::TakeBatchesRequest request;
   std::function<void(StatusOr<v1::TakeBatchesResponse>)> done;  // once, from any thread
 };
 
 // Makes batches of one group's chunks, and shares them among its members. A batch is stored in
-// kGroupsBucket before a member has it, and that it is done before the member is told so.
+// kGroupsBucket before its delivery, and its end is stored before the acknowledgement.
 //
 // Memory: the windows with open batches, and the newest ones. Design: docs/design/0019.
 class GroupSink final : public Sink {

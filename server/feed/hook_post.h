@@ -14,11 +14,11 @@ namespace carillon {
 struct HookAnswer {
   enum class Kind {
     kDone,     // 2xx
-    kRefused,  // it does not take this second, broke off, or answered lines that are no events
-    kFailed,   // it takes too long, or says that it cannot now
-    kAway,     // nobody listens
+    kRefused,  // it rejects the second, disconnects, or returns lines that are not events
+    kFailed,   // the request times out, or the program reports a temporary error
+    kAway,     // the program is unreachable
   } kind = Kind::kDone;
-  std::string trouble;  // of the others
+  std::string trouble;  // the error, unless kDone
   Bytes body;           // of kDone: the events to store, if the hook stores any
 };
 

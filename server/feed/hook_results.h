@@ -15,7 +15,7 @@ Status StoreHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch
 // OK also if the hook stores nothing, or the second is too old for the bucket.
 Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch);
 
-// Of a write: it is too large, too old for its bucket, or the bucket is gone.
+// Whether a write failed permanently: it is too large or too old, or its bucket is gone.
 bool IsPermanentRefusal(const Status& status);
 
 }  // namespace carillon
