@@ -1,6 +1,7 @@
 #include "tools/load/stored_before.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 
 #include "base/chunk/chunk_codec.h"
@@ -153,8 +154,12 @@ StatusOr<bool> StoredBefore::FindOtherForm(const Stream& stream, const Held& hel
   const std::uint64_t record = held.records[0].record;
   const EventPlace place{stream.first, held.type, held.subtype};
   const auto [begin, end] = known_.equal_range({stream, PlaceInNumber(record)});
-  for (auto known = begin; known != end && read_ && vain_reads_ < kMaxVainReads; ++known) {
-    const Known& chunk = known->second;
+  // Earlier versions may have stored the first records twice. The longest chunk covers the most.
+  std::vector<Known> chunks;
+  for (auto known = begin; known != end; ++known) chunks.push_back(known->second);
+  std::ranges::stable_sort(chunks, std::greater(), &Known::events);
+  for (const Known& chunk : chunks) {
+    if (!read_ || vain_reads_ >= kMaxVainReads) break;
     ++vain_reads_;
     ASSIGN_OR_RETURN(const Bytes lines, read_(place, chunk.number));
     std::deque<std::string> events;
