@@ -60,6 +60,14 @@ StatusOr<bool> Exporter::ExpectsFiles(const std::optional<EpochRange>& range) {
   ASSIGN_OR_RETURN(
       const bool is_repeated,
       source_->HasWritten(EpochsFrom(group.WindowOf(range->first.value()), range->limit.value())));
+  // Users empty a directory to export a range anew, so this is no error.
+  if (is_repeated) {
+    warn_(fmt::format(
+        "warning: {} is empty, although this range was exported there. If its disk is not mounted, "
+        "the files on that disk miss this run's deletions and late events: mount it, run carillon "
+        "group remove {}, and repeat the export with --overwrite",
+        destination_->place(), group.name));
+  }
   return !is_repeated;
 }
 

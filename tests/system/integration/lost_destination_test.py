@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -67,6 +68,21 @@ class LostDestinationTest(backups.BackupTest):
         node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
         export(2)
         self.assertEqual(len(self.events()), 4)
+
+    def test_a_repeated_range_warns_that_the_disk_misses_a_deletion(self):
+        node, first = self.start(), past_hour(2)
+        self.load(node, [f'{{"timestamp":{first},"type":"WEB","n":{n}}}' for n in range(2)])
+        options = ("--from", first, "--to", first + 600)
+        self.run_on(node, self.destination, "export", *options)
+        node.output("delete", *options, "--where", "n = 0", "--yes")
+        self.unmount()
+        said = self.assert_done(node.cli("export", self.destination.text, *options)).stderr.decode()
+        self.assertIn("not mounted", said)
+        shutil.rmtree(self.destination.text)
+        self.mount()
+        node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
+        self.run_on(node, self.destination, "export", *options, "--overwrite")
+        self.assertEqual([event["n"] for event in self.events()], [1])
 
     def test_an_export_service_waits_for_its_disk_and_does_not_start_without_it(self):
         node, first = self.start(), int(time.time()) // 10 * 10 - 40
