@@ -67,6 +67,11 @@ bool IsNewInVersion4(std::string_view function, std::size_t arguments) {
 
 std::string_view CorrectedInVersion4(const Query& source) {
   std::string_view corrected;
+  // Version 0.3 took "a.b" only for a key with a dot, and so missed {"a":{"b":1}}.
+  const auto has_dot = [](const std::string& part) { return part.find('.') != std::string::npos; };
+  for (const Column& column : source.columns) {
+    if (std::ranges::any_of(column.path.parts, has_dot)) corrected = "quoted names with dots";
+  }
   ForEachPartOfSource(source, [&](const Expression& part) {
     if (corrected.empty()) corrected = CorrectionOfPart(source, part);
   });

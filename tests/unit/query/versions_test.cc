@@ -35,6 +35,13 @@ TEST(VersionsTest, AStoredViewKeepsItsKeysAndAggregates) {
   EXPECT_THAT(view.warnings, testing::Contains(testing::HasSubstr("does not accept '999'")));
 }
 
+TEST(VersionsTest, AnEarlierViewMayHaveMissedNestedValuesOfAQuotedName) {
+  const Views views = {{"v",
+                        {.sql = R"(SELECT epoch, max("user.name") FROM events GROUP BY 1)",
+                         .is_of_version_4 = false}}};
+  EXPECT_EQ((*ParseSql("SELECT * FROM v", {.views = &views}))->inner->warnings.size(), 1U);
+}
+
 TEST(VersionsTest, WarnsOfCorrectionsOnlyInEarlierViews) {
   for (const bool is_new : {false, true}) {
     const View view{.sql = "SELECT epoch, max(coalesce(paid, time)) FROM events GROUP BY 1",
