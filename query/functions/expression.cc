@@ -82,7 +82,7 @@ bool MayBeMeantEqual(const Value& a, const Value& b) {
   if (a.kind != Kind::kText) return b.kind != Kind::kText || MayBeMeantEqual(b, a);
   const std::optional<Value> spelled =
       b.kind == Kind::kBool ? ParseBool(a.text) : SpelledAs(b.kind, a.text);
-  return spelled && Compare(*spelled, b) == 0;
+  return spelled && (b.kind == Kind::kInterval || Compare(*spelled, b) == 0);
 }
 
 // The time of `other` as `side` sees it: beside a date, a literal is a date. Only a bare field is

@@ -64,6 +64,13 @@ const NamedAggregate* FindAggregate(std::string_view name) {
   return found == std::end(kAggregates) ? nullptr : found;
 }
 
+bool MayHaveMonths(const Expression& interval) {
+  return interval.constant.months != 0 || interval.function == FindFunction("age") ||
+         std::ranges::any_of(interval.arguments, [](const Expression& one) {
+           return one.kind == Kind::kInterval && MayHaveMonths(one);
+         });
+}
+
 // Equal aggregates share a state, and so do an exact and an approximate count of the same values:
 // stored partial results depend on that.
 std::uint32_t AddAggregate(Aggregate aggregate, Query* query) {
@@ -136,6 +143,11 @@ StatusOr<Expression> ExpressionReader::Register(const AggregateCall& call, Aggre
   value.kind = KindOf(aggregate);
   if (value.kind != Kind::kJson) value.element.reset();
   value.text = std::make_shared<const std::string>(call.name + "(...)");
+  if ((call.name == "sum" || call.name == "avg") && value.kind == Kind::kInterval &&
+      MayHaveMonths(*aggregate.argument)) {
+    query_->warnings.push_back(
+        call.name + " of intervals turns each month into 30 days, which PostgreSQL does not");
+  }
   if (call.node.Has("over")) {
     Window window;
     window.aggregate = std::move(aggregate);

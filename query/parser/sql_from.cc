@@ -5,10 +5,28 @@
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/versions.h"
+#include "query/result/key_check.h"
 #include "query/result/result_memory.h"
 #include "query/stages/set_operations.h"
 
 namespace carillon::sql {
+namespace {
+
+// A set operation compares a column as GROUP BY compares a key, and so has the same warnings.
+void CheckSetKey(const Expression& key, std::span<const Result* const> results, std::size_t column,
+                 Stages* stages) {
+  if (!NeedsKeyCheck(key)) return;
+  std::vector<Value> values;
+  for (const Result* result : results) {
+    const std::size_t rows = std::min(result->rows.size(), kMaxCheckedKeys / results.size());
+    for (std::size_t row = 0; row < rows; ++row) values.push_back(result->rows[row][column]);
+  }
+  Warnings warnings;
+  CheckGroupKey(key, values, &warnings);
+  for (const std::string& text : warnings.Texts()) stages->Warn(text);
+}
+
+}  // namespace
 
 // A query of WITH. It is read at its first use, and runs at most once if all uses need its rows.
 struct NamedQuery {
@@ -482,6 +500,9 @@ Status SelectReader::ReadSetOperation(const Node& select) {
     for (const Relation& one : relations) values.push_back(&one.query->outputs[column].value);
     outputs[column].value = Expression::Slot(0, Kind::kNull);
     SetCommonType(values, &outputs[column].value);
+    if (op != "SETOP_UNION" || !keeps_repeats) {
+      CheckSetKey(outputs[column].value, results, column, context_.stages);
+    }
     if (!HaveOneType(results, column)) {
       context_.stages->Warn(
           fmt::format("the column {} has values of different types, which UNION, INTERSECT, and "

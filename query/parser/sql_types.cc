@@ -1,6 +1,8 @@
 // The types of expressions, and of the constants that take theirs from what they stand beside.
 #include <algorithm>
 
+#include <re2/re2.h>
+
 #include "base/time/event_time.h"
 #include "base/time/moment.h"
 #include "query/functions/functions.h"
@@ -53,6 +55,20 @@ std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch) {
   if (element.is_null()) return Value::Null();
   if (element.is_bool()) return Value::Bool(json == "true");
   return element.is_number() ? NumberOf(json) : NormalJson(Value::Json(json), scratch);
+}
+
+// Whether PostgreSQL would read a literal as a date or a time of day, in a spelling that differs
+// from that of events. Requires: TimeOfText does not read it. A field may hold "03/01/2024" itself,
+// but such strings are in no useful order.
+bool IsOtherSpellingOfTime(std::string_view text, bool for_equality) {
+  static const auto* const short_form =
+      new RE2(R"(\d{4}-\d\d?-\d\d?|\d:[0-5]\d:[0-5]\d|[0-2]?\d:[0-5]\d)");
+  static const auto* const other_form =
+      new RE2(R"((?i)epoch|-?infinity|\d{4}-\d\d?-\d\d?[ T]\d\d?:\d\d.*|)"
+              R"((\d\d?[/.]\d\d?[/.]|\d\d? [a-z]{3,9} |[a-z]{3,9} \d\d?,? )\d{4}( .*)?)");
+  const re2::StringPiece piece(text.data(), text.size());
+  return RE2::FullMatch(piece, *short_form) ||
+         (!for_equality && RE2::FullMatch(piece, *other_form));
 }
 
 // A field holds no interval, but the difference of two fields may be one.
@@ -249,6 +265,12 @@ Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equ
   const bool is_relative = !for_equality && !NumberOf(text) &&
                            (text.starts_with('-') || text.starts_with("now") ||
                             text.starts_with("today") || text.starts_with("yesterday"));
+  if (!TimeOfText(text) && IsOtherSpellingOfTime(text, for_equality)) {
+    query_->warnings.push_back(fmt::format(
+        "'{}' is compared as a string; if the field holds times, cast it with ::timestamptz, "
+        "::date, or ::time",
+        text));
+  }
   if (!is_relative && !TimeOfText(text)) return OkStatus();
   if (const StatusOr<Value> time = TimeOfConstant(other->constant); time.ok()) {
     other->as_time = time->integer;
@@ -332,6 +354,14 @@ void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression*
                                ? CoerceToArray(value, *like.element)
                                : Coerce(value, like.kind, std::min(time_type, like.time_type));
     if (coerced.ok()) value->time_type = like.time_type;
+  }
+  // The usual defaults of a field that holds arrays or objects: coalesce(tags, '[]').
+  const bool has_field = std::ranges::any_of(values, [](const Expression* value) {
+    return !value->is_constant() && (value->kind == Kind::kNull || value->kind == Kind::kJson);
+  });
+  for (Expression* value : values) {
+    const std::string_view text = IsLiteral(*value) ? value->constant.text : "";
+    if (has_field && (text == "[]" || text == "{}")) SetConstant(Value::Json(text), value);
   }
   if (std::ranges::any_of(values, MayComputeTime)) {
     for (Expression* value : values) {
