@@ -90,7 +90,8 @@ class ProgramsTest(support.NodeTest):
     def test_django_under_uvicorn(self):
         self.serve("-c", "import app, uvicorn; uvicorn.run(app.by_asgi, host='127.0.0.1', port={})")
 
-    def test_celery_with_forked_workers(self):
+    def start_celery(self):
+        """Returns when the tasks 1 to 5 are done."""
         child = self.start_program("""
             import celery
             os.mkdir("queue")
@@ -109,8 +110,17 @@ class ProgramsTest(support.NodeTest):
             """)
         self.wait_until(lambda: all(os.path.exists(f"{self.root}/done{n}") for n in range(1, 6)),
                         "the tasks")
+        return child
+
+    def test_celery_with_forked_workers(self):
+        child = self.start_celery()
         child.terminate()
         self.expect(child, range(6))
+
+    def test_all_processes_of_celery_get_sigterm_as_from_systemd(self):
+        os.killpg(self.start_celery().pid, signal.SIGTERM)
+        self.wait_until(lambda: sorted(one.get("n", 0) for one in self.client.read()
+                                       if one.get("n")) == [1, 2, 3, 4, 5], "the workers' records")
 
     def test_the_workers_of_multiprocessing(self):
         self.expect(self.start_program("""
@@ -142,6 +152,17 @@ class ProgramsTest(support.NodeTest):
             worker.join()
             assert worker.exitcode == -15
             """, start=""), [0])
+
+    def test_a_worker_makes_its_first_writer_in_a_thread(self):
+        self.expect(self.start_program("""
+            import carillon, concurrent.futures, functools, multiprocessing
+            writer = functools.cache(lambda: carillon.Client().writer())
+            def work(n):
+                with concurrent.futures.ThreadPoolExecutor(1) as threads:
+                    threads.submit(lambda: writer().write({"n": n})).result()
+            with multiprocessing.Pool(2) as pool:
+                pool.map(work, range(6))
+            """, start=""), range(6))
 
     def test_forks_while_other_threads_use_the_client(self):
         self.expect(self.start_program("""
