@@ -164,9 +164,9 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   ASSIGN_OR_RETURN(const auto backups, WarningsOfBackups(call.host, deletion.bucket));
   for (const std::string& warning : backups) response->add_warnings(warning);
   if (deletion.where) {
-    const std::string select =
-        fmt::format("SELECT count(*) FROM \"{}\" WHERE epoch >= {} AND epoch < {} AND ({}\n)",
-                    deletion.bucket, request.from(), request.to(), *deletion.where);
+    const std::string select = fmt::format(
+        "SELECT count(*) FROM \"{}\" events WHERE epoch >= {} AND epoch < {} AND ({}\n)",
+        deletion.bucket, request.from(), request.to(), *deletion.where);
     for (const std::string& warning : FindUnknownFields(call, select))
       response->add_warnings(warning);
   }

@@ -56,6 +56,16 @@ class DeleteTest(support.NodeTest):
             self.assertEqual(re.findall(b"leaves.*", said), warnings)
         self.assertEqual(self.events(), 194)
 
+    def test_the_preview_and_the_deletion_read_a_name_alike_in_any_bucket(self):
+        self.cli("bucket", "create", "shop")
+        events = "".join(json.dumps({"timestamp": self.first, "type": "WEB", **fields}) + "\n"
+                         for fields in ({"shop": {"id": 1}}, {"id": 1}, {"id": 1}))
+        self.assert_done(self.node.cli("--bucket", "shop", "load", "-", stdin=events.encode()))
+        where = ("--bucket", "shop", *self.range, "--where", "shop.id = 1")
+        self.assertEqual(len(self.cli("read", *where).stdout.splitlines()), 1)
+        self.assertIn(b"deleted 1 event", self.cli("delete", *where, "--yes").stdout)
+        self.assertEqual(self.events("--bucket", "shop"), 2)
+
     def test_the_matches_after_now_are_named(self):
         events = "".join(json.dumps({"timestamp": self.first + offset, "type": "WEB", "n": 1})
                          + "\n" for offset in (0, 390))
