@@ -449,6 +449,14 @@ class ClientTest(support.NodeTest):
         self.assertEqual([len(list(self.client.read(limit=n))) for n in (0, 3, 99)], [0, 3, 80])
         for bad in ("n >", "true) OR (true"):
             self.assert_fails("INVALID_ARGUMENT", list, self.client.read("now", where=bad))
+        with self.assertRaisesRegex(TypeError, "list of values"):
+            list(self.client.read(where="type = $1", parameters="A"))
+
+    def test_a_range_before_the_ttl_gets_a_warning(self):
+        self.write([{"n": 1, "timestamp": self.now - 5}])
+        for options in ({}, {"where": "n = 1"}):
+            with self.assertWarnsRegex(carillon.ResultWarning, "before the ttl of events"):
+                self.assertEqual(numbers(self.client.read("-9d", **options)), [1])
 
     def test_reads_decode_dictionaries_and_cross_pages(self):
         events = [{"timestamp": self.now - 4000 + n // 3, "type": "API", "n": n,
