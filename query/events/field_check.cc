@@ -82,10 +82,12 @@ std::vector<std::string> NearestFields(const FieldPath& path, const FieldSurvey&
   std::vector<std::string> nearest;
   std::size_t i = 0;
   for (const auto& [name, field] : survey.fields()) {
+    // Without quotes, `event.` would be read as the prefix of a field.
+    const std::string sql = name.starts_with("event.") ? fmt::format("\"{}\"", names[i]) : name;
     if (names[i] == whole) {
-      nearest.insert(nearest.begin(), name);
+      nearest.insert(nearest.begin(), sql);
     } else if (last_parts[i] == last || last_parts[i].starts_with(last_part(typed) + "_")) {
-      nearest.push_back(name);
+      nearest.push_back(sql);
     }
     ++i;
   }

@@ -13,6 +13,7 @@ namespace carillon::sql {
 namespace {
 
 constexpr char kCheckedEvents[] = R"({"page":"home","http":{"status":200},"error":null}
+{"page":"home","event":{"action":"a"}}
 {"page":"cart","userId":7,"duration_ms":3,"tags":["a"],"res":{"svc.name":"a"}}
 )";
 
@@ -31,6 +32,8 @@ TEST(FieldCheckTest, NamesWhatMayHaveBeenMeant) {
       {"status > 1", "status; did you mean http.status?|"},
       {"stauts > 1", "stauts; did you mean http.status?|"},
       {"http.stauts > 1", "http.stauts; did you mean http.status?|"},
+      {"event.action = 'a'", R"(action; did you mean "event.action"?|)"},
+      {R"("event.action" = 'a')", ""},
       {"duration > 1", "duration; did you mean duration_ms?|"},
       {R"("userid" = 1)", R"("userid"; did you mean "userId"?|)"},
       {R"(page IN ('a', "home"))", R"("home"; write a string in single quotes: 'home'|)"},
