@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Checks the links and anchors of all Markdown files, and the pages that other files name.
+
+Run it in the top directory. It prints each broken link, and exits with 1 if there is one.
+"""
+import functools
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+# These record earlier releases, and name the pages of that time.
+TRACKED = ["--", ":!tests/data/released/*/*", ":!.ci/old-files"]
+CODE_BLOCK = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
+CODE_SPAN = re.compile(r"`[^`]*`")
+LINK = re.compile(r"\]\(([^)\s]+)\)")
+HEADING = re.compile(r"^#+ (.*)", re.MULTILINE)
+NAMED_PAGE = r"docs/[A-Za-z0-9_/-]+\.md(#[a-z0-9_-]+)?"
+
+
+def git_lines(*arguments: str) -> list[str]:
+    return subprocess.run(["git", *arguments], capture_output=True, text=True,
+                          check=True).stdout.splitlines()
+
+
+def prose(page: Path) -> str:
+    return CODE_BLOCK.sub("", page.read_text(encoding="utf-8"))
+
+
+@functools.cache
+def anchors(page: Path) -> set[str]:
+    """The anchors that GitHub gives the headings. It numbers a repeated heading from 1."""
+    found: set[str] = set()
+    for heading in HEADING.findall(prose(page)):
+        name = re.sub(r"[^\w -]", "", LINK.sub("", heading).lower()).replace(" ", "-")
+        anchor, repeats = name, 0
+        while anchor in found:
+            repeats += 1
+            anchor = f"{name}-{repeats}"
+        found.add(anchor)
+    return found
+
+
+def links() -> Iterator[tuple[str, Path, str]]:
+    """Yields the file that has a link, the link's target, and its anchor."""
+    for name in git_lines("ls-files", "-co", "--exclude-standard", *TRACKED, "*.md"):
+        page = Path(name)
+        if not page.exists():
+            continue
+        for link in LINK.findall(CODE_SPAN.sub("", prose(page))):
+            path, _, anchor = link.partition("#")
+            if "://" not in link:
+                yield name, page.parent / path if path else page, anchor
+    for line in git_lines("grep", "--untracked", "-IoE", NAMED_PAGE, *TRACKED):
+        name, _, link = line.partition(":")
+        path, _, anchor = link.partition("#")
+        yield name, Path(path), anchor
+
+
+def main() -> int:
+    problems = []
+    for name, target, anchor in links():
+        if not target.exists():
+            problems.append(f"{name}: {target} does not exist")
+        elif anchor and target.suffix == ".md" and anchor not in anchors(target):
+            problems.append(f"{name}: {target} has no heading #{anchor}")
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
