@@ -13,7 +13,7 @@ import unittest
 
 from harness import peers, support
 
-MANUAL = os.path.join(os.path.dirname(__file__), "../../../docs/using/QUERIES.md")
+MANUAL = os.path.join(os.path.dirname(__file__), "../../../docs/reference/SQL.md")
 
 # The values of a placeholder. A first argument in capitals is also read from a field.
 FIELDS = {
