@@ -49,7 +49,7 @@ print(json.dumps([f"{one.min} {one.max}" if one.has_min_max else None for one in
 
 
 def manual_block(language, containing):
-    with open(os.path.join(support.REPOSITORY, "docs/using/CONSUMERS.md"), encoding="utf-8") as f:
+    with open(os.path.join(support.REPOSITORY, "docs/using/EXPORTS.md"), encoding="utf-8") as f:
         blocks = re.findall(rf"(?s)```{language}\n(.*?)```", f.read())
     return next(block for block in blocks if containing in block)
 
