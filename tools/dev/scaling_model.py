@@ -1,79 +1,110 @@
 #!/usr/bin/env python3
-"""How many nodes, disks, and NICs a load wants: the arithmetic of docs/MEASUREMENTS.md.
+"""Estimates the disks, cores, and nodes of a cluster with the default configuration.
 
-`tools/dev/scaling_model.py` prints its tables. Costs are those of docs/MEASUREMENTS.md, measured on two
-slow cores with everything on one machine; change them here when they change there.
+docs/operating/SIZING.md explains the model.
 """
+import argparse
 import math
 
-# `carillon bench steady --tls` (docs/MEASUREMENTS.md): the cores of all nodes, with expiry, six
-# readers, and followers, at this rate of writes.
+# These costs come from docs/MEASUREMENTS.md. Change them here when they change there.
+# "A full store": the cores of all nodes at this write rate, with TLS, expiry, and six readers.
 STEADY_CORES = 1.10
-STEADY_WRITE_GB_S = 0.025
-# Bytes of the index for a chunk: its entry, its line of the manifest, its line for syncs.
-INDEX_BYTES = 200
+STEADY_WRITE_GB_PER_SECOND = 0.025
+# "Beside ClickHouse and DuckDB": three nodes load 1.1 GB of JSON and build its columns.
+COLUMN_CPU_SECONDS_PER_JSON_GB = 36.8 / 1.1
+
+# Column files take at most this share of one copy of the chunks.
+COLUMN_SHARE = 0.45
+# The index has an entry, a manifest line, and a sync line for each copy of a chunk.
+INDEX_BYTES_PER_CHUNK = 200
 CHUNK_BYTES = 100e3
-N_VAL = 3
-DAYS = 8
-CONSUMERS = 6
-PEAK = 2.5              # of the mean
-
-# A node that one can rent or buy.
-NODE = {"cores": 16, "nic_gb_s": 1.15, "disk_tb": 15.0, "disk_write_gb_s": 1.0}
-FILL = 0.7              # of a disk; the rest is for a node that is away
-NIC_USE = 0.6           # of a NIC at the peak
+# The shares of a node's cores and network that the peak may use.
 CPU_USE = 0.5
-PULL_GB_S = 0.4         # what a new node pulls at, throttled by sync_mib_per_second
+NETWORK_USE = 0.6
+# The payload of a network, in GB/s for each Gb/s.
+NETWORK_GB_PER_GBIT = 0.115
+PARTITIONS_PER_NODE = 10
+DEFAULT_PARTITIONS = 64
+MAX_PARTITIONS = 4096
+TESTED_NODES = 30
 
 
-def need(gb_per_hour, read_gb_s):
-    """What a load needs of everything, in all, at its peak."""
-    write = gb_per_hour / 3600 * PEAK
-    stored = gb_per_hour * 24 * DAYS * N_VAL
-    inside = write * (N_VAL - 1)
-    return {
-        "write GB/s": write,
-        "disk TB": stored / 1e3,
-        "cores": write / STEADY_WRITE_GB_S * STEADY_CORES,
-        # Each byte comes in once and goes on twice; out is the larger direction of a node's NIC.
-        "NIC out GB/s": inside + read_gb_s,
-        "NIC in GB/s": write + inside,
-        "disk write GB/s": write * N_VAL,
-        "chunks million": gb_per_hour * 24 * DAYS * 1e9 / CHUNK_BYTES / 1e6,
-        "chunks a second": write * 1e9 / CHUNK_BYTES,
+def positive(text: str) -> float:
+    value = float(text)
+    if not 0 < value < math.inf:
+        raise argparse.ArgumentTypeError("must be a positive number")
+    return value
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--json-gb", type=positive, required=True, metavar="N",
+                        help="GB of events an hour, before compression")
+    parser.add_argument("--stored-gb", type=positive, required=True, metavar="N",
+                        help="GB of chunks an hour: the same events after compression")
+    parser.add_argument("--replicas", type=int, choices=range(1, 8), default=3, metavar="N",
+                        help="the bucket's n_val (default: %(default)s)")
+    for flag, default, meaning in (
+            ("--days", 8, "the bucket's ttl"),
+            ("--peak", 2.5, "the peak rate, as a multiple of the mean"),
+            ("--readers", 6, "programs that read every event"),
+            ("--cores", 16, "cores of a node"),
+            ("--disk-tb", 15, "TB of disk in a node"),
+            ("--disk-mb", 1000, "MB/s that the disks of a node write"),
+            ("--network-gbit", 10, "Gb/s of a node's network"),
+            ("--fill", 70, "percent of the disks that the data may fill"),
+            ("--sync-mib", 64, "the nodes' sync_mib_per_second")):
+        parser.add_argument(flag, type=positive, default=default, metavar="N",
+                            help=f"{meaning} (default: %(default)s)")
+    arguments = parser.parse_args()
+    if arguments.fill > 95:
+        parser.error("--fill must be at most 95, because nodes keep 5 % of a disk free")
+    return arguments
+
+
+def estimate(given: argparse.Namespace) -> tuple[int, dict[str, str]]:
+    """Returns the number of nodes, and the lines of the report."""
+    one_copy_tb = given.stored_gb * 24 * given.days / 1e3
+    chunks_tb = one_copy_tb * given.replicas * (1 + INDEX_BYTES_PER_CHUNK / CHUNK_BYTES)
+    columns_tb = one_copy_tb * COLUMN_SHARE
+    disks_tb = (chunks_tb + columns_tb) / (given.fill / 100)
+
+    peak_gb_per_second = given.stored_gb / 3600 * given.peak
+    # Nodes build column files when they are idle, so that cost follows the mean rate.
+    cores = (peak_gb_per_second / STEADY_WRITE_GB_PER_SECOND * STEADY_CORES
+             + given.json_gb / 3600 * COLUMN_CPU_SECONDS_PER_JSON_GB)
+    # Each replica receives a chunk once. Nodes send it to the other replicas, and to each reader.
+    network_gb_per_second = peak_gb_per_second * max(given.replicas,
+                                                     given.replicas - 1 + given.readers)
+    nodes_for: dict[str, float] = {
+        "disk space": disks_tb / given.disk_tb,
+        "CPU": cores / (given.cores * CPU_USE),
+        "network": network_gb_per_second / (given.network_gbit * NETWORK_GB_PER_GBIT * NETWORK_USE),
+        "disk writes": peak_gb_per_second * given.replicas / (given.disk_mb / 1e3),
+        "replicas": given.replicas,
+    }
+    limit = max(nodes_for, key=lambda resource: nodes_for[resource])
+    nodes = math.ceil(nodes_for[limit])
+    partitions = 2 ** math.ceil(math.log2(nodes * PARTITIONS_PER_NODE))
+    refill_hours = chunks_tb * 1e12 / nodes / (given.sync_mib * 2**20) / 3600
+    return nodes, {
+        "one copy of the chunks": f"{one_copy_tb:,.1f} TB",
+        "all replicas, with the index": f"{chunks_tb:,.1f} TB",
+        "column files, at most": f"{columns_tb:,.1f} TB",
+        "disks": f"{disks_tb:,.1f} TB",
+        "busy cores": f"{cores:,.1f}",
+        "nodes": f"{nodes:,}, set by {limit}",
+        "partitions": f"{min(max(partitions, DEFAULT_PARTITIONS), MAX_PARTITIONS)}",
+        "time to refill a node": f"{refill_hours:,.1f} h",
     }
 
 
-def nodes(total):
-    """Nodes that each resource alone would want."""
-    return {
-        "disk": total["disk TB"] / (NODE["disk_tb"] * FILL),
-        "NIC": max(total["NIC out GB/s"], total["NIC in GB/s"]) / (NODE["nic_gb_s"] * NIC_USE),
-        "CPU": total["cores"] / (NODE["cores"] * CPU_USE),
-        "disk writes": total["disk write GB/s"] / NODE["disk_write_gb_s"],
-    }
-
-
-def main():
-    loads = [("1 x", 100, 0.3), ("10 x", 1000, 3.0), ("1,000 x", 100_000, 300.0)]
-    print("| load | GB/h | read GB/s | peak write GB/s | disk TB | cores | NIC out GB/s | chunks, million |")
-    print("|---|---|---|---|---|---|---|---|")
-    for name, rate, read in loads:
-        total = need(rate, read)
-        print(f"| {name} | {rate:,} | {read:g} | {total['write GB/s']:.2f} | {total['disk TB']:,.0f} | "
-              f"{total['cores']:,.1f} | {total['NIC out GB/s']:,.2f} | {total['chunks million']:,.0f} |")
-    print()
-    print("| load | by disk | by NIC | by CPU | by disk writes | nodes | index a node | a lost node is whole again in | commits of a second |")
-    print("|---|---|---|---|---|---|---|---|---|")
-    for name, rate, read in loads:
-        total = need(rate, read)
-        want = nodes(total)
-        count = max(5, math.ceil(max(want.values())))
-        index = total["chunks million"] * 1e6 * N_VAL / count * INDEX_BYTES / 1e9
-        hours = total["disk TB"] * 1e3 / count / PULL_GB_S / 3600
-        commits = math.ceil(total["chunks a second"] / 4096)
-        print(f"| {name} | {want['disk']:,.1f} | {want['NIC']:,.1f} | {want['CPU']:,.1f} | "
-              f"{want['disk writes']:,.1f} | {count:,} | {index:,.1f} GB | {hours:.1f} h | {commits:,} of 4,096 chunks |")
+def main() -> None:
+    nodes, report = estimate(parse_arguments())
+    for name, value in report.items():
+        print(f"{name:30}{value}")
+    if nodes > TESTED_NODES:
+        print(f"warning: only clusters of up to {TESTED_NODES} nodes have been tried")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,14 @@
-"""Types the commands of the tutorial, SENDING, and READING into a shell, as they are printed.
+"""Types the commands of the tutorial and of other pages into a shell, as they are printed.
 
 A block marked `sh` holds commands, and an unmarked block after it shows their output. The shell
 runs in a directory that looks like a built checkout, where free ports replace the default ones.
 """
 
+import glob
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import time
@@ -17,6 +19,7 @@ from harness import support
 TUTORIAL = "docs/TUTORIAL.md"
 SENDING = "docs/using/SENDING.md"
 READING = "docs/using/READING.md"
+SIZING = "docs/operating/SIZING.md"
 BUILD = "tools/setup"  # starts the one block that is not typed: the programs are built already
 PORTS = (*range(7480, 7488), 7490)
 SERVER = re.compile(r"^(?:carillond|carillon-collector) ", re.MULTILINE)
@@ -65,6 +68,23 @@ def tutorial_steps():
 
 def stable(line):
     return VARYING.sub("#", " ".join(line.split()))
+
+
+def printed_commands():
+    """The page and the arguments of each `carillon` that begins a line of a `sh` block."""
+    for page in glob.glob("docs/**/*.md", root_dir=support.REPOSITORY, recursive=True):
+        for block in blocks(page, "sh"):
+            unquoted = re.sub(r"""\\\n|"[^"]*"|'[^'\n]*'|#.*""", " ", block)
+            for line in re.findall(r"^carillon ([^|&<>\n]*)", unquoted, re.MULTILINE):
+                yield page, shlex.split(line)
+
+
+def flags_of_commands():
+    """The table of REFERENCE, which a test below compares with the program."""
+    with open(os.path.join(support.REPOSITORY, "docs/REFERENCE.md"), encoding="utf-8") as file:
+        table = file.read().partition("## The command line")[2].partition("\n## ")[0]
+    return {command: set(re.findall(r"--[\w-]+", flags))
+            for command, flags in re.findall(r"^\| `(.+?)` \|.*\|(.*)\|$", table, re.MULTILINE)}
 
 
 class ReadmeTest(support.NodeTest):
@@ -151,6 +171,63 @@ exec setpriv --pdeathsig KILL {program} "$@"
         self.assertEqual(len(steps), 3)
         for commands, shown in steps:
             self.assert_shown(shown, self.type(commands), commands)
+
+    def test_every_printed_command_and_flag_exists(self):
+        known = flags_of_commands()
+        commands = list(printed_commands())
+        self.assertGreater(len(commands), 100)
+        for page, words in commands:
+            if words[0] == "--endpoint":
+                words = words[2:]
+            self.assertIn(words[0], known, page)
+            subcommand = " ".join(words[:2])
+            if not known[words[0]] and any(name.startswith(words[0] + " ") for name in known):
+                self.assertIn(subcommand, known, page)
+            flags = known["carillon"] | known[words[0]] | known.get(subcommand, set())
+            used = {word for word in words if word.startswith("--")}
+            self.assertLessEqual(used, flags, f"{page}: {words}")
+
+    def test_the_sizing_page_has_the_figures_of_the_model(self):
+        os.symlink(os.path.join(support.REPOSITORY, "tools"), os.path.join(self.root, "tools"))
+        measure, model = blocks(SIZING, "sh")
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        (totals,) = self.type(measure)
+        self.assertRegex(totals, r" 3 +102 B +\d+ B ")
+        self.assertEqual(self.type(model), blocks(SIZING, "")[0].splitlines())
+        with open(os.path.join(support.REPOSITORY, SIZING), encoding="utf-8") as file:
+            rows = re.findall(r"^\| (\d+) \| (\d+) \| (\d+) \| (.+) \| (\d+) \|$", file.read(),
+                              re.MULTILINE)
+        self.assertGreater(len(rows), 3)
+        for json_gb, stored_gb, days, disks, nodes in rows:
+            lines = self.type(f"tools/dev/scaling_model.py --json-gb {json_gb} "
+                              f"--stored-gb {stored_gb} --days {days}")
+            self.assertRegex("\n".join(lines), rf"(?ms)^disks +{disks}$.*^nodes +{nodes},")
+
+    def test_the_steps_of_an_erasure_delete_one_person(self):
+        page = "docs/operating/DELETING.md"
+        self.start_as_in_the_tutorial("carillond")
+        self.type("""carillon bucket create shop
+            printf '{"visitor":"%s"}\\n' u12345 u2 |
+              carillon load --bucket shop --type WEB --time now -""")
+        self.type(blocks(page, "sh", "u12345")[0] + blocks(page, "sh", "dictionary remove")[0])
+        self.assertEqual(self.type("carillon read --bucket shop"), ['{"visitor":"u2"}'])
+
+    def test_the_commands_of_troubleshooting_find_the_events(self):
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        status, types = blocks("docs/operating/TROUBLESHOOTING.md", "sh")
+        self.assertIn("all is well", "\n".join(self.type(status)))
+        self.assertEqual([line.split() for line in self.type(types) if "WEB" in line],
+                         [["WEB", "2"]] * 2)
+
+    def test_the_examples_of_the_http_api_succeed(self):
+        self.start_as_in_the_tutorial("carillond")
+        self.type("""carillon bucket create shop
+            curl() { command curl -sS --fail-with-body "$@"; }""")
+        examples = [*blocks("docs/reference/HTTP.md", "sh"),
+                    *blocks("docs/operating/CATALOG.md", "sh")]
+        self.assertGreater(len(examples), 5)
+        for commands in examples:
+            self.assertRegex(self.type(commands)[0], r'^\{"\w+":', commands)
 
     def test_the_scripts_that_a_newcomer_runs_exist(self):
         commands = "".join(blocks("README.md", "sh") + blocks(TUTORIAL, "sh", BUILD))
