@@ -229,6 +229,13 @@ exec setpriv --pdeathsig KILL {program} "$@"
         for commands in examples:
             self.assertRegex(self.type(commands)[0], r'^\{"\w+":', commands)
 
+    def test_the_examples_of_buckets_and_views_succeed(self):
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        self.type(blocks("docs/operating/BUCKETS.md", "sh")[0])
+        self.assertIn("30d", self.type("carillon bucket show events")[1].split())
+        (views,) = blocks("docs/using/QUERIES.md", "sh", "view create")
+        self.assertIn(["/cart", "1"], [line.split() for line in self.type(views)])
+
     def test_the_scripts_that_a_newcomer_runs_exist(self):
         commands = "".join(blocks("README.md", "sh") + blocks(TUTORIAL, "sh", BUILD))
         scripts = re.findall(r"^tools/\w+", commands, re.MULTILINE)
