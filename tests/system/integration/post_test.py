@@ -63,7 +63,8 @@ class PostTest(support.NodeTest):
             self.assertEqual(post(node, body, headers={"Content-Encoding": coding}).status, 200)
         self.assertEqual(post(node, b"[]").json()["accepted"], 0)
         packed = {"Content-Encoding": "gzip"}
-        many_seconds = ndjson({"timestamp": int(time.time()) - n} for n in range(10_001))
+        now = int(time.time())
+        many_seconds = ndjson({"timestamp": now - n} for n in range(10_001))
         for answer, status, words in (
                 (post(node, b""), 400, "empty"),
                 (post(node, b'[{"n":3},{"n":NaN}]'), 400, "JSON"),
