@@ -25,6 +25,7 @@ class ColumnKeeper;
 class CountIndex;
 class CountKeeper;
 class DefinitionCache;
+class HourTokenCache;
 class Scheduler;
 class SharedFeed;
 class ViewChecker;
@@ -93,6 +94,7 @@ struct NodeContext {
   DefinitionCache* views = nullptr;  // their definitions
   SharedFeed* feed = nullptr;
   Scheduler* scheduler = nullptr;
+  HourTokenCache* tokens = nullptr;
   ViewChecker* view_checker = nullptr;
   CountIndex* counts = nullptr;
   PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
@@ -162,6 +164,7 @@ class QueryService {
   ChunkComputer computer_;
   FrameLinks links_;
   const std::unique_ptr<DefinitionCache> views_;
+  const std::unique_ptr<HourTokenCache> tokens_;
   const std::unique_ptr<ViewChecker> view_checker_;
   const std::unique_ptr<CountIndex> counts_;
   PartialCache days_;

@@ -19,7 +19,7 @@ constexpr auto kCountIdleEvery = std::chrono::minutes(5);  // if the node stores
 constexpr auto kSizesWithin = std::chrono::seconds(5);
 constexpr std::string_view kCountMagic = "CRLNCNT1";
 
-Bytes EncodeCountFile(const std::string& bucket, const CountIndex::Hours& hours) {
+Bytes EncodeCountFile(const std::string& bucket, const CountCache::Hours& hours) {
   Bytes out(kCountMagic);
   PutString(&out, bucket);
   for (const auto& [number, hour] : hours) {
@@ -34,7 +34,7 @@ Bytes EncodeCountFile(const std::string& bucket, const CountIndex::Hours& hours)
 }
 
 // The bucket, and its hours. DATA_LOSS: something else.
-StatusOr<std::pair<std::string, CountIndex::Hours>> DecodeCountFile(ByteSpan bytes) {
+StatusOr<std::pair<std::string, CountCache::Hours>> DecodeCountFile(ByteSpan bytes) {
   const ByteSpan content =
       bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(std::uint32_t)));
   if (!content.starts_with(kCountMagic) ||
@@ -43,9 +43,9 @@ StatusOr<std::pair<std::string, CountIndex::Hours>> DecodeCountFile(ByteSpan byt
   }
   Decoder decoder(content.substr(kCountMagic.size()));
   const std::string bucket(decoder.String());
-  CountIndex::Hours hours;
+  CountCache::Hours hours;
   while (decoder.remaining() > 0) {
-    CountIndex::Hour& hour = hours[decoder.Varint()];
+    CountCache::Hour& hour = hours[decoder.Varint()];
     hour.token.low = decoder.Fixed<std::uint64_t>();
     hour.token.high = decoder.Fixed<std::uint64_t>();
     hour.ttl = decoder.Varint();
@@ -132,11 +132,11 @@ void CountKeeper::Load() {
   FileSystem* const files = MachineFileSystem();
   for (const std::string& name : files->List(folder_).value_or(std::vector<std::string>())) {
     const std::string path = fmt::format("{}/{}", folder_, name);
-    const StatusOr<Bytes> bytes = ReadWholeFile(files, path, 2 * CountIndex::kMaxBytes);
+    const StatusOr<Bytes> bytes = ReadWholeFile(files, path, 2 * CountCache::kMaxBytes);
     auto day = bytes.ok() ? DecodeCountFile(*bytes) : bytes.status();
     if (day.ok() && !name.ends_with(".tmp")) {
       buckets_.insert(day->first);
-      parts_.counts->Restore(day->first, std::move(day->second));
+      parts_.counts->cache()->Restore(day->first, std::move(day->second));
     } else if (bytes.ok()) {
       (void)files->Remove(path);  // best effort: it is made again in any case
     }
@@ -151,7 +151,7 @@ bool CountKeeper::IsDue() {
   return true;
 }
 
-// One step for each bucket. False: nothing is left to do.
+// One poll of the feed, and one step for each bucket. False: nothing is left to do.
 bool CountKeeper::KeepAll() {
   Instant resumed = parts_.clock->Now();
   const CountIndex::Check check = [&] {
@@ -162,11 +162,16 @@ bool CountKeeper::KeepAll() {
   };
   const SharedState state = parts_.node->state();
   for (const auto& [name, properties] : state->buckets) buckets_.insert(name);
+  const bool is_polled = parts_.store->IsUpgraded() && parts_.feed->Poll().ok();
   bool has_made = false;
   for (auto bucket = buckets_.begin(); bucket != buckets_.end() && !tasks_.stopping();) {
     const bool exists = state->buckets.contains(*bucket);
-    if (!exists) parts_.counts->Forget(*bucket);
-    if (exists && parts_.counts->MakeSome(*bucket, check)) has_made = true;
+    if (!exists) {
+      parts_.counts->cache()->Forget(*bucket);
+      parts_.tokens->Forget(*bucket);
+    } else if (is_polled && parts_.counts->MakeSome(*bucket, check)) {
+      has_made = true;
+    }
     Save(*bucket);
     bucket = exists ? std::next(bucket) : buckets_.erase(bucket);
   }
@@ -175,7 +180,7 @@ bool CountKeeper::KeepAll() {
 
 void CountKeeper::Save(const std::string& bucket) {
   FileSystem* const files = MachineFileSystem();
-  for (const auto& [day, hours] : parts_.counts->TakeChangedDays(bucket)) {
+  for (const auto& [day, hours] : parts_.counts->cache()->TakeChangedDays(bucket)) {
     if (folder_.empty()) continue;
     const std::string name = fmt::format("{}-{}.counts", bucket, day);
     if (hours.empty() || store_->stats().disk_full) {

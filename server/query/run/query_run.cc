@@ -239,10 +239,11 @@ StatusOr<std::optional<std::vector<AskedHour>>> QueryRun::ListHours(const EpochR
     return std::nullopt;
   }
   if (!answer_.complete_to) RETURN_IF_ERROR(ReadWatermark(range));
-  const std::optional<HourTokens> tokens = parts_.counts->Tokens(source_->bucket, range);
-  if (!tokens) return std::nullopt;  // the list reports why
+  if (!parts_.store->IsUpgraded()) return std::nullopt;
+  const StatusOr<HoursAnswer> read = parts_.tokens->Read(source_->bucket, range);
+  if (!read.ok() || read->partial) return std::nullopt;  // the list reports why
   std::vector<AskedHour> hours;
-  for (const auto& [hour, token] : *tokens) hours.push_back({.hour = hour, .token = token});
+  for (const auto& [hour, token] : read->tokens) hours.push_back({.hour = hour, .token = token});
   return hours;
 }
 

@@ -81,7 +81,7 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
                  std::min(WholeHoursOf(range).limit.value(), now / kHourSeconds * kHourSeconds));
   EpochSet empty;  // hours without events
   if (checked.first < checked.limit && !mutations_.trusts_views) {
-    const StatusOr<HoursAnswer> hours = feed_->Tokens(view.bucket, checked);
+    const StatusOr<HoursAnswer> hours = tokens_->Read(view.bucket, checked);
     if (hours.ok()) {
       RETURN_IF_ERROR(Check(view, hours->tokens, allow_partial, &stored, &partial));
       partial = partial || hours->partial;

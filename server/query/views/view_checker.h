@@ -7,6 +7,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "feed/follower.h"
+#include "server/query/hour_token_cache.h"
 #include "server/query/views/view_pieces.h"
 
 namespace carillon {
@@ -19,9 +20,9 @@ namespace carillon {
 // are no tokens, and pieces are used as they are. Threads: any, at once.
 class ViewChecker {
  public:
-  // `store` and `feed` outlive it.
-  ViewChecker(BucketStore* store, SharedFeed* feed, const FeedMutations& mutations = {})
-      : store_(store), feed_(feed), mutations_(mutations) {}
+  // `store` and `tokens` outlive it.
+  ViewChecker(BucketStore* store, HourTokenCache* tokens, const FeedMutations& mutations = {})
+      : store_(store), tokens_(tokens), mutations_(mutations) {}
 
   struct Cover : StoredPieces::Cover {
     bool partial = false;  // too few nodes answer: it may be outdated
@@ -43,7 +44,7 @@ class ViewChecker {
   void Remember(std::uint64_t match);
 
   BucketStore* const store_;
-  SharedFeed* const feed_;
+  HourTokenCache* const tokens_;
   const FeedMutations mutations_;
   std::mutex mutex_;
   absl::flat_hash_set<std::uint64_t> matches_;  // hashes of an hour's token and a piece's digest

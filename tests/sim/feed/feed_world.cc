@@ -44,7 +44,7 @@ struct FeedWorld::Life {
   Life(FeedWorld* world, ClusterNode* of)
       : node(of),
         store(world->shared_, &world->fibers_, of),
-        checker(&store, &feed, world->shared_->mutations.feed),
+        checker(&store, &tokens, world->shared_->mutations.feed),
         followers({.store = &store,
                    .feed = &feed,
                    .computer = &computer,
@@ -56,9 +56,10 @@ struct FeedWorld::Life {
   ClusterNode* const node;
   SimStore store;
   SharedFeed feed{&store};
+  HourTokenCache tokens{&store, &feed};
   SimViewComputer computer{&store};
   ViewChecker checker;
-  CountIndex counts{&store, &feed};
+  CountIndex counts{&store, &feed, &tokens};
   Followers followers;
   std::vector<GroupCall> calls;
   std::function<void(bool)> wake;

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "feed/shared_feed.h"
+
+namespace carillon {
+
+// Collects the changes of a bucket that the feed reports during a call to the cluster.
+struct ChangeWatch {
+  EpochSet changed;
+  bool has_gap = false;  // any second may have changed
+};
+
+// The watches of the calls that are running. Pure. One caller at a time.
+class ChangeWatches {
+ public:
+  // The watch ends when the caller drops it.
+  std::shared_ptr<const ChangeWatch> Start();
+  void Notify(const ChangeWatch& change);
+
+ private:
+  std::list<std::weak_ptr<ChangeWatch>> watches_;
+};
+
+ChangeWatch ChangeOf(const Feed::News& news, const std::string& bucket);
+
+// The source of hour tokens for queries: stored counts, column files, and views are valid as long
+// as the tokens of their hours are unchanged.
+//
+// A digest costs a step for each write that the index has not flushed, so reading all tokens could
+// cost more than a query. A token therefore stays in memory until the feed reports a commit to its
+// hour. It also expires after some minutes, because the feed does not report repairs.
+//
+// Threads: any, at once. Errors are those of BucketStore::ListHours.
+class HourTokenCache {
+ public:
+  // Both outlive it.
+  HourTokenCache(BucketStore* store, SharedFeed* feed);
+  ~HourTokenCache();
+  HourTokenCache(const HourTokenCache&) = delete;
+  HourTokenCache& operator=(const HourTokenCache&) = delete;
+
+  // The tokens of the hours that `range` overlaps. Unless they are partial, they cover every
+  // acknowledged commit. Cost: a Poll, and the digests of the hours that have changed.
+  StatusOr<HoursAnswer> Read(const std::string& bucket, const EpochRange& range);
+  // The same from the members' digests alone, so the tokens also show repairs and lost data.
+  StatusOr<HoursAnswer> Refresh(const std::string& bucket, const EpochRange& range);
+
+  void Forget(const std::string& bucket);
+
+ private:
+  struct Bucket {
+    HourTokens tokens;  // only those of `known` count
+    EpochSet known;     // whole hours without a commit since their tokens were read
+    Instant expires_at;
+    std::uint64_t ttl = 0;  // when the tokens were read; older hours had none
+    ChangeWatches watches;
+  };
+  void HandleNews(const Feed::News& news);
+  Bucket& FindUnexpired(const std::string& bucket, std::uint64_t ttl);
+
+  BucketStore* const store_;
+  SharedFeed* const feed_;
+  std::mutex mutex_;  // guards buckets_; never held during a call to the cluster
+  std::map<std::string, Bucket> buckets_;
+};
+
+}  // namespace carillon
