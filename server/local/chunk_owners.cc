@@ -1,5 +1,7 @@
 #include "server/local/chunk_owners.h"
 
+#include <algorithm>
+
 #include "base/coding.h"
 #include "base/hash.h"
 #include "ring/placement/hash_ring.h"
@@ -19,14 +21,29 @@ std::vector<bool> WhoIsUp(const ClusterView& view) {
 ChunkOwners::ChunkOwners(const ClusterView& view, const NodeId& self)
     : state_(view.state), up_(WhoIsUp(view)), self_(self) {}
 
-std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key) const {
+std::vector<MemberIndex> ChunkOwners::ReplicasOf(const std::string& bucket,
+                                                 const ChunkKey& key) const {
   const PartitionId partition = PartitionOf(HashKey(bucket, ToString(key)), state_->partition_bits);
   const std::uint32_t n_val = RulesOf(*state_, bucket).now.n_val;
-  const std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition.value()], n_val);
-  for (std::size_t i = 0; i < homes.size() && i < n_val; ++i) {
-    if (up_[homes[i]] || IsSelf(homes[i])) return homes[i];
+  std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition.value()], n_val);
+  if (homes.size() > n_val) homes.resize(n_val);
+  return homes;
+}
+
+std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key,
+                            const std::set<std::size_t>& avoided) const {
+  for (const MemberIndex member : ReplicasOf(bucket, key)) {
+    if (IsUp(member) && !avoided.contains(member)) return member;
   }
   return kNobody;
+}
+
+std::size_t ChunkOwners::PrimaryOf(const std::string& bucket, const ChunkKey& key) const {
+  return ReplicasOf(bucket, key).front();
+}
+
+std::size_t ChunkOwners::CountDown() const {
+  return static_cast<std::size_t>(std::count(up_.begin(), up_.end(), false));
 }
 
 ChunkOwners::Shares ChunkOwners::SharesOf(const std::string& bucket) const {
@@ -35,7 +52,7 @@ ChunkOwners::Shares ChunkOwners::SharesOf(const std::string& bucket) const {
   std::map<std::size_t, Bytes> partitions;
   for (std::size_t partition = 0; partition < state_->placement.size(); ++partition) {
     const std::vector<MemberIndex> homes = ReadOrderOf(state_->placement[partition], n_val);
-    if (homes.empty() || (!up_[homes.front()] && !IsSelf(homes.front()))) return {};
+    if (homes.empty()) return {};
     PutVarint(&partitions[homes.front()], partition);
   }
   Shares shares;

@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/model/chunk_key.h"
+#include "ring/placement/preference_list.h"
 #include "ring/report/cluster_view.h"
 
 namespace carillon {
@@ -18,26 +20,33 @@ class ChunkOwners {
  public:
   ChunkOwners(const ClusterView& view, const NodeId& self);
 
-  // The first of a chunk's homes that is up. kNobody: none is.
-  static constexpr std::size_t kNobody = ~std::size_t{0};
-  std::size_t Of(const std::string& bucket, const ChunkKey& key) const;
+  // Null: no such bucket. Of and PrimaryOf require that it exists.
+  const BucketProperties* FindBucket(const std::string& name) const {
+    return state_->FindBucket(name);
+  }
 
+  // The first of a chunk's replicas that is up and not `avoided`. kNobody: there is none.
+  static constexpr std::size_t kNobody = ~std::size_t{0};
+  std::size_t Of(const std::string& bucket, const ChunkKey& key,
+                 const std::set<std::size_t>& avoided = {}) const;
   // Whether that is this node. False if there is no such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
 
-  // By member: a hash of the partitions whose chunks it computes. Empty: the first replica of some
-  // partition is down, or there is no such bucket. Cost: a look at each partition.
+  // The first of a chunk's replicas, also while it is down. It has the chunk's columns.
+  std::size_t PrimaryOf(const std::string& bucket, const ChunkKey& key) const;
+  // By member: a hash of the partitions whose primary it is. Empty: there is no such bucket.
+  // Cost: O(partitions).
   using Shares = std::map<std::size_t, std::uint64_t>;
   Shares SharesOf(const std::string& bucket) const;
 
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
+  bool IsUp(std::size_t member) const { return up_[member] || IsSelf(member); }
+  std::size_t CountDown() const;
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }
-  // Requires: they are of the same node. Else the first homes of some chunks are others.
-  bool IsSameAs(const ChunkOwners& other) const {
-    return state_ == other.state_ && up_ == other.up_;
-  }
 
  private:
+  std::vector<MemberIndex> ReplicasOf(const std::string& bucket, const ChunkKey& key) const;
+
   std::shared_ptr<const ClusterState> state_;
   std::vector<bool> up_;
   NodeId self_;

@@ -70,8 +70,9 @@ class ColumnBuilder::Output {
 StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnGoal goal,
                                                    const Digest& stored) {
   using Looked = ColumnUpkeep::Looked;
-  const std::optional<BucketProperties> bucket = buckets_->FindBucket(hour.bucket);
-  if (!bucket) return NotFound("no bucket '{}'", hour.bucket);
+  const ChunkOwners owners = buckets_->Owners();
+  const BucketProperties* const bucket = owners.FindBucket(hour.bucket);
+  if (bucket == nullptr) return NotFound("no bucket '{}'", hour.bucket);
   // Its first chunks would expire while it grows, and each look would rebuild its files.
   const bool is_brief = bucket->ttl_seconds != 0 && bucket->ttl_seconds < 2 * kHourSeconds;
   if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
@@ -79,7 +80,6 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnG
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
-  const ChunkOwners owners = buckets_->Owners();
   std::optional<ColumnStamp> stamp;
   if (goal >= ColumnGoal::kComplete) {
     refused_.erase(hour);
@@ -102,7 +102,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnG
                             .listed_chunks = survey.listed};
 }
 
-// All but the chunks. nullopt: the cluster has no certain token now, or a replica is down.
+// All but the chunks. nullopt: the cluster has no certain token now, or this node is no primary.
 StatusOr<std::optional<ColumnStamp::Listed>> ColumnBuilder::BeginStamp(
     const HourName& hour, const ChunkOwners& owners) const {
   const ChunkOwners::Shares shares = owners.SharesOf(hour.bucket);
@@ -148,8 +148,7 @@ Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
     for (const Second& second : page.seconds) {
       survey->listed += second.chunks.size();
       for (const ChunkInfo& chunk : second.chunks) {
-        const std::size_t member = owners.Of(bucket, chunk.key);
-        if (member == ChunkOwners::kNobody || !owners.IsSelf(member)) continue;
+        if (!owners.IsSelf(owners.PrimaryOf(bucket, chunk.key))) continue;
         RETURN_IF_ERROR(Sort(chunk, survey));
       }
     }

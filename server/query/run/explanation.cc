@@ -38,7 +38,7 @@ std::string FieldListOf(const sql::Query& source) {
 
 }  // namespace
 
-sql::Result Explanation::Tell(const sql::Query& source) const {
+sql::Result Explanation::ToResult(const sql::Query& source) const {
   std::vector<std::string> lines = {
       RangeText(source), fmt::format("{} seconds with {} chunks are listed", seconds, chunks)};
   if (passed_over > 0) lines.push_back(fmt::format("  {} skipped by their keys", passed_over));

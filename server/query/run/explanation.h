@@ -29,7 +29,7 @@ struct Explanation {
   std::map<std::string, Share> shares;
 
   // One column, a line a row, as PostgreSQL answers.
-  sql::Result Tell(const sql::Query& source) const;
+  sql::Result ToResult(const sql::Query& source) const;
 };
 
 }  // namespace carillon

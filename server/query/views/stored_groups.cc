@@ -11,16 +11,16 @@
 
 namespace carillon {
 
-StoredGroups::StoredGroups(const NodeContext& parts, std::string view, const sql::Query* query,
-                           CancelFlag cancelled)
-    : parts_(parts),
+StoredGroups::StoredGroups(const QueryInput* input, PartialCache* cache, std::string view,
+                           const sql::Query* query)
+    : input_(input),
+      cache_(cache),
       view_(std::move(view)),
       query_(query),
-      source_(sql::SourceOf(*query)),
-      cancelled_(std::move(cancelled)) {}
+      source_(sql::SourceOf(*query)) {}
 
 Status StoredGroups::Merge(const Pieces& pieces, sql::Partial* source) const {
-  const auto values = parts_.store->GetChunks(view_, pieces);
+  const auto values = input_->store->GetChunks(view_, pieces);
   for (std::size_t i = 0; i < pieces.size(); ++i) RETURN_IF_ERROR(MergeNext(values.get(), source));
   return OkStatus();
 }
@@ -59,7 +59,7 @@ Status StoredGroups::ReadHours(const Pieces& hours, sql::Partial* source) const 
   Bytes what = "hours" + sql::FingerprintOfRows(source_);
   for (const bool is_wanted : wanted) what += is_wanted ? '1' : '0';
   const PartialCache::Key key = KeyOf(std::move(what), hours);
-  if (const SharedPart part = parts_.days->Find(key)) return source->Merge(ByteSpan(part->partial));
+  if (const SharedPart part = cache_->Find(key)) return source->Merge(ByteSpan(part->partial));
   RETURN_IF_ERROR(Merge(hours, source));
   Keep(key, source->Encode(wanted));
   return OkStatus();
@@ -70,9 +70,9 @@ Status StoredGroups::GroupDays(const Pieces& days) {
   const sql::Query& reader = sql::ReaderOf(*query_);
   const PartialCache::Key key =
       KeyOf("days" + sql::FingerprintOfRows(source_) + sql::FingerprintOfWholeDays(reader), days);
-  grouped_ = parts_.days->Find(key);
+  grouped_ = cache_->Find(key);
   if (grouped_ != nullptr) return OkStatus();
-  sql::Partial grouped(&reader, parts_.limits);
+  sql::Partial grouped(&reader, input_->limits);
   RETURN_IF_ERROR(ForEachDay(days, [&](const SharedPart& rows) {
     return sql::AddEncodedRows(reader, rows->partial, &grouped, 0);
   }));
@@ -85,9 +85,9 @@ Status StoredGroups::ReadRows(const Pieces& days) {
   return ForEachDay(days, [&](SharedPart rows) {
     memory += rows->partial.size();
     rows_.push_back(std::move(rows));
-    if (memory <= parts_.limits.memory) return OkStatus();
+    if (memory <= input_->limits.memory) return OkStatus();
     return InvalidArgument("the groups of {} need more than {} MB: query a shorter time range",
-                           view_, parts_.limits.memory >> 20);
+                           view_, input_->limits.memory >> 20);
   });
 }
 
@@ -96,13 +96,13 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
   std::vector<SharedPart> known;
   Pieces unknown;
   for (const ChunkInfo& day : days) {
-    known.push_back(parts_.days->Find(KeyOf(what, {&day, 1})));
+    known.push_back(cache_->Find(KeyOf(what, {&day, 1})));
     if (known.back() == nullptr) unknown.push_back(day);
   }
-  const auto values = parts_.store->GetChunks(view_, unknown);
+  const auto values = input_->store->GetChunks(view_, unknown);
   for (std::size_t i = 0; i < days.size(); ++i) {
     if (known[i] == nullptr) {
-      sql::Partial groups(&source_, parts_.limits);
+      sql::Partial groups(&source_, input_->limits);
       RETURN_IF_ERROR(MergeNext(values.get(), &groups));
       ASSIGN_OR_RETURN(const sql::Result rows, groups.Finish());
       known[i] = Keep(KeyOf(what, {&days[i], 1}), sql::EncodeRows(rows));
@@ -113,7 +113,7 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
 }
 
 Status StoredGroups::MergeNext(ValueStream* values, sql::Partial* source) const {
-  if (cancelled_->load()) return Cancelled("the query was cancelled");
+  if (input_->cancelled->load()) return Cancelled("the query was cancelled");
   ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
   ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
   return source->Merge(ByteSpan(groups));
@@ -128,7 +128,7 @@ PartialCache::Key StoredGroups::KeyOf(Bytes what, std::span<const ChunkInfo> pie
 
 StoredGroups::SharedPart StoredGroups::Keep(const PartialCache::Key& key, Bytes bytes) const {
   PartialCache::Part part{.partial = std::move(bytes), .counts = {}};
-  parts_.days->Keep(key, part);
+  cache_->Keep(key, part);
   return std::make_shared<const PartialCache::Part>(std::move(part));
 }
 

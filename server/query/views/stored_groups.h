@@ -8,7 +8,7 @@
 
 #include "feed/bucket_store.h"
 #include "query/compute.h"
-#include "server/query/query_service.h"
+#include "server/query/run/query_state.h"
 
 namespace carillon {
 
@@ -24,9 +24,9 @@ namespace carillon {
 // CANCELLED. Threads: one caller at a time, which waits for the members.
 class StoredGroups {
  public:
-  // `parts` and `query` outlive it. The source of `query` is the view's SELECT.
-  StoredGroups(const NodeContext& parts, std::string view, const sql::Query* query,
-               CancelFlag cancelled);
+  // All pointers outlive it. The source of `query` is the view's SELECT.
+  StoredGroups(const QueryInput* input, PartialCache* cache, std::string view,
+               const sql::Query* query);
 
   // Adds all groups of `pieces` to `source`, and remembers nothing.
   Status Merge(const std::vector<ChunkInfo>& pieces, sql::Partial* source) const;
@@ -50,11 +50,11 @@ class StoredGroups {
   PartialCache::Key KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const;
   SharedPart Keep(const PartialCache::Key& key, Bytes bytes) const;
 
-  const NodeContext& parts_;
+  const QueryInput* const input_;
+  PartialCache* const cache_;
   const std::string view_;
   const sql::Query* const query_;
   const sql::Query& source_;
-  const CancelFlag cancelled_;
   std::vector<SharedPart> rows_;
   SharedPart grouped_;
 };

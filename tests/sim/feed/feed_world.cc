@@ -6,16 +6,19 @@
 #include <fmt/ranges.h>
 
 #include "base/hash.h"
+#include "base/time/event_time.h"
 #include "query/compute.h"
 #include "query/parser/sql.h"
 #include "server/feed/followers.h"
-#include "server/query/counts/count_index.h"
-#include "server/query/views/view_checker.h"
+#include "server/query/run/list_reader.h"
+#include "server/query/run/summary_readers.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 
 namespace carillon {
 namespace {
+
+constexpr char kSimCountSql[] = "SELECT epoch / 60, count(*) FROM shop GROUP BY 1";
 
 MaintainedView SimView() {
   return {.name = kSimBucketOfView,
@@ -25,18 +28,32 @@ MaintainedView SimView() {
           .bucket = kSimBucketOfFeed};
 }
 
-StatusOr<std::set<std::string>> RowsOfParts(const std::vector<Bytes>& parts) {
-  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(SimView().sql, {}));
-  sql::Partial all(query.get());
-  for (const Bytes& part : parts) RETURN_IF_ERROR(all.Merge(ByteSpan(part)));
-  ASSIGN_OR_RETURN(const sql::Result result, sql::Finish(*query, all));
+// The rows of an answer. UNAVAILABLE if it is partial.
+StatusOr<std::set<std::string>> FinishSimQuery(const sql::Query& query, const QueryState& state,
+                                               const sql::Finished& finished = {}) {
+  if (state.answer.partial) return Unavailable("partial");
+  ASSIGN_OR_RETURN(const sql::Result result, sql::Finish(query, *state.partial, {}, finished));
   std::set<std::string> rows;
   for (const std::vector<sql::Value>& row : result.rows) {
-    rows.insert(fmt::format("{} {} {} {}", row[0].integer / 1'000'000, row[1].integer,
-                            row[2].integer, row[3].integer));
+    std::string text;
+    for (const sql::Value& value : row) text += fmt::format(" {}", value.integer);
+    rows.insert(text);
   }
   return rows;
 }
+
+// The simulated members compute nothing, so the node that is asked fetches the chunks.
+struct SimQuery {
+  SimQuery(BucketStore* store, const sql::Query& query)
+      : state({.store = store,
+               .request = &request,
+               .source = &sql::SourceOf(query),
+               .now = store->NowSeconds()}) {}
+
+  const QueryRequest request;
+  QueryState state;
+  ListReader lists{&state, std::bind_front(&QueryState::FetchAndCompute, &state)};
+};
 
 }  // namespace
 
@@ -60,6 +77,7 @@ struct FeedWorld::Life {
   SimViewComputer computer{&store};
   ViewChecker checker;
   CountIndex counts{&store, &feed, &tokens};
+  PartialCache days{1 << 20};
   Followers followers;
   std::vector<GroupCall> calls;
   std::function<void(bool)> wake;
@@ -193,54 +211,43 @@ HookAnswer FeedWorld::Post(const Life& life, std::string_view query, ByteSpan bo
   return {};
 }
 
-// As QueryRun::ReadView. UNAVAILABLE also if the answer would be partial.
+// `range` begins with an hour.
 StatusOr<FeedWorld::Rows> FeedWorld::AskView(Life* life, const EpochRange& range) {
-  ASSIGN_OR_RETURN(const ViewChecker::Cover cover,
-                   life->checker.CoverOf(SimView(), range, false, false));
-  bool partial = cover.partial;
-  std::vector<Bytes> parts(1);
-  ASSIGN_OR_RETURN(parts[0], life->computer.Merge(SimView(), cover.kept));
-  for (const EpochRange& missing : cover.missing) {
-    ASSIGN_OR_RETURN(ViewComputer::Part part, life->computer.Make(SimView(), missing));
-    partial = partial || part.listed.partial;
-    parts.push_back(std::move(part.partial));
-  }
-  return partial ? Unavailable("partial") : RowsOfParts(parts);
-}
-
-StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const EpochRange& range) {
-  ASSIGN_OR_RETURN(const ViewComputer::Part part, SimViewComputer(&client_).Make(SimView(), range));
-  return part.listed.partial ? Unavailable("partial") : RowsOfParts({part.partial});
-}
-
-// As QueryRun::ReadCounts. Null `counts`: by lists alone. UNAVAILABLE also if one is partial.
-StatusOr<std::string> FeedWorld::AskCounts(BucketStore* store, CountIndex* counts,
-                                           const EpochRange& range) {
+  const MaintainedView view = SimView();
+  const sql::Views views = {{view.name, {.sql = view.sql}}};
+  const auto time_of = [](Epoch epoch) {
+    return sql::Value::Time(static_cast<std::int64_t>(epoch.value()) * kSecondUs);
+  };
+  const std::vector<sql::Value> bounds = {time_of(range.first), time_of(range.limit)};
   ASSIGN_OR_RETURN(
       const auto query,
-      sql::ParseSql("SELECT epoch / 60, count(*) FROM shop GROUP BY 1 ORDER BY 1", {}));
-  sql::Partial partial(query.get());
-  BlockCounter counter(query.get(), &partial);
-  EpochSet left;
-  left.Add(range);
-  if (counts != nullptr) {
-    ASSIGN_OR_RETURN(left, counts->Read(kSimBucketOfFeed, range, &counter, OkStatus));
-  }
-  sql::Scan scan(query.get(), &partial);
-  const auto add = [&](const SecondsAnswer& page) -> Status {
-    for (const Second& second : page.seconds) {
-      for (const ChunkInfo& one : second.chunks)
-        RETURN_IF_ERROR(scan.AddCount(one.key, one.events));
-    }
-    return page.partial ? Unavailable("partial") : OkStatus();
-  };
-  for (const EpochRange& one : left.ranges()) {
-    RETURN_IF_ERROR(ForEachPage(store, kSimBucketOfFeed, one, {}, add));
-  }
-  ASSIGN_OR_RETURN(const sql::Result result, sql::Finish(*query, partial));
-  std::string rows;
-  for (const auto& row : result.rows) rows += fmt::format(" {}:{}", row[0].integer, row[1].integer);
-  return rows;
+      sql::ParseSql(
+          fmt::format("SELECT t, visitor, n, ids FROM {} WHERE t >= $1 AND t < $2", view.name),
+          {.parameters = bounds, .views = &views}));
+  SimQuery run(&life->store, *query);
+  StoredGroups groups(&run.state, &life->days, view.name, query.get());
+  ViewReader stored(&run.state, &life->checker, &groups, view.sql);
+  RETURN_IF_ERROR(ReadInTurn(range, {&stored, &run.lists}));
+  return FinishSimQuery(*query, run.state, groups.finished());
+}
+
+// Without the readers of a node, so that it can judge them.
+StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const std::string& select, const EpochRange& range) {
+  const MaintainedView view{.name = {}, .sql = select, .bucket = kSimBucketOfFeed};
+  ASSIGN_OR_RETURN(const ViewComputer::Part part, SimViewComputer(&client_).Make(view, range));
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(select, {}));
+  SimQuery run(&client_, *query);
+  run.state.answer.partial = part.listed.partial;
+  RETURN_IF_ERROR(run.state.partial->Merge(ByteSpan(part.partial)));
+  return FinishSimQuery(*query, run.state);
+}
+
+StatusOr<FeedWorld::Rows> FeedWorld::AskCounts(Life* life, const EpochRange& range) {
+  ASSIGN_OR_RETURN(const auto query, sql::ParseSql(kSimCountSql, {}));
+  SimQuery run(&life->store, *query);
+  CountReader counts(&run.state, &life->counts);
+  RETURN_IF_ERROR(ReadInTurn(range, {&counts, &run.lists}));
+  return FinishSimQuery(*query, run.state);
 }
 
 // Blocks are also made while the hour changes.
@@ -251,11 +258,12 @@ void FeedWorld::WatchCounts() {
     const std::uint64_t stamp = ledger_.StampOf(hour);
     Life* const life = AnyLife();
     if (life == nullptr) continue;
-    const auto of_blocks = AskCounts(&life->store, &life->counts, EpochsOfHour(hour));
+    const auto of_blocks = AskCounts(life, EpochsOfHour(hour));
     if (!of_blocks.ok() || stamp % 2 == 1) continue;
-    const auto of_lists = AskCounts(&client_, nullptr, EpochsOfHour(hour));
-    if (!of_lists.ok() || ledger_.StampOf(hour) != stamp || *of_blocks == *of_lists) continue;
-    shared_->Complain(fmt::format("I30: the counts say{}; the lists say{}", *of_blocks, *of_lists));
+    const auto of_events = AskEvents(kSimCountSql, EpochsOfHour(hour));
+    if (!of_events.ok() || ledger_.StampOf(hour) != stamp || *of_blocks == *of_events) continue;
+    shared_->Complain(fmt::format("I30: the counts say {}; the events say {}",
+                                  fmt::join(*of_blocks, ", "), fmt::join(*of_events, ", ")));
   }
 }
 
@@ -268,7 +276,7 @@ void FeedWorld::WatchView() {
     Life* const life = AnyLife();
     if (life == nullptr || stamp % 2 == 1) continue;
     const StatusOr<Rows> of_view = AskView(life, EpochsOfHour(hour));
-    const StatusOr<Rows> of_events = AskEvents(EpochsOfHour(hour));
+    const StatusOr<Rows> of_events = AskEvents(SimView().sql, EpochsOfHour(hour));
     if (!of_view.ok() || !of_events.ok() || ledger_.StampOf(hour) != stamp) continue;
     if (*of_view == *of_events) continue;
     shared_->Complain(fmt::format("I29: the view says {}; the events say {}",
@@ -296,7 +304,7 @@ StatusOr<std::string> FeedWorld::CheckStoredView() {
   while (life == nullptr && fibers_.Sleep(kMillisecond)) life = AnyLife();
   if (life == nullptr) return Unavailable("the world ends");
   ASSIGN_OR_RETURN(const Rows of_view, AskView(life, all));
-  ASSIGN_OR_RETURN(const Rows of_events, AskEvents(all));
+  ASSIGN_OR_RETURN(const Rows of_events, AskEvents(view.sql, all));
   return std::string(of_view == of_events ? "" : "I29: the view of all days is wrong");
 }
 

@@ -13,10 +13,9 @@
 
 namespace carillon {
 
-class CountIndex;
-
 // Everything above the core at once: the writers and deleters of a FeedLedger, and a view, a hook,
-// three consumer groups, and an export that follow them. Each node runs the Followers that ship.
+// three consumer groups, and an export that follow them. Each node runs the Followers that ship,
+// and queries run its readers of views, counts, and lists.
 //   I25 a deleted event never returns.
 //   I26 every other acknowledged event is stored exactly once.
 //   I27 in the end every follower has what is stored: within 10 s while nobody is away.
@@ -54,11 +53,11 @@ class FeedWorld {
   StatusOr<v1::TakeBatchesResponse> TakeBatches(const v1::TakeBatchesRequest& request);
   HookAnswer Post(const Life& life, std::string_view query, ByteSpan body);
 
-  StatusOr<Rows> AskView(Life* life, const EpochRange& range);
-  StatusOr<Rows> AskEvents(const EpochRange& range);
+  // These are UNAVAILABLE also if the answer is partial.
+  static StatusOr<Rows> AskView(Life* life, const EpochRange& range);
+  StatusOr<Rows> AskEvents(const std::string& select, const EpochRange& range);
   void WatchView();
-  static StatusOr<std::string> AskCounts(BucketStore* store, CountIndex* counts,
-                                         const EpochRange& range);
+  static StatusOr<Rows> AskCounts(Life* life, const EpochRange& range);
   void WatchCounts();
   StatusOr<std::string> CheckStoredView();
   StatusOr<std::string> CheckFollowers();

@@ -1,9 +1,11 @@
 """Questions in SQL to a ring of three: every node gives the answer that the events have, also when
-one of them dies while it computes."""
+one of them dies or hangs while it computes."""
 
 import collections
+import concurrent.futures
 import json
 import os
+import re
 import signal
 import threading
 import time
@@ -64,6 +66,29 @@ class QueryTest(cluster.ClusterTest):
         victim.start()
         self.await_well()
         self.check(victim)
+
+    def test_other_replicas_compute_the_share_of_a_node_that_hangs(self):
+        """Without substitutes, the node that is asked would wait, and then fetch the chunks."""
+        asked, stopped = self.members[0], self.members[2]
+
+        def explain():
+            return str(self.ask(asked, "EXPLAIN ANALYZE SELECT sum(ms) FROM events "
+                                       "WHERE time > $1")["rows"])
+
+        def meets_the_hanging_node():
+            """False if the node was suspect before the query began, and so got no share."""
+            self.await_well()
+            stopped.signal(signal.SIGSTOP)
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                checked = pool.submit(self.check, asked)
+                plan = explain()
+                checked.result()
+            stopped.signal(signal.SIGCONT)
+            self.assertNotIn("are read from other nodes", plan)
+            return re.search(f"{stopped.name} computed [^']*other nodes took over", plan)
+
+        self.wait_until(lambda: "other nodes" not in explain(), "each node has its chunks")
+        self.wait_until(meets_the_hanging_node, "a query meets the hanging node")
 
     def test_a_death_in_each_question_changes_no_answer(self):
         """A ring of three says what a node alone says."""

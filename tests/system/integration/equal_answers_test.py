@@ -127,6 +127,11 @@ class EqualAnswersTest(support.NodeTest):
 
         ring[2].kill()
         self.assert_equal_answers(reference, ring[:1])
+        # The nodes that run use their stamps also while the third is down.
+        self.await_unlisted(ring[0])
+        self.assert_equal_answers(reference, ring[:1])
+        self.load([reference, ring[1]], self.make_events(50, self.first, HOUR))
+        self.assert_equal_answers(reference, ring[:1])
 
     def test_events_that_no_deletion_selects_are_counted_once_while_deletions_run(self):
         ring = self.start_ring(3)

@@ -1,11 +1,11 @@
-// The part of QueryRun that warns of fields that no event has, and of a range that has expired.
+#include "server/query/run/query_warnings.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/contains.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
-#include "server/query/run/query_run.h"
 
 namespace carillon {
 namespace {
@@ -32,28 +32,27 @@ std::vector<ChunkInfo> ChooseSample(const std::vector<ChunkInfo>& chunks, std::u
   return sample;
 }
 
-}  // namespace
-
 // Gives some events of the range to `check`. True: these were all. An error only ends the sample.
-bool QueryRun::ReadSample(bool has_unread, sql::FieldCheck* check) {
+bool ReadSample(QueryState* state, bool has_unread, sql::FieldCheck* check) {
   const SampleSize size = has_unread ? kSampleOfUnread : kSampleForHints;
-  const StatusOr<SecondsAnswer> page = ListPage(SecondsToRead(), size.chunks);
+  const StatusOr<SecondsAnswer> page = state->ListPage(state->SecondsToRead(), size.chunks);
   if (!page.ok()) return false;
-  Chunks chunks;
+  std::vector<ChunkInfo> chunks;
   for (const Second& second : page->seconds) {
     chunks.insert(chunks.end(), second.chunks.begin(), second.chunks.end());
   }
-  for (const auto& [type, chunk] : skipped_) {
+  for (const auto& [type, chunk] : state->skipped) {
     if (page->next_from && chunk.key.epoch >= *page->next_from) chunks.push_back(chunk);
   }
-  const Chunks sample = ChooseSample(chunks, size.bytes);
+  const std::vector<ChunkInfo> sample = ChooseSample(chunks, size.bytes);
   if (sample.empty()) return false;
-  const auto values = parts_.store->GetChunks(source_->bucket, sample);
+  const auto values = state->store->GetChunks(state->source->bucket, sample);
   for (const ChunkInfo& chunk : sample) {
-    if (check->is_done() || cancelled_->load()) return false;
+    if (check->is_done() || state->cancelled->load()) return false;
     const StatusOr<SharedBytes> value = values->Next();
     if (!value.ok()) return false;
-    const StatusOr<Bytes> events = opener_.Open(source_->bucket, chunk.key, value->view());
+    const StatusOr<Bytes> events =
+        state->opener.Open(state->source->bucket, chunk.key, value->view());
     if (!events.ok()) return false;
     check->Add(*events);
   }
@@ -61,35 +60,50 @@ bool QueryRun::ReadSample(bool has_unread, sql::FieldCheck* check) {
 }
 
 // The scans have noted the fields that they never met. A query without such fields reads no more.
-void QueryRun::WarnOfUnknownFields() {
-  const auto& ids = answer_.result.warnings.missing_fields();
-  if (!ids || ids->empty() || answer_.partial) return;
-  std::vector<sql::FieldPath> missing = sql::FieldsOf(*source_);
+void WarnOfUnknownFields(QueryState* state) {
+  const auto& ids = state->answer.result.warnings.missing_fields();
+  if (!ids || ids->empty() || state->answer.partial) return;
+  std::vector<sql::FieldPath> missing = sql::FieldsOf(*state->source);
   std::erase_if(missing, [&](const sql::FieldPath& path) {
-    const bool is_checked = !order_.checked_fields || Contains(*order_.checked_fields, path);
+    const bool is_checked =
+        !state->request->checked_fields || Contains(*state->request->checked_fields, path);
     return !is_checked || !Contains(*ids, sql::FieldIdOf(path));
   });
-  sql::FieldCheck check(source_, std::move(missing));
+  sql::FieldCheck check(state->source, std::move(missing));
   if (check.is_done()) return;
-  const bool has_stopped = HasEnough() && (newest_first_ || source_->order.empty());
-  const bool is_filtered = source_->chunk_conditions > 0;
-  const bool has_read_all = ReadSample(has_stopped || is_filtered, &check);
+  const bool has_stopped =
+      state->HasEnough() && (state->WantsNewest() || state->source->order.empty());
+  const bool is_filtered = state->source->chunk_conditions > 0;
+  const bool has_read_all = ReadSample(state, has_stopped || is_filtered, &check);
   if (has_stopped && !has_read_all) return;
   for (std::string& text : check.Texts(is_filtered && !has_read_all)) {
-    answer_.warnings.push_back(std::move(text));
+    state->answer.warnings.push_back(std::move(text));
   }
 }
 
 // A view has rows for as long as it or its bucket keeps them.
-void QueryRun::WarnOfExpiredRange() {
+void WarnOfExpiredRange(QueryState* state) {
   std::string warning;
-  for (const std::string* name : {&source_->bucket, &source_->view}) {
-    const std::optional<BucketProperties> bucket = parts_.store->FindBucket(*name);
+  for (const std::string* name : {&state->source->bucket, &state->source->view}) {
+    const std::optional<BucketProperties> bucket = state->store->FindBucket(*name);
     if (!bucket) continue;
-    warning = ExpiredRangeWarning(*name, *bucket, SecondsToRead(), WallSeconds(time_.wall));
+    warning = ExpiredRangeWarning(*name, *bucket, state->SecondsToRead(), state->now);
     if (warning.empty()) return;
   }
-  if (!warning.empty()) answer_.warnings.push_back(std::move(warning));
+  if (!warning.empty()) state->answer.warnings.push_back(std::move(warning));
+}
+
+}  // namespace
+
+void AddQueryWarnings(QueryState* state) {
+  WarnOfUnknownFields(state);
+  WarnOfExpiredRange(state);
+  if (state->undecodable > 0) {
+    state->answer.warnings.push_back(fmt::format(
+        "skipped {} that cannot be decoded as events, such as {}",
+        state->undecodable == 1 ? "1 chunk" : fmt::format("{} chunks", state->undecodable),
+        state->first_undecodable));
+  }
 }
 
 }  // namespace carillon

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "server/query/hour_token_cache.h"
+#include "server/query/run/list_reader.h"
+#include "server/query/run/share_runner.h"
+
+namespace carillon {
+
+// Has the members compute whole hours from column files whose stamps match the hours' tokens, and
+// gives the other seconds to a ListReader. It answers all seconds.
+//
+// It works in growing batches of hours, and lists the rest of each batch before the next one. A
+// query for the newest rows gets the newest batch first, and so can stop early.
+class ColumnReader final : public SecondsReader {
+ public:
+  ColumnReader(QueryState* state, HourTokenCache* tokens, ShareRunner* shares, ListReader* lists)
+      : state_(state), tokens_(tokens), shares_(shares), lists_(lists) {}
+
+  StatusOr<EpochSet> Read(const EpochRange& range) override;
+
+ private:
+  using Hours = std::vector<AskedHour>;
+
+  StatusOr<Hours> FindHours(const EpochRange& range);
+  Status ReadBatch(const EpochRange& range, std::span<const AskedHour> hours);
+  StatusOr<Hours> ComputeHours(const EpochRange& range, Hours asked);
+  StatusOr<Hours> ComputeOnce(const EpochRange& range, Hours asked, bool* is_mixed);
+  StatusOr<Hours> ListSharesOfDown(const EpochRange& range, Hours hours);
+
+  QueryState* const state_;
+  HourTokenCache* const tokens_;
+  ShareRunner* const shares_;
+  ListReader* const lists_;
+};
+
+}  // namespace carillon
