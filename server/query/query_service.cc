@@ -59,8 +59,8 @@ StatusOr<QueryAnswer> AnswerOverTypes(const NodeContext& parts, QueryRequest req
   return answer;
 }
 
-// Whether the node that has asked for a share has cancelled it, or is gone. For many threads.
-std::function<bool()> WatchAsker(CancelFlag cancelled, std::function<bool()> keep_alive) {
+// Returns whether the requester of a share has cancelled it, or is gone. Threads: any, at once.
+std::function<bool()> WatchRequester(CancelFlag cancelled, std::function<bool()> keep_alive) {
   static constexpr auto kKeepAliveEvery = std::chrono::seconds(1);
   const auto next = std::make_shared<std::atomic<Instant>>(SystemClock().Now() + kKeepAliveEvery);
   return [cancelled = std::move(cancelled), keep_alive = std::move(keep_alive), next] {
@@ -74,8 +74,8 @@ std::function<bool()> WatchAsker(CancelFlag cancelled, std::function<bool()> kee
 
 // The allocator keeps freed memory in the heap of each thread, where other threads cannot use it.
 void DeleteQueryBudget(Budget* budget) {
-  constexpr std::size_t kMuch = 32 << 20;
-  if (budget->peak() >= kMuch) (void)::malloc_trim(0);
+  constexpr std::size_t kTrimAboveBytes = 32 << 20;
+  if (budget->peak() >= kTrimAboveBytes) (void)::malloc_trim(0);
   delete budget;
 }
 
@@ -88,13 +88,13 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
     return is_cancelled() ? Cancelled("the query was cancelled") : OkStatus();
   };
   if (of_node.budget == nullptr) return limits;
-  const std::size_t most = of_node.budget->limit() / 4 * 3;
+  const std::size_t max_bytes = of_node.budget->limit() / 4 * 3;
   limits.budget = std::shared_ptr<Budget>(
-      new Budget({.limit = most,
+      new Budget({.limit = max_bytes,
                   .refusal = InvalidArgument("the query needs more than {} MiB of memory on one "
                                              "node: narrow it with WHERE or LIMIT, or group more "
                                              "coarsely",
-                                             most >> 20),
+                                             max_bytes >> 20),
                   .parent = of_node.budget}),
       DeleteQueryBudget);
   return limits;
@@ -141,7 +141,7 @@ QueryService::~QueryService() {
   Stop();
 }
 
-CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
+CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done) {
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
   if (stopping_ || running_ + waiting_.size() >= options_.max_queries) {
@@ -153,11 +153,11 @@ CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
     done(refusal);
     return cancelled;
   }
-  waiting_.push_back({.order = std::move(order),
+  waiting_.push_back({.request = std::move(request),
                       .cancelled = cancelled,
                       .progress = std::move(progress),
                       .done = std::move(done)});
-  // Threads are made when they are first needed: most nodes are asked little.
+  // Threads start on demand, because most nodes get few queries.
   if (running_ + waiting_.size() > threads_.size() && threads_.size() < options_.max_queries) {
     threads_.emplace_back([this] { Loop(); });
   }
@@ -167,12 +167,13 @@ CancelFlag QueryService::Ask(QueryRequest order, Progress progress, Done done) {
 
 StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   StatusOr<QueryAnswer> answer =
-      QueryRun(parts_, query.order, query.cancelled, query.progress).Answer();
+      QueryRun(parts_, query.request, query.cancelled, query.progress).Answer();
   const StatusCode code = answer.status().code();
   if (sql::NeedsStages(answer.status())) {
-    answer = AnswerInStages(parts_, query.order, query.cancelled, query.progress);
+    answer = AnswerInStages(parts_, query.request, query.cancelled, query.progress);
   } else if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
-    answer = AnswerOverTypes(parts_, query.order, query.cancelled, query.progress, answer.status());
+    answer =
+        AnswerOverTypes(parts_, query.request, query.cancelled, query.progress, answer.status());
   }
   if (!answer.ok()) return answer;
   for (std::string& warning : sql::WarningsOf(answer->result)) {
@@ -190,19 +191,19 @@ void QueryService::Loop() {
     Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     ++running_;
-    under_way_.push_back(next.cancelled);
+    running_flags_.push_back(next.cancelled);
     lock.unlock();
     next.done(Answer(next));
     const CancelFlag ended = std::exchange(next, {}).cancelled;  // frees the rest without the lock
     lock.lock();
     --running_;
-    std::erase(under_way_, ended);
+    std::erase(running_flags_, ended);
   }
 }
 
-void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_alive,
+void QueryService::Compute(const SharedBytes& request, std::function<bool()> keep_alive,
                            std::function<void(StatusOr<Rope>)> done) {
-  const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(order.view());
+  const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(request.view());
   if (!decoded.ok()) return done(decoded.status());
   const std::string_view text = decoded->sql;
   const bool is_marked = text.starts_with(kVersion4Mark);
@@ -217,10 +218,10 @@ void QueryService::Compute(const SharedBytes& order, std::function<bool()> keep_
   }
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
-  const auto share = shares_.emplace(ComputeIdOf(order.view()), cancelled);
+  const auto share = shares_.emplace(ComputeIdOf(request.view()), cancelled);
   lock.unlock();
   const sql::Limits limits =
-      LimitsOfQuery(options_.limits, WatchAsker(cancelled, std::move(keep_alive)));
+      LimitsOfQuery(options_.limits, WatchRequester(cancelled, std::move(keep_alive)));
   const auto reply = [this, share, done = std::move(done)](StatusOr<Computed> computed) {
     {
       const std::lock_guard ended(mutex_);
@@ -281,7 +282,7 @@ void QueryService::Stop() {
     stopping_ = true;
     left.swap(waiting_);
     threads.swap(threads_);
-    for (const CancelFlag& flag : under_way_) *flag = true;
+    for (const CancelFlag& flag : running_flags_) *flag = true;
     wake_.notify_all();
   }
   links_.Stop();

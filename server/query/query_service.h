@@ -31,18 +31,18 @@ class SharedFeed;
 class ViewChecker;
 struct NodeRuntime;
 
-// A question in SQL, as it came.
+// A query in SQL, as the client sent it.
 struct QueryRequest {
   std::string sql;
   std::vector<sql::Value> parameters = {};  // $1, ...; their texts are those of `texts`
   std::shared_ptr<const std::deque<std::string>> texts = {};
   bool all = false;            // also without a lower bound of time
-  bool allow_partial = false;  // of lists that miss something: what there is
-  // Whether whoever asks may read the bucket that the SQL turns out to read, or else the view of it
-  // that the SQL names (empty: none); null: it may.
+  bool allow_partial = false;  // answer also if lists are partial
+  // Checks that the caller may read the query's bucket, or else the view that the SQL names (empty:
+  // none). Null allows everything.
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
-  // Is told when the answer waits for something, such as a member's share, and again when that has
-  // `ended`. Null: nobody wants to know.
+  // Is called when the query begins to wait for a list or a member's share, and again when the wait
+  // has `ended`. May be null.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
   std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
@@ -77,7 +77,7 @@ struct QueryOptions {
   std::size_t max_queries = 32;  // at once
   // Its budget is that of all queries of the node.
   sql::Limits limits = {.memory = std::size_t{256} << 20, .rows = 1'000'000};
-  std::size_t cache_bytes = std::size_t{96} << 20;  // of results that are kept
+  std::size_t cache_bytes = std::size_t{96} << 20;  // of cached results
   FrameSecurity security = {};                      // towards other nodes
   // Column files: where, and how many percent of the disks they may take.
   std::vector<std::string> column_directories = {};  // none: there are no such files
@@ -85,7 +85,7 @@ struct QueryOptions {
   double min_free = 0;  // of a disk: below it new data is refused
 };
 
-// What a question needs of its node. All of it outlives the question.
+// The parts of a node that a query uses. All outlive the query.
 struct NodeContext {
   NodeLoop* node = nullptr;
   LocalStore* store = nullptr;
@@ -112,9 +112,9 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
 // from `partial` and from the bytes what older versions cannot read.
 Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial);
 
-// Answers questions about the whole ring: lists the seconds, has each chunk computed by a member
-// that holds it, and merges what comes back. No chunk travels, but those that no home could
-// compute.
+// Answers queries over the whole cluster: lists the seconds, has each chunk computed by a member
+// that holds it, and merges the results. A chunk crosses the network only if no replica can compute
+// it.
 //
 // Threads: any, at once. Callbacks run on threads of its own and must not block.
 class QueryService {
@@ -128,15 +128,15 @@ class QueryService {
   ~QueryService();  // Stop
 
   // `done` is called once. INVALID_ARGUMENT: the SQL, no lower bound of time, or too large an
-  // answer. NOT_FOUND: no such bucket, view, or event type. RESOURCE_EXHAUSTED: too many questions
-  // at once, or they have used up their memory. Setting the flag that it returns gives up.
-  CancelFlag Ask(QueryRequest order, Progress progress, Done done);
+  // answer. NOT_FOUND: no such bucket, view, or event type. RESOURCE_EXHAUSTED: too many queries
+  // at once, or they have used up their memory. Setting the returned flag cancels.
+  CancelFlag Ask(QueryRequest request, Progress progress, Done done);
 
-  // The share of this node in another one's question (ComputeRequest, ComputeReply).
+  // Computes this node's share of another node's query (ComputeRequest, ComputeReply).
   // `keep_alive`, unless empty, is called every second; the work ends when it returns false.
-  void Compute(const SharedBytes& order, std::function<bool()> keep_alive,
+  void Compute(const SharedBytes& request, std::function<bool()> keep_alive,
                std::function<void(StatusOr<Rope>)> done);
-  // Ends the shares whose order has this ComputeIdOf, with CANCELLED.
+  // Ends the shares whose request has this ComputeIdOf, with CANCELLED.
   void CancelCompute(ByteSpan id);
 
   // Starts to make column files and counts. Requires: the node has started.
@@ -150,7 +150,7 @@ class QueryService {
 
  private:
   struct Waiting {
-    QueryRequest order;
+    QueryRequest request;
     CancelFlag cancelled;
     Progress progress;
     Done done;
@@ -176,7 +176,7 @@ class QueryService {
   std::condition_variable wake_;
   std::deque<Waiting> waiting_;
   std::size_t running_ = 0;
-  std::vector<CancelFlag> under_way_;
+  std::vector<CancelFlag> running_flags_;
   std::multimap<Bytes, CancelFlag, std::less<>> shares_;  // for other nodes, by ComputeIdOf
   bool stopping_ = false;
   std::vector<std::thread> threads_;

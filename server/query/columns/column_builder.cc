@@ -9,13 +9,13 @@
 
 namespace carillon {
 
-// What the list of an hour shows of its files.
+// The comparison of an hour's files with its list.
 struct ColumnBuilder::Survey {
   HourName hour;
   ColumnGoal goal = ColumnGoal::kCheck;
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
   std::map<const OpenColumnFile*, std::uint64_t> found = {};  // how many of its chunks are ours
-  std::vector<ChunkInfo> lacking = {};
+  std::vector<ChunkInfo> missing = {};
   Digest ours = {};            // all chunks that this node computes
   std::uint64_t listed = 0;    // chunks of all nodes
   std::uint64_t left_out = 0;  // bytes of chunks that cannot be read or made into columns
@@ -169,8 +169,8 @@ Status ColumnBuilder::Sort(const ChunkInfo& chunk, Survey* survey) {
   const auto refused = refused_.find(survey->hour);
   const bool is_refused = refused != refused_.end() && refused->second.contains(key_hash);
   if (is_refused || survey->goal == ColumnGoal::kCheck) return OkStatus();
-  survey->lacking.push_back(chunk);
-  if (survey->lacking.size() < kMaxLacking) return OkStatus();
+  survey->missing.push_back(chunk);
+  if (survey->missing.size() < kMaxMissing) return OkStatus();
   // The list has not shown yet whether the other files are outdated, so none of them is touched.
   ASSIGN_OR_RETURN(auto writer, files_->Write(survey->hour));
   Output output(std::move(writer), survey->hour);
@@ -186,18 +186,18 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   if (stamp && stamp->listed) stamp->listed->chunks = survey->ours;
   const bool is_stamped = columns != nullptr && stamp && columns->stamp() == stamp;
   const bool may_merge = goal == ColumnGoal::kClose && files.size() > 1;
-  if (is_stamped && survey->lacking.empty() && !may_merge) return OkStatus();
+  if (is_stamped && survey->missing.empty() && !may_merge) return OkStatus();
 
   std::vector<ColumnAmount> amounts;
   for (const auto& file : files) {
     amounts.push_back({.chunks = file->chunks(), .events = file->events(), .bytes = file->size()});
   }
-  ColumnAmount lacking{.chunks = survey->lacking.size()};
-  for (const ChunkInfo& chunk : survey->lacking) {
-    lacking.events += chunk.events;
-    lacking.bytes += chunk.value_bytes;
+  ColumnAmount missing{.chunks = survey->missing.size()};
+  for (const ChunkInfo& chunk : survey->missing) {
+    missing.events += chunk.events;
+    missing.bytes += chunk.value_bytes;
   }
-  const auto plan = PlanColumnFile(amounts, lacking, goal, !buckets_->IsUpgraded());
+  const auto plan = PlanColumnFile(amounts, missing, goal, !buckets_->IsUpgraded());
   if (!plan) return OkStatus();
 
   ASSIGN_OR_RETURN(auto writer, files_->Write(survey->hour));
@@ -212,7 +212,7 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
       continue;
     }
     for (const sql::ColumnBlock& block : files[i]->content().blocks) {
-      for (const auto& chunk : block.chunks) survey->lacking.push_back(block.InfoOf(chunk));
+      for (const auto& chunk : block.chunks) survey->missing.push_back(block.InfoOf(chunk));
     }
   }
   RETURN_IF_ERROR(AddChunks(*plan, survey, &output));
@@ -225,9 +225,9 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   return output.Finish(stamp, survey->left_out, replaced);
 }
 
-// Makes blocks of the lacking chunks. Queries read the events of those that it leaves out.
+// Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
-  std::vector<ChunkInfo> chunks = std::exchange(survey->lacking, {});
+  std::vector<ChunkInfo> chunks = std::exchange(survey->missing, {});
   std::ranges::sort(chunks, {}, &ChunkInfo::key);
   const std::string& bucket = survey->hour.bucket;
   sql::ColumnMaker maker;

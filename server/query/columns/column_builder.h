@@ -18,7 +18,7 @@ namespace carillon {
 
 // Brings the column files of an hour in line with its list: removes those that hold chunks which
 // this node does not compute any more, and writes what PlanColumnFile decides. One caller at a
-// time. Memory: the entries of kMaxLacking chunks, and what ColumnMaker takes.
+// time. Memory: the entries of kMaxMissing chunks, and what ColumnMaker takes.
 class ColumnBuilder {
  public:
   // All outlive it. Once `stopping` is set, calls end soon with CANCELLED.
@@ -30,7 +30,7 @@ class ColumnBuilder {
   StatusOr<ColumnUpkeep::Look> LookAt(const HourName& hour, ColumnGoal goal, const Digest& stored);
 
  private:
-  static constexpr std::size_t kMaxLacking = 100'000;  // so many chunks become a file at once
+  static constexpr std::size_t kMaxMissing = 100'000;  // so many chunks become a file at once
   struct Survey;
   class Output;
 

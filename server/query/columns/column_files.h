@@ -15,24 +15,24 @@
 
 namespace carillon {
 
-// The column files of a node, in a folder of each data directory. An hour has one file, or several
-// while it grows. All of it is derived from chunks: what is lost or damaged is made again, so
-// nothing is synced. Threads: any, at once.
+// The column files of a node, in a subdirectory of each data directory. An hour has one file, or
+// several while it grows. The files are derived from chunks, and are rebuilt if lost or damaged, so
+// they are not synced. Threads: any, at once.
 class ColumnFiles {
  public:
   using Numbers = std::set<std::uint32_t>;  // of files of one hour
 
   // `files` outlives it. `directories`: of the node's data, also of disks that have failed; none:
-  // there are no column files. Removes what a crash has left half done.
+  // there are no column files. Removes the unfinished files of a crash.
   ColumnFiles(FileSystem* files, std::vector<std::string> directories);
 
-  // Null: the hour has no file, or one cannot be read now; if one is damaged, all are removed. What
-  // is returned can be read also after it was removed. Cost: the first time, reading the files'
+  // Null: the hour has no file, or one cannot be read now; if one is damaged, all are removed. The
+  // returned files stay readable after their removal. Cost: the first time, reading the files'
   // directories, and all other calls wait for that.
   std::shared_ptr<const HourColumns> Find(const HourName& hour);
   void Remove(const HourName& hour);
   void Remove(const HourName& hour, const Numbers& numbers);
-  // Removes the hours of which somebody else has removed a file. Cost: a look at each name.
+  // Removes the hours of which another program has removed a file. Cost: O(files).
   void ForgetLost();
 
   // Notes that a query had to list an hour because its stamp is outdated.
@@ -42,15 +42,15 @@ class ColumnFiles {
 
   // The bytes of each hour's files.
   std::map<HourName, std::uint64_t> List() const;
-  // How many bytes they may take in all: `percent` of the disks, but not what new data needs, which
-  // is refused while less than `min_free` of a disk is free.
+  // The bytes that all files may take: `percent` of the disks at most, and few enough to leave
+  // `min_free` of a disk free, below which the node refuses new data.
   std::uint64_t RoomFor(std::uint64_t percent, double min_free) const;
 
   // Writes a new file of an hour. One caller at a time. After an error only the destructor may be
   // called.
   class Writer {
    public:
-    ~Writer();  // removes what was not finished
+    ~Writer();  // removes an unfinished file
     Status Append(ByteSpan bytes);
     std::uint64_t size() const { return size_; }
     // `content`: all but the blocks' bytes, which were appended. The new file takes the place of

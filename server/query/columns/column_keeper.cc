@@ -14,7 +14,7 @@ namespace {
 
 constexpr auto kLookEvery = std::chrono::seconds(3);
 constexpr auto kExpiryEvery = std::chrono::minutes(1);  // of a node that nothing is written to
-constexpr int kRestsPerLook = 50;  // what a look at all hours takes is so small a part of the time
+constexpr int kRestsPerLook = 50;  // the rest is so many times as long as reading the hours
 
 // On a busy machine this thread waits much longer than it works.
 Duration CpuTimeOfThread() {
@@ -86,7 +86,7 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
   return hours;
 }
 
-// What was made before the start is looked at again only if the hour has changed.
+// Files of an earlier process are checked again only if their hour has changed.
 void ColumnKeeper::KnowFiles() {
   for (const auto& [hour, size] : files_->List()) {
     if (tasks_.stopping()) return;

@@ -8,8 +8,8 @@
 
 namespace carillon {
 
-// Makes column files from the chunks that this node computes with: one task that does what
-// ColumnUpkeep decides, and gives way to all others.
+// Makes column files from the chunks whose primary this node is. One task of the lowest priority
+// executes the steps of ColumnUpkeep.
 class ColumnKeeper {
  public:
   struct Options {

@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "storage/digest.h"
 
-// What the newest column file of an hour says about all files of that hour (ColumnFile::state).
-// Pure. Format: docs/FORMATS.md, "Column file".
+// The newest column file of an hour has a stamp, which describes all files of that hour
+// (ColumnFile::state). Pure. Format: docs/FORMATS.md, "Column file".
 namespace carillon {
 
 // An hour that a query wants from a member without listing it.

@@ -46,7 +46,7 @@ std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known
       is_over ? known.changed_at + kQuiet <= now || known.waits_since + kLongRest <= now
               : known.changed_at + kPause <= now;
   const ColumnGoal last = is_over ? ColumnGoal::kClose : ColumnGoal::kComplete;
-  // What was made, and is not there, was lost, damaged, or had chunks that were removed.
+  // Files that were built and are missing were lost or damaged, or held removed chunks.
   if (known.looked_at && !known.needs_none && !has_files && is_quiet) return last;
   if (known.rests_until > now) return std::nullopt;
   const bool is_changed = known.looked_at != known.state;

@@ -21,7 +21,7 @@ constexpr int kNice = 3;
 
 }  // namespace
 
-// Threads take its pieces one after another; the last one to leave merges what they made.
+// A task in progress. Threads take its pieces in turn, and the last thread reports the result.
 class ChunkComputer::Job {
  public:
   Job(ChunkComputer* computer, ComputeTask task, Done done)
@@ -34,7 +34,7 @@ class ChunkComputer::Job {
     limits_.poll = [this] { return Poll(); };
   }
 
-  // No more can help at once.
+  // The most threads that can work on the job at once.
   std::size_t pieces() const {
     const std::vector<ChunkInfo>& chunks = task_.chunks;
     if (!task_.hours.empty()) return computer_->width_;
@@ -105,8 +105,8 @@ class ChunkComputer::Job {
     Bytes now;
     PutFixed(&now, static_cast<std::uint64_t>(task_.now_us));
     const PartialCache::Key key = KeyOf(Digest());
-    if (const auto earlier = computer_->kept_.Find(key)) return earlier->partial != now;
-    computer_->kept_.Keep(key, {.partial = now, .counts = {}});
+    if (const auto earlier = computer_->cache_.Find(key)) return earlier->partial != now;
+    computer_->cache_.Keep(key, {.partial = now, .counts = {}});
     return false;
   }
 
@@ -115,10 +115,10 @@ class ChunkComputer::Job {
     return {hash.low, hash.high};
   }
 
-  // Adds what is kept of a piece. False: nothing is.
-  StatusOr<bool> AddKept(const PartialCache::Key& key, sql::Partial* partial,
-                         ComputeCounts* counts) {
-    const auto kept = computer_->kept_.Find(key);
+  // Adds the cached result of a piece. False: there is none.
+  StatusOr<bool> AddCached(const PartialCache::Key& key, sql::Partial* partial,
+                           ComputeCounts* counts) {
+    const auto kept = computer_->cache_.Find(key);
     if (kept == nullptr) return false;
     counts->kept += kept->counts.events + kept->counts.kept;
     counts->unreadable += kept->counts.unreadable;
@@ -128,22 +128,22 @@ class ChunkComputer::Job {
 
   // A result of its own costs a piece an encoding and a merge. That pays for events. It pays for a
   // block only if the result is small, or if the query is known to come again.
-  bool IsWorthKeeping(const ComputePiece& piece, const sql::Partial& result) const {
+  bool IsWorthCaching(const ComputePiece& piece, const sql::Partial& result) const {
     constexpr std::size_t kMaxGroups = 10'000;
     constexpr std::size_t kFewGroups = 1000;
     constexpr std::size_t kFewBytes = 128 << 10;
     if (piece.block != nullptr && !is_repeated_) {
       return result.groups() <= kFewGroups && result.memory() <= kFewBytes;
     }
-    return result.groups() <= kMaxGroups && result.memory() <= computer_->kept_.max_bytes() / 2;
+    return result.groups() <= kMaxGroups && result.memory() <= computer_->cache_.max_bytes() / 2;
   }
 
   Status Compute(const ComputePiece& piece, Computed* mine) {
     RETURN_IF_ERROR(Poll());
     if (!piece.is_whole) return AddPiece(piece, mine);
     const PartialCache::Key key = KeyOf(piece.chunks);
-    ASSIGN_OR_RETURN(const bool is_kept, AddKept(key, mine->partial.get(), &mine->counts));
-    if (is_kept) return OkStatus();
+    ASSIGN_OR_RETURN(const bool is_cached, AddCached(key, mine->partial.get(), &mine->counts));
+    if (is_cached) return OkStatus();
     // The best rows so far let the scan pass over the rows of later blocks.
     const bool is_new_list = !source_.groups && !is_repeated_;
     if (piece.block != nullptr && (has_large_blocks_ || is_new_list)) return AddPiece(piece, mine);
@@ -151,10 +151,10 @@ class ChunkComputer::Job {
     Computed own;
     own.partial = std::make_unique<sql::Partial>(&source_, limits_);
     RETURN_IF_ERROR(AddPiece(piece, &own));
-    if (!IsWorthKeeping(piece, *own.partial)) {
+    if (!IsWorthCaching(piece, *own.partial)) {
       if (piece.block != nullptr) has_large_blocks_ = true;
     } else if (own.missing.empty() && own.hours.missing.empty()) {
-      computer_->kept_.Keep(key, {.partial = own.partial->Encode(), .counts = own.counts});
+      computer_->cache_.Keep(key, {.partial = own.partial->Encode(), .counts = own.counts});
     }
     return Merge(std::move(own), mine);
   }
@@ -175,14 +175,14 @@ class ChunkComputer::Job {
     counts->unreadable += scan.counts().unreadable;
   }
 
-  // Adds what is kept of a part of a piece. While a minute was new, its parts were pieces.
-  StatusOr<bool> AddKeptPart(std::span<const std::uint32_t> places, Computed* into) {
+  // Adds the cached result of a part of a piece. While a minute was new, its parts were pieces.
+  StatusOr<bool> AddCachedPart(std::span<const std::uint32_t> places, Computed* into) {
     Digest chunks;
     for (const std::uint32_t place : places) {
       const ChunkInfo& chunk = task_.chunks[place];
       chunks.Add(DigestOfChunk(Hash64(ToString(chunk.key)), chunk.value_crc));
     }
-    return AddKept(KeyOf(chunks), into->partial.get(), &into->counts);
+    return AddCached(KeyOf(chunks), into->partial.get(), &into->counts);
   }
 
   Status AddEvents(const ComputePiece& piece, Computed* into) {
@@ -197,8 +197,8 @@ class ChunkComputer::Job {
       const std::span<const std::uint32_t> part(first, limit);
       first = limit;
       if (is_repeated_ && piece.is_whole && part.size() < piece.places.size()) {
-        ASSIGN_OR_RETURN(const bool is_kept, AddKeptPart(part, into));
-        if (is_kept) continue;
+        ASSIGN_OR_RETURN(const bool is_cached, AddCachedPart(part, into));
+        if (is_cached) continue;
       }
       for (const std::uint32_t place : part) {
         ASSIGN_OR_RETURN(const bool is_here, AddChunk(task_.chunks[place], &scan, &into->counts));
@@ -211,7 +211,7 @@ class ChunkComputer::Job {
 
   Status AddColumns(const ComputePiece& piece, Computed* into) {
     const OpenColumnFile& file = *piece.block->file;
-    // An estimate of what the scan holds: vectors of the rows, and the parts, decompressed.
+    // An estimate of the scan's memory: vectors of the rows, and the parts, decompressed.
     constexpr std::size_t kBytesOfCell = 8;
     constexpr std::size_t kExpansion = 6;
     std::size_t memory =
@@ -272,7 +272,7 @@ class ChunkComputer::Job {
     return OkStatus();
   }
 
-  // False: the chunk is not whole on this node.
+  // False: the chunk is not intact on this node.
   StatusOr<bool> AddChunk(const ChunkInfo& chunk, sql::Scan* scan, ComputeCounts* counts) {
     RETURN_IF_ERROR(Poll());
     const StatusOr<StoredChunk> stored =
@@ -325,7 +325,7 @@ class ChunkComputer::Job {
   std::vector<ComputePiece> pieces_;
   ComputedHours hours_;
   bool is_repeated_ = false;
-  std::atomic<bool> has_large_blocks_{false};  // the result of one was not worth keeping
+  std::atomic<bool> has_large_blocks_{false};  // the result of one was not worth caching
   std::atomic<std::size_t> next_{0};
   std::atomic<bool> has_failed_{false};  // status_ has the error
   std::atomic<bool> ended_{false};
@@ -336,13 +336,13 @@ class ChunkComputer::Job {
 };
 
 ChunkComputer::ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns,
-                             std::size_t threads, std::size_t kept_bytes)
+                             std::size_t threads, std::size_t cache_bytes)
     : store_(store),
       columns_(columns),
       width_(threads),
       turns_(threads, &SystemClock()),
       opener_(buckets),
-      kept_(kept_bytes) {}
+      cache_(cache_bytes) {}
 
 ChunkComputer::~ChunkComputer() {
   Stop();

@@ -23,7 +23,7 @@ namespace carillon {
 
 class ColumnFiles;
 
-// Whoever asked has gone: whatever is computed for him stops soon.
+// Set when the client cancels or disconnects.
 using CancelFlag = std::shared_ptr<std::atomic<bool>>;
 
 // A query's innermost SELECT over some chunks.
@@ -31,7 +31,7 @@ struct ComputeTask {
   std::shared_ptr<const sql::Query> query;  // whole: keeps the source alive
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // by epoch
-  std::int64_t now_us = 0;        // when it was asked
+  std::int64_t now_us = 0;        // the query's now()
   // Of each thread. Its poll is called by all of them at once, and its error ends the task.
   sql::Limits limits;
   std::vector<AskedHour> hours = {};  // as of ComputeRequest
@@ -40,7 +40,7 @@ struct ComputeTask {
 struct Computed {
   std::unique_ptr<sql::Partial> partial;
   ComputeCounts counts;
-  std::vector<std::uint32_t> missing;  // places of chunks that are not whole on this node
+  std::vector<std::uint32_t> missing;  // indexes of the chunks that are not intact on this node
   ComputedHours hours;
 };
 
@@ -48,23 +48,23 @@ struct Computed {
 // at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
 // that write and read. Threads: any, at once.
 //
-// It works by pieces (compute_pieces.h). The result of a piece is kept under the query and exactly
-// the chunks that were read. So a question that is asked again costs what is new. Of a block of a
-// column file, events are read only for what the columns do not tell.
+// It works by pieces (compute_pieces.h). The result of a piece is cached under the query and
+// exactly the chunks that were read, so a repeated query computes only new chunks. In a block of a
+// column file, it reads events only where the columns are not enough.
 class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;
 
-  // All outlive it; `columns` may be null. `threads` compute at once. `kept_bytes`: of the results
+  // All outlive it; `columns` may be null. `threads` compute at once. `cache_bytes`: of the results
   // of pieces.
   ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
-                std::size_t kept_bytes);
+                std::size_t cache_bytes);
   ~ChunkComputer();  // Stop
 
   // `done` is called once, on one of the threads, and must not block. UNAVAILABLE, ABORTED:
   // stopped. Otherwise as sql::Partial.
   void Start(ComputeTask task, Done done);
-  // Ends what is under way soon, and everything later at once.
+  // Ends running tasks soon, and refuses later ones.
   void Stop();
 
   // For other work of queries that only computes.
@@ -82,7 +82,7 @@ class ChunkComputer {
   const std::size_t width_;  // threads that compute at once
   ComputeTurns turns_;
   ChunkOpener opener_;
-  PartialCache kept_;
+  PartialCache cache_;
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -6,23 +6,23 @@
 
 namespace carillon {
 
-Bytes Encode(const ComputeRequest& order) {
+Bytes Encode(const ComputeRequest& request) {
   Bytes out;
-  PutString(&out, order.sql);
-  PutFixed(&out, static_cast<std::uint64_t>(order.now_us));
-  PutVarint(&out, order.parameters.size());
-  for (const sql::Value& value : order.parameters) sql::Encode(value, &out);
-  PutString(&out, order.bucket);
-  PutVarint(&out, order.chunks.size());
-  for (const ChunkInfo& chunk : order.chunks) {
+  PutString(&out, request.sql);
+  PutFixed(&out, static_cast<std::uint64_t>(request.now_us));
+  PutVarint(&out, request.parameters.size());
+  for (const sql::Value& value : request.parameters) sql::Encode(value, &out);
+  PutString(&out, request.bucket);
+  PutVarint(&out, request.chunks.size());
+  for (const ChunkInfo& chunk : request.chunks) {
     PutString(&out, ToString(chunk.key));
     PutVarint(&out, chunk.value_bytes);
     PutFixed(&out, chunk.value_crc);
   }
-  if (order.hours.empty()) return out;
-  PutFixed(&out, order.share);
-  PutVarint(&out, order.hours.size());
-  for (const AskedHour& hour : order.hours) {
+  if (request.hours.empty()) return out;
+  PutFixed(&out, request.share);
+  PutVarint(&out, request.hours.size());
+  for (const AskedHour& hour : request.hours) {
     PutVarint(&out, hour.hour);
     PutFixed(&out, hour.token.low);
     PutFixed(&out, hour.token.high);
@@ -32,15 +32,15 @@ Bytes Encode(const ComputeRequest& order) {
 
 StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
   Decoder decoder(bytes);
-  ComputeRequest order;
-  order.sql = decoder.String();
-  order.now_us = static_cast<std::int64_t>(decoder.Fixed<std::uint64_t>());
+  ComputeRequest request;
+  request.sql = decoder.String();
+  request.now_us = static_cast<std::int64_t>(decoder.Fixed<std::uint64_t>());
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
-    order.parameters.push_back(sql::Decode(&decoder));
+    request.parameters.push_back(sql::Decode(&decoder));
   }
-  order.bucket = decoder.String();
+  request.bucket = decoder.String();
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
-    ChunkInfo& chunk = order.chunks.emplace_back();
+    ChunkInfo& chunk = request.chunks.emplace_back();
     const ByteSpan text = decoder.String();
     chunk.value_bytes = static_cast<std::uint32_t>(decoder.Varint());
     chunk.value_crc = decoder.Fixed<std::uint32_t>();
@@ -48,16 +48,16 @@ StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
     ASSIGN_OR_RETURN(chunk.key, ParseChunkKey(text));
   }
   if (decoder.remaining() > 0) {
-    order.share = decoder.Fixed<std::uint64_t>();
+    request.share = decoder.Fixed<std::uint64_t>();
     for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
-      AskedHour& hour = order.hours.emplace_back();
+      AskedHour& hour = request.hours.emplace_back();
       hour.hour = decoder.Varint();
       hour.token.low = decoder.Fixed<std::uint64_t>();
       hour.token.high = decoder.Fixed<std::uint64_t>();
     }
   }
   if (!decoder.Done()) return InvalidArgument("malformed compute request");
-  return order;
+  return request;
 }
 
 Bytes ComputeIdOf(ByteSpan request) {

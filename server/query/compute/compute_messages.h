@@ -12,7 +12,7 @@
 #include "server/node/protocol/input.h"
 #include "server/query/columns/column_stamp.h"
 
-// What a node asks another one to compute over chunks that it holds: bodies of a call by frames
+// The request for a member's share of a query, and its reply: bodies of a call by frames
 // (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
 namespace carillon {
 
@@ -21,7 +21,7 @@ namespace carillon {
 // asks then reads the chunks itself, so one version computes the whole answer.
 inline constexpr std::string_view kVersion4Mark("\0\4", 2);
 
-// The SQL goes as it came, with what now() was: both ends make the same plan of it.
+// Has the original SQL and the value of now(), from which both nodes derive the same plan.
 struct ComputeRequest {
   std::string sql;
   std::int64_t now_us = 0;
@@ -38,7 +38,7 @@ struct ComputeCounts {
   std::uint64_t events = 0;
   std::uint64_t bytes = 0;       // of values
   std::uint64_t unreadable = 0;  // lines that are no JSON objects
-  std::uint64_t kept = 0;        // events of parts that were computed before
+  std::uint64_t kept = 0;        // events whose results were cached
 
   void Add(const ComputeCounts& other) {
     kept += other.kept;
@@ -49,22 +49,22 @@ struct ComputeCounts {
   }
 };
 
-// What a member has made of the hours of a request.
+// The hours of a request that a member has computed.
 struct ComputedHours {
   std::vector<std::uint64_t> hours;  // those whose stamp matched; nothing of the others is computed
   std::uint64_t events = 0;          // of their seconds in the query's range
-  std::vector<ChunkKey> missing;     // of their chunks: needed, and not whole here
+  std::vector<ChunkKey> missing;     // of their chunks: needed, and not intact here
   friend bool operator==(const ComputedHours&, const ComputedHours&) = default;
 };
 
 struct ComputeReply {
   Bytes partial;  // sql::Partial::Encode
   ComputeCounts counts;
-  std::vector<std::uint32_t> missing;  // places of chunks that are not whole here
+  std::vector<std::uint32_t> missing;  // indexes of the chunks that are not intact here
   ComputedHours hours = {};
 };
 
-Bytes Encode(const ComputeRequest& order);
+Bytes Encode(const ComputeRequest& request);
 // Its texts point into `bytes`. INVALID_ARGUMENT: malformed.
 StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes);
 // Names an encoded request in a call CallMethod::kCancelCompute.

@@ -13,8 +13,8 @@
 
 namespace carillon {
 
-// What a query made of a piece of time, as long as there is room: the part that was used least
-// recently goes first. Threads: any, at once.
+// Caches the partial results of queries for pieces of time, and evicts the least recently used.
+// Threads: any, at once.
 class PartialCache {
  public:
   struct Part {
@@ -28,7 +28,7 @@ class PartialCache {
 
   // Null: not here.
   std::shared_ptr<const Part> Find(const Key& key);
-  // Parts above an eighth of the room are not kept.
+  // Ignores a part that is larger than an eighth of the cache.
   void Keep(const Key& key, Part part);
   std::size_t max_bytes() const { return max_bytes_; }
 

@@ -13,7 +13,7 @@ namespace carillon {
 class BlockReader {
  public:
   virtual ~BlockReader() = default;
-  // Whether it has a use for the sum of the minute that begins at `first`.
+  // Whether it can use the sum of the minute that begins at `first`.
   virtual bool TakesMinute(std::uint64_t first) = 0;
   // Takes what it can of the steps that lie wholly in `range`, and erases their seconds in `left`.
   virtual Status Read(const CountBlock& block, const EpochRange& range, EpochSet* left) = 0;
@@ -23,7 +23,7 @@ class BlockReader {
 // cost is that of the answer's groups. Pure. One caller at a time.
 class BlockCounter final : public BlockReader {
  public:
-  // Whether blocks have all that a query over events looks at.
+  // Whether blocks hold every column that a query over events reads.
   static bool CanAnswer(const sql::Query& source);
 
   // Requires: CanAnswer. Both outlive it.

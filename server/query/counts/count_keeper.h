@@ -34,7 +34,7 @@ class CountKeeper {
 
   // Begins to make blocks. Requires: the node has started.
   void Start();
-  // What the committed chunks of each bucket come to. `done` is called once, and must not block.
+  // Sums up the committed chunks of each bucket. `done` is called once, and must not block.
   void AskSizes(SizesDone done);
   void Stop();
 

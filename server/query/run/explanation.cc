@@ -41,7 +41,7 @@ std::string FieldListOf(const sql::Query& source) {
 sql::Result Explanation::ToResult(const sql::Query& source) const {
   std::vector<std::string> lines = {
       RangeText(source), fmt::format("{} seconds with {} chunks are listed", seconds, chunks)};
-  if (passed_over > 0) lines.push_back(fmt::format("  {} skipped by their keys", passed_over));
+  if (skipped > 0) lines.push_back(fmt::format("  {} skipped by their keys", skipped));
   if (counted > 0) lines.push_back(fmt::format("  {} counted from metadata, not read", counted));
   if (summed > 0) lines.push_back(fmt::format("{} events come from stored counts", summed));
   if (unlisted > 0) {

@@ -9,7 +9,7 @@
 
 namespace carillon {
 
-// What EXPLAIN tells: which seconds, which members, what was read. Pure.
+// The output of EXPLAIN: the seconds and chunks of a query, and the members that read them. Pure.
 struct Explanation {
   struct Share {  // of one member
     std::uint64_t chunks = 0;
@@ -18,17 +18,17 @@ struct Explanation {
     ComputeCounts read;
     bool failed = false;  // others took its chunks
   };
-  std::uint64_t seconds = 0;      // that have events
-  std::uint64_t chunks = 0;       // listed in them
-  std::uint64_t passed_over = 0;  // of the chunks: their keys say that no event counts
-  std::uint64_t counted = 0;      // of the chunks: the lists say all that is asked
-  std::uint64_t fetched = 0;      // of the chunks: read by the node that was asked
-  std::uint64_t summed = 0;       // events that come from blocks of counts
-  std::uint64_t kept = 0;         // hours and days of a view
-  std::uint64_t unlisted = 0;     // hours that come from column files alone
+  std::uint64_t seconds = 0;   // that have events
+  std::uint64_t chunks = 0;    // listed in them
+  std::uint64_t skipped = 0;   // of the chunks: their keys say that no event counts
+  std::uint64_t counted = 0;   // of the chunks: counted from the manifests
+  std::uint64_t fetched = 0;   // of the chunks: read by the node that was asked
+  std::uint64_t summed = 0;    // events that come from blocks of counts
+  std::uint64_t kept = 0;      // hours and days of a view
+  std::uint64_t unlisted = 0;  // hours that come from column files alone
   std::map<std::string, Share> shares;
 
-  // One column, a line a row, as PostgreSQL answers.
+  // One column with a row for each line, as in PostgreSQL.
   sql::Result ToResult(const sql::Query& source) const;
 };
 

@@ -87,7 +87,7 @@ Status ListReader::AddPage(SecondsAnswer* page, Chunks* to_compute) {
     for (const ChunkInfo& chunk : second.chunks) {
       state_->answer.progress.listed_events += chunk.events;
       if (!sql::MayCount(*state_->source, chunk.key)) {
-        ++state_->explanation.passed_over;
+        ++state_->explanation.skipped;
         state_->skipped.try_emplace(chunk.key.type, chunk);
         RETURN_IF_ERROR(scan.Add(chunk.key, {}));  // counts the warnings about its key
       } else if (counts_only && is_whole && !LacksCount(chunk)) {

@@ -52,7 +52,7 @@ sql::Finished StoredGroups::finished() const {
   return finished;
 }
 
-// Those of a day that is not over are asked for again and again, with one more each hour.
+// Queries read the hours of the current day repeatedly, and the day gains one each hour.
 Status StoredGroups::ReadHours(const Pieces& hours, sql::Partial* source) const {
   if (hours.empty()) return OkStatus();
   const std::vector<bool> wanted = sql::OutputsReadBy(sql::ReaderOf(*query_));

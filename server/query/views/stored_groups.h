@@ -12,15 +12,15 @@
 
 namespace carillon {
 
-// Reads the stored hours and days of a view for one question. To merge and finish all groups of
-// months takes long, so what was made of them stays in the node's memory for the next question:
+// Reads the stored hours and days of a view for one query. Merging and finishing the groups of
+// months is slow, so the node caches these results for the next query:
 //
 //   a day               its finished rows, where no group has events of two days
-//   all whole days      what the question's GROUP BY makes of those rows
+//   all whole days      the query's groups of those rows
 //   the hours together  their merged groups, with the aggregates that are asked for
 //
 // Each is named by the keys that it was made from, and a stored piece never changes under its key.
-// Errors: NOT_FOUND, a piece was made anew since it was listed; INVALID_ARGUMENT, too many groups;
+// Errors: NOT_FOUND, a piece was rebuilt since it was listed; INVALID_ARGUMENT, too many groups;
 // CANCELLED. Threads: one caller at a time, which waits for the members.
 class StoredGroups {
  public:
@@ -28,10 +28,10 @@ class StoredGroups {
   StoredGroups(const QueryInput* input, PartialCache* cache, std::string view,
                const sql::Query* query);
 
-  // Adds all groups of `pieces` to `source`, and remembers nothing.
+  // Adds all groups of `pieces` to `source`, and caches nothing.
   Status Merge(const std::vector<ChunkInfo>& pieces, sql::Partial* source) const;
 
-  // Once, for a question FROM the view: the groups of `pieces`, which do not overlap, go to
+  // Once, for a query FROM the view: the groups of `pieces`, which do not overlap, go to
   // `source`, which is still empty, or to `finished()`.
   Status Read(const std::vector<ChunkInfo>& pieces, sql::Partial* source);
   // Valid as long as this is.

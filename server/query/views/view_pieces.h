@@ -17,9 +17,9 @@
 //
 // A chunk lies under the piece's first second, with the type "hour" or "day". Its number has a
 // count of its versions, and a digest of what it was made from: so a list alone tells whether it is
-// still right (docs/design/0017-views.md). Its subtype tells the SELECT: a view may be removed, and
-// another get its name, while groups of the first are still being stored. An hour's cell tells how
-// many seconds it had: a list also tells whether some have expired.
+// still right (docs/design/0017-views.md). Its subtype identifies the SELECT: a view may be
+// removed, and another get its name, while groups of the first are still being stored. An hour's
+// cell tells how many seconds it had: a list also tells whether some have expired.
 namespace carillon {
 
 struct MaintainedView {
@@ -49,7 +49,7 @@ bool IsDay(const ChunkKey& key);
 std::uint64_t VersionOf(const ChunkKey& key);
 bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest);
 
-// What is listed of a view's bucket: the groups of one SELECT, as of KeyOf.
+// The stored pieces of one SELECT, from a list of the view's bucket.
 class StoredPieces {
  public:
   explicit StoredPieces(std::uint64_t of_sql);
@@ -59,16 +59,16 @@ class StoredPieces {
   void Drop(const ViewPiece& piece) { pieces_.erase({piece.start, piece.seconds}); }
   // Those that have a version, in no order.
   std::vector<ViewPiece> pieces() const;
-  // What a new version takes the place of: all versions, also those of another SELECT.
+  // The chunks that a new version replaces: all versions, also those of another SELECT.
   std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
   // Whether the piece has one version and nothing else, and that is made from `digest`.
   bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
 
   // All versions of a piece, the one that counts last. Usually there is one at most.
   const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
-  // What counts of a day's hours, as far as they are there.
+  // The current version of each stored hour of a day.
   std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
-  // What the day must be made from (IsMadeFrom); nullopt: it has no hour.
+  // The digest that the day must be made from (IsMadeFrom); nullopt: it has no hour.
   std::optional<std::uint64_t> DigestOfHours(const ViewPiece& day) const;
 
   struct Cover {
@@ -88,7 +88,7 @@ class StoredPieces {
       pieces_;  // by start and seconds
 };
 
-// What is listed of an hour's events. A second whose events are deleted is still listed.
+// A summary of the list of an hour's events. A second whose events are deleted is still listed.
 struct ListedSeconds {
   std::uint64_t digest = 0;  // DigestWith all of them
   std::uint64_t count = 0;
