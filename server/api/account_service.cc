@@ -1,9 +1,7 @@
-#include "server/api/account_service.h"
-
+// The calls that take all users and tenants to a backup, and back.
 #include "net/login/password.h"
 #include "ring/changes/account_import.h"
-#include "server/api/ring_change_call.h"
-#include "server/api/unary_call.h"
+#include "server/api/admin_call.h"
 
 namespace carillon {
 namespace {
@@ -29,30 +27,23 @@ StatusOr<ImportedAccounts> DecodeAccounts(const v1::ImportAccountsRequest& reque
 
 }  // namespace
 
-grpc::ServerUnaryReactor* AccountService::ExportAccounts(
-    grpc::CallbackServerContext* context, const v1::ExportAccountsRequest* /*request*/,
-    v1::ExportAccountsResponse* response) {
-  const UnaryCall call("ExportAccounts", context, metrics_, gate_);
-  if (call.is_refused()) return call.reactor();
-  const SharedState state = node_->state();
+void ExportAccounts(const AdminCall& call, const v1::ExportAccountsRequest& /*request*/,
+                    v1::ExportAccountsResponse* response) {
+  const SharedState state = call.state();
   response->set_users(EncodeUserSection(state->users));
   response->set_tenants(EncodeTenantSection(state->tenants));
-  return call.Finish(OkStatus());
+  call.Finish(OkStatus());
 }
 
-grpc::ServerUnaryReactor* AccountService::ImportAccounts(grpc::CallbackServerContext* context,
-                                                         const v1::ImportAccountsRequest* request,
-                                                         v1::ImportAccountsResponse* response) {
-  const UnaryCall call("ImportAccounts", context, metrics_, gate_);
-  if (call.is_refused()) return call.reactor();
-  auto accounts = DecodeAccounts(*request);
+void ImportAccounts(const AdminCall& call, const v1::ImportAccountsRequest& request,
+                    v1::ImportAccountsResponse* response) {
+  auto accounts = DecodeAccounts(request);
   if (!accounts.ok()) return call.Finish(InvalidArgument("{}", Message(accounts.status())));
-  return ChangeState(
-      node_, call, std::nullopt,
-      [accounts = *std::move(accounts), merges = request->merge()](const ClusterState& state) {
-        return WithAccountsImported(state, accounts.users, accounts.tenants, merges);
-      },
-      response);
+  const auto change = [all = *std::move(accounts),
+                       merges = request.merge()](const ClusterState& state) {
+    return WithAccountsImported(state, all.users, all.tenants, merges);
+  };
+  call.admin.Change(change, call.FinishWithVersion(response));
 }
 
 }  // namespace carillon

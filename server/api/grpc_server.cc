@@ -9,15 +9,12 @@
 #include "proto/transport.h"
 #include "proto/wire.h"
 #include "server/api/acceptor.h"
-#include "server/api/account_service.h"
-#include "server/api/catalog_grpc.h"
-#include "server/api/cluster_service.h"
+#include "server/api/admin_services.h"
 #include "server/api/events_service.h"
 #include "server/api/feed_grpc.h"
 #include "server/api/group_grpc.h"
 #include "server/api/grpc_credentials.h"
 #include "server/api/query_grpc.h"
-#include "server/api/user_service.h"
 
 namespace carillon {
 namespace {
@@ -35,14 +32,10 @@ class AcceptingServer final : public GrpcServer {
         readers_(core->budgets().responses),
         events_(core->node(), core->metrics(), core->gate(), &readers_),
         feed_(core->node(), core->metrics(), core->gate()),
-        cluster_(core->node(), core->metrics(), core->gate(), members, catalog),
-        users_(core->node(), core->metrics(), core->gate()),
-        accounts_(core->node(), core->metrics(), core->gate()),
+        admin_(MakeAdminServices(core, members, catalog)),
         peers_(peers) {
     if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate(), &readers_);
     if (groups != nullptr) groups_.emplace(groups, core->metrics(), core->gate());
-    if (catalog != nullptr) catalog_ = MakeCatalogGrpc(catalog, core->metrics(), core->gate());
-    if (catalog != nullptr) jobs_ = MakeJobGrpc(catalog, core->metrics(), core->gate());
   }
   ~AcceptingServer() override { Stop(Duration::zero()); }
 
@@ -67,13 +60,9 @@ class AcceptingServer final : public GrpcServer {
     InterceptResponses(&builder);
     builder.RegisterService(&events_);
     builder.RegisterService(&feed_);
-    builder.RegisterService(&cluster_);
-    builder.RegisterService(&users_);
-    builder.RegisterService(&accounts_);
+    for (const auto& service : admin_) builder.RegisterService(service.get());
     if (queries_) builder.RegisterService(&*queries_);
     if (groups_) builder.RegisterService(&*groups_);
-    if (catalog_) builder.RegisterService(catalog_.get());
-    if (jobs_) builder.RegisterService(jobs_.get());
     constexpr auto kFromDescriptors =
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
     connections_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -139,13 +128,9 @@ class AcceptingServer final : public GrpcServer {
   ReaderWatch readers_;
   EventsService events_;
   FeedGrpc feed_;
-  ClusterService cluster_;
-  UserService users_;
-  AccountService accounts_;
+  const std::vector<std::unique_ptr<grpc::Service>> admin_;
   std::optional<QueryGrpc> queries_;
   std::optional<GroupGrpc> groups_;
-  std::unique_ptr<grpc::Service> catalog_;
-  std::unique_ptr<grpc::Service> jobs_;
   PeerServer* const peers_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> connections_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> encrypted_;  // with TLS

@@ -2,9 +2,7 @@
 #include <algorithm>
 
 #include "ring/changes/tenant_change.h"
-#include "server/api/cluster_service.h"
-#include "server/api/ring_change_call.h"
-#include "server/api/unary_call.h"
+#include "server/api/admin_call.h"
 
 namespace carillon {
 namespace {
@@ -47,23 +45,20 @@ void ToProto(const WriteKeyHash& hash, const WriteKeyRecord& key, v1::WriteKey* 
 
 }  // namespace
 
-grpc::ServerUnaryReactor* ClusterService::ListTenants(grpc::CallbackServerContext* context,
-                                                      const v1::ListTenantsRequest* request,
-                                                      v1::ListTenantsResponse* response) {
-  const UnaryCall call("ListTenants", context, metrics_, gate_);
-  if (call.is_refused()) return call.reactor();
-  if (members_ != nullptr && !request->collector_status().empty()) {
+void ListTenants(const AdminCall& call, const v1::ListTenantsRequest& request,
+                 v1::ListTenantsResponse* response) {
+  if (call.members != nullptr && !request.collector_status().empty()) {
     // What it says is for people: it gets its tenants in any case.
-    (void)members_->collectors()->Hear(request->collector_status(), SystemClock().Now());
+    (void)call.members->collectors()->Hear(request.collector_status(), SystemClock().Now());
   }
-  const SharedState state = node_->state();
+  const SharedState state = call.state();
   const TenantSection& section = state->tenants;
   response->set_cluster_uuid(ToString(state->cluster));
   response->set_generation(state->generation);
   response->set_version(section.changed.value());
-  if (request->known_cluster_uuid() == response->cluster_uuid() &&
-      request->known_generation() == response->generation() &&
-      request->known_version() == response->version()) {
+  if (request.known_cluster_uuid() == response->cluster_uuid() &&
+      request.known_generation() == response->generation() &&
+      request.known_version() == response->version()) {
     response->set_unchanged(true);
     return call.Finish(OkStatus());
   }
@@ -74,61 +69,30 @@ grpc::ServerUnaryReactor* ClusterService::ListTenants(grpc::CallbackServerContex
     tenant->set_changed(document.changed.value());
   }
   for (const auto& [hash, key] : section.keys) ToProto(hash, key, response->add_keys());
-  return call.Finish(OkStatus());
+  call.Finish(OkStatus());
 }
 
-grpc::ServerUnaryReactor* ClusterService::SetTenant(grpc::CallbackServerContext* context,
-                                                    const v1::SetTenantRequest* request,
-                                                    v1::SetTenantResponse* response) {
-  const UnaryCall call("SetTenant", context, metrics_, gate_, request->tenant().name());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [tenant = request->tenant(), expected = ExpectedOf(*request)](const ClusterState& state) {
-        return WithTenantSet(state, tenant.name(), tenant.document(), expected);
-      },
-      response);
+void SetTenant(const AdminCall& call, const v1::SetTenantRequest& request,
+               v1::SetTenantResponse* response) {
+  const auto change = [request](const ClusterState& state) {
+    const v1::Tenant& tenant = request.tenant();
+    return WithTenantSet(state, tenant.name(), tenant.document(), ExpectedOf(request));
+  };
+  call.admin.Change(change, call.FinishWithVersion(response));
 }
 
-grpc::ServerUnaryReactor* ClusterService::RemoveTenant(grpc::CallbackServerContext* context,
-                                                       const v1::RemoveTenantRequest* request,
-                                                       v1::RemoveTenantResponse* response) {
-  const UnaryCall call("RemoveTenant", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), expected = ExpectedOf(*request)](const ClusterState& state) {
-        return WithTenantRemoved(state, name, expected);
-      },
-      response);
+StatusOr<ClusterState> RemoveTenant(const ClusterState& state,
+                                    const v1::RemoveTenantRequest& request) {
+  return WithTenantRemoved(state, request.name(), ExpectedOf(request));
 }
 
-grpc::ServerUnaryReactor* ClusterService::CreateKey(grpc::CallbackServerContext* context,
-                                                    const v1::CreateKeyRequest* request,
-                                                    v1::CreateKeyResponse* response) {
-  const UnaryCall call("CreateKey", context, metrics_, gate_, request->key().tenant());
-  if (call.is_refused()) return call.reactor();
-  const auto hash = HashFrom(request->key().sha256());
-  if (!hash.ok()) return call.Finish(hash.status());
-  return ChangeState(
-      node_, call, std::nullopt,
-      [hash = *hash, key = FromProto(request->key())](const ClusterState& state) {
-        return WithKeyAdded(state, hash, key);
-      },
-      response);
+StatusOr<ClusterState> CreateKey(const ClusterState& state, const v1::CreateKeyRequest& request) {
+  ASSIGN_OR_RETURN(const WriteKeyHash hash, HashFrom(request.key().sha256()));
+  return WithKeyAdded(state, hash, FromProto(request.key()));
 }
 
-grpc::ServerUnaryReactor* ClusterService::RevokeKey(grpc::CallbackServerContext* context,
-                                                    const v1::RevokeKeyRequest* request,
-                                                    v1::RevokeKeyResponse* response) {
-  const UnaryCall call("RevokeKey", context, metrics_, gate_, request->id());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [id = request->id(), forget = request->forget()](const ClusterState& state) {
-        return WithKeyRevoked(state, id, forget);
-      },
-      response);
+StatusOr<ClusterState> RevokeKey(const ClusterState& state, const v1::RevokeKeyRequest& request) {
+  return WithKeyRevoked(state, request.id(), request.forget());
 }
 
 }  // namespace carillon

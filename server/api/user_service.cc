@@ -1,13 +1,11 @@
-#include "server/api/user_service.h"
-
+// The calls about users, their rights, and their tokens.
 #include <algorithm>
 
 #include <google/protobuf/repeated_field.h>
 
 #include "net/login/password.h"
 #include "ring/changes/user_change.h"
-#include "server/api/ring_change_call.h"
-#include "server/api/unary_call.h"
+#include "server/api/admin_call.h"
 
 namespace carillon {
 namespace {
@@ -54,127 +52,70 @@ Status CheckStoredPassword(const std::string& text) {
 
 }  // namespace
 
-grpc::ServerUnaryReactor* UserService::ListUsers(grpc::CallbackServerContext* context,
-                                                 const v1::ListUsersRequest* /*request*/,
-                                                 v1::ListUsersResponse* response) {
-  const UnaryCall call("ListUsers", context, metrics_, gate_);
-  if (call.is_refused()) return call.reactor();
-  const bool sees_all = gate_->CheckNeed(call.caller(), Need::kAdminAll, {}).ok();
-  const SharedState state = node_->state();
+void ListUsers(const AdminCall& call, const v1::ListUsersRequest& /*request*/,
+               v1::ListUsersResponse* response) {
+  const bool sees_all = call.core->gate()->CheckNeed(call.rpc.caller(), Need::kAdminAll, {}).ok();
+  const SharedState state = call.state();
   for (const auto& [name, user] : state->users.users) {
-    if (sees_all || name == call.caller().name) ToProto(name, user, response->add_users());
+    if (sees_all || name == call.rpc.caller().name) ToProto(name, user, response->add_users());
   }
-  return call.Finish(OkStatus());
+  call.Finish(OkStatus());
 }
 
-grpc::ServerUnaryReactor* UserService::CreateUser(grpc::CallbackServerContext* context,
-                                                  const v1::CreateUserRequest* request,
-                                                  v1::CreateUserResponse* response) {
-  const UnaryCall call("CreateUser", context, metrics_, gate_, request->user().name());
-  if (call.is_refused()) return call.reactor();
-  const Status password = CheckStoredPassword(request->user().password());
-  if (!password.ok()) return call.Finish(password);
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->user().name(), user = User{.password = request->user().password(),
-                                                  .grants = FromProto(request->user().grants())}](
-          const ClusterState& state) { return WithUserCreated(state, name, user); },
-      response);
+StatusOr<ClusterState> CreateUser(const ClusterState& state, const v1::CreateUserRequest& request) {
+  const v1::User& user = request.user();
+  RETURN_IF_ERROR(CheckStoredPassword(user.password()));
+  return WithUserCreated(state, user.name(),
+                         {.password = user.password(), .grants = FromProto(user.grants())});
 }
 
-grpc::ServerUnaryReactor* UserService::RemoveUser(grpc::CallbackServerContext* context,
-                                                  const v1::RemoveUserRequest* request,
-                                                  v1::RemoveUserResponse* response) {
-  const UnaryCall call("RemoveUser", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name()](const ClusterState& state) { return WithUserRemoved(state, name); },
-      response);
+StatusOr<ClusterState> RemoveUser(const ClusterState& state, const v1::RemoveUserRequest& request) {
+  return WithUserRemoved(state, request.name());
 }
 
-grpc::ServerUnaryReactor* UserService::GrantRights(grpc::CallbackServerContext* context,
-                                                   const v1::GrantRightsRequest* request,
-                                                   v1::GrantRightsResponse* response) {
-  const UnaryCall call("GrantRights", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), grants = FromProto(request->grants())](const ClusterState& state) {
-        return WithRightsGranted(state, name, grants);
-      },
-      response);
+StatusOr<ClusterState> GrantRights(const ClusterState& state,
+                                   const v1::GrantRightsRequest& request) {
+  return WithRightsGranted(state, request.name(), FromProto(request.grants()));
 }
 
-grpc::ServerUnaryReactor* UserService::RevokeRights(grpc::CallbackServerContext* context,
-                                                    const v1::RevokeRightsRequest* request,
-                                                    v1::RevokeRightsResponse* response) {
-  const UnaryCall call("RevokeRights", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), grants = FromProto(request->grants())](const ClusterState& state) {
-        return WithRightsRevoked(state, name, grants);
-      },
-      response);
+StatusOr<ClusterState> RevokeRights(const ClusterState& state,
+                                    const v1::RevokeRightsRequest& request) {
+  return WithRightsRevoked(state, request.name(), FromProto(request.grants()));
 }
 
-grpc::ServerUnaryReactor* UserService::SetPassword(grpc::CallbackServerContext* context,
-                                                   const v1::SetPasswordRequest* request,
-                                                   v1::SetPasswordResponse* response) {
-  const UnaryCall call("SetPassword", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  const Status password = CheckStoredPassword(request->password());
-  if (!password.ok()) return call.Finish(password);
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), password = request->password()](const ClusterState& state) {
-        return WithPassword(state, name, password);
-      },
-      response);
+StatusOr<ClusterState> SetPassword(const ClusterState& state,
+                                   const v1::SetPasswordRequest& request) {
+  RETURN_IF_ERROR(CheckStoredPassword(request.password()));
+  return WithPassword(state, request.name(), request.password());
 }
 
-grpc::ServerUnaryReactor* UserService::CreateToken(grpc::CallbackServerContext* context,
-                                                   const v1::CreateTokenRequest* request,
-                                                   v1::CreateTokenResponse* response) {
-  const UnaryCall call("CreateToken", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
-  const std::string& bytes = request->token().sha256();
+StatusOr<ClusterState> CreateToken(const ClusterState& state,
+                                   const v1::CreateTokenRequest& request) {
+  const v1::Token& token = request.token();
   TokenHash hash{};
-  if (bytes.size() != hash.size()) {
-    return call.Finish(
-        InvalidArgument("the sha256 has {} bytes; expected {}", bytes.size(), hash.size()));
+  if (token.sha256().size() != hash.size()) {
+    return InvalidArgument("the sha256 has {} bytes; expected {}", token.sha256().size(),
+                           hash.size());
   }
-  std::copy(bytes.begin(), bytes.end(), hash.begin());
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), hash,
-       token = TokenRecord{.note = request->token().note(),
-                           .created = request->token().created(),
-                           .expires = request->token().expires()}](const ClusterState& state) {
-        return WithTokenAdded(state, name, hash, token);
-      },
-      response);
+  std::ranges::copy(token.sha256(), hash.begin());
+  return WithTokenAdded(
+      state, request.name(), hash,
+      {.note = token.note(), .created = token.created(), .expires = token.expires()});
 }
 
-grpc::ServerUnaryReactor* UserService::RevokeToken(grpc::CallbackServerContext* context,
-                                                   const v1::RevokeTokenRequest* request,
-                                                   v1::RevokeTokenResponse* response) {
-  const UnaryCall call("RevokeToken", context, metrics_, gate_, request->name());
-  if (call.is_refused()) return call.reactor();
+void RevokeToken(const AdminCall& call, const v1::RevokeTokenRequest& request,
+                 v1::RevokeTokenResponse* response) {
   // A prefix that matches another token too revokes neither (WithTokenRemoved).
-  const bool is_logout = call.caller().kind == Caller::Kind::kToken &&
-                         HexOf(call.caller().token).starts_with(request->id());
+  const bool is_logout = call.rpc.caller().kind == Caller::Kind::kToken &&
+                         HexOf(call.rpc.caller().token).starts_with(request.id());
   if (!is_logout) {
-    const Status may = gate_->CheckNeed(call.caller(), Need::kSelf, request->name());
+    const Status may = call.core->gate()->CheckNeed(call.rpc.caller(), Need::kSelf, request.name());
     if (!may.ok()) return call.Finish(may);
   }
-  return ChangeState(
-      node_, call, std::nullopt,
-      [name = request->name(), id = request->id()](const ClusterState& state) {
-        return WithTokenRemoved(state, name, id);
-      },
-      response);
+  const auto change = [request](const ClusterState& state) {
+    return WithTokenRemoved(state, request.name(), request.id());
+  };
+  call.admin.Change(change, call.FinishWithVersion(response));
 }
 
 }  // namespace carillon

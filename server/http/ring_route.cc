@@ -10,34 +10,14 @@
 #include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
+#include "server/http/route_admin.h"
 #include "server/members/member_reports.h"
-#include "server/node/node_view.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::uint64_t kUsualHistory = 20;
 constexpr std::uint64_t kMaxHistory = 1000;
-
-ClusterView ViewNow(const RouteContext& context, std::size_t history) {
-  ClusterView view;
-  context.core->node()->Look(
-      [&](const Node& node) { view = ViewOf(node, context.clock->Now(), history); });
-  return view;
-}
-
-using StateChange = std::function<StatusOr<ClusterState>(const ClusterState&)>;
-
-void Change(const RouteContext& context, StateChange change, Reply reply) {
-  const RequestId id = context.core->node()->NewRequest();
-  context.core->node()->Ask(
-      id,
-      RingChangeInput{.request = id, .expected = {}, .change = std::move(change), .deadline = {}},
-      [reply = std::move(reply)](const Answer& answer) {
-        if (!answer.status.ok()) return reply(Problem(answer.status));
-        reply(TextResponse(kJsonType, fmt::format("{{\"version\":{}}}\n", answer.version)));
-      });
-}
 
 Status CheckEmpty(ByteSpan body) {
   if (body.empty()) return OkStatus();
@@ -49,7 +29,7 @@ Status CheckEmpty(ByteSpan body) {
 void ChangePlainly(const RouteContext& context, const HttpRequest& request, StateChange change,
                    Reply reply) {
   if (const Status status = CheckEmpty(request.body); !status.ok()) return reply(Problem(status));
-  Change(context, std::move(change), std::move(reply));
+  AdminOf(context, request).Change(std::move(change), ReplyWithVersion(std::move(reply)));
 }
 
 StatusOr<bool> ParsePlanOrder(ByteSpan body) {
@@ -101,7 +81,7 @@ StatusOr<std::string> ParseCommitOrder(ByteSpan body) {
 void HandleRing(const RouteContext& context, HttpRequest request, Reply reply) {
   const auto query = QueryString::Parse(request.query, {});
   if (!query.ok()) return reply(Problem(query.status()));
-  const ClusterView view = ViewNow(context, 0);
+  const ClusterView view = AdminOf(context, request).View();
   const auto answer = [view, reply = std::move(reply)](const ClusterProblems& problems) {
     reply(TextResponse(kJsonType, StatusJson({.view = view, .problems = problems})));
   };
@@ -116,20 +96,16 @@ void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply r
   const auto text = query->Find("count");
   const auto count = text ? ParseDecimal("count", *text, kMaxHistory) : kUsualHistory;
   if (!count.ok()) return reply(Problem(count.status()));
-  reply(TextResponse(kJsonType, HistoryJson(ViewNow(context, *count))));
+  reply(TextResponse(kJsonType, HistoryJson(AdminOf(context, request).View(*count))));
 }
 
 void HandleRingStage(const RouteContext& context, HttpRequest request, Reply reply) {
   auto order = ParseStageRequest(request.body);
   if (!order.ok()) return reply(Problem(order.status()));
-  Change(
-      context,
-      [order = *std::move(order), dead = DeadMembersOf(ViewNow(context, 0))](
-          const ClusterState& state) -> StatusOr<ClusterState> {
-        ASSIGN_OR_RETURN(const StagedChange change, ParseChange(state, order.verb, order.words));
-        return WithOrder(state, change, dead);
-      },
-      std::move(reply));
+  const auto parse = [order = *std::move(order)](const ClusterState& state) {
+    return ParseChange(state, order.verb, order.words);
+  };
+  AdminOf(context, request).Stage(parse, ReplyWithVersion(std::move(reply)));
 }
 
 void HandleRingClear(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -139,27 +115,21 @@ void HandleRingClear(const RouteContext& context, HttpRequest request, Reply rep
 void HandleRingPlan(const RouteContext& context, HttpRequest request, Reply reply) {
   const auto accept_loss = ParsePlanOrder(request.body);
   if (!accept_loss.ok()) return reply(Problem(accept_loss.status()));
-  NodeLoop* const node = context.core->node();
-  const RequestId id = node->NewRequest();
-  PlanInput input{.request = id, .id = RandomUuid(), .save = true, .facts = {}, .deadline = {}};
-  node->Look([&](const Node& one) { input.facts = PlanFactsOf(one); });
-  input.facts.accept_loss = *accept_loss;
-  const std::string plan = ToString(input.id);
-  node->Ask(id, std::move(input), [plan, reply = std::move(reply)](const Answer& answer) {
+  const Uuid id = RandomUuid();
+  AdminOf(context, request).Plan(id, *accept_loss, [=](const Answer& answer) {
     if (!answer.status.ok()) return reply(Problem(answer.status));
     const auto& ring = std::get<RingAnswer>(answer.value);
-    reply(TextResponse(kJsonType,
-                       PlanJson({.id = plan, .members = ring.state->members, .plan = *ring.plan})));
+    reply(TextResponse(
+        kJsonType,
+        PlanJson({.id = ToString(id), .members = ring.state->members, .plan = *ring.plan})));
   });
 }
 
 void HandleRingCommit(const RouteContext& context, HttpRequest request, Reply reply) {
   auto plan = ParseCommitOrder(request.body);
   if (!plan.ok()) return reply(Problem(plan.status()));
-  Change(
-      context,
-      [plan = *std::move(plan)](const ClusterState& state) { return WithPlanNamed(state, plan); },
-      std::move(reply));
+  const auto commit = [=](const ClusterState& state) { return WithPlanNamed(state, *plan); };
+  AdminOf(context, request).Change(commit, ReplyWithVersion(std::move(reply)));
 }
 
 void HandleRingPause(const RouteContext& context, HttpRequest request, Reply reply) {

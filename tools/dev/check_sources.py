@@ -22,7 +22,7 @@ LAYERS = {
     "client": ["base", "proto", "net/tls", "net/login", "net/frames", "ring"],
     "feed": ["base", "query", "net/http"],
     "server/node": ["base", "ring"],
-    "server/access": ["base", "net/tls", "net/login", "ring"],
+    "server/access": ["base", "proto", "net/tls", "net/login", "ring"],
     "server/shell": ["base", "ring", "storage", "server/access", "server/node"],
     "server/peer": ["base", "net/tls", "net/frames", "ring", *SHELL],
     "server/members": ["base", "net/tls", "net/frames", "ring", "storage", *SHELL],

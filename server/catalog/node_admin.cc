@@ -1,0 +1,121 @@
+#include "server/catalog/node_admin.h"
+
+#include <memory>
+
+#include "base/model/system_buckets.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/changes/staged_order.h"
+#include "server/catalog/catalog_host.h"
+#include "server/catalog/copies.h"
+#include "server/catalog/jobs.h"
+#include "server/catalog/views.h"
+#include "server/node/node_view.h"
+
+namespace carillon {
+namespace {
+
+Answer AnswerOfStatus(const Status& status, StateVersion version = {}) {
+  Answer answer{};
+  answer.status = status;
+  answer.version = version;
+  return answer;
+}
+
+// The change is made, so a catalog that is busy only costs the warnings.
+void WarnOfViews(const NodeAdmin& admin, const std::string& bucket,
+                 std::function<void(std::vector<std::string>)> done) {
+  const auto warnings = std::make_shared<std::vector<std::string>>();
+  const auto read = [bucket, warnings](const CatalogCall& call) {
+    *warnings = ViewWarningsOf(call, bucket);
+    return OkStatus();
+  };
+  admin.catalog->Run(admin.caller, read,
+                     [warnings, done = std::move(done)](const Status&) { done(*warnings); });
+}
+
+void ChangeCheckedBucket(const NodeAdmin& admin, const std::string& name,
+                         const BucketChange& change, NodeAdmin::DoneWithWarnings done) {
+  const bool may_harm_views =
+      admin.catalog != nullptr && IsTooShortForViews(change.ttl_seconds.value_or(0));
+  const auto warn = [=, done = std::move(done)](const Answer& answer) {
+    if (!answer.status.ok()) return done(answer, {});
+    if (!may_harm_views) return done(answer, {});
+    WarnOfViews(admin, name, std::bind_front(done, answer));
+  };
+  admin.Ask(SetBucketInput{.name = name, .change = change, .deadline = admin.deadline}, warn);
+}
+
+}  // namespace
+
+ClusterView NodeAdmin::View(std::size_t history) const {
+  ClusterView view;
+  node->Look([&](const Node& core) { view = ViewOf(core, clock->Now(), history); });
+  return view;
+}
+
+void NodeAdmin::Change(StateChange change, Done done, std::optional<StateVersion> expected) const {
+  Ask(RingChangeInput{.expected = expected, .change = std::move(change), .deadline = deadline},
+      std::move(done));
+}
+
+void NodeAdmin::Stage(std::function<StatusOr<StagedChange>(const ClusterState&)> parse, Done done,
+                      std::optional<StateVersion> expected) const {
+  const auto stage = [parse = std::move(parse), dead = DeadMembersOf(View())](
+                         const ClusterState& state) -> StatusOr<ClusterState> {
+    ASSIGN_OR_RETURN(const StagedChange change, parse(state));
+    return WithOrder(state, change, dead);
+  };
+  Change(stage, std::move(done), expected);
+}
+
+void NodeAdmin::CloseBucket(const std::string& name, ViewRemoval view, Done done) const {
+  const auto check = [name, view](const CatalogCall& call) {
+    RETURN_IF_ERROR(CheckNoReplication(call.host, name));
+    return CheckBucketUnused(call.store(), call.host->state()->tenants, name, view);
+  };
+  const auto close = [admin = *this, name, done = std::move(done)](const Status& checked) {
+    if (!checked.ok()) return done(AnswerOfStatus(checked));
+    admin.Change([name](const ClusterState& state) { return WithBucketClosed(state, name); }, done);
+  };
+  if (catalog == nullptr) return close(OkStatus());
+  catalog->Run(caller, check, close);
+}
+
+void NodeAdmin::RemoveClosedBucket(const std::string& name, Done done) const {
+  if (catalog == nullptr) return done(AnswerOfStatus(Unimplemented("this node runs no jobs")));
+  const auto remove = [name](const CatalogCall& call) {
+    RETURN_IF_ERROR(AwaitClosedBucket(call.host, name));
+    return call.host->RemoveBucket(name);
+  };
+  catalog->Run(caller, remove, [loop = node, done = std::move(done)](const Status& status) {
+    done(AnswerOfStatus(status, loop->state()->version));
+  });
+}
+
+void NodeAdmin::Plan(std::optional<Uuid> id, bool accept_loss, Done done) const {
+  PlanInput input{.id = id.value_or(Uuid()), .save = id.has_value(), .deadline = deadline};
+  node->Look([&](const Node& core) { input.facts = PlanFactsOf(core); });
+  input.facts.accept_loss = accept_loss;
+  Ask(std::move(input), std::move(done));
+}
+
+void NodeAdmin::CreateBucket(const std::string& name, const BucketChange& properties,
+                             Done done) const {
+  Ask(CreateBucketInput{.name = name, .properties = properties, .deadline = deadline},
+      std::move(done));
+}
+
+void NodeAdmin::SetBucket(const std::string& name, const BucketChange& change,
+                          DoneWithWarnings done) const {
+  const auto check = [name, change](const CatalogCall& call) {
+    return CheckBucketChange(call.store(), name, change);
+  };
+  const auto set = [admin = *this, name, change, done = std::move(done)](const Status& checked) {
+    if (!checked.ok()) return done(AnswerOfStatus(checked), {});
+    ChangeCheckedBucket(admin, name, change, done);
+  };
+  if (catalog == nullptr || !IsSystemBucket(name)) return set(OkStatus());
+  catalog->Run(caller, check, set);
+}
+
+}  // namespace carillon

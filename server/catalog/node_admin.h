@@ -1,0 +1,62 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ring/report/cluster_view.h"
+#include "server/catalog/bucket_rules.h"
+#include "server/catalog/catalog_service.h"
+#include "server/shell/node_loop.h"
+
+namespace carillon {
+
+using StateChange = std::function<StatusOr<ClusterState>(const ClusterState&)>;
+
+// Changes the ring and the buckets for one request, by gRPC or by HTTP. The caller's right to the
+// call is checked already.
+//
+// No function waits. Each calls `done` once, from any thread, and `done` must not block. The object
+// may be gone by then. Threads: any.
+struct NodeAdmin {
+  using Done = std::function<void(const Answer&)>;
+
+  NodeLoop* node = nullptr;
+  const Clock* clock = nullptr;
+  CatalogService* catalog = nullptr;  // null: no bucket is protected, and none can be removed
+  CallerRef caller;
+  std::optional<Instant> deadline = {};  // a change that no voter has accepted by then is dropped
+
+  // Gives the core an input, and sets the input's `request`.
+  template <typename Request>
+  void Ask(Request input, Done done) const {
+    const RequestId id = node->NewRequest();
+    input.request = id;
+    node->Ask(id, std::move(input), std::move(done));
+  }
+
+  // With the newest `history` versions of the cluster state.
+  ClusterView View(std::size_t history = 0) const;
+
+  // These answer with the version that they made. ABORTED: the state's version is not `expected`.
+  void Change(StateChange change, Done done, std::optional<StateVersion> expected = {}) const;
+  void Stage(std::function<StatusOr<StagedChange>(const ClusterState&)> parse, Done done,
+             std::optional<StateVersion> expected = {}) const;
+  // Closes the bucket, unless it is in use (CheckBucketUnused).
+  void CloseBucket(const std::string& name, ViewRemoval view, Done done) const;
+  // With all its chunks. Errors: as of AwaitClosedBucket and RemoveBucketAndWait.
+  void RemoveClosedBucket(const std::string& name, Done done) const;
+
+  // Answers with a RingAnswer. The plan is saved under `id`, if there is one.
+  void Plan(std::optional<Uuid> id, bool accept_loss, Done done) const;
+
+  // These answer with a BucketAnswer. SetBucket checks the change (CheckBucketChange), and warns of
+  // the effects of a new ttl.
+  using DoneWithWarnings = std::function<void(const Answer&, std::vector<std::string> warnings)>;
+  void CreateBucket(const std::string& name, const BucketChange& properties, Done done) const;
+  void SetBucket(const std::string& name, const BucketChange& change, DoneWithWarnings done) const;
+};
+
+}  // namespace carillon
