@@ -14,9 +14,7 @@ StatusOr<std::unique_ptr<Accounts>> Accounts::Connect(ClientOptions options) {
 }
 
 StatusOr<EncodedAccounts> Accounts::Export() {
-  ASSIGN_OR_RETURN(const auto response,
-                   calls_->Ask<v1::ExportAccountsResponse>(
-                       "/carillon.v1.AccountService/ExportAccounts", v1::ExportAccountsRequest()));
+  ASSIGN_OR_RETURN(const auto response, calls_->Call(v1::ExportAccountsRequest()));
   return EncodedAccounts{.users = response.users(), .tenants = response.tenants()};
 }
 
@@ -25,9 +23,7 @@ Status Accounts::Import(const EncodedAccounts& accounts, bool merges) {
   request.set_users(accounts.users);
   request.set_tenants(accounts.tenants);
   request.set_merge(merges);
-  return calls_
-      ->Ask<v1::ImportAccountsResponse>("/carillon.v1.AccountService/ImportAccounts", request)
-      .status();
+  return calls_->Call(request).status();
 }
 
 }  // namespace carillon

@@ -1,48 +1,95 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
-#include "client/routing/ring_view.h"
-#include "client/transport/messages.h"
-#include "client/transport/security.h"
-#include "client/transport/unary_calls.h"
+#include <google/protobuf/message_lite.h>
+
+#include "client/client.h"
+#include "proto/calls.h"
 
 namespace carillon {
 
-// The calls of ClusterAdmin and UserAdmin. They go to the endpoints as these are given: whom an
-// admin asks is whose view it gets. Threads: any.
+// The row of proto/calls.h that has this request.
+template <typename Request>
+struct CallOf;
+
+#define CARILLON_CALL_OF(service, Name, kind)                             \
+  namespace v1 {                                                          \
+  class Name##Request;                                                    \
+  class Name##Response;                                                   \
+  }                                                                       \
+  template <>                                                             \
+  struct CallOf<v1::Name##Request> {                                      \
+    using Response = v1::Name##Response;                                  \
+    static constexpr char kMethod[] = "/carillon.v1." #service "/" #Name; \
+    static constexpr CallKind kKind = CallKind::kind;                     \
+  };
+#define CARILLON_CLUSTER(Name, route, need, kind) CARILLON_CALL_OF(ClusterService, Name, kind)
+#define CARILLON_USER(Name, route, need, kind) CARILLON_CALL_OF(UserService, Name, kind)
+#define CARILLON_ACCOUNT(Name, route, need, kind) CARILLON_CALL_OF(AccountService, Name, kind)
+#define CARILLON_CATALOG(Name, route, need, kind) CARILLON_CALL_OF(CatalogService, Name, kind)
+#define CARILLON_JOB(Name, route, need, kind) CARILLON_CALL_OF(JobService, Name, kind)
+CARILLON_CLUSTER_CALLS(CARILLON_CLUSTER)
+CARILLON_USER_CALLS(CARILLON_USER)
+CARILLON_ACCOUNT_CALLS(CARILLON_ACCOUNT)
+CARILLON_CATALOG_CALLS(CARILLON_CATALOG)
+CARILLON_JOB_CALLS(CARILLON_JOB)
+
+template <typename Request>
+using ResponseOf = typename CallOf<Request>::Response;
+
+// A request with only its field `name`.
+template <typename Request>
+Request RequestFor(const std::string& name) {
+  Request request;
+  request.set_name(name);
+  return request;
+}
+
+// Makes the calls of proto/calls.h; the protos have the meaning and the errors of each. Calls go to
+// the endpoints as these are given, so an admin gets the view of the node that it names.
+// Threads: any, at once.
 class AdminCalls {
  public:
   // As Client::Connect. With `any_member`, calls go on at other members when the endpoints fail.
   static StatusOr<std::unique_ptr<AdminCalls>> Open(ClientOptions options, bool any_member = false);
+  ~AdminCalls();
 
-  // `method`: "/package.Service/Method", a literal. Tries again as ClientOptions says.
-  template <typename Response, typename Request>
-  StatusOr<Response> Ask(const char* method, const Request& request) {
-    return Invoke<Response>(&calls_, method, request);
+  // The type of `request` chooses the RPC. The call is retried as ClientOptions says, unless it is
+  // of CallKind::kOnce and no dry run. Such a call goes to the first endpoint that answers a
+  // harmless call just before. After UNAVAILABLE or DEADLINE_EXCEEDED it may have made its change.
+  template <typename Request>
+  StatusOr<ResponseOf<Request>> Call(const Request& request) {
+    bool once = CallOf<Request>::kKind == CallKind::kOnce;
+    if constexpr (requires { request.dry_run(); }) once = once && !request.dry_run();
+    ResponseOf<Request> response;
+    ASSIGN_OR_RETURN(const std::string endpoint,
+                     Send(CallOf<Request>::kMethod, once, request, &response));
+    if constexpr (requires { response.state_version(); }) {
+      HearVersion(StateVersion(response.state_version()), endpoint);
+    }
+    return response;
   }
-  // Once only: a change whose answer is lost may have been made. Of several endpoints, it goes to
-  // the first that answers a harmless call just before.
-  template <typename Response, typename Request>
-  StatusOr<Response> AskOnce(const char* method, const Request& request) {
-    return ParseAnswer<Response>(&view_, SendOnce(method, Serialize(request)));
-  }
-  // The same of what answers with the version that it has made.
-  template <typename Response, typename Request>
-  StatusOr<StateVersion> Change(const char* method, const Request& request) {
-    ASSIGN_OR_RETURN(const auto response, AskOnce<Response>(method, request));
+
+  // Call, for a change that answers with the version of the cluster state that it has made.
+  template <typename Request>
+  StatusOr<StateVersion> Change(const Request& request) {
+    ASSIGN_OR_RETURN(const auto response, Call(request));
     return StateVersion(response.state_version());
   }
 
  private:
-  AdminCalls(const ClientOptions& options, const ClientSecurity& security);
+  struct Transport;
+  explicit AdminCalls(std::unique_ptr<Transport> transport);
 
-  StatusOr<UnaryCalls::Answer> SendOnce(const char* method, const Rope& request);
+  // Returns the endpoint that has answered.
+  StatusOr<std::string> Send(const char* method, bool once,
+                             const google::protobuf::MessageLite& request,
+                             google::protobuf::MessageLite* response);
+  void HearVersion(StateVersion version, const std::string& endpoint);
 
-  const ClientOptions options_;
-  const ClientSecurity security_;
-  RingView view_;
-  UnaryCalls calls_;
+  const std::unique_ptr<Transport> transport_;
 };
 
 }  // namespace carillon

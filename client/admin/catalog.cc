@@ -7,17 +7,9 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/epoch_set.h"
-#include "client/admin/admin_calls.h"
 
 namespace carillon {
 namespace {
-
-template <typename Request>
-Request RequestFor(const std::string& name) {
-  Request request;
-  request.set_name(name);
-  return request;
-}
 
 bool IsOlderNode(const Status& status) {
   return status.code() == StatusCode::kUnimplemented;
@@ -56,156 +48,52 @@ Catalog::Catalog(ClientOptions options, std::unique_ptr<AdminCalls> calls)
 
 Catalog::~Catalog() = default;
 
-template <typename Response, typename Request>
-StatusOr<Response> Catalog::Ask(const char* method, const Request& request) {
-  {
-    const google::protobuf::LogSilencer quiet;
-    if (!Request().ParseFromString(request.SerializeAsString())) {
-      return InvalidArgument("the request contains a string that is not valid UTF-8");
-    }
-  }
-  StatusOr<Response> response = calls_->Ask<Response>(method, request);
-  if (!IsOlderNode(response.status())) return response;
+Status Catalog::CheckUtf8(const google::protobuf::MessageLite& request) {
+  const google::protobuf::LogSilencer quiet;
+  const std::unique_ptr<google::protobuf::MessageLite> parsed(request.New());
+  if (parsed->ParseFromString(request.SerializeAsString())) return OkStatus();
+  return InvalidArgument("the request contains a string that is not valid UTF-8");
+}
+
+Status Catalog::OlderNode() {
   return Unimplemented(
       "the node is older than 0.3.0 and cannot manage views, hooks, groups, or exports: upgrade "
       "the node, or use the carillon command of its version");
 }
 
 StatusOr<v1::View> Catalog::CreateView(const v1::CreateViewRequest& request) {
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::CreateViewResponse>("/carillon.v1.CatalogService/CreateView", request));
+  ASSIGN_OR_RETURN(const auto response, Call(request));
   return response.view();
 }
 
-StatusOr<std::vector<v1::View>> Catalog::ListViews(const std::string& bucket) {
-  v1::ListViewsRequest request;
-  request.set_bucket(bucket);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::ListViewsResponse>("/carillon.v1.CatalogService/ListViews", request));
-  return std::vector(response.views().begin(), response.views().end());
-}
-
 StatusOr<v1::View> Catalog::FindView(const std::string& name) {
-  const auto response = Ask<v1::GetViewResponse>("/carillon.v1.CatalogService/GetView",
-                                                 RequestFor<v1::GetViewRequest>(name));
+  const auto response = Call(RequestFor<v1::GetViewRequest>(name));
   if (response.ok()) return response->view();
   if (!IsOlderNode(response.status())) return response.status();
   return ReadStoredDefinition<v1::View>(options_, "view", name, response.status());
 }
 
-StatusOr<v1::View> Catalog::ViewStatus(const std::string& name) {
-  auto request = RequestFor<v1::GetViewRequest>(name);
-  request.set_status(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::GetViewResponse>("/carillon.v1.CatalogService/GetView", request));
-  return response.view();
-}
-
-Status Catalog::RemoveView(const std::string& name) {
-  return Ask<v1::RemoveViewResponse>("/carillon.v1.CatalogService/RemoveView",
-                                     RequestFor<v1::RemoveViewRequest>(name))
-      .status();
-}
-
-StatusOr<v1::Hook> Catalog::CreateHook(const v1::CreateHookRequest& request) {
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::CreateHookResponse>("/carillon.v1.CatalogService/CreateHook", request));
-  return response.hook();
-}
-
-StatusOr<std::vector<v1::Hook>> Catalog::ListHooks(bool with_status) {
-  v1::ListHooksRequest request;
-  request.set_status(with_status);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::ListHooksResponse>("/carillon.v1.CatalogService/ListHooks", request));
-  return std::vector(response.hooks().begin(), response.hooks().end());
-}
-
-Status Catalog::ReplayHook(const std::string& name, const EpochRange& range) {
-  auto request = RequestFor<v1::ReplayHookRequest>(name);
-  request.set_from(range.first.value());
-  request.set_to(range.limit.value());
-  return Ask<v1::ReplayHookResponse>("/carillon.v1.CatalogService/ReplayHook", request).status();
-}
-
-Status Catalog::RemoveHook(const std::string& name) {
-  return Ask<v1::RemoveHookResponse>("/carillon.v1.CatalogService/RemoveHook",
-                                     RequestFor<v1::RemoveHookRequest>(name))
-      .status();
-}
-
-StatusOr<v1::Alert> Catalog::CreateAlert(const v1::CreateAlertRequest& request) {
-  ASSIGN_OR_RETURN(const auto response, Ask<v1::CreateAlertResponse>(
-                                            "/carillon.v1.CatalogService/CreateAlert", request));
-  return response.alert();
-}
-
-StatusOr<std::vector<v1::Alert>> Catalog::ListAlerts() {
-  v1::ListAlertsRequest request;
-  request.set_status(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::ListAlertsResponse>("/carillon.v1.CatalogService/ListAlerts", request));
-  return std::vector(response.alerts().begin(), response.alerts().end());
-}
-
-StatusOr<v1::Alert> Catalog::AlertStatus(const std::string& name) {
-  auto request = RequestFor<v1::GetAlertRequest>(name);
-  request.set_status(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::GetAlertResponse>("/carillon.v1.CatalogService/GetAlert", request));
-  return response.alert();
-}
-
-StatusOr<v1::TestAlertResponse> Catalog::TestAlert(const v1::TestAlertRequest& request) {
-  return Ask<v1::TestAlertResponse>("/carillon.v1.CatalogService/TestAlert", request);
-}
-
-Status Catalog::RemoveAlert(const std::string& name) {
-  return Ask<v1::RemoveAlertResponse>("/carillon.v1.CatalogService/RemoveAlert",
-                                      RequestFor<v1::RemoveAlertRequest>(name))
-      .status();
-}
-
 StatusOr<v1::Group> Catalog::CreateGroup(const v1::CreateGroupRequest& request) {
-  ASSIGN_OR_RETURN(const auto response, Ask<v1::CreateGroupResponse>(
-                                            "/carillon.v1.CatalogService/CreateGroup", request));
+  ASSIGN_OR_RETURN(const auto response, Call(request));
   return response.group();
 }
 
 StatusOr<std::vector<v1::Group>> Catalog::ListGroups() {
   v1::ListGroupsRequest request;
   request.set_status(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::ListGroupsResponse>("/carillon.v1.CatalogService/ListGroups", request));
+  ASSIGN_OR_RETURN(const auto response, Call(request));
   return std::vector(response.groups().begin(), response.groups().end());
 }
 
 StatusOr<v1::Group> Catalog::FindGroup(const std::string& name) {
-  const auto response = Ask<v1::GetGroupResponse>("/carillon.v1.CatalogService/GetGroup",
-                                                  RequestFor<v1::GetGroupRequest>(name));
+  const auto response = Call(RequestFor<v1::GetGroupRequest>(name));
   if (response.ok()) return response->group();
   if (!IsOlderNode(response.status())) return response.status();
   return ReadStoredDefinition<v1::Group>(options_, "group", name, response.status());
 }
 
-StatusOr<v1::Group> Catalog::GroupStatus(const std::string& name) {
-  auto request = RequestFor<v1::GetGroupRequest>(name);
-  request.set_status(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::GetGroupResponse>("/carillon.v1.CatalogService/GetGroup", request));
-  return response.group();
-}
-
-Status Catalog::ResetGroup(const std::string& name, Epoch to) {
-  auto request = RequestFor<v1::ResetGroupRequest>(name);
-  request.set_to(to.value());
-  return Ask<v1::ResetGroupResponse>("/carillon.v1.CatalogService/ResetGroup", request).status();
-}
-
 Status Catalog::RemoveGroup(const std::string& name) {
-  return Ask<v1::RemoveGroupResponse>("/carillon.v1.CatalogService/RemoveGroup",
-                                      RequestFor<v1::RemoveGroupRequest>(name))
-      .status();
+  return Call(RequestFor<v1::RemoveGroupRequest>(name)).status();
 }
 
 StatusOr<v1::OpenExportResponse> Catalog::OpenExport(const v1::Group& group,
@@ -216,7 +104,7 @@ StatusOr<v1::OpenExportResponse> Catalog::OpenExport(const v1::Group& group,
     request.mutable_range()->set_from(range->first.value());
     request.mutable_range()->set_to(range->limit.value());
   }
-  auto response = Ask<v1::OpenExportResponse>("/carillon.v1.CatalogService/OpenExport", request);
+  auto response = Call(request);
   if (!IsOlderNode(response.status()) || range) return response;
   v1::OpenExportResponse stored;
   ASSIGN_OR_RETURN(
@@ -226,47 +114,30 @@ StatusOr<v1::OpenExportResponse> Catalog::OpenExport(const v1::Group& group,
   return stored;
 }
 
-StatusOr<v1::ListDictionariesResponse> Catalog::ListDictionaries(const std::string& bucket) {
-  v1::ListDictionariesRequest request;
-  request.set_bucket(bucket);
-  return Ask<v1::ListDictionariesResponse>("/carillon.v1.CatalogService/ListDictionaries", request);
-}
-
 StatusOr<v1::ReplaceDictionariesResponse> Catalog::ReplaceDictionaries(
     const v1::ReplaceDictionariesRequest& request) {
-  return Ask<v1::ReplaceDictionariesResponse>("/carillon.v1.CatalogService/ReplaceDictionaries",
-                                              request);
-}
-
-StatusOr<v1::RemoveDictionariesResponse> Catalog::RemoveDictionaries(
-    const v1::RemoveDictionariesRequest& request) {
-  return Ask<v1::RemoveDictionariesResponse>("/carillon.v1.CatalogService/RemoveDictionaries",
-                                             request);
+  return Call(request);
 }
 
 Status Catalog::ReportCopy(const v1::Copy& copy) {
   v1::ReportCopyRequest request;
   *request.mutable_copy() = copy;
-  return Ask<v1::ReportCopyResponse>("/carillon.v1.CatalogService/ReportCopy", request).status();
+  return Call(request).status();
 }
 
 StatusOr<std::vector<v1::Copy>> Catalog::ListCopies(const std::string& bucket) {
   v1::ListCopiesRequest request;
   request.set_bucket(bucket);
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::ListCopiesResponse>("/carillon.v1.CatalogService/ListCopies", request));
+  ASSIGN_OR_RETURN(const auto response, Call(request));
   return std::vector(response.copies().begin(), response.copies().end());
 }
 
 Status Catalog::RemoveCopy(const std::string& name) {
-  return Ask<v1::RemoveCopyResponse>("/carillon.v1.CatalogService/RemoveCopy",
-                                     RequestFor<v1::RemoveCopyRequest>(name))
-      .status();
+  return Call(RequestFor<v1::RemoveCopyRequest>(name)).status();
 }
 
 StatusOr<v1::GetBucketRemovalResponse> Catalog::GetBucketRemoval(const std::string& bucket) {
-  return Ask<v1::GetBucketRemovalResponse>("/carillon.v1.CatalogService/GetBucketRemoval",
-                                           RequestFor<v1::GetBucketRemovalRequest>(bucket));
+  return Call(RequestFor<v1::GetBucketRemovalRequest>(bucket));
 }
 
 }  // namespace carillon

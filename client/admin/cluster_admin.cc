@@ -16,18 +16,14 @@ class GrpcClusterAdmin final : public ClusterAdmin {
   StatusOr<ClusterView> View(std::uint32_t history) override {
     v1::GetClusterViewRequest request;
     request.set_history(history);
-    ASSIGN_OR_RETURN(const auto response,
-                     calls_->Ask<v1::GetClusterViewResponse>(
-                         "/carillon.v1.ClusterService/GetClusterView", request));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     return FromMessage(response);
   }
 
   StatusOr<RingStatus> ViewWithProblems() override {
     v1::GetClusterViewRequest request;
     request.set_with_problems(true);
-    ASSIGN_OR_RETURN(const auto response,
-                     calls_->Ask<v1::GetClusterViewResponse>(
-                         "/carillon.v1.ClusterService/GetClusterView", request));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     ASSIGN_OR_RETURN(ClusterView view, FromMessage(response));
     ClusterProblems problems =
         response.has_problem_list() ? FromMessage(response.problem_list()) : ProblemsOf(view);
@@ -38,28 +34,21 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     v1::ReadmitMemberRequest request;
     request.set_node(node);
     request.set_accept_loss(accept_loss);
-    return calls_->Change<v1::ReadmitMemberResponse>("/carillon.v1.ClusterService/ReadmitMember",
-                                                     request);
+    return calls_->Change(request);
   }
 
   StatusOr<std::uint32_t> Repair() override {
-    ASSIGN_OR_RETURN(const auto response,
-                     calls_->Ask<v1::RepairNodeResponse>("/carillon.v1.ClusterService/RepairNode",
-                                                         v1::RepairNodeRequest()));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(v1::RepairNodeRequest()));
     return response.pulls();
   }
 
   StatusOr<std::string> MetricsText() override {
-    ASSIGN_OR_RETURN(auto response,
-                     calls_->Ask<v1::GetMetricsResponse>("/carillon.v1.ClusterService/GetMetrics",
-                                                         v1::GetMetricsRequest()));
+    ASSIGN_OR_RETURN(auto response, calls_->Call(v1::GetMetricsRequest()));
     return std::move(*response.mutable_text());
   }
 
   StatusOr<std::string> ActivityJson() override {
-    ASSIGN_OR_RETURN(auto response,
-                     calls_->Ask<v1::GetActivityResponse>("/carillon.v1.ClusterService/GetActivity",
-                                                          v1::GetActivityRequest()));
+    ASSIGN_OR_RETURN(auto response, calls_->Call(v1::GetActivityRequest()));
     return std::move(*response.mutable_json());
   }
 
@@ -70,8 +59,7 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     request.set_known_generation(known.generation);
     request.set_known_version(known.section.changed.value());
     request.set_collector_status(collector_status);
-    ASSIGN_OR_RETURN(const auto response, calls_->Ask<v1::ListTenantsResponse>(
-                                              "/carillon.v1.ClusterService/ListTenants", request));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     if (response.unchanged()) return std::optional<RingTenants>();
     ASSIGN_OR_RETURN(RingTenants tenants, FromMessage(response));
     return std::optional(std::move(tenants));
@@ -83,7 +71,7 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     request.mutable_tenant()->set_name(name);
     request.mutable_tenant()->set_document(document);
     if (expected) request.set_expected(expected->value());
-    return calls_->Change<v1::SetTenantResponse>("/carillon.v1.ClusterService/SetTenant", request);
+    return calls_->Change(request);
   }
 
   StatusOr<StateVersion> RemoveTenant(const std::string& name,
@@ -91,62 +79,51 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     v1::RemoveTenantRequest request;
     request.set_name(name);
     if (expected) request.set_expected(expected->value());
-    return calls_->Change<v1::RemoveTenantResponse>("/carillon.v1.ClusterService/RemoveTenant",
-                                                    request);
+    return calls_->Change(request);
   }
 
   StatusOr<StateVersion> CreateKey(const WriteKeyHash& hash, const WriteKeyRecord& key) override {
     v1::CreateKeyRequest request;
     *request.mutable_key() = ToMessage(hash, key);
-    return calls_->Change<v1::CreateKeyResponse>("/carillon.v1.ClusterService/CreateKey", request);
+    return calls_->Change(request);
   }
 
   StatusOr<StateVersion> RevokeKey(const std::string& id, bool forget) override {
     v1::RevokeKeyRequest request;
     request.set_id(id);
     request.set_forget(forget);
-    return calls_->Change<v1::RevokeKeyResponse>("/carillon.v1.ClusterService/RevokeKey", request);
+    return calls_->Change(request);
   }
 
   StatusOr<StateVersion> Stage(const RingChange& change) override {
     v1::StageChangeRequest request;
     *request.mutable_change() = ToMessage(change);
-    return calls_->Change<v1::StageChangeResponse>("/carillon.v1.ClusterService/StageChange",
-                                                   request);
+    return calls_->Change(request);
   }
 
-  StatusOr<StateVersion> ClearStaged() override {
-    return calls_->Change<v1::ClearStagedResponse>("/carillon.v1.ClusterService/ClearStaged",
-                                                   v1::ClearStagedRequest());
-  }
+  StatusOr<StateVersion> ClearStaged() override { return calls_->Change(v1::ClearStagedRequest()); }
 
   StatusOr<PlannedChange> Plan(bool look, bool accept_loss) override {
     v1::PlanChangesRequest request;
     request.set_look(look);
     request.set_accept_loss(accept_loss);
-    ASSIGN_OR_RETURN(const auto response, calls_->AskOnce<v1::PlanChangesResponse>(
-                                              "/carillon.v1.ClusterService/PlanChanges", request));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     return FromMessage(response);
   }
 
   StatusOr<StateVersion> Commit(const std::string& plan_id) override {
     v1::CommitPlanRequest request;
     request.set_plan_id(plan_id);
-    return calls_->Change<v1::CommitPlanResponse>("/carillon.v1.ClusterService/CommitPlan",
-                                                  request);
+    return calls_->Change(request);
   }
 
   StatusOr<StateVersion> Pause(bool pause) override {
     v1::PauseMovesRequest request;
     request.set_pause(pause);
-    return calls_->Change<v1::PauseMovesResponse>("/carillon.v1.ClusterService/PauseMoves",
-                                                  request);
+    return calls_->Change(request);
   }
 
-  StatusOr<StateVersion> AbortMoves() override {
-    return calls_->Change<v1::AbortMovesResponse>("/carillon.v1.ClusterService/AbortMoves",
-                                                  v1::AbortMovesRequest());
-  }
+  StatusOr<StateVersion> AbortMoves() override { return calls_->Change(v1::AbortMovesRequest()); }
 
   StatusOr<StateVersion> CloseBucket(const std::string& name) override {
     return RemoveBucket(name, /*finish=*/false);
@@ -156,15 +133,13 @@ class GrpcClusterAdmin final : public ClusterAdmin {
   }
 
   StatusOr<StateVersion> FinishUpgrade() override {
-    return calls_->Change<v1::FinishUpgradeResponse>("/carillon.v1.ClusterService/FinishUpgrade",
-                                                     v1::FinishUpgradeRequest());
+    return calls_->Change(v1::FinishUpgradeRequest());
   }
 
   StatusOr<Recovered> ForceRecover(const std::vector<std::string>& survivors) override {
     v1::ForceRecoverRequest request;
     for (const std::string& survivor : survivors) request.add_survivors(survivor);
-    ASSIGN_OR_RETURN(const auto response, calls_->AskOnce<v1::ForceRecoverResponse>(
-                                              "/carillon.v1.ClusterService/ForceRecover", request));
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     Recovered recovered{.version = StateVersion(response.state_version()),
                         .generation = response.generation(),
                         .lost = {}};
@@ -179,9 +154,7 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     v1::RemoveBucketRequest request;
     request.set_name(name);
     request.set_finish(finish);
-    ASSIGN_OR_RETURN(const auto response, calls_->Ask<v1::RemoveBucketResponse>(
-                                              "/carillon.v1.ClusterService/RemoveBucket", request));
-    return StateVersion(response.state_version());
+    return calls_->Change(request);
   }
 
   const std::unique_ptr<AdminCalls> calls_;

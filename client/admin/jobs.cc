@@ -4,8 +4,6 @@
 #include <thread>
 #include <utility>
 
-#include "client/admin/admin_calls.h"
-
 namespace carillon {
 
 StatusOr<std::unique_ptr<Jobs>> Jobs::Connect(ClientOptions options) {
@@ -19,34 +17,8 @@ Jobs::Jobs(Duration patience, std::unique_ptr<AdminCalls> calls)
 
 Jobs::~Jobs() = default;
 
-StatusOr<v1::StartDeletionResponse> Jobs::StartDeletion(const v1::StartDeletionRequest& request) {
-  constexpr const char* kMethod = "/carillon.v1.JobService/StartDeletion";
-  return request.dry_run() ? calls_->Ask<v1::StartDeletionResponse>(kMethod, request)
-                           : calls_->AskOnce<v1::StartDeletionResponse>(kMethod, request);
-}
-
-StatusOr<v1::StartBucketRemovalResponse> Jobs::StartBucketRemoval(const std::string& bucket,
-                                                                  bool dry_run) {
-  constexpr const char* kMethod = "/carillon.v1.JobService/StartBucketRemoval";
-  v1::StartBucketRemovalRequest request;
-  request.set_name(bucket);
-  request.set_dry_run(dry_run);
-  return dry_run ? calls_->Ask<v1::StartBucketRemovalResponse>(kMethod, request)
-                 : calls_->AskOnce<v1::StartBucketRemovalResponse>(kMethod, request);
-}
-
-StatusOr<std::vector<v1::Job>> Jobs::List() {
-  ASSIGN_OR_RETURN(
-      const auto response,
-      calls_->Ask<v1::ListJobsResponse>("/carillon.v1.JobService/ListJobs", v1::ListJobsRequest()));
-  return std::vector(response.jobs().begin(), response.jobs().end());
-}
-
 StatusOr<v1::Job> Jobs::Find(const std::string& name) {
-  v1::GetJobRequest request;
-  request.set_name(name);
-  ASSIGN_OR_RETURN(const auto response,
-                   calls_->Ask<v1::GetJobResponse>("/carillon.v1.JobService/GetJob", request));
+  ASSIGN_OR_RETURN(const auto response, Call(RequestFor<v1::GetJobRequest>(name)));
   return response.job();
 }
 

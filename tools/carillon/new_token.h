@@ -3,7 +3,8 @@
 #include <string>
 
 #include "base/status.h"
-#include "client/admin/user_admin.h"
+#include "carillon/v1/users.pb.h"
+#include "client/admin/admin_calls.h"
 
 namespace carillon {
 
@@ -16,7 +17,12 @@ struct NewToken {
   StateVersion version;
 };
 // For `user`, good for `seconds` from now on; 0: forever. INVALID_ARGUMENT: a long note.
-StatusOr<NewToken> MakeToken(UserAdmin* admin, const std::string& user, const std::string& note,
+StatusOr<NewToken> MakeToken(AdminCalls* admin, const std::string& user, const std::string& note,
                              std::uint64_t seconds);
+// `id`: the start of the token's hash, in hexadecimal.
+StatusOr<StateVersion> RevokeUserToken(AdminCalls* admin, const std::string& user,
+                                       const std::string& id);
+// As NewToken::id.
+std::string IdOfToken(const v1::Token& token);
 
 }  // namespace carillon

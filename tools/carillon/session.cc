@@ -135,10 +135,10 @@ StatusOr<ClusterAdmin*> Session::admin() {
   return admin_.get();
 }
 
-StatusOr<UserAdmin*> Session::users() {
+StatusOr<AdminCalls*> Session::users() {
   if (users_ != nullptr) return users_.get();
   ASSIGN_OR_RETURN(ClientOptions client_options, MakeAdminOptions());
-  ASSIGN_OR_RETURN(users_, UserAdmin::Connect(std::move(client_options)));
+  ASSIGN_OR_RETURN(users_, AdminCalls::Open(std::move(client_options)));
   return users_.get();
 }
 

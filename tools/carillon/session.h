@@ -6,13 +6,13 @@
 #include "base/ids.h"
 #include "base/model/bucket.h"
 #include "client/admin/cluster_admin.h"
-#include "client/admin/user_admin.h"
 #include "client/client.h"
 #include "tools/carillon/output/output.h"
 
 namespace carillon {
 
 class Accounts;
+class AdminCalls;
 class Catalog;
 class Jobs;
 
@@ -53,7 +53,7 @@ class Session {
   StatusOr<Client*> client();
   // The same for changes of the ring.
   StatusOr<ClusterAdmin*> admin();
-  StatusOr<UserAdmin*> users();
+  StatusOr<AdminCalls*> users();
   // Views, hooks, groups, and exports (client/admin/catalog.h).
   StatusOr<Catalog*> catalog();
   StatusOr<Jobs*> jobs();
@@ -77,7 +77,7 @@ class Session {
   bool patient_ = false;
   std::unique_ptr<Client> client_;
   std::unique_ptr<ClusterAdmin> admin_;
-  std::unique_ptr<UserAdmin> users_;
+  std::shared_ptr<AdminCalls> users_;
   std::shared_ptr<Catalog> catalog_;
   std::shared_ptr<Jobs> jobs_;
   Output out_{1};

@@ -58,8 +58,7 @@ std::optional<Seal> SealOfList(const std::string& bucket, const ChunkKey& second
 Status CheckMayDelete(AdminCalls* admin, const std::string& bucket, const ChunkKey& key) {
   v1::ListCopiesRequest request;
   request.set_bucket(bucket);
-  const auto listed =
-      admin->Ask<v1::ListCopiesResponse>("/carillon.v1.CatalogService/ListCopies", request);
+  const auto listed = admin->Call(request);
   if (listed.status().code() == StatusCode::kUnimplemented) return OkStatus();  // an older node
   RETURN_IF_ERROR(listed.status());
   const std::vector<v1::Copy> copies(listed->copies().begin(), listed->copies().end());
@@ -175,9 +174,7 @@ StatusOr<Response> Gateway::ListKeys(const Request& request) {
 }
 
 StatusOr<Response> Gateway::Preflist(const Request& request) {
-  ASSIGN_OR_RETURN(const auto message, admin_->Ask<v1::GetClusterStateResponse>(
-                                           "/carillon.v1.ClusterService/GetClusterState",
-                                           v1::GetClusterStateRequest()));
+  ASSIGN_OR_RETURN(const auto message, admin_->Call(v1::GetClusterStateRequest()));
   ASSIGN_OR_RETURN(const std::optional<ClusterState> state, FromMessage(message));
   if (!state) return Unavailable("the node has not joined a cluster yet");
   ASSIGN_OR_RETURN(const std::uint32_t n_val, ReplicaCount());

@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "client/admin/admin_calls.h"
 #include "client/admin/cluster_admin.h"
-#include "client/admin/user_admin.h"
 #include "client/client.h"
 #include "net/tls/authority.h"
 
@@ -33,7 +33,7 @@ TEST_F(SecurityTest, NobodyConnectsWithoutTheCertificatesHeNames) {
   constexpr StatusCode kMissing = StatusCode::kFailedPrecondition;
   EXPECT_EQ(Client::Connect(options).status().code(), kMissing);
   EXPECT_EQ(ClusterAdmin::Connect(options).status().code(), kMissing);
-  EXPECT_EQ(UserAdmin::Connect(options).status().code(), kMissing);
+  EXPECT_EQ(AdminCalls::Open(options).status().code(), kMissing);
 }
 
 TEST_F(SecurityTest, NewConnectionsHaveTheCertificatesOfNow) {

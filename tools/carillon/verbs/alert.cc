@@ -98,17 +98,21 @@ Outcome RunAlertCreate(Session* session, const AlertOptions& options) {
   }
   ASSIGN_OR_USAGE(const auto request, AlertRequestOf<v1::CreateAlertRequest>(*session, options));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  const StatusOr<v1::Alert> alert = catalog->CreateAlert(request);
-  if (!alert.ok()) return OutcomeOfRequest(alert.status());
-  for (const std::string& warning : alert->status().warnings()) PrintWarning(warning);
-  if (session->json()) return session->out().Write(MessageJson(*alert) + "\n");
+  const auto created = catalog->Call(request);
+  if (!created.ok()) return OutcomeOfRequest(created.status());
+  const v1::Alert& alert = created->alert();
+  for (const std::string& warning : alert.status().warnings()) PrintWarning(warning);
+  if (session->json()) return session->out().Write(MessageJson(alert) + "\n");
   return session->out().Write(
-      fmt::format("created alert {0}: see carillon alert show {0}\n", alert->name()));
+      fmt::format("created alert {0}: see carillon alert show {0}\n", alert.name()));
 }
 
 Outcome RunAlertList(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const std::vector<v1::Alert> all, catalog->ListAlerts());
+  v1::ListAlertsRequest request;
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  const auto& all = response.alerts();
   if (session->json()) {
     for (const v1::Alert& one : all) RETURN_IF_ERROR(session->out().Write(MessageJson(one) + "\n"));
     return ExitCode::kDone;
@@ -126,7 +130,10 @@ Outcome RunAlertList(Session* session) {
 
 Outcome RunAlertShow(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const v1::Alert alert, catalog->AlertStatus(name));
+  auto request = RequestFor<v1::GetAlertRequest>(name);
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  const v1::Alert& alert = response.alert();
   if (session->json()) return session->out().Write(MessageJson(alert) + "\n");
   const v1::AlertStatus& status = alert.status();
   std::string text;
@@ -163,7 +170,7 @@ Outcome RunAlertShow(Session* session, const std::string& name) {
 Outcome RunAlertTest(Session* session, const AlertOptions& options) {
   ASSIGN_OR_USAGE(const auto request, AlertRequestOf<v1::TestAlertRequest>(*session, options));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  const StatusOr<v1::TestAlertResponse> tested = catalog->TestAlert(request);
+  const StatusOr<v1::TestAlertResponse> tested = catalog->Call(request);
   if (!tested.ok()) return OutcomeOfRequest(tested.status());
   for (const std::string& warning : tested->warnings()) PrintWarning(warning);
   if (!tested->trouble().empty()) PrintWarning(tested->trouble());
@@ -175,7 +182,7 @@ Outcome RunAlertTest(Session* session, const AlertOptions& options) {
 
 Outcome RunAlertRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  RETURN_IF_ERROR(catalog->RemoveAlert(name));
+  RETURN_IF_ERROR(catalog->Call(RequestFor<v1::RemoveAlertRequest>(name)).status());
   return session->out().Write(fmt::format("removed alert {}\n", name));
 }
 

@@ -176,7 +176,9 @@ Status CheckShorterTtl(Session* session, const NamedBucket& bucket, std::uint64_
 void PrintWarningsOfViews(Session* session, const std::string& bucket) {
   const StatusOr<Catalog*> catalog = session->catalog();
   if (!catalog.ok()) return;
-  for (const v1::View& view : (*catalog)->ListViews().value_or(std::vector<v1::View>())) {
+  const auto listed = (*catalog)->Call(v1::ListViewsRequest());
+  if (!listed.ok()) return;
+  for (const v1::View& view : listed->views()) {
     if (view.bucket() != bucket && view.name() != bucket) continue;
     for (const std::string& warning : view.warnings()) PrintError(warning);
   }

@@ -20,7 +20,7 @@ StatusOr<std::uint64_t> CountStoredEvents(Client* client, const std::string& buc
 }
 
 Status RemoveBucketByJob(Jobs* jobs, const std::string& name) {
-  ASSIGN_OR_RETURN(const auto started, jobs->StartBucketRemoval(name, /*dry_run=*/false));
+  ASSIGN_OR_RETURN(const auto started, jobs->Call(RequestFor<v1::StartBucketRemovalRequest>(name)));
   return jobs->Await(started.job(), [](const v1::Job&) {}).status();
 }
 
@@ -28,7 +28,9 @@ Outcome RunBucketRemove(Session* session, const std::string& name, bool yes) {
   RETURN_IF_ERROR(CheckName("bucket", name));
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
-  const auto checked = jobs->StartBucketRemoval(name, /*dry_run=*/true);
+  auto dry_run = RequestFor<v1::StartBucketRemovalRequest>(name);
+  dry_run.set_dry_run(true);
+  const auto checked = jobs->Call(dry_run);
   const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
   RETURN_IF_ERROR(is_older ? CheckUnusedOnOlderNode(session, name) : checked.status());
   ASSIGN_OR_RETURN(const std::uint64_t events, CountStoredEvents(client, name));

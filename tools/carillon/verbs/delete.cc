@@ -209,7 +209,7 @@ StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request,
   const auto counts = [](const v1::Job& job) {
     return RemovedSoFar{job.seconds(), job.chunks(), job.events(), job.stored_bytes()};
   };
-  const auto started = jobs->StartDeletion(MessageOfDeletion(request, false));
+  const auto started = jobs->Call(MessageOfDeletion(request, false));
   if (IsAway(started.status())) {
     return Annotate(started.status(), "the deletion may have started, and is safe to repeat");
   }
@@ -223,7 +223,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   ASSIGN_OR_USAGE(const DeletionRequest request,
                   DeletionOfOptions(session->options.bucket, options));
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
-  const auto checked = jobs->StartDeletion(MessageOfDeletion(request, /*dry_run=*/true));
+  const auto checked = jobs->Call(MessageOfDeletion(request, /*dry_run=*/true));
   const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
   if (!is_older && !checked.ok()) return OutcomeOfRequest(checked.status());
   const std::string range_text = fmt::format("from {} to {}", FormatTime(request.range.first),

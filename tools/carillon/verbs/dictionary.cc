@@ -76,7 +76,9 @@ Status PrintDictionaries(Session* session, const Response& response) {
 
 Outcome RunDictionaryList(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const auto response, catalog->ListDictionaries(session->options.bucket));
+  v1::ListDictionariesRequest request;
+  request.set_bucket(session->options.bucket);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
   return PrintDictionaries(session, response);
 }
 
@@ -84,7 +86,7 @@ Outcome RunDictionaryReplace(Session* session, const DictionaryOptions& options)
   ASSIGN_OR_USAGE(const auto request,
                   DictionaryRequestOf<v1::ReplaceDictionariesRequest>(*session, options));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  const auto response = catalog->ReplaceDictionaries(request);
+  const auto response = catalog->Call(request);
   if (!response.ok()) return OutcomeOfRequest(response.status());
   return PrintDictionaries(session, *response);
 }
@@ -96,7 +98,7 @@ Outcome RunDictionaryRemove(Session* session, const DictionaryOptions& options) 
   request.set_recompress(options.recompress);
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   for (std::uint64_t chunks = 0;;) {
-    const auto response = catalog->RemoveDictionaries(request);
+    const auto response = catalog->Call(request);
     if (!response.ok()) return OutcomeOfRequest(response.status());
     chunks += response->recompressed_chunks();
     if (options.recompress) PrintError(fmt::format("recompressed {}", Counted(chunks, "chunk")));

@@ -101,7 +101,10 @@ Outcome RunGroupList(Session* session) {
 
 Outcome RunGroupShow(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const v1::Group group, catalog->GroupStatus(name));
+  auto request = RequestFor<v1::GetGroupRequest>(name);
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  const v1::Group& group = response.group();
   const v1::GroupStatus& status = group.status();
   if (!group.has_lag()) return Unavailable("group {}: {}", name, status.trouble());
   if (session->json()) return session->out().Write(GroupJson(group));
@@ -138,7 +141,9 @@ Outcome RunReset(Session* session, const ResetOptions& options) {
   if (options.to.empty()) return UsageError(InvalidArgument("--to is missing: --to -1h"));
   ASSIGN_OR_USAGE(const Epoch to, ParseMoment("--to", options.to, Now()));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  RETURN_IF_ERROR(catalog->ResetGroup(options.name, to));
+  auto request = RequestFor<v1::ResetGroupRequest>(options.name);
+  request.set_to(to.value());
+  RETURN_IF_ERROR(catalog->Call(request).status());
   return session->out().Write(
       fmt::format("group {} was reset to {}\n", options.name, FormatTime(to)));
 }

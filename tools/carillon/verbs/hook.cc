@@ -61,16 +61,17 @@ Outcome RunHookCreate(Session* session, const HookOptions& options) {
   if (options.delay == 0) return UsageError(InvalidArgument("--delay must be at least 2s"));
   request.set_delay_seconds(options.delay);
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  const StatusOr<v1::Hook> hook = catalog->CreateHook(request);
-  if (!hook.ok()) return OutcomeOfRequest(hook.status());
-  if (session->json()) return session->out().Write(HookJson(*hook));
+  const auto created = catalog->Call(request);
+  if (!created.ok()) return OutcomeOfRequest(created.status());
+  if (session->json()) return session->out().Write(HookJson(created->hook()));
   return session->out().Write(
-      fmt::format("created hook {}: see carillon hook status\n", hook->name()));
+      fmt::format("created hook {}: see carillon hook status\n", created->hook().name()));
 }
 
 Outcome RunHookList(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const std::vector<v1::Hook> all, catalog->ListHooks(false));
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(v1::ListHooksRequest()));
+  const auto& all = response.hooks();
   if (session->json()) {
     for (const v1::Hook& hook : all) RETURN_IF_ERROR(session->out().Write(HookJson(hook)));
     return ExitCode::kDone;
@@ -87,7 +88,10 @@ Outcome RunHookList(Session* session) {
 
 Outcome RunHookStatus(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const std::vector<v1::Hook> all, catalog->ListHooks(true));
+  v1::ListHooksRequest request;
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  const auto& all = response.hooks();
   std::string warnings;
   JsonWriter json;
   json.BeginArray();
@@ -127,7 +131,10 @@ Outcome RunReplay(Session* session, const ReplayOptions& options) {
   ASSIGN_OR_USAGE(const Epoch first, ParseMoment("--from", options.from, now));
   ASSIGN_OR_USAGE(const Epoch limit, ParseMoment("--to", options.to, now, Edge::kLimit));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  const Status replayed = catalog->ReplayHook(options.name, {.first = first, .limit = limit});
+  auto request = RequestFor<v1::ReplayHookRequest>(options.name);
+  request.set_from(first.value());
+  request.set_to(limit.value());
+  const Status replayed = catalog->Call(request).status();
   if (!replayed.ok()) return OutcomeOfRequest(replayed);
   return session->out().Write(fmt::format("hook {} will replay {} seconds\n", options.name,
                                           FormatCount(limit.value() - first.value())));
@@ -135,7 +142,7 @@ Outcome RunReplay(Session* session, const ReplayOptions& options) {
 
 Outcome RunHookRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  RETURN_IF_ERROR(catalog->RemoveHook(name));
+  RETURN_IF_ERROR(catalog->Call(RequestFor<v1::RemoveHookRequest>(name)).status());
   return session->out().Write(fmt::format("removed hook {}\n", name));
 }
 

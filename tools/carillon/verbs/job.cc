@@ -57,16 +57,16 @@ Status ExplainOlderNode(const Status& status) {
 
 Outcome RunJobList(Session* session) {
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
-  const StatusOr<std::vector<v1::Job>> all = jobs->List();
+  const auto all = jobs->Call(v1::ListJobsRequest());
   RETURN_IF_ERROR(ExplainOlderNode(all.status()));
   if (session->json()) {
-    for (const v1::Job& job : *all) RETURN_IF_ERROR(session->out().Write(JobJson(job)));
+    for (const v1::Job& job : all->jobs()) RETURN_IF_ERROR(session->out().Write(JobJson(job)));
     return ExitCode::kDone;
   }
-  if (all->empty()) return session->out().Write("no jobs\n");
+  if (all->jobs().empty()) return session->out().Write("no jobs\n");
   Table table(
       {{"job"}, {"kind"}, {"bucket"}, {"started"}, {"state"}, {"deleted", Table::Align::kRight}});
-  for (const v1::Job& job : *all) {
+  for (const v1::Job& job : all->jobs()) {
     table.Add({job.name(), job.kind(), job.bucket(), FormatTime(Epoch(job.created_at())),
                StateOfJob(job), FormatCount(job.events())});
   }

@@ -44,12 +44,12 @@ std::string HostForTokenNote() {
 }
 
 // Whose it is, the ring knows: to whoever is no admin it shows only him.
-Status EndToken(UserAdmin* admin, const std::string& token) {
+Status EndToken(AdminCalls* admin, const std::string& token) {
   const std::string id = KeyIdOf(HashOfToken(token));
-  ASSIGN_OR_RETURN(const auto users, admin->Users());
-  for (const auto& [name, listed] : users) {
-    for (const auto& [hash, record] : listed.user.tokens) {
-      if (KeyIdOf(hash) == id) return admin->RevokeToken(name, id).status();
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  for (const v1::User& user : listed.users()) {
+    for (const v1::Token& one : user.tokens()) {
+      if (IdOfToken(one) == id) return RevokeUserToken(admin, user.name(), id).status();
     }
   }
   return OkStatus();  // it has ended
@@ -59,9 +59,9 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
   ASSIGN_OR_USAGE(const std::uint64_t seconds, ParseTtl(options.expires));
   session->options.user = options.name;
   ASSIGN_OR_USAGE(Login login, session->MakeLogin());
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  ASSIGN_OR_RETURN(const auto users, admin->Users());
-  if (users.empty()) {
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  if (listed.users().empty()) {
     return FailedPrecondition("this cluster has no users: no login is needed");
   }
   ASSIGN_OR_RETURN(
@@ -72,7 +72,7 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
   ASSIGN_OR_RETURN(profile.endpoints, ParseEndpoints(session->options.endpoint));
   const std::optional<Profile>& old = session->profile();  // as it was read
   if (const Status written = WriteProfile(profile); !written.ok()) {
-    (void)admin->RevokeToken(options.name, made.id);  // nobody has it
+    (void)RevokeUserToken(admin, options.name, made.id);  // nobody has it
     return written;
   }
   if (old && !old->login.token.empty() && old->endpoints == profile.endpoints) {
@@ -87,8 +87,8 @@ Outcome RunLogout(Session* session) {
   const std::optional<Profile>& profile = session->profile();
   if (!profile) return NotFound("there is no profile {}", ProfilePath());
   if (!profile->login.token.empty()) {
-    ASSIGN_OR_RETURN(
-        auto admin, UserAdmin::Connect({.endpoints = profile->endpoints, .login = profile->login}));
+    ASSIGN_OR_RETURN(auto admin,
+                     AdminCalls::Open({.endpoints = profile->endpoints, .login = profile->login}));
     const Status ended = EndToken(admin.get(), profile->login.token);
     const bool is_over = ended.code() == StatusCode::kUnauthenticated;
     if (!ended.ok() && !is_over) return Annotate(ended, "the token is still valid");

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <memory>
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
+#include "ring/state/user_section.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/password_input.h"
@@ -46,6 +48,24 @@ struct RightOptions {
   }
 };
 
+constexpr std::pair<v1::Right, Right> kRightsOfMessages[] = {{v1::RIGHT_READ, Right::kRead},
+                                                             {v1::RIGHT_WRITE, Right::kWrite},
+                                                             {v1::RIGHT_ADMIN, Right::kAdmin}};
+
+void AddGrants(const Grants& grants, google::protobuf::RepeatedPtrField<v1::Grant>* messages) {
+  for (const auto& [bucket, rights] : grants) {
+    v1::Grant* const grant = messages->Add();
+    grant->set_bucket(bucket);
+    for (const auto& [number, right] : kRightsOfMessages) {
+      if ((rights & RightsOf(right)) != 0) grant->add_rights(number);
+    }
+  }
+}
+
+bool HasRight(const v1::Grant& grant, v1::Right right) {
+  return std::find(grant.rights().begin(), grant.rights().end(), right) != grant.rights().end();
+}
+
 struct UserOptions {
   std::string name;
   RightOptions rights;
@@ -77,13 +97,16 @@ Outcome PrintUserChange(Session* session, const std::string& what, StateVersion 
 
 Outcome RunUserCreate(Session* session, const UserOptions& options) {
   User user{.grants = options.rights.ToGrants()};
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  ASSIGN_OR_RETURN(const auto users, admin->Users());  // finds an endpoint that answers
-  const bool is_first = users.empty();
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  const bool is_first = listed.users().empty();
   if (is_first && user.grants.empty()) user.grants[kEveryBucket] = RightsOf(Right::kAdmin);
   if (const Status good = CheckUser(options.name, user); !good.ok()) return UsageError(good);
-  ASSIGN_OR_USAGE(user.password, PasswordText(options));
-  ASSIGN_OR_RETURN(const StateVersion version, admin->Create(options.name, user));
+  v1::CreateUserRequest request;
+  request.mutable_user()->set_name(options.name);
+  ASSIGN_OR_USAGE(*request.mutable_user()->mutable_password(), PasswordText(options));
+  AddGrants(user.grants, request.mutable_user()->mutable_grants());
+  ASSIGN_OR_RETURN(const StateVersion version, admin->Change(request));
   std::string text = fmt::format("created {}", options.name);
   if (is_first) {
     text += ", an admin of everything. From now on every request to this cluster needs a login";
@@ -94,10 +117,8 @@ Outcome RunUserCreate(Session* session, const UserOptions& options) {
   return PrintUserChange(session, text, version);
 }
 
-using ChangeRights = StatusOr<StateVersion> (UserAdmin::*)(const std::string&, const Grants&);
-
-Outcome RunRights(Session* session, const UserOptions& options, ChangeRights change,
-                  const std::string& said) {
+template <typename Request>
+Outcome RunRights(Session* session, const UserOptions& options, const std::string& said) {
   const Grants grants = options.rights.ToGrants();
   if (grants.empty()) {
     return UsageError(InvalidArgument("name a right: --read, --write, or --admin BUCKET"));
@@ -105,25 +126,32 @@ Outcome RunRights(Session* session, const UserOptions& options, ChangeRights cha
   for (const auto& [bucket, rights] : grants) {
     if (const Status good = CheckGrant(bucket, rights); !good.ok()) return UsageError(good);
   }
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  RETURN_IF_ERROR(admin->Users().status());  // finds an endpoint that answers
-  ASSIGN_OR_RETURN(const StateVersion version, (admin->*change)(options.name, grants));
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  RETURN_IF_ERROR(admin->Call(v1::ListUsersRequest()).status());  // finds an endpoint that answers
+  auto request = RequestFor<Request>(options.name);
+  AddGrants(grants, request.mutable_grants());
+  ASSIGN_OR_RETURN(const StateVersion version, admin->Change(request));
   return PrintUserChange(session, said, version);
 }
 
 Outcome RunUserRemove(Session* session, const std::string& name) {
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  RETURN_IF_ERROR(admin->Users().status());  // finds an endpoint that answers
-  ASSIGN_OR_RETURN(const StateVersion version, admin->Remove(name));
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  RETURN_IF_ERROR(admin->Call(v1::ListUsersRequest()).status());  // finds an endpoint that answers
+  ASSIGN_OR_RETURN(const StateVersion version,
+                   admin->Change(RequestFor<v1::RemoveUserRequest>(name)));
   return PrintUserChange(session, fmt::format("removed {} and its tokens", name), version);
 }
 
 Outcome RunPassword(Session* session, const UserOptions& options) {
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  ASSIGN_OR_RETURN(const auto users, admin->Users());
-  if (!users.contains(options.name)) return NotFound("no user '{}'", options.name);
-  ASSIGN_OR_USAGE(const std::string password, PasswordText(options));
-  ASSIGN_OR_RETURN(const StateVersion version, admin->SetPassword(options.name, password));
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  const auto is_named = [&](const v1::User& user) { return user.name() == options.name; };
+  if (std::none_of(listed.users().begin(), listed.users().end(), is_named)) {
+    return NotFound("no user '{}'", options.name);
+  }
+  auto request = RequestFor<v1::SetPasswordRequest>(options.name);
+  ASSIGN_OR_USAGE(*request.mutable_password(), PasswordText(options));
+  ASSIGN_OR_RETURN(const StateVersion version, admin->Change(request));
   return PrintUserChange(
       session, options.no_password ? "password login is disabled" : "changed the password",
       version);
@@ -132,14 +160,14 @@ Outcome RunPassword(Session* session, const UserOptions& options) {
 Outcome RunToken(Session* session, const TokenOptions& options) {
   ASSIGN_OR_USAGE(const std::uint64_t seconds, ParseTtl(options.expires));
   if (const Status good = CheckToken({.note = options.note}); !good.ok()) return UsageError(good);
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  RETURN_IF_ERROR(admin->Users().status());  // finds an endpoint that answers
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  RETURN_IF_ERROR(admin->Call(v1::ListUsersRequest()).status());  // finds an endpoint that answers
   if (!options.revoke.empty()) {
     // Whoever has only the token that leaked can end it by that.
     const std::string id = options.revoke.starts_with(kTokenPrefix)
                                ? HexOf(HashOfToken(options.revoke))
                                : options.revoke;
-    ASSIGN_OR_RETURN(const StateVersion version, admin->RevokeToken(options.name, id));
+    ASSIGN_OR_RETURN(const StateVersion version, RevokeUserToken(admin, options.name, id));
     return PrintUserChange(session, "revoked", version);
   }
   ASSIGN_OR_RETURN(const NewToken made, MakeToken(admin, options.name, options.note, seconds));
@@ -157,46 +185,47 @@ Outcome RunToken(Session* session, const TokenOptions& options) {
   return OkStatus();
 }
 
-std::string BucketsWith(const User& user, Right right) {
+std::string BucketsWith(const v1::User& user, v1::Right right) {
   std::string text;
-  for (const auto& [bucket, rights] : user.grants) {
-    if ((rights & RightsOf(right)) != 0) text += (text.empty() ? "" : " ") + bucket;
+  for (const v1::Grant& grant : user.grants()) {
+    if (HasRight(grant, right)) text += (text.empty() ? "" : " ") + grant.bucket();
   }
   return text;
 }
 
-void WriteUserJson(const std::string& name, const ListedUser& listed, JsonWriter* json) {
-  json->BeginObject().Field("name", name).Key("has_password").Bool(listed.has_password);
+void WriteUserJson(const v1::User& user, JsonWriter* json) {
+  json->BeginObject().Field("name", user.name()).Key("has_password").Bool(user.has_password());
   json->Key("grants").BeginObject();
-  for (const auto& [bucket, rights] : listed.user.grants) {
-    json->Key(bucket).BeginArray();
-    for (const Right right : {Right::kRead, Right::kWrite, Right::kAdmin}) {
-      if ((rights & RightsOf(right)) != 0) json->Text(ToString(right));
+  for (const v1::Grant& grant : user.grants()) {
+    json->Key(grant.bucket()).BeginArray();
+    for (const auto& [number, right] : kRightsOfMessages) {
+      if (HasRight(grant, number)) json->Text(ToString(right));
     }
     json->EndArray();
   }
   json->EndObject().Key("tokens").BeginArray();
-  for (const auto& [hash, token] : listed.user.tokens) {
-    json->BeginObject().Field("id", KeyIdOf(hash)).Field("note", token.note);
-    json->Field("created", token.created).Field("expires", token.expires).EndObject();
+  for (const v1::Token& token : user.tokens()) {
+    json->BeginObject().Field("id", IdOfToken(token)).Field("note", token.note());
+    json->Field("created", token.created()).Field("expires", token.expires()).EndObject();
   }
   json->EndArray().EndObject();
 }
 
-std::string TokensText(const User& user) {
+std::string TokensText(const v1::User& user) {
   std::string text;
-  for (const auto& [hash, token] : user.tokens) {
-    const bool is_over = token.expires != 0 && token.expires <= Now().value();
-    text += fmt::format("{}{}{}{}", text.empty() ? "" : ", ", KeyIdOf(hash),
-                        token.note.empty() ? "" : " " + token.note, is_over ? " (expired)" : "");
+  for (const v1::Token& token : user.tokens()) {
+    const bool is_over = token.expires() != 0 && token.expires() <= Now().value();
+    text +=
+        fmt::format("{}{}{}{}", text.empty() ? "" : ", ", IdOfToken(token),
+                    token.note().empty() ? "" : " " + token.note(), is_over ? " (expired)" : "");
   }
   return text;
 }
 
 Outcome RunUserList(Session* session) {
-  ASSIGN_OR_RETURN(UserAdmin* const admin, session->users());
-  ASSIGN_OR_RETURN(const auto users, admin->Users());
-  if (users.empty() && !session->json()) {
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  if (listed.users().empty() && !session->json()) {
     return session->out().Write(
         "no users: anyone who can reach the cluster has full access (create a user: carillon user "
         "create NAME)\n");
@@ -204,11 +233,11 @@ Outcome RunUserList(Session* session) {
   Table table({{"user"}, {"reads"}, {"writes"}, {"admin of"}, {"password"}, {"tokens"}});
   JsonWriter json;
   json.BeginArray();
-  for (const auto& [name, listed] : users) {
-    WriteUserJson(name, listed, &json);
-    table.Add({name, BucketsWith(listed.user, Right::kRead),
-               BucketsWith(listed.user, Right::kWrite), BucketsWith(listed.user, Right::kAdmin),
-               listed.has_password ? "yes" : "no", TokensText(listed.user)});
+  for (const v1::User& user : listed.users()) {
+    WriteUserJson(user, &json);
+    table.Add({user.name(), BucketsWith(user, v1::RIGHT_READ), BucketsWith(user, v1::RIGHT_WRITE),
+               BucketsWith(user, v1::RIGHT_ADMIN), user.has_password() ? "yes" : "no",
+               TokensText(user)});
   }
   return session->out().Write(session->json() ? json.EndArray().Take() + "\n" : table.Render());
 }
@@ -247,7 +276,7 @@ void AddGrantAndRevoke(Command* user, Session* session) {
                                 "  carillon user grant ann --admin '*'"});
   verb.Positional("NAME", &grant->name, "the user");
   AddRights(&verb, &grant->rights);
-  verb.OnRun([=] { return RunRights(session, *grant, &UserAdmin::Grant, "granted"); });
+  verb.OnRun([=] { return RunRights<v1::GrantRightsRequest>(session, *grant, "granted"); });
 
   auto revoke = std::make_shared<UserOptions>();
   Command take = user->AddVerb({"revoke", "", "Revoke rights from a user",
@@ -255,7 +284,7 @@ void AddGrantAndRevoke(Command* user, Session* session) {
                                 "  carillon user revoke bob --write shop"});
   take.Positional("NAME", &revoke->name, "the user");
   AddRights(&take, &revoke->rights);
-  take.OnRun([=] { return RunRights(session, *revoke, &UserAdmin::Revoke, "revoked"); });
+  take.OnRun([=] { return RunRights<v1::RevokeRightsRequest>(session, *revoke, "revoked"); });
 }
 
 void AddPasswordAndToken(Command* user, Session* session) {

@@ -78,7 +78,8 @@ std::string TtlText(const v1::View& view) {
 
 Outcome RunViewList(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const std::vector<v1::View> all, catalog->ListViews());
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(v1::ListViewsRequest()));
+  const auto& all = response.views();
   if (session->json()) {
     for (const v1::View& view : all) RETURN_IF_ERROR(session->out().Write(ViewJson(view)));
     return ExitCode::kDone;
@@ -98,7 +99,10 @@ std::string KeptText(const v1::ViewRows& kept) {
 
 Outcome RunViewShow(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const v1::View view, catalog->ViewStatus(name));
+  auto request = RequestFor<v1::GetViewRequest>(name);
+  request.set_status(true);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  const v1::View& view = response.view();
   PrintWarnings(view);
   const v1::ViewRows& kept = view.kept();
   if (session->json()) {
@@ -129,7 +133,7 @@ Outcome RunViewRemove(Session* session, const std::string& name, bool yes) {
       return Cancelled("nothing was removed");
     }
   }
-  RETURN_IF_ERROR(catalog->RemoveView(name));
+  RETURN_IF_ERROR(catalog->Call(RequestFor<v1::RemoveViewRequest>(name)).status());
   if (session->json()) return session->out().Write(fmt::format("{{\"removed\":\"{}\"}}\n", name));
   return session->out().Write(fmt::format("removed view {}; its events stay\n", name));
 }
