@@ -10,6 +10,7 @@
 #include "feed/dictionaries.h"
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
+#include "feed/jobs/deletion_leftovers.h"
 #include "ring/changes/bucket_change.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/bucket_rules.h"
@@ -126,6 +127,29 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(BucketStore* store,
   return warnings;
 }
 
+// Both searches together get 2 s, beside the 4 s of FindUnknownFields: a client's attempt has 10 s.
+std::vector<std::string> FindLeftovers(const CatalogCall& call, const DeletionRequest& request) {
+  if (!call.run_query) return {};
+  const Clock& clock = call.store()->clock();
+  QueryCaller caller = QueryCallerOf(call);
+  caller.is_cancelled = [&clock, end = clock.Now() + std::chrono::seconds(2)] {
+    return clock.Now() >= end;
+  };
+  const auto search = [&](const std::string& select) -> StatusOr<std::vector<EventsOfDc>> {
+    const StatusOr<QueryRows> rows = call.run_query(select, {}, caller);
+    if (!rows.ok() && caller.is_cancelled()) {
+      return DeadlineExceeded("it takes too long here; carillon delete shows the matches");
+    }
+    RETURN_IF_ERROR(rows.status());
+    std::vector<EventsOfDc> found;
+    for (const std::vector<sql::Value>& row : rows->result.rows) {
+      found.push_back({std::string(row[0].text), row[1].integer, row[2].integer});
+    }
+    return found;
+  };
+  return WarningsOfLeftovers(request, search);
+}
+
 StatusOr<Job> SubmitRemoval(CatalogHost* host, const std::string& bucket) {
   // The job never closes a bucket: by the time it runs, a new one may have the name.
   const Status closed = host->CloseBucket(bucket);
@@ -170,6 +194,7 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
     for (const std::string& warning : FindUnknownFields(call, select))
       response->add_warnings(warning);
   }
+  for (const std::string& warning : FindLeftovers(call, deletion)) response->add_warnings(warning);
   if (request.dry_run()) return OkStatus();
   ASSIGN_OR_RETURN(const Job job, call.host->jobs()->Submit({.request = std::move(deletion)}));
   FillJob(job, response->mutable_job());

@@ -75,6 +75,20 @@ class DeleteTest(support.NodeTest):
             self.assertEqual(re.findall(b"leaves[^,]*", done.stderr), warnings)
             self.assertIn(b"deleted 1 event", done.stdout)
 
+    def test_the_node_names_the_matches_that_stay(self):
+        self.cli("load", self.path, "--dc", "ams")
+        events = "".join(json.dumps({"timestamp": self.first + offset, "type": kind, "n": 1})
+                         + "\n" for offset in (0, 390) for kind in ("WEB", "other"))
+        self.assert_done(self.node.cli("load", "-", stdin=events.encode()))
+        body = {"from": "-1h", "to": "now", "where": "n < 3", "type": "WEB,API", "dry_run": True}
+        for more, expected in (({}, ["leaves 1 matching event"]),
+                               ({"to": "now+10m"}, []),
+                               ({"dc": "ams"}, ["leaves 1 matching event in dc 1"]),
+                               ({"dc": "1", "to": "now+10m", "dry_run": False},
+                                ["leaves 3 matching events in dc ams"])):
+            answer = self.http(200, "POST", "/v1/buckets/events/delete", {**body, **more})
+            self.assertEqual(re.findall("leaves[^,\n]*", "\n".join(answer["warnings"])), expected)
+
     def test_events_go_and_come_back_once(self):
         self.cli("load", self.path)
         before = self.cli("--format", "json", "seconds", *self.range).stdout

@@ -8,6 +8,7 @@
 #include "base/time/backoff.h"
 #include "client/admin/jobs.h"
 #include "feed/jobs/deletion_check.h"
+#include "feed/jobs/deletion_leftovers.h"
 #include "query/events/event_filter.h"
 #include "query/functions/warnings.h"
 #include "tools/carillon/event_question.h"
@@ -83,32 +84,17 @@ StatusOr<Content> LookAtEvents(Client* client, const RangeQuery& range, const st
   return content;
 }
 
-// A person is erased dc by dc if some are replicated, and a writer may have used another by
-// mistake.
-void WarnOfOtherDcs(Client* client, RangeQuery range, const std::string& where) {
-  const std::string dc = std::exchange(range.filter.dc, "");
-  SqlQuestion question = AskEvents("dc, count(*)", range, where);
-  question.sql += fmt::format(" AND dc <> '{}' GROUP BY dc ORDER BY dc", dc);  // a checked name
-  const StatusOr<SqlAnswer> answer = client->Query(question);
-  if (!answer.ok()) return PrintWarning("cannot search the other dcs: " + Explain(answer.status()));
-  for (const std::vector<SqlValue>& row : answer->rows) {
-    PrintWarning(fmt::format("--dc {} leaves {} in dc {}", dc,
-                             Counted(static_cast<std::uint64_t>(row[1].integer), "matching event"),
-                             row[0].text));
-  }
-}
-
-// `--to now` reads as "all so far", but leaves out this second, and what fast clocks have dated.
-void WarnOfLaterEvents(Client* client, RangeQuery range, const std::string& where) {
-  constexpr std::uint64_t kMostFutureSeconds = 86'400;  // that a node can be set to accept
-  range.range = {range.range.limit, Epoch(range.range.limit.value() + kMostFutureSeconds + 60)};
-  const StatusOr<SqlAnswer> answer = client->Query(AskEvents("count(*), max(epoch)", range, where));
-  if (!answer.ok()) return PrintWarning("cannot search after --to: " + Explain(answer.status()));
-  if (answer->rows.empty() || answer->rows[0][0].integer == 0) return;
-  const std::vector<SqlValue>& row = answer->rows[0];
-  PrintWarning(fmt::format("--to now leaves {}, dated up to {}: give a later --to",
-                           Counted(static_cast<std::uint64_t>(row[0].integer), "matching event"),
-                           FormatTime(Epoch(static_cast<std::uint64_t>(row[1].integer)))));
+// The node searches too, but only for a short time, and not if it is of version 0.3.0.
+void WarnOfLeftovers(Client* client, const DeletionRequest& request) {
+  const auto search = [client](const std::string& select) -> StatusOr<std::vector<EventsOfDc>> {
+    ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query({.sql = select}));
+    std::vector<EventsOfDc> found;
+    for (const std::vector<SqlValue>& row : answer.rows) {
+      found.push_back({row[0].text, row[1].integer, row[2].integer});
+    }
+    return found;
+  };
+  for (const std::string& warning : WarningsOfLeftovers(request, search)) PrintWarning(warning);
 }
 
 std::string DeletionTable(const Content& content, const OfType& all) {
@@ -194,12 +180,7 @@ StatusOr<std::optional<std::uint64_t>> ShowDeletion(Session* session,
   if (content.empty() && request.where) {
     PrintError("no event meets the condition. A misspelt field is null: see carillon types");
   }
-  if (request.where && request.filter.dc) {
-    WarnOfOtherDcs(client, {request.bucket, request.range, filter}, *request.where);
-  }
-  if (request.where && WallTime(std::chrono::seconds(request.range.limit.value())) == request.now) {
-    WarnOfLaterEvents(client, {request.bucket, request.range, filter}, *request.where);
-  }
+  WarnOfLeftovers(client, request);
   hint.Give(client, request.bucket, request.range);
   return content.empty() ? std::nullopt : std::optional(all.events);
 }
@@ -232,7 +213,9 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
                    ShowDeletion(session, request, range_text));
   if (checked.ok()) {
     for (const std::string& warning : checked->warnings()) {
-      if (!warning.starts_with(sql::kUnknownField)) PrintError(warning);  // the preview has them
+      const bool is_in_preview =
+          warning.starts_with(sql::kUnknownField) || warning.starts_with(kLeftoverWarning);
+      if (!is_in_preview) PrintError(warning);
     }
   } else {
     PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "feed/jobs/deletion.h"
+
+// Finds events that meet the condition of a deletion, but lie outside its dc or its range. Pure.
+namespace carillon {
+
+// One row of a search.
+struct EventsOfDc {
+  std::string dc;
+  std::int64_t events = 0;
+  std::int64_t last_second = 0;
+};
+// Runs a SELECT whose three columns are those of EventsOfDc.
+using SearchEvents = std::function<StatusOr<std::vector<EventsOfDc>>(const std::string& select)>;
+
+inline constexpr std::string_view kLeftoverWarning = "the deletion ";  // begins each warning
+
+// Warns of matches in other dcs if the request names a dc, and of later matches if its range ends
+// now. A search that fails gives a warning too. A request without a condition has no warnings.
+// Requires: CheckDeletion accepts `request`.
+std::vector<std::string> WarningsOfLeftovers(const DeletionRequest& request,
+                                             const SearchEvents& search);
+
+}  // namespace carillon
