@@ -64,7 +64,8 @@ void SetBucket(const AdminCall& call, const v1::SetBucketRequest& request,
                v1::SetBucketResponse* response) {
   const auto change = FromProto(request.bucket().properties());
   if (!change.ok()) return call.Finish(change.status());
-  const auto done = [=](const Answer& answer, const std::vector<std::string>& /*warnings*/) {
+  const auto done = [=](const Answer& answer, std::vector<std::string> warnings) {
+    call.rpc.Warn(std::move(warnings));
     AnswerBucket(call, answer, response);
   };
   call.admin.SetBucket(request.bucket().name(), *change, done);

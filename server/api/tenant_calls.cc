@@ -3,6 +3,7 @@
 
 #include "ring/changes/tenant_change.h"
 #include "server/api/admin_call.h"
+#include "server/catalog/bucket_rules.h"
 
 namespace carillon {
 namespace {
@@ -74,6 +75,7 @@ void ListTenants(const AdminCall& call, const v1::ListTenantsRequest& request,
 
 void SetTenant(const AdminCall& call, const v1::SetTenantRequest& request,
                v1::SetTenantResponse* response) {
+  call.rpc.Warn(WarningsOfTenantDocument(request.tenant().document()));
   const auto change = [request](const ClusterState& state) {
     const v1::Tenant& tenant = request.tenant();
     return WithTenantSet(state, tenant.name(), tenant.document(), ExpectedOf(request));

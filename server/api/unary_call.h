@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
@@ -53,6 +54,23 @@ class UnaryCall {
 
   // When the caller must have its answer, so that it arrives before he gives up; nullopt: never.
   std::optional<Instant> AnswerBy() const { return answer_by_; }
+
+  // Adds a trailer `carillon-warning` for each of the first warnings. Call it once, before Finish.
+  // A trailer holds only printable ASCII, and clients fail a call with 8 KiB of trailers.
+  void Warn(std::vector<std::string> warnings) const {
+    constexpr std::size_t kMaxWarnings = 8;
+    constexpr std::size_t kMaxWarningBytes = 500;
+    if (warnings.size() > kMaxWarnings) {
+      warnings[kMaxWarnings - 1] =
+          fmt::format("{} more warnings", warnings.size() - kMaxWarnings + 1);
+      warnings.resize(kMaxWarnings);
+    }
+    const auto is_unprintable = [](char c) { return c < ' ' || c > '~'; };
+    for (std::string& warning : warnings) {
+      std::ranges::replace_if(warning, is_unprintable, '?');
+      context_->AddTrailingMetadata("carillon-warning", warning.substr(0, kMaxWarningBytes));
+    }
+  }
 
   // `note`: what the call has changed, for the audit log.
   grpc::ServerUnaryReactor* Finish(const Status& status, const std::string& note = {}) const {

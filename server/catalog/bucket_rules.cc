@@ -149,4 +149,15 @@ Status CheckBucketChange(BucketStore* store, const std::string& bucket,
                             PurposeOfSystemBucket(bucket));
 }
 
+std::vector<std::string> WarningsOfTenantDocument(const std::string& document) {
+  if (document.size() > kMaxTenantDocumentBytes) return {};  // WithTenantSet refuses it
+  try {
+    (void)toml::parse(document);  // only its errors matter
+  } catch (const toml::parse_error& error) {
+    return {fmt::format("collectors will ignore the document, which is not TOML: line {}: {}",
+                        error.source().begin.line, error.description())};
+  }
+  return {};
+}
+
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "feed/bucket_store.h"
 #include "ring/state/tenant_section.h"
@@ -28,5 +29,9 @@ Status RemoveFinishedExports(BucketStore* store, const std::string& bucket);
 // FAILED_PRECONDITION: the change would damage a system bucket. Waits only if the bucket's name is
 // reserved (IsSystemBucket).
 Status CheckBucketChange(BucketStore* store, const std::string& bucket, const BucketChange& change);
+
+// Warns if a tenant's document is no TOML, so that its buckets are unknown. Only collectors know
+// all its keys, and check them. Pure.
+std::vector<std::string> WarningsOfTenantDocument(const std::string& document);
 
 }  // namespace carillon

@@ -21,26 +21,35 @@ Answer AnswerOfStatus(const Status& status, StateVersion version = {}) {
   return answer;
 }
 
-// The change is made, so a catalog that is busy only costs the warnings.
-void WarnOfViews(const NodeAdmin& admin, const std::string& bucket,
-                 std::function<void(std::vector<std::string>)> done) {
-  const auto warnings = std::make_shared<std::vector<std::string>>();
-  const auto read = [bucket, warnings](const CatalogCall& call) {
-    *warnings = ViewWarningsOf(call, bucket);
-    return OkStatus();
-  };
-  admin.catalog->Run(admin.caller, read,
-                     [warnings, done = std::move(done)](const Status&) { done(*warnings); });
+// Empty: the ttl keeps as much as `before` did. A ttl of 0 keeps everything.
+std::string WarningOfShorterTtl(const std::string& bucket, std::uint64_t before,
+                                std::uint64_t ttl) {
+  if (ttl == 0 || (before != 0 && before <= ttl)) return "";
+  return fmt::format("bucket {} now hides its events that are older than {}; its ttl was {}",
+                     bucket, FormatTtl(ttl), FormatTtl(before));
 }
 
 void ChangeCheckedBucket(const NodeAdmin& admin, const std::string& name,
                          const BucketChange& change, NodeAdmin::DoneWithWarnings done) {
-  const bool may_harm_views =
-      admin.catalog != nullptr && IsTooShortForViews(change.ttl_seconds.value_or(0));
+  const std::uint64_t ttl = change.ttl_seconds.value_or(0);
+  const SharedState state = admin.node->state();
+  const BucketProperties* const before = state->FindBucket(name);
+  const std::string shorter =
+      before == nullptr ? "" : WarningOfShorterTtl(name, before->ttl_seconds, ttl);
   const auto warn = [=, done = std::move(done)](const Answer& answer) {
     if (!answer.status.ok()) return done(answer, {});
-    if (!may_harm_views) return done(answer, {});
-    WarnOfViews(admin, name, std::bind_front(done, answer));
+    const auto warnings = std::make_shared<std::vector<std::string>>();
+    const auto ask_views = [=](const CatalogCall& call) {
+      *warnings = ViewWarningsOf(call, name);
+      return OkStatus();
+    };
+    // The change is made, so a busy catalog only costs the warnings of views.
+    const auto finish = [=](const Status& /*asked*/) {
+      if (!shorter.empty()) warnings->push_back(shorter);
+      done(answer, *warnings);
+    };
+    if (admin.catalog == nullptr || !IsTooShortForViews(ttl)) return finish(OkStatus());
+    admin.catalog->Run(admin.caller, ask_views, finish);
   };
   admin.Ask(SetBucketInput{.name = name, .change = change, .deadline = admin.deadline}, warn);
 }

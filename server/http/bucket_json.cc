@@ -32,22 +32,26 @@ Status ReadSize(std::string_view name, simdjson::dom::element value, std::option
   return OkStatus();
 }
 
-Status ReadTtl(simdjson::dom::element value, BucketChange* change) {
+Status ReadTtl(simdjson::dom::element value, BucketChange* change, std::string* warning) {
+  constexpr std::uint64_t kHour = 3600;  // a number from here on is surely meant as seconds
   if (change->ttl_seconds) return InvalidArgument("member 'ttl' is given twice");
-  std::uint64_t seconds = 0;
-  if (value.get(seconds) == simdjson::SUCCESS) {
-    ASSIGN_OR_RETURN(change->ttl_seconds, ParseTtl(fmt::format("{}", seconds)));
-    return OkStatus();
+  std::string text;
+  if (std::uint64_t seconds = 0; value.get(seconds) == simdjson::SUCCESS) {
+    text = std::to_string(seconds);
+  } else {
+    ASSIGN_OR_RETURN(text, JsonText("ttl", value));
   }
-  ASSIGN_OR_RETURN(const std::string_view text, JsonText("ttl", value));
   ASSIGN_OR_RETURN(change->ttl_seconds, ParseTtl(text));
+  const bool has_unit = text.find_first_not_of("0123456789") != std::string::npos;
+  if (!has_unit && *change->ttl_seconds < kHour && warning != nullptr) {
+    *warning = fmt::format("ttl {0} means {0} seconds: name the unit, as in 30d or 36h", text);
+  }
   return OkStatus();
 }
 
 Status ReadMember(std::string_view name, simdjson::dom::element value, BucketChange* change) {
   if (name == "n_val") return ReadNumber(name, value, &change->n_val);
   if (name == "w") return ReadNumber(name, value, &change->w);
-  if (name == "ttl") return ReadTtl(value, change);
   if (name == "max_chunk_bytes") return ReadSize(name, value, &change->max_chunk_bytes);
   if (name == "quota_bytes_per_second") {
     return ReadSize(name, value, &change->quota_bytes_per_second);
@@ -69,11 +73,11 @@ std::string BucketJson(std::string_view name, const BucketProperties& properties
                      properties.max_chunk_bytes, properties.quota_bytes_per_second);
 }
 
-StatusOr<BucketChange> ParseBucketJson(ByteSpan body) {
+StatusOr<BucketChange> ParseBucketJson(ByteSpan body, std::string* warning) {
   BucketChange change;
   if (body.empty()) return change;
   RETURN_IF_ERROR(ForEachMember(body, [&](std::string_view name, simdjson::dom::element value) {
-    return ReadMember(name, value, &change);
+    return name == "ttl" ? ReadTtl(value, &change, warning) : ReadMember(name, value, &change);
   }));
   return change;
 }

@@ -15,6 +15,7 @@ std::string BucketJson(std::string_view name, const BucketProperties& properties
 
 // Reads any of those members but the name; an empty body changes nothing. ttl is "8d", "forever",
 // or a number of seconds. INVALID_ARGUMENT names the member: unknown, twice, or of a wrong kind.
-StatusOr<BucketChange> ParseBucketJson(ByteSpan body);
+// `warning`, unless it is null, is set if a short ttl has no unit.
+StatusOr<BucketChange> ParseBucketJson(ByteSpan body, std::string* warning = nullptr);
 
 }  // namespace carillon

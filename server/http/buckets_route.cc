@@ -59,19 +59,22 @@ void HandlePutBucket(const RouteContext& context, HttpRequest request, Reply rep
   if (const Status name = CheckName("bucket", request.parameter); !name.ok()) {
     return reply(Problem(name));
   }
-  const auto change = ParseBucketJson(request.body);
+  std::string unit_warning;
+  const auto change = ParseBucketJson(request.body, &unit_warning);
   if (!change.ok()) return reply(Problem(change.status()));
+  const auto respond = [=](int status, const Answer& answer, std::vector<std::string> warnings) {
+    if (!unit_warning.empty()) warnings.push_back(unit_warning);
+    reply(BucketResponse(answer, status, std::move(warnings)));
+  };
   const NodeAdmin admin = AdminOf(context, request);
   const auto set = [=, name = request.parameter] {
-    admin.SetBucket(name, *change, [=](const Answer& answer, std::vector<std::string> warnings) {
-      reply(BucketResponse(answer, 200, std::move(warnings)));
-    });
+    admin.SetBucket(name, *change, std::bind_front(respond, 200));
   };
   if (admin.node->state()->FindBucket(request.parameter) != nullptr) return set();
   admin.CreateBucket(request.parameter, *change, [=](const Answer& answer) {
     // Somebody else may create it first: then it is changed.
     if (answer.status.code() == StatusCode::kAlreadyExists) return set();
-    reply(BucketResponse(answer, 201, {}));
+    respond(201, answer, {});
   });
 }
 

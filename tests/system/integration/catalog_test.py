@@ -111,6 +111,20 @@ class CatalogTest(support.NodeTest):
         self.assertIn("view pages", warnings[0])
         self.assertEqual(self.cli("bucket", "set", "shop", "--ttl", "2h").stderr, b"")
 
+    def test_a_ttl_that_is_shorter_or_has_no_unit_gets_a_warning(self):
+        def warnings(status, bucket, ttl):
+            return self.http(status, "PUT", f"/v1/buckets/{bucket}", {"ttl": ttl}).get("warnings")
+
+        self.assertIsNone(warnings(200, "shop", "forever"))
+        self.assertEqual(warnings(200, "shop", "3d"), [
+            "bucket shop now hides its events that are older than 3d; its ttl was forever"])
+        for ttl in ("3d", 4 * 86400):
+            self.assertIsNone(warnings(200, "shop", ttl))
+        for status, ttl in ((201, 30), (200, "30")):
+            self.assertEqual(warnings(status, "new", ttl),
+                             ["ttl 30 means 30 seconds: name the unit, as in 30d or 36h"])
+        self.assertIsNone(warnings(200, "new", "30s"))
+
     def test_nobody_needs_a_right_on_a_system_bucket(self):
         self.cli("--bucket", "shop", "load", "--time", int(time.time()) - 60, "-",
                  stdin=b'{"type":"WEB","n":7}')

@@ -199,6 +199,35 @@ class ClientTest(support.NodeTest):
             where = self.node.output("ring", "where", key, "--bucket", bucket, "--format", "json")
             self.assertEqual(json.loads(where)["partition"], int(of_64))
 
+    def test_changes_of_buckets_and_tenants_have_warnings_in_trailers(self):
+        pool = whole_protos()
+
+        def warnings(method, **fields):
+            request = message_factory.MessageFactory(pool).GetPrototype(
+                pool.FindMessageTypeByName(f"carillon.v1.{method}Request"))(**fields)
+            with grpc.insecure_channel(self.node.grpc, [("grpc.enable_http_proxy", 0)]) as channel:
+                send = channel.unary_unary(f"/carillon.v1.ClusterService/{method}")
+                _, call = send.with_call(request.SerializeToString())
+            return [text for key, text in call.trailing_metadata() if key == "carillon-warning"]
+
+        def set_ttl(seconds):
+            return warnings("SetBucket",
+                            bucket={"name": "events", "properties": {"ttl_seconds": seconds}})
+
+        self.assertEqual(warnings("SetTenant", tenant={"name": "a", "document": "[quota]"}), [])
+        for document in ("[quota", "é = 1"):
+            warning, = warnings("SetTenant", tenant={"name": "a", "document": document})
+            self.assertIn("not TOML: line 1", warning)
+        self.assertEqual(set_ttl(30 * 86400), [])
+        self.assertRegex("".join(set_ttl(86400)), "^bucket events now hides .* 1d; its ttl was 30d")
+        for number in range(9):
+            self.assert_done(self.node.cli(
+                "view", "create", f"v{number}",
+                "SELECT date_trunc('hour', time) AS t, count(*) AS n FROM events GROUP BY t"))
+        *of_views, last = set_ttl(3600)
+        self.assertEqual((len(of_views), last), (7, "3 more warnings"))
+        self.assertIn("view v0 may lose its rows", of_views[0])
+
     def test_a_stale_ring_and_a_wrong_commit_have_one_code_and_two_reasons(self):
         pool = whole_protos()
         make = message_factory.MessageFactory(pool).GetPrototype(
