@@ -41,7 +41,8 @@ if(HELP2MAN)
     DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
 endif()
 
-install(TARGETS carillond carillon RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT node)
+install(TARGETS carillond carillon carillon-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR}
+  COMPONENT node)
 install(TARGETS carillon-collector RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT collector)
 
 # Units name the programs by their whole paths.
@@ -142,7 +143,8 @@ endfunction()
 debian_package(node carillon database
   "distributed event store: node and command line
 Keeps what happened, by the second, in append-only segments, replicated over
-the nodes of a ring. Holds carillond, carillon, and a service for a node.")
+the nodes of a ring. Holds carillond, carillon, carillon-bench, and a service
+for a node.")
 debian_package(collector carillon-collector net
   "collector of single events for Carillon
 Takes events of browsers, phones, servers, and shippers in their own formats,

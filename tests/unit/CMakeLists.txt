@@ -53,6 +53,7 @@ unit_test(collector/tail tests_sim_support rapidcheck -Wl,--wrap=statx,--wrap=pr
 unit_test(collector/tenant rapidcheck)
 unit_test(collector/user_agent)
 unit_test(collector tests_sim_support)
+unit_test(tools/bench)
 unit_test(tools/carillon)
 unit_test(tools/riak)
 unit_test(tools/postgres tools_postgres_rows query)

@@ -221,6 +221,7 @@ CommandParser::Parsed CommandParser::Parse(std::vector<std::string> arguments) {
     arguments.back() = "--help";
   }
   shared_->selected = nullptr;
+  arguments_ = arguments;
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());  // as CLI11 takes them
   try {
     app_->parse(std::move(reversed));

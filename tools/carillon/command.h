@@ -111,10 +111,13 @@ class CommandParser {
   Parsed Parse(std::vector<std::string> arguments);
   // After Parse: whether the command line has this general option, such as "--bucket".
   bool IsGiven(const std::string& name) const;
+  // After Parse: the arguments that it has parsed.
+  const std::vector<std::string>& arguments() const { return arguments_; }
 
  private:
   std::unique_ptr<CLI::App> app_;
   std::unique_ptr<Command::Shared> shared_;
+  std::vector<std::string> arguments_;
 };
 
 }  // namespace carillon

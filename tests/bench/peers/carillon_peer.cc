@@ -6,9 +6,9 @@
 #include "client/client.h"
 #include "tests/bench/peers/peer.h"
 #include "tests/bench/peers/server_process.h"
-#include "tools/carillon/bench/child_node.h"
-#include "tools/carillon/bench/local_cluster.h"
-#include "tools/carillon/bench/second_load.h"
+#include "tools/bench/local_cluster.h"
+#include "tools/bench/second_load.h"
+#include "tools/carillon/child_node.h"
 
 namespace carillon {
 namespace {

@@ -11,8 +11,8 @@
 
 #include "tests/bench/peers/report.h"
 #include "tests/bench/peers/workloads.h"
-#include "tools/carillon/bench/benches.h"
-#include "tools/carillon/bench/child_node.h"
+#include "tools/bench/benches.h"
+#include "tools/carillon/child_node.h"
 
 namespace carillon {
 namespace {

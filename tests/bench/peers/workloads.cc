@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "base/time/clock.h"
 #include "tests/bench/peers/server_process.h"
-#include "tools/carillon/bench/benches.h"
-#include "tools/carillon/bench/latency_histogram.h"
+#include "tools/bench/benches.h"
+#include "tools/bench/latency_histogram.h"
 
 namespace carillon {
 namespace {

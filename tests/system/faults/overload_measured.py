@@ -30,7 +30,7 @@ LEAST_GOODPUT = 0.95
 WINDOW = 3  # seconds; of these the middle one counts
 PATIENCE_SECONDS = 5  # of a caller: what cannot begin by then is not asked for any more
 KEYS = 1000  # that reads choose from
-PUT, GET = 0, 2  # as tools/carillon/bench/ring_loads.h counts
+PUT, GET = 0, 2  # as tools/bench/ring_loads.h counts
 # Of gets so little: callers are threads, and thousands of them do half of what 64 can on two cores,
 # so that a load of 0.7 is too much for its own process, whatever the nodes do.
 STEADY = {PUT: 0.7, GET: 0.4}

@@ -12,7 +12,7 @@ import time
 from harness import cluster, support
 
 BUCKET = "bench-n3-w0-always"
-PUT, GET = 0, 2  # as tools/carillon/bench/ring_loads.h counts
+PUT, GET = 0, 2  # as tools/bench/ring_loads.h counts
 AT_ONCE = 1000
 END_SECONDS = 60  # after its time is up
 
@@ -42,7 +42,7 @@ class RingLoads:
 
 
 def order(**fields):
-    """What `carillon bench --load` is told (tools/carillon/bench/load_order.h)."""
+    """What `carillon bench --load` is told (tools/bench/load_order.h)."""
     return " ".join(f"{name}={value}" for name, value in fields.items())
 
 
@@ -66,7 +66,7 @@ def late(result, first, limit):
 
 
 def p99(histograms):
-    """In ms, of histograms as tools/carillon/bench/latency_histogram.h encodes them."""
+    """In ms, of histograms as tools/bench/latency_histogram.h encodes them."""
     counts = collections.Counter()
     for text in histograms:
         for bucket in filter(None, text.partition(";")[0].split(",")):

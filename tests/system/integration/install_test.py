@@ -42,6 +42,8 @@ class InstallTest(support.NodeTest):
 
     def test_programs_services_and_pages_are_where_they_belong(self):
         self.assertIn("carillond ", run(self.path("bin/carillond"), "--version"))
+        self.assertIn("memcpy", run(self.path("bin/carillon"), "bench", "--only", "machine",
+                                    "--seconds", "1"))
         run("bash", "-n", self.path("share/bash-completion/completions/carillon"))
         run(self.path("bin/carillond"), "--config", self.path("etc/carillon/carillond.toml"),
             "--check-config")

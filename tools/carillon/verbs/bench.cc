@@ -1,11 +1,14 @@
+#include "tools/carillon/verbs/bench.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
 #include <memory>
 
-#include "base/text/json_writer.h"
-#include "base/text/units.h"
-#include "tools/carillon/bench/benches.h"
-#include "tools/carillon/bench/ring_bench.h"
-#include "tools/carillon/output/table.h"
-#include "tools/carillon/verbs/bench_verbs.h"
+#include "base/model/chunk_info.h"
+#include "tools/carillon/child_node.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -26,120 +29,259 @@ const VerbText kBenchText = {
         "ratio: MB/s against the calibration before it. CPU s/GB: of both ends together.",
 };
 
-struct Options {
-  std::string directory = "/var/tmp";
-  std::uint64_t seconds = 3;
-  std::string only = "all";
-  std::uint64_t chunks = 10'000'000;
-  std::string load;
+struct Text {
+  const char* name;
+  const char* description;
+  const char* examples;
 };
 
-std::string InJson(const std::vector<Measurement>& measurements) {
-  JsonWriter json;
-  json.BeginArray();
-  for (const Measurement& one : measurements) {
-    json.BeginObject()
-        .Field("workload", one.name)
-        .Field("value_bytes", one.value_bytes)
-        .Field("outstanding", one.outstanding)
-        .Field("operations", one.operations);
-    json.Key("seconds").Decimal(one.seconds);
-    json.Key("operations_per_second").Decimal(one.operations_per_second());
-    json.Key("mb_per_second").Decimal(one.mb_per_second());
-    json.Key("p50_ms").Decimal(one.p50_ms);
-    json.Key("p99_ms").Decimal(one.p99_ms);
-    json.Key("max_ms").Decimal(one.max_ms);
-    json.Key("cpu_seconds_per_gb").Decimal(one.cpu_seconds_per_gb());
-    json.Key("server_cpu_seconds").Decimal(one.server_cpu_seconds);
-    json.Key("client_cpu_seconds").Decimal(one.client_cpu_seconds);
-    json.Key("calibration_mb_per_second");
-    if (one.baseline_mb_per_second > 0) {
-      json.Decimal(one.baseline_mb_per_second).Key("ratio").Decimal(one.ratio());
-    } else {
-      json.Null();
+constexpr Text kTexts[] = {
+    {"put", "Chunks of one size, each to a key of its own",
+     "  carillon bench put --local 3\n"
+     "  carillon bench put --local 1 --n-val 1 --size 4000 --connections 64"},
+    {"second", "A logger's seconds: chunks in parallel, then the commit",
+     "  carillon bench second --local 3 --chunks 200 --rate 5 --connections 4"},
+    {"get", "Chunks at random", "  carillon bench get --local 3 --n-val 1 --keys 2000"},
+    {"range", "A dashboard: ranges of seconds, in order",
+     "  carillon bench range --local 3 --range-seconds 60 --chunks 200 --connections 1"},
+    {"tail", "How soon another client has read what was committed",
+     "  carillon bench tail --local 3 --rate 10 --chunks 10"},
+    {"mixed", "Loggers at a rate while dashboards read ranges",
+     "  carillon bench mixed --local 3 --rate 2 --chunks 100 --readers 2"},
+};
+
+constexpr char kAllExamples[] =
+    "\n\nWithout --local it loads the cluster of --endpoint, in buckets of its own whose names "
+    "begin\n"
+    "with bench-; they keep what was stored for three hours. With --rate latencies count from "
+    "when\n"
+    "an operation was due, so a cluster that stands still is seen as its users see it. The CPU of\n"
+    "the nodes, and bytes between them, are the nodes' own counters.";
+
+struct Options {
+  RingBenchOptions bench;
+  std::uint64_t n_val = 3;
+  std::uint64_t w = 0;
+  std::string sync = "always";
+  std::string per_second;
+};
+
+Status Check(Options* options) {
+  RingBenchOptions& bench = options->bench;
+  ASSIGN_OR_RETURN(bench.sync, ParseSyncMode(options->sync));
+  bench.n_val = static_cast<std::uint32_t>(options->n_val);
+  bench.w = static_cast<std::uint32_t>(options->w);
+  RETURN_IF_ERROR(Validate(BucketProperties{.n_val = bench.n_val, .w = bench.w}));
+  if (!options->per_second.empty()) {
+    char* end = nullptr;
+    bench.per_second = std::strtod(options->per_second.c_str(), &end);
+    if (*end != '\0' || !(bench.per_second > 0)) return InvalidArgument("--rate: a number above 0");
+  }
+  if (bench.workload == "tail" && bench.per_second == 0) bench.per_second = 10;
+  if (bench.at_once == 0 || bench.processes == 0 || bench.chunks == 0 || bench.range_seconds == 0 ||
+      bench.keys == 0 || bench.seconds == 0) {
+    return InvalidArgument("a count of 0");
+  }
+  if (bench.value_bytes == 0 || bench.value_bytes > kMaxChunkBytesLimit) {
+    return InvalidArgument("--size: 1 to {} bytes", kMaxChunkBytesLimit);
+  }
+  if (bench.chunks > kMaxChunksPerCommit) {
+    return InvalidArgument("--chunks: at most {}", kMaxChunksPerCommit);
+  }
+  return OkStatus();
+}
+
+void AddWorkload(Command* bench, const BenchRunner& run, const Text& text) {
+  auto options = std::make_shared<Options>();
+  const std::string name = text.name;
+  options->bench.workload = name;
+  if (name == "range") options->bench.at_once = 1;
+  if (name == "second") options->bench.at_once = 4;
+  if (name == "tail" || name == "mixed") options->bench.chunks = 20;
+  if (name == "mixed") options->bench.range_seconds = 20;
+  RingBenchOptions* to = &options->bench;
+  Command verb =
+      bench->AddVerb({name, "", text.description, std::string(text.examples) + kAllExamples});
+  verb.Value("--local", &to->local, "a temporary cluster of so many nodes, on this machine");
+  verb.Size("--size", &to->value_bytes, "bytes of a chunk: 4000, 100k, 8MiB");
+  verb.Value("--n-val", &options->n_val, "homes of a chunk");
+  verb.Value("--w", &options->w, "acknowledgements wanted; 0: a majority of them");
+  verb.Choice("--sync", &options->sync, {"always", "interval", "os"}, "of the bucket");
+  verb.Value("--connections", &to->at_once, "operations at once, in each process");
+  verb.Value("--processes", &to->processes, "processes that make the load");
+  verb.TimeSpan("--seconds,--duration", &to->seconds, "how long");
+  verb.Value("--rate", &options->per_second,
+             "operations due a second, in all (as fast as it goes)");
+  verb.Value("--runs", &to->runs, "measure so often; the median counts");
+  verb.Value("--touch-memory", &to->touch_gb,
+             "GB to write to before each run: where a host hands out memory late");
+  verb.Flag("--drop-caches", &to->drop_caches,
+            "empty the page cache of the machine before each run: as root");
+  verb.Value("--dir", &to->directory, "the disk for --local, and to calibrate by");
+  if (name != "put" && name != "get") verb.Value("--chunks", &to->chunks, "of a second");
+  if (name == "range" || name == "mixed") {
+    verb.TimeSpan("--range-seconds", &to->range_seconds, "seconds of a range");
+  }
+  if (name == "get") verb.Value("--keys", &to->keys, "stored before, to choose from");
+  if (name == "mixed") verb.Value("--readers", &to->readers, "ranges read at once");
+  verb.OnRun([=] {
+    const Status valid = Check(options.get());
+    return valid.ok() ? run(*to) : UsageError(valid);
+  });
+}
+
+void AddBenchWorkloads(Command* bench, const BenchRunner& run) {
+  for (const Text& text : kTexts) AddWorkload(bench, run, text);
+  auto options = std::make_shared<BenchReportOptions>();
+  Command verb = bench->AddVerb({"report", "", "A page of plots from runs in JSON",
+                                 "  carillon bench put --local 3 --format json > put.json\n"
+                                 "  carillon bench report put.json --output put.html"});
+  verb.Positionals("FILE", &options->files, "what --format json printed");
+  verb.Value("--output", &options->output, "the page");
+  verb.OnRun([=] { return run(*options); });
+}
+
+void AddBenchQuery(Command* bench, const BenchRunner& run) {
+  auto options = std::make_shared<QueryBenchOptions>();
+  Command verb = bench->AddVerb(
+      {"query", "", "Compare SQL queries with DuckDB and ClickHouse on the same events",
+       "  carillon bench query --events 2000000 --parts closed\n\n"
+       "Starts its own nodes on loopback. ClickHouse takes part if `node` finds the npm package\n"
+       "chdb (see NODE_PATH), and DuckDB if `duckdb` is on PATH. Each program loads the events of\n"
+       "a web shop into its own format: ClickHouse into a JSON column, DuckDB into a typed table.\n"
+       "They answer by turns, and their answers must agree. A ratio is Carillon's CPU time\n"
+       "divided by the other program's. The parts are:\n\n"
+       "  closed    17 queries of two hours that are over\n"
+       "  arriving  the same queries of the current hour, with half the events and more arriving\n"
+       "  week      3 queries of a quiet week, with 15 % of the events\n"
+       "  writes    loads into Carillon, alone and beside a query each second"});
+  verb.Value("--events", &options->events, "number of events, each about 550 bytes");
+  verb.Value("--users", &options->users, "number of users; 0: one for 14 events");
+  verb.Value("--parts", &options->parts, "the parts to run, separated by commas");
+  verb.Value("--local", &options->nodes, "number of nodes");
+  verb.Value("--dir", &options->directory, "directory for temporary data");
+  verb.OnRun([=]() -> Outcome {
+    if (options->events == 0 || options->nodes == 0) {
+      return UsageError(InvalidArgument("--events and --local must be at least 1"));
     }
-    json.EndObject();
-  }
-  json.EndArray();
-  return json.Take() + "\n";
+    return run(*options);
+  });
 }
 
-std::string InTable(const std::vector<Measurement>& measurements) {
-  Table table({{"workload"},
-               {"bytes", kRight},
-               {"at once", kRight},
-               {"per second", kRight},
-               {"MB/s", kRight},
-               {"ratio", kRight},
-               {"p50 ms", kRight},
-               {"p99 ms", kRight},
-               {"CPU s/GB", kRight}});
-  for (const Measurement& one : measurements) {
-    table.Add({one.name, FormatCount(one.value_bytes), FormatCount(one.outstanding),
-               FormatCount(static_cast<std::uint64_t>(one.operations_per_second())),
-               fmt::format("{:.0f}", one.mb_per_second()),
-               one.ratio() > 0 ? fmt::format("{:.2f}", one.ratio()) : "",
-               one.p50_ms > 0 ? fmt::format("{:.2f}", one.p50_ms) : "",
-               one.p99_ms > 0 ? fmt::format("{:.2f}", one.p99_ms) : "",
-               fmt::format("{:.2f}", one.cpu_seconds_per_gb())});
+const VerbText kBenchSteadyText = {
+    .name = "steady",
+    .group = "",
+    .description = "Run a logger, readers, and followers at once on an old store that expires",
+    .examples =
+        "  carillon bench steady --tls --seconds 10m\n"
+        "  carillon bench steady --local 1 --chunks 20000000 --seconds 30\n\n"
+        "Starts its own nodes on loopback, and gives them a history of 200 chunks a second.\n"
+        "A logger then writes 200 chunks at the end of each second, while old segments expire.\n"
+        "Each reader reads every new second and an older one. A dashboard, a view, and a consumer\n"
+        "group run beside them. Times of puts, commits, and new seconds count from the second's\n"
+        "end. The disk needs room for --rate times --seconds on each node.",
+};
+
+Status CheckSteadyOptions(const SteadyOptions& options) {
+  if (options.nodes < 1 || options.nodes > 3) return InvalidArgument("--local must be 1, 2, or 3");
+  if (options.seconds < 1 || options.seconds > 86400) {
+    return InvalidArgument("--seconds must be between 1s and 1d");
   }
-  return table.Render();
+  if (options.bytes_per_second < 1000 || options.bytes_per_second > 1'000'000'000) {
+    return InvalidArgument("--rate must be between 1k and 1G");
+  }
+  if (options.readers > 100) return InvalidArgument("--readers must be at most 100");
+  if (options.chunks > 1'000'000'000) return InvalidArgument("--chunks must be at most 1000000000");
+  if (options.expire_every_seconds < 1 || options.expire_every_seconds > 120) {
+    return InvalidArgument("--expire-every must be between 1s and 2m");
+  }
+  const std::uint64_t chunks = options.expire_every_seconds * kSteadyChunksPerSecond;
+  if (options.segment_bytes < chunks || options.segment_bytes > chunks * 500'000) {
+    return InvalidArgument("--segment-size must give each of its {} chunks 1 to 500,000 bytes",
+                           chunks);
+  }
+  return OkStatus();
 }
 
-Outcome RunMany(Session* session, const BenchOptions& bench, std::uint64_t chunks) {
-  ASSIGN_OR_RETURN(const ManyResult result, RunManyBench(bench, chunks));
-  if (session->json()) {
-    JsonWriter json;
-    json.BeginObject().Field("chunks", result.chunks);
-    json.Key("fill_seconds").Decimal(result.fill_seconds);
-    json.Key("start_seconds").Decimal(result.start_seconds);
-    json.Key("get_milliseconds").Decimal(result.get_milliseconds);
-    json.Key("reads_per_get").Decimal(result.reads_per_get);
-    json.Key("split_seconds").Decimal(result.split_seconds);
-    json.Field("rss_bytes", result.rss_bytes).Field("anonymous_bytes", result.anonymous_bytes);
-    json.EndObject();
-    return session->out().Write(json.Take() + "\n");
-  }
-  return session->out().Write(
-      fmt::format("{} chunks of 200 bytes, filled in {:.1f} s\nstart until it serves: {:.2f} s\n"
-                  "memory: {} resident, {} of it anonymous\nrandom GET: {:.2f} ms, {:.2f} reads\n"
-                  "split of the partitions: {:.1f} s\n",
-                  FormatCount(result.chunks), result.fill_seconds, result.start_seconds,
-                  FormatBytes(result.rss_bytes), FormatBytes(result.anonymous_bytes),
-                  result.get_milliseconds, result.reads_per_get, result.split_seconds));
+void AddBenchSteady(Command* bench, const BenchRunner& run) {
+  auto options = std::make_shared<SteadyOptions>();
+  Command verb = bench->AddVerb(kBenchSteadyText);
+  verb.TimeSpan("--seconds", &options->seconds, "how long the workload runs");
+  verb.Size("--rate", &options->bytes_per_second, "bytes that the logger writes each second");
+  verb.Value("--readers", &options->readers, "number of readers; each reads twice the rate");
+  verb.Flag("--tls", &options->tls, "encrypt all connections");
+  verb.Value("--local", &options->nodes, "number of nodes, 1 to 3; each has all data");
+  verb.Value("--chunks", &options->chunks, "chunks of the history; an hour has 720,000");
+  verb.TimeSpan("--expire-every", &options->expire_every_seconds,
+                "how often a segment expires on each node");
+  verb.Size("--segment-size", &options->segment_bytes, "size of the segments that expire");
+  verb.Value("--dir", &options->directory, "directory for temporary data");
+  verb.OnRun([=]() -> Outcome {
+    if (const Status valid = CheckSteadyOptions(*options); !valid.ok()) return UsageError(valid);
+    return run(*options);
+  });
 }
 
-Outcome RunBench(Session* session, const Options& options) {
-  if (options.only == "echo-server") return ServeEcho();
-  if (!options.load.empty()) {
-    ASSIGN_OR_RETURN(const Login login, session->MakeLogin());
-    return RunOrderedLoad(options.load, login);
+const VerbText kBenchCopyText = {
+    .name = "copy",
+    .group = "",
+    .description = "Measure replication, backup, and restore against a range read",
+    .examples =
+        "  carillon bench copy --bytes 2GB\n\n"
+        "Starts two clusters of one node on loopback. The disk needs room for five times --bytes.\n"
+        "The plain file shows how fast a bare program writes and syncs there. The link is the TCP\n"
+        "payload to and from the source. The second table shows a pass that has nothing to copy.",
+};
+
+Status CheckCopyBenchOptions(const CopyBenchOptions& options) {
+  if (options.chunk_bytes < 1 || options.chunk_bytes > BucketProperties().max_chunk_bytes) {
+    return InvalidArgument("--size must be 1 to {}", BucketProperties().max_chunk_bytes);
   }
-  const BenchOptions bench{.directory = options.directory,
-                           .seconds = static_cast<double>(options.seconds)};
-  if (options.only == "many") return RunMany(session, bench, options.chunks);
-  std::vector<Measurement> measurements;
-  const bool terminal = IsTerminal(2);
-  const Report report = [&](const Measurement& one) {
-    measurements.push_back(one);
-    if (terminal) fmt::print(stderr, "\r\033[K{}: {:.0f} MB/s", one.name, one.mb_per_second());
-  };
-  const std::pair<const char*, Status (*)(const BenchOptions&, const Report&)> parts[] = {
-      {"machine", RunCalibrations},
-      {"log", RunLogBench},
-      {"rpc", RunRpcBench},
-      {"events", RunEventBench}};
-  for (const auto& [name, run] : parts) {
-    if (options.only == "all" || options.only == name) RETURN_IF_ERROR(run(bench, report));
+  if (options.bytes / options.chunk_bytes > 100'000'000) {
+    return InvalidArgument("--bytes must be at most 100,000,000 times --size");
   }
-  if (terminal) fmt::print(stderr, "\r\033[K");
-  return session->out().Write(session->json() ? InJson(measurements) : InTable(measurements));
+  if (options.hours < 10 || options.hours > 100'000) {
+    return InvalidArgument("--hours must be 10 to 100,000");
+  }
+  return OkStatus();
+}
+
+void AddBenchCopy(Command* bench, const BenchRunner& run) {
+  auto options = std::make_shared<CopyBenchOptions>();
+  Command verb = bench->AddVerb(kBenchCopyText);
+  verb.Size("--bytes", &options->bytes, "bytes of all values");
+  verb.Size("--size", &options->chunk_bytes, "bytes of one value");
+  verb.Value("--hours", &options->hours, "stored hours of the larger idle pass");
+  verb.Flag("--drop-caches", &options->drop_caches,
+            "empty the page cache of the machine before each move: as root");
+  verb.Value("--touch-memory", &options->touch_gb,
+             "GB to write to before each move: where a host hands out memory late");
+  verb.Value("--dir", &options->directory, "directory for temporary data");
+  verb.OnRun([=]() -> Outcome {
+    if (const Status valid = CheckCopyBenchOptions(*options); !valid.ok()) return UsageError(valid);
+    return run(*options);
+  });
+}
+
+// Replaces this process, so that signals, output, and the exit code are those of carillon-bench.
+Status ExecuteBenchProgram(std::vector<std::string> arguments) {
+  const std::string program = ProgramDirectory() + "/carillon-bench";
+  arguments.insert(arguments.begin(), kBenchCaller);
+  std::vector<char*> argv;
+  for (std::string& argument : arguments) argv.push_back(argument.data());
+  argv.push_back(nullptr);
+  ::execv(program.c_str(), argv.data());
+  const char* const reason = std::strerror(errno);
+  return FailedPrecondition(
+      "cannot run {}: {}. Install the package carillon, or build the program with "
+      "`cmake --build --preset release --target carillon-bench`",
+      program, reason);
 }
 
 }  // namespace
 
-void AddBench(CommandParser* parser, Session* session) {
-  auto options = std::make_shared<Options>();
+void AddBenchCommands(CommandParser* parser, const BenchRunner& run) {
+  auto options = std::make_shared<PartsBenchOptions>();
   Command verb = parser->root().AddVerb(kBenchText);
   verb.Value("--dir", &options->directory, "temporary data goes here: the disk to measure");
   verb.TimeSpan("--seconds", &options->seconds, "of each measurement");
@@ -149,11 +291,16 @@ void AddBench(CommandParser* parser, Session* session) {
               "serve the bare echo that rpc is compared with");
   verb.Value("--chunks", &options->chunks, "how many chunks `many` makes");
   verb.Value("--load", &options->load, "what a process of a benchmark is told");
-  AddBenchWorkloads(&verb, session);
-  AddBenchQuery(&verb, session);
-  AddBenchSteady(&verb, session);
-  AddBenchCopy(&verb, session);
-  verb.OnRun([=] { return RunBench(session, *options); });
+  AddBenchWorkloads(&verb, run);
+  AddBenchQuery(&verb, run);
+  AddBenchSteady(&verb, run);
+  AddBenchCopy(&verb, run);
+  verb.OnRun([=] { return run(*options); });
+}
+
+void AddBench(CommandParser* parser, Session* /*session*/) {
+  AddBenchCommands(parser,
+                   [=](const BenchRequest&) { return ExecuteBenchProgram(parser->arguments()); });
 }
 
 }  // namespace carillon

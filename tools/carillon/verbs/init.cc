@@ -4,7 +4,7 @@
 #include <cstring>
 #include <memory>
 
-#include "tools/carillon/bench/child_node.h"
+#include "tools/carillon/child_node.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {

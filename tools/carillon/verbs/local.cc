@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "base/text/units.h"
-#include "tools/carillon/bench/child_node.h"
+#include "tools/carillon/child_node.h"
 #include "tools/carillon/one_ring.h"
 #include "tools/carillon/replication_link.h"
 #include "tools/carillon/ring/local_layout.h"

@@ -11,7 +11,7 @@
 
 #include "client/transport/security.h"
 #include "net/login/token.h"
-#include "tools/carillon/bench/child_node.h"
+#include "tools/carillon/child_node.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {

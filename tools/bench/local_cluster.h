@@ -1,0 +1,52 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/client.h"
+#include "tools/carillon/child_node.h"
+
+namespace carillon {
+
+// A ring of child processes on loopback, with data in a temporary directory. All of it goes with
+// this object.
+class LocalCluster {
+ public:
+  struct Options {
+    std::string config = {};  // lines of carillond.toml
+    bool tls = false;         // with certificates of its own
+  };
+
+  // Starts `nodes` of them, in `parent`, and waits until they are one ring (a minute at most).
+  static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes, const std::string& parent,
+                                                       const Options& options);
+  static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes,
+                                                       const std::string& parent) {
+    return Start(nodes, parent, Options());
+  }
+  ~LocalCluster();
+
+  // Stops all nodes and waits for them. Their data stays.
+  void Stop();
+  // Starts them again on the same ports. Returns the longest time that one took until it served.
+  StatusOr<Duration> Restart();
+
+  const std::vector<std::string>& endpoints() const { return endpoints_; }
+  // The endpoints, and the administrator's certificate if there is TLS.
+  ClientOptions connection() const;
+  std::string DataOf(std::size_t node) const;
+  std::vector<int> pids() const;
+
+ private:
+  LocalCluster() = default;
+  Status MakeCertificates(std::size_t nodes) const;
+  Status StartNode(std::size_t node, const std::string& listen);
+
+  std::unique_ptr<TemporaryDirectory> directory_;  // goes after the nodes
+  bool tls_ = false;
+  std::vector<std::unique_ptr<ChildProcess>> nodes_;
+  std::vector<std::string> endpoints_;
+};
+
+}  // namespace carillon

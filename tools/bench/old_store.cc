@@ -1,0 +1,190 @@
+#include "tools/bench/old_store.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <future>
+#include <thread>
+
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "storage/index_key.h"
+#include "tools/bench/benches.h"
+#include "tools/bench/measurement.h"
+#include "tools/bench/stopped_store.h"
+
+namespace carillon {
+namespace {
+
+constexpr std::uint64_t kHistorySegmentSeconds = 30;
+constexpr std::uint64_t kNodeStartSeconds = 3;
+constexpr std::uint64_t kCountedPerSecond = 300'000;  // chunks, by a node's first count
+
+// Seconds whose chunks all have one value.
+struct PastSeconds {
+  std::uint64_t first = 0;
+  std::uint64_t limit = 0;
+  std::uint64_t segment_seconds = 0;
+  std::uint64_t ttl_seconds = 0;
+  SharedBytes value;
+};
+
+std::vector<WriteRequest> WritesOfSecond(Epoch epoch, const PastSeconds& past, std::uint32_t crc) {
+  const Commit commit =
+      SteadySecond(epoch, {.events = 1,
+                           .raw_bytes = past.value.size(),
+                           .value_bytes = static_cast<std::uint32_t>(past.value.size()),
+                           .value_crc = crc});
+  std::vector<WriteRequest> writes;
+  for (const ChunkInfo& chunk : commit.chunks) {
+    writes.push_back(
+        ChunkWriteOf(commit.bucket, chunk.key, past.value, crc, past.ttl_seconds, SyncMode::kOs));
+  }
+  CommitWrite& write = writes.emplace_back().commit.emplace();
+  write.place.ring_position = ManifestPosition(commit.bucket, epoch, commit.dc);
+  write.commit = commit;
+  write.ttl_seconds = past.ttl_seconds;
+  write.sync = SyncMode::kOs;
+  return writes;
+}
+
+// The stores of all nodes.
+class StoppedStores {
+ public:
+  Status Open(const std::vector<std::string>& directories) {
+    for (const std::string& directory : directories) {
+      StoreOptions options;
+      options.segment_bytes = std::uint64_t{16} << 30;
+      options.allocate_bytes = std::uint64_t{4} << 20;
+      options.segment_window_seconds = 0;  // each Maintain closes the segment
+      options.clock_settle = {};
+      ASSIGN_OR_RETURN(stores_.emplace_back(), StoppedStore::Open(directory, options));
+    }
+    return OkStatus();
+  }
+
+  // Runs `work` on all at once, and returns how long that took.
+  StatusOr<Duration> OnEach(const std::function<Status(Store*)>& work) {
+    const Instant began = SystemClock().Now();
+    std::vector<std::future<Status>> results;
+    results.reserve(stores_.size());
+    for (const StoppedStore& stopped : stores_) {
+      results.push_back(std::async(std::launch::async, work, stopped.store.get()));
+    }
+    for (std::future<Status>& result : results) RETURN_IF_ERROR(result.get());
+    return SystemClock().Now() - began;
+  }
+
+  StatusOr<Duration> Write(const PastSeconds& past) {
+    const std::uint32_t crc = Crc32c(past.value.view());
+    return OnEach([&](Store* store) -> Status {
+      for (std::uint64_t second = past.first; second < past.limit; ++second) {
+        for (const auto& outcome : store->Write(0, WritesOfSecond(Epoch(second), past, crc))) {
+          RETURN_IF_ERROR(outcome.status);
+        }
+        const std::uint64_t written = second + 1 - past.first;
+        if (written % past.segment_seconds == 0 || second + 1 == past.limit) store->Maintain(0);
+      }
+      return OkStatus();
+    });
+  }
+
+ private:
+  std::vector<StoppedStore> stores_;
+};
+
+Status EvictSegments(const std::vector<std::string>& directories) {
+  for (const std::string& directory : directories) {
+    const std::string segments = directory + "/segments/";
+    ASSIGN_OR_RETURN(const auto names, MachineFileSystem()->List(segments));
+    for (const std::string& name : names) {
+      ASSIGN_OR_RETURN(const auto file, MachineFileSystem()->OpenReadable(segments + name));
+      file->DropCache();
+    }
+  }
+  return OkStatus();
+}
+
+Status RemoveExpired(Store* store) {
+  while (store->Expire(0)) {
+  }
+  return store->stats().segments_expired > 0 ? OkStatus() : Internal("no segment has expired");
+}
+
+// As a node has done in all those hours.
+Status TallyAllHours(Store* store) {
+  for (std::uint32_t p = 0; p < 1U << store->partition_bits(); ++p) store->TallyHours(0);
+  return OkStatus();
+}
+
+// Hours that are written in a minute leave the indexes work that a node does as it goes.
+void AwaitCompactions() {
+  constexpr double kIdleCpuSeconds = 0.02;
+  for (double before = -1; OwnCpuSeconds() - before > kIdleCpuSeconds;) {
+    before = OwnCpuSeconds();
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  }
+}
+
+}  // namespace
+
+StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
+                                const std::vector<std::string>& directories) {
+  const auto now = [] { return WallSeconds(SystemClock().WallNow()); };
+  StoppedStores stores;
+  RETURN_IF_ERROR(stores.Open(directories));
+  const std::uint64_t span = options.chunks / kSteadyChunksPerSecond;
+  const std::uint64_t began = now();
+  PastSeconds history{.first = began - span,
+                      .limit = began,
+                      .segment_seconds = kHistorySegmentSeconds,
+                      .ttl_seconds = span + (std::uint64_t{30} * 86400),
+                      .value = SharedBytes(EncodeChunkValue("{\"page\":\"home\",\"ms\":1}\n"))};
+  RETURN_IF_ERROR(stores.Write(history).status());
+  RETURN_IF_ERROR(stores.OnEach(TallyAllHours).status());
+
+  // One segment that has expired already shows how long the others take to write, and to remove.
+  const std::uint64_t every = options.expire_every_seconds;
+  const std::uint64_t segments = (options.seconds + every - 1) / every;
+  // The bucket's ttl follows from it, and must not hide the history before that is counted.
+  const std::uint64_t margin = options.seconds + 3600;
+  const std::uint64_t oldest =
+      std::min(history.first, began - (std::uint64_t{3} * 3600)) - (segments * every) - margin;
+  PastSeconds expiring{.first = oldest - every,
+                       .limit = oldest,
+                       .segment_seconds = every,
+                       .ttl_seconds = 1,
+                       .value = SharedBytes(Bytes(RandomBytes(
+                           options.segment_bytes / (every * kSteadyChunksPerSecond), 1)))};
+  ASSIGN_OR_RETURN(const Duration one_segment, stores.Write(expiring));
+  RETURN_IF_ERROR(EvictSegments(directories));
+  OldStore old;
+  const std::uint64_t read_before = ProcNumber(::getpid(), "io", "read_bytes:");
+  ASSIGN_OR_RETURN(old.removal, stores.OnEach(RemoveExpired));
+  old.removal_read_bytes =
+      (ProcNumber(::getpid(), "io", "read_bytes:") - read_before) / options.nodes;
+
+  AwaitCompactions();
+
+  const auto to_write = std::chrono::ceil<std::chrono::seconds>(one_segment * segments * 5 / 4);
+  const std::uint64_t to_start =
+      kNodeStartSeconds + (options.nodes * options.chunks / kCountedPerSecond);
+  const std::uint64_t begins = now() + to_write.count() + to_start;
+  // The first is due half a period after `begins`.
+  old.ttl_seconds = begins - (every / 2) - StoreOptions().expiry_grace_seconds - oldest;
+  expiring.first = oldest;
+  expiring.limit = oldest + (segments * every);
+  expiring.ttl_seconds = old.ttl_seconds;
+  RETURN_IF_ERROR(stores.Write(expiring).status());
+
+  old.load_begins = Epoch(std::max(begins, now() + to_start));
+  old.events = (old.load_begins.value() - history.first) * kSteadyChunksPerSecond;
+  history.first = history.limit;
+  history.limit = old.load_begins.value();
+  RETURN_IF_ERROR(stores.Write(history).status());
+  RETURN_IF_ERROR(stores.OnEach([](Store* store) { return store->Close(); }).status());
+  RETURN_IF_ERROR(EvictSegments(directories));
+  return old;
+}
+
+}  // namespace carillon

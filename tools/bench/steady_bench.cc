@@ -1,0 +1,248 @@
+#include "tools/bench/steady_bench.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/process/log.h"
+#include "base/text/units.h"
+#include "client/admin/cluster_admin.h"
+#include "storage/file_system.h"
+#include "tools/bench/benches.h"
+#include "tools/bench/figures.h"
+#include "tools/bench/local_cluster.h"
+#include "tools/bench/old_store.h"
+#include "tools/bench/steady_load.h"
+
+namespace carillon {
+namespace {
+
+// A node that has run for days has waited for its clock, and has made the column files of its past.
+constexpr char kSteadyConfig[] =
+    "clock_settle_seconds = 0\ncolumns_percent = 0\nmin_free_percent = 0\n";
+constexpr std::uint64_t kHistoryBytesPerChunk = 300;  // log and index
+
+void AddFigure(BenchFigures* figures, std::string key, std::string text, double value,
+               int decimals = 0) {
+  figures->push_back(
+      {.key = std::move(key), .title = std::move(text), .value = value, .decimals = decimals});
+}
+
+void AddCount(BenchFigures* figures, std::string key, std::string text, std::uint64_t count) {
+  AddFigure(figures, std::move(key), std::move(text), static_cast<double>(count));
+}
+
+double InMilliseconds(Duration time) {
+  return std::chrono::duration<double, std::milli>(time).count();
+}
+
+// The segments that expire make room for the logger as it goes.
+Status CheckSteadySpace(const SteadyOptions& options) {
+  const std::uint64_t expiring =
+      ((options.seconds / options.expire_every_seconds) + 1) * options.segment_bytes;
+  const std::uint64_t needed =
+      options.nodes * ((options.chunks * kHistoryBytesPerChunk) + options.segment_bytes +
+                       std::max(expiring, options.seconds * options.bytes_per_second));
+  ASSIGN_OR_RETURN(const DiskSpace space, MachineFileSystem()->Space(options.directory));
+  if (needed + (needed / 20) <= space.free_bytes) return OkStatus();
+  return ResourceExhausted("the run needs {} in {}, and {} are free", FormatBytes(needed),
+                           options.directory, FormatBytes(space.free_bytes));
+}
+
+void AddCalls(BenchFigures* figures, const std::string& key, const std::string& text,
+              const SteadyCalls& calls) {
+  if (calls.failed > 0) LogWarning("{}: {}", text, ToString(calls.first_failure));
+  AddCount(figures, key + "_failed", text + ": failed", calls.failed);
+  AddFigure(figures, key + "_p50_ms", text + ": p50, ms", calls.took.PercentileMs(0.5), 1);
+  AddFigure(figures, key + "_p99_ms", text + ": p99, ms", calls.took.PercentileMs(0.99), 1);
+}
+
+void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
+  AddFigure(figures, "written_mb_per_second", "written, MB/s",
+            static_cast<double>(load.bytes_written) / 1e6 / load.seconds, 1);
+  AddFigure(figures, "read_mb_per_second", "read, MB/s",
+            static_cast<double>(load.bytes_read) / 1e6 / load.seconds, 1);
+  AddCount(figures, "puts", "puts", load.puts.took.count() + load.puts.failed);
+  AddCalls(figures, "put", "put", load.puts);
+  const LatencyHistogram& with = load.puts_with_expiry;
+  const LatencyHistogram& without = load.puts_without_expiry;
+  AddCount(figures, "puts_with_expiry", "puts with expiry", with.count());
+  AddFigure(figures, "put_with_expiry_p50_ms", "put with expiry: p50, ms", with.PercentileMs(0.5),
+            1);
+  AddFigure(figures, "put_with_expiry_p99_ms", "put with expiry: p99, ms", with.PercentileMs(0.99),
+            1);
+  AddFigure(figures, "put_without_expiry_p50_ms", "put without expiry: p50, ms",
+            without.PercentileMs(0.5), 1);
+  AddFigure(figures, "put_without_expiry_p99_ms", "put without expiry: p99, ms",
+            without.PercentileMs(0.99), 1);
+  if (with.count() > 0 && without.count() > 0) {
+    AddFigure(figures, "expiry_ratio", "p99 with expiry / without",
+              with.PercentileMs(0.99) / without.PercentileMs(0.99), 2);
+  }
+  AddCalls(figures, "commit", "second committed", load.commits);
+  AddCalls(figures, "readable", "second read whole", load.new_reads);
+  AddCount(figures, "late_seconds", "seconds read whole after more than 1 s", load.late_seconds);
+  AddCalls(figures, "old_read", "older second", load.old_reads);
+  AddCalls(figures, "dashboard", "dashboard's count", load.counts);
+  AddCalls(figures, "view", "view query", load.view_queries);
+  AddCalls(figures, "batch", "group's batch", load.batches);
+  AddCount(figures, "chunks_consumed", "chunks that the group consumed", load.chunks_consumed);
+  double expired = 0;
+  double cpu_seconds = 0;
+  for (const NodeUsage& node : load.nodes) {
+    expired += node.segments_expired;
+    cpu_seconds += node.cpu_seconds;
+  }
+  AddFigure(figures, "segments_expired", "segments removed, all nodes", expired);
+  AddFigure(figures, "node_cores", "CPU of all nodes, cores", cpu_seconds / load.seconds, 2);
+}
+
+std::uint64_t PeakOfNodes(const LocalCluster& cluster) {
+  return PeakMemoryOf(cluster.pids()) / 1'000'000;
+}
+
+struct TimedCount {
+  std::uint64_t events = 0;
+  double milliseconds = 0;
+};
+
+StatusOr<TimedCount> CountByType(Client* client, std::string_view condition) {
+  const Instant began = SystemClock().Now();
+  ASSIGN_OR_RETURN(
+      const SqlAnswer answer,
+      client->Query({.sql = fmt::format("SELECT type, count(*) FROM {} {} GROUP BY type",
+                                        kSteadyBucket, condition),
+                     .all = true}));
+  TimedCount count{.milliseconds = InMilliseconds(SystemClock().Now() - began)};
+  for (const auto& row : answer.rows) count.events += row[1].integer;
+  return count;
+}
+
+// `events`: how many the bucket has, if that is known.
+Status AddCounts(BenchFigures* figures, const std::string& key, const std::string& text,
+                 Client* client, std::optional<std::uint64_t> events) {
+  ASSIGN_OR_RETURN(const TimedCount recent, CountByType(client, "WHERE time > '-15m'"));
+  ASSIGN_OR_RETURN(const TimedCount all, CountByType(client, ""));
+  if (events && all.events != *events) {
+    return DataLoss("the nodes count {} events, and {} were written", all.events, *events);
+  }
+  AddFigure(figures, key + "_recent_ms", text + " of 15 minutes, ms", recent.milliseconds, 1);
+  AddFigure(figures, key + "_all_ms", text + " of all hours, ms", all.milliseconds, 1);
+  AddFigure(figures, key + "_ratio", text + ": all hours / 15 minutes",
+            all.milliseconds / recent.milliseconds, 2);
+  return OkStatus();
+}
+
+// Each node counts the history once, as it would have done hour by hour. Reports the first node.
+// The sum is not checked, because it includes events that are about to expire.
+Status AddFirstCounts(BenchFigures* figures, ClientOptions connection) {
+  BenchFigures of_others;
+  for (const std::string& endpoint : std::vector(connection.endpoints)) {
+    connection.endpoints = {endpoint};
+    connection.ring_aware = false;
+    ASSIGN_OR_RETURN(const auto client, Client::Connect(connection));
+    RETURN_IF_ERROR(AddCounts(std::exchange(figures, &of_others), "count", "first count",
+                              client.get(), std::nullopt));
+  }
+  return OkStatus();
+}
+
+// Any plan asks all nodes for their sizes; a split is one that every cluster can stage.
+Status AddPlan(BenchFigures* figures, const ClientOptions& connection) {
+  ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(connection));
+  RETURN_IF_ERROR(admin->Stage({.kind = StagedChange::Kind::kSplit}).status());
+  const Instant began = SystemClock().Now();
+  ASSIGN_OR_RETURN(const PlannedChange planned, admin->Plan(/*look=*/true, /*accept_loss=*/false));
+  AddFigure(figures, "plan_ms", "ring plan, ms", InMilliseconds(SystemClock().Now() - began), 1);
+  AddCount(figures, "plan_knows_bytes", "ring plan knows its bytes (1: yes)",
+           planned.plan.bytes_known ? 1 : 0);
+  return OkStatus();
+}
+
+StatusOr<OldStore> AgeCluster(const SteadyOptions& options, LocalCluster* cluster) {
+  {
+    ASSIGN_OR_RETURN(const auto client, Client::Connect(cluster->connection()));
+    RETURN_IF_ERROR(
+        client
+            ->CreateBucket(kSteadyBucket, {.n_val = static_cast<std::uint32_t>(options.nodes),
+                                           .max_chunk_bytes = kMaxChunkBytesLimit})
+            .status());
+  }
+  cluster->Stop();
+  std::vector<std::string> directories;
+  directories.reserve(options.nodes);
+  for (std::size_t i = 0; i < options.nodes; ++i) directories.push_back(cluster->DataOf(i));
+  return MakeOldStore(options, directories);
+}
+
+StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
+  RETURN_IF_ERROR(CheckSteadySpace(options));
+  ShowBenchProgress("starting the nodes");
+  ASSIGN_OR_RETURN(const auto cluster,
+                   LocalCluster::Start(options.nodes, options.directory,
+                                       {.config = kSteadyConfig, .tls = options.tls}));
+  ShowBenchProgress("writing the old store");
+  ASSIGN_OR_RETURN(const OldStore old, AgeCluster(options, cluster.get()));
+  BenchFigures figures;
+  AddCount(&figures, "history_chunks", "chunks of the history on each node", old.events);
+  AddFigure(&figures, "removal_ms", "removing one segment, ms", InMilliseconds(old.removal), 1);
+  AddFigure(&figures, "removal_read_percent", "disk reads to remove it, % of its size",
+            100 * static_cast<double>(old.removal_read_bytes) /
+                static_cast<double>(options.segment_bytes),
+            2);
+  ASSIGN_OR_RETURN(const Duration start, cluster->Restart());
+  AddFigure(&figures, "start_ms", "start of a node, ms", InMilliseconds(start));
+  AddCount(&figures, "start_memory_mb", "memory of a node after the start, MB",
+           PeakOfNodes(*cluster));
+  ClientOptions patient = cluster->connection();
+  patient.timeout = std::chrono::hours(1);
+  ASSIGN_OR_RETURN(const auto client, Client::Connect(patient));
+  RETURN_IF_ERROR(client->SetBucket(kSteadyBucket, {.ttl_seconds = old.ttl_seconds}).status());
+
+  ShowBenchProgress("counting the history");
+  RETURN_IF_ERROR(AddFirstCounts(&figures, patient));
+
+  ShowBenchProgress(fmt::format("running the workload for {} s", options.seconds));
+  const Stopwatch watch;
+  ASSIGN_OR_RETURN(const SteadyLoad load,
+                   RunSteadyLoad(options, cluster->connection(), old.load_begins));
+  AddLoad(&figures, load);
+  AddFigure(&figures, "client_cores", "CPU of all clients, cores",
+            watch.Read().client_cpu_seconds / load.seconds, 2);
+  AddCount(&figures, "peak_memory_mb", "peak memory of a node, MB", PeakOfNodes(*cluster));
+
+  ShowBenchProgress("counting");
+  const bool all_known = load.commits.failed == 0;
+  RETURN_IF_ERROR(
+      AddCounts(&figures, "recount", "later count", client.get(),
+                all_known ? std::optional(old.events + load.events_written) : std::nullopt));
+  RETURN_IF_ERROR(AddPlan(&figures, cluster->connection()));
+  AddCount(&figures, "final_memory_mb", "peak memory with counts and plan, MB",
+           PeakOfNodes(*cluster));
+  return figures;
+}
+
+}  // namespace
+
+Commit SteadySecond(Epoch epoch, const ChunkInfo& like) {
+  constexpr std::uint64_t kSubtypesOfType = 10;
+  Commit commit{.bucket = kSteadyBucket, .epoch = epoch, .dc = "1"};
+  commit.chunks.assign(kSteadyChunksPerSecond, like);
+  for (std::uint64_t n = 0; n < kSteadyChunksPerSecond; ++n) {
+    commit.chunks[n].key = {.epoch = epoch,
+                            .dc = commit.dc,
+                            .cell = "cell0",
+                            .type = fmt::format("T{}", n / kSubtypesOfType),
+                            .subtype = fmt::format("s{}", n % kSubtypesOfType),
+                            .number = 0};
+  }
+  return commit;
+}
+
+Outcome RunBench(Session* session, const SteadyOptions& options) {
+  const StatusOr<BenchFigures> figures = MeasureSteady(options);
+  ShowBenchProgress("");
+  RETURN_IF_ERROR(figures.status());
+  return session->out().Write(session->json() ? FiguresInJson(*figures) : FiguresInTable(*figures));
+}
+
+}  // namespace carillon

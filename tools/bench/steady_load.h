@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "client/client.h"
+#include "tools/bench/latency_histogram.h"
+#include "tools/bench/node_meter.h"
+#include "tools/bench/steady_bench.h"
+#include "tools/carillon/verbs/bench.h"
+
+namespace carillon {
+
+// The calls of one kind.
+struct SteadyCalls {
+  LatencyHistogram took;  // of those that succeeded
+  std::uint64_t failed = 0;
+  Status first_failure;
+
+  void Add(const Status& status, Duration time);
+};
+
+struct SteadyLoad {
+  // All times count from the end of the second, when the logger begins to write it.
+  SteadyCalls puts;
+  SteadyCalls commits;
+  SteadyCalls new_reads;  // until a reader has the whole second
+  // `puts` by whether a node removed a segment in their second, the one before, or the one after.
+  LatencyHistogram puts_with_expiry;
+  LatencyHistogram puts_without_expiry;
+
+  SteadyCalls old_reads;
+  SteadyCalls counts;  // of the dashboard
+  SteadyCalls view_queries;
+  SteadyCalls batches;  // of the consumer group
+  std::uint64_t events_written = 0;
+  std::uint64_t bytes_written = 0;
+  std::uint64_t bytes_read = 0;    // by the readers
+  std::uint64_t late_seconds = 0;  // that a reader had later than a second after their end
+  std::uint64_t chunks_consumed = 0;
+  double seconds = 0;            // until the last reader was done
+  std::vector<NodeUsage> nodes;  // what they used meanwhile
+};
+
+// Runs all of these at once for options.seconds, each with a client of its own:
+//   * a logger that puts 200 chunks at the end of each second, whether or not the last are stored;
+//   * readers that read each new second, and half a second later a random earlier one;
+//   * a dashboard that counts the last 15 minutes, and queries a view, every two seconds;
+//   * a member of a consumer group that reads one type of twenty.
+// The first second is `first`, or the next one if that has begun. Requires: kSteadyBucket exists.
+StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const ClientOptions& connection,
+                                   Epoch first);
+
+}  // namespace carillon

@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/model/bucket.h"
+#include "tools/carillon/command.h"
+
+// The flags of `carillon bench`. The benchmarks are in the program carillon-bench (tools/bench).
+// Both programs parse the flags, so help and completion work without carillon-bench.
+namespace carillon {
+
+// Without a command: the parts of a node.
+struct PartsBenchOptions {
+  std::string directory = "/var/tmp";
+  std::uint64_t seconds = 3;  // of each measurement
+  std::string only = "all";
+  std::uint64_t chunks = 10'000'000;
+  std::string load;  // an encoded LoadOrder
+};
+
+// A load on a cluster.
+struct RingBenchOptions {
+  std::string workload;     // put, second, get, range, tail, or mixed
+  std::uint64_t local = 0;  // nodes to start; 0: the cluster of --endpoint
+  std::uint64_t value_bytes = 100'000;
+  std::uint64_t chunks = 200;  // of a second
+  std::uint64_t range_seconds = 60;
+  std::uint64_t keys = 1'000;  // that get chooses from
+  std::uint32_t n_val = 3;
+  std::uint32_t w = 0;  // 0: a majority of n_val
+  SyncMode sync = SyncMode::kAlways;
+  std::uint64_t at_once = 16;  // operations under way in each process
+  std::uint64_t seconds = 10;
+  double per_second = 0;  // open loop, over all processes; 0: closed loop
+  std::uint64_t processes = 1;
+  std::uint64_t readers = 1;           // of mixed: ranges read at once while seconds are written
+  std::uint64_t runs = 1;              // of which the median is reported
+  std::string directory = "/var/tmp";  // calibrations and local clusters write here
+  // Before each run; see tools/bench/memory_touch.h.
+  bool drop_caches = false;
+  std::uint64_t touch_gb = 0;
+};
+
+struct BenchReportOptions {
+  std::vector<std::string> files;
+  std::string output = "bench.html";
+};
+
+// closed:   two hours that are over, with `events`
+// arriving: the current hour with half as many, to which events are added between the queries
+// week:     seven days with 15 % of `events`
+// writes:   loads into Carillon, alone and beside queries of the closed hours
+inline constexpr char kQueryBenchParts[] = "closed,arriving,week,writes";
+
+struct QueryBenchOptions {
+  std::string directory = "/var/tmp";  // temporary data goes here
+  std::uint64_t events = 1'000'000;
+  std::uint64_t users = 0;  // 0: one for 14 events
+  std::uint64_t nodes = 1;
+  std::string parts = kQueryBenchParts;
+};
+
+inline constexpr std::uint64_t kSteadyChunksPerSecond = 200;
+
+struct SteadyOptions {
+  std::uint64_t nodes = 3;  // 1 to 3: each has all data
+  bool tls = false;
+  std::uint64_t seconds = 60;
+  std::uint64_t bytes_per_second = 25'000'000;  // of the logger
+  std::uint64_t readers = 6;
+  std::uint64_t chunks = 2'160'000;  // of the history
+  std::uint64_t expire_every_seconds = 10;
+  std::uint64_t segment_bytes = std::uint64_t{64} << 20;  // of those that expire
+  std::string directory = "/var/tmp";
+};
+
+struct CopyBenchOptions {
+  std::uint64_t bytes = 1'000'000'000;  // of all values
+  std::uint64_t chunk_bytes = 100'000;
+  std::uint64_t hours = 192;  // of the larger idle pass; the smaller one has a tenth
+  std::string directory = "/var/tmp";
+  // Before each move; see tools/bench/memory_touch.h.
+  bool drop_caches = false;
+  std::uint64_t touch_gb = 0;
+};
+
+using BenchRequest = std::variant<PartsBenchOptions, RingBenchOptions, BenchReportOptions,
+                                  QueryBenchOptions, SteadyOptions, CopyBenchOptions>;
+using BenchRunner = std::function<Outcome(const BenchRequest&)>;
+
+// Adds `bench` and the commands below it. Each checks its flags, and then calls `run`.
+void AddBenchCommands(CommandParser* parser, const BenchRunner& run);
+
+// The argv[0] with which `carillon` starts carillon-bench. The arguments then include "bench".
+inline constexpr char kBenchCaller[] = "carillon";
+
+}  // namespace carillon
