@@ -1,22 +1,17 @@
 #include "base/ingest/body_unpacker.h"
 
 #include <algorithm>
-#include <limits>
 
 #include <brotli/decode.h>
 #include <snappy.h>
-#include <zlib.h>
-#include <zstd.h>
 
 #include "base/check.h"
+#include "base/ingest/decompressor.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::size_t kStep = 64 * 1024;
-constexpr int kGzipWindow = 15 + 16;
-constexpr int kZlibWindow = 15;
-constexpr int kBareWindow = -15;
 
 // How much output the limits allow a body of `packed_bytes`.
 std::size_t MostOutput(std::size_t packed_bytes, const UnpackLimits& limits) {
@@ -121,75 +116,28 @@ Status UnpackBrotli(std::string_view packed, std::size_t most, std::string* out)
 }  // namespace
 
 struct BodyUnpacker::Contexts {
-  Contexts() {
-    CHECK(::inflateInit2(&inflate, kZlibWindow) == Z_OK);
-    zstd = ::ZSTD_createDCtx();
-    CHECK(zstd != nullptr);
-    ::ZSTD_DCtx_setParameter(zstd, ZSTD_d_windowLogMax, kMaxZstdWindowLog);
-  }
-  ~Contexts() {
-    ::inflateEnd(&inflate);
-    ::ZSTD_freeDCtx(zstd);
-  }
+  Status Decompress(StreamFormat format, std::string_view packed, std::size_t most, std::string* out);
 
-  Status Inflate(int window, std::string_view packed, std::size_t most, std::string* out);
-  Status Zstd(std::string_view packed, std::size_t most, std::string* out);
-
-  z_stream inflate{};
-  ZSTD_DCtx* zstd = nullptr;
+  Decompressor decompressor{StreamFormat::kGzip, kMaxZstdWindowLog};
 };
 
-Status BodyUnpacker::Contexts::Inflate(int window, std::string_view packed, std::size_t most,
-                                       std::string* out) {
-  if (packed.size() > std::numeric_limits<uInt>::max()) return TooMuch(packed.size(), most);
+Status BodyUnpacker::Contexts::Decompress(StreamFormat format, std::string_view packed, std::size_t most, std::string* out) {
   const std::size_t start = out->size();
-  CHECK(::inflateReset2(&inflate, window) == Z_OK);
-  inflate.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  inflate.avail_in = static_cast<uInt>(packed.size());
-  while (true) {
-    const std::size_t have = out->size() - start;
-    const std::size_t room = std::min(kStep, most + 1 - have);
-    out->resize(start + have + room);
-    inflate.next_out = reinterpret_cast<Bytef*>(out->data() + start + have);
-    inflate.avail_out = static_cast<uInt>(room);
-    const int result = ::inflate(&inflate, Z_NO_FLUSH);
-    out->resize(start + have + room - inflate.avail_out);
-    if (out->size() - start > most) return TooMuch(packed.size(), most);
-    if (result == Z_STREAM_END) {
-      if (inflate.avail_in == 0) return OkStatus();
-      if (window != kGzipWindow) return InvalidArgument("something behind the deflated body");
-      CHECK(::inflateReset(&inflate) == Z_OK);  // the next member
-    } else if (result == Z_BUF_ERROR ||
-               (result == Z_OK && inflate.avail_in == 0 && inflate.avail_out > 0)) {
-      return InvalidArgument("the compressed body is not whole");
-    } else if (result != Z_OK) {
-      return InvalidArgument("the body is not compressed as it says: {}",
-                             inflate.msg == nullptr ? "malformed" : inflate.msg);
-    }
-  }
-}
-
-Status BodyUnpacker::Contexts::Zstd(std::string_view packed, std::size_t most, std::string* out) {
-  const std::size_t start = out->size();
-  ::ZSTD_DCtx_reset(zstd, ZSTD_reset_session_only);
-  ZSTD_inBuffer in{packed.data(), packed.size(), 0};
-  std::size_t wanted = 1;
-  while (in.pos < in.size || wanted != 0) {
-    const std::size_t have = out->size() - start;
-    const std::size_t room = std::min(kStep, most + 1 - have);
-    const std::size_t in_before = in.pos;
-    out->resize(start + have + room);
-    ZSTD_outBuffer to{out->data() + start + have, room, 0};
-    wanted = ::ZSTD_decompressStream(zstd, &to, &in);
-    out->resize(start + have + to.pos);
-    if (::ZSTD_isError(wanted) != 0) {
-      return InvalidArgument("the body is not compressed as it says: {}",
-                             ::ZSTD_getErrorName(wanted));
+  decompressor.Reset(format);
+  std::string_view rest = packed;
+  while (!rest.empty() || !decompressor.is_complete()) {
+    const std::size_t end = out->size();
+    const std::size_t room = std::min(kStep, most + 1 - (end - start));
+    out->resize(end + room);
+    const StatusOr<std::size_t> got = decompressor.Read(&rest, out->data() + end, room);
+    out->resize(end + got.value_or(0));
+    if (!got.ok()) {
+      return InvalidArgument("the body is not compressed as it says: {}", Message(got.status()));
     }
     if (out->size() - start > most) return TooMuch(packed.size(), most);
-    if (wanted != 0 && in.pos == in_before && to.pos == 0) {
-      return InvalidArgument("the compressed body is not whole");
-    }
+    if (*got > 0) continue;
+    if (!rest.empty()) return InvalidArgument("something behind the deflated body");
+    if (!decompressor.is_complete()) return InvalidArgument("the compressed body is not whole");
   }
   return OkStatus();
 }
@@ -206,12 +154,12 @@ Status BodyUnpacker::Unpack(ContentCoding coding, std::string_view packed,
       out->append(packed);
       return OkStatus();
     case ContentCoding::kGzip:
-      return contexts_->Inflate(kGzipWindow, packed, most, out);
+      return contexts_->Decompress(StreamFormat::kGzip, packed, most, out);
     case ContentCoding::kDeflate:
-      return contexts_->Inflate(LooksLikeZlib(packed) ? kZlibWindow : kBareWindow, packed, most,
+      return contexts_->Decompress(LooksLikeZlib(packed) ? StreamFormat::kZlib : StreamFormat::kBareDeflate, packed, most,
                                 out);
     case ContentCoding::kZstd:
-      return contexts_->Zstd(packed, most, out);
+      return contexts_->Decompress(StreamFormat::kZstd, packed, most, out);
     case ContentCoding::kBrotli:
       return UnpackBrotli(packed, most, out);
     case ContentCoding::kSnappy:

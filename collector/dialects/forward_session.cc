@@ -6,7 +6,7 @@
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/gzip_members.h"
-#include "collector/dialects/zstd_frames.h"
+#include "base/ingest/body_unpacker.h"
 
 namespace carillon {
 namespace {
@@ -223,10 +223,10 @@ StatusOr<std::string_view> Unpack(std::string_view packed, std::string_view comp
   if (compressed.empty() || compressed == "text") return packed;
   const bool is_gzip = compressed == "gzip";
   if (!is_gzip && compressed != "zstd") return Malformed("compressed: want gzip, zstd, or text");
-  auto result = is_gzip ? GunzipMembers(packed, kMaxForwardBytes)
-                        : UnpackZstdFrames(packed, kMaxForwardBytes);
-  if (!result.ok()) return Annotate(result.status(), "forward: entries");
-  *unpacked = *std::move(result);
+  unpacked->clear();
+  const Status status = BodyUnpacker().Unpack(is_gzip ? ContentCoding::kGzip : ContentCoding::kZstd, packed,
+      {.max_bytes = kMaxForwardBytes, .max_ratio = kMaxGzipRatio}, unpacked);
+  if (!status.ok()) return Annotate(status, "forward: entries");
   return *unpacked;
 }
 

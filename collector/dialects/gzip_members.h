@@ -10,7 +10,7 @@ namespace carillon {
 
 // Unpacks one or more gzip members (RFC 1952), one behind the other, as Fluentd writes them.
 // INVALID_ARGUMENT: none, damaged, cut off, or something behind them. OUT_OF_RANGE: more than
-// `max_bytes` come out, or more than kMaxGzipRatio times the input and kMinGzipLimit.
+// `max_bytes` come out, or more than kMaxGzipRatio times the input and kFreeUnpackedBytes.
 // Memory: what comes out, twice at most.
 StatusOr<std::string> GunzipMembers(std::string_view packed, std::size_t max_bytes);
 
@@ -18,6 +18,6 @@ StatusOr<std::string> GunzipMembers(std::string_view packed, std::size_t max_byt
 std::string GzipMember(std::string_view bytes);
 
 inline constexpr std::size_t kMaxGzipRatio = 200;
-inline constexpr std::size_t kMinGzipLimit = std::size_t{1} << 20;
+
 
 }  // namespace carillon

@@ -3,15 +3,14 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include <zlib.h>
-#include <zstd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <memory>
 #include <utility>
 
 #include "collector/tail/tail_file_copies.h"
+#include "base/ingest/decompressor.h"
 
 namespace carillon {
 namespace {
@@ -19,6 +18,7 @@ namespace {
 constexpr std::size_t kPieceBytes = 256 << 10;
 constexpr std::size_t kMaxTried = 10'000;
 
+// Unlike Decompressor, gzread ignores bytes after the last member, and passes a plain file through.
 Status UnpackGzip(const std::string& path, const UnpackedBytes& take) {
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return Unavailable("{}: {}", path, std::strerror(errno));
@@ -41,26 +41,24 @@ Status UnpackGzip(const std::string& path, const UnpackedBytes& take) {
 Status UnpackZstd(const std::string& path, const UnpackedBytes& take) {
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return Unavailable("{}: {}", path, std::strerror(errno));
-  const std::unique_ptr<ZSTD_DCtx, std::size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(),
-                                                                        ZSTD_freeDCtx);
+  Decompressor decompressor(StreamFormat::kZstd, kZstdFileWindowLog);
   std::string packed(kPieceBytes, '\0');
   std::string piece(kPieceBytes, '\0');
-  std::size_t hint = 1;  // 0: at the end of a frame
-  bool wanted = true;
-  ssize_t got = 0;
-  while (wanted && !ZSTD_isError(hint) &&
-         (got = ::read(descriptor, packed.data(), packed.size())) > 0) {
-    ZSTD_inBuffer in{packed.data(), static_cast<std::size_t>(got), 0};
-    bool full = false;
-    while (wanted && !ZSTD_isError(hint) && (in.pos < in.size || full)) {
-      ZSTD_outBuffer out{piece.data(), piece.size(), 0};
-      hint = ZSTD_decompressStream(context.get(), &out, &in);
-      full = out.pos == out.size;
-      wanted = ZSTD_isError(hint) || take({piece.data(), out.pos});
+  std::string_view rest;
+  bool whole = false;
+  while (!whole) {
+    const StatusOr<std::size_t> size = decompressor.Read(&rest, piece.data(), piece.size());
+    if (!size.ok()) break;
+    if (*size > 0) {
+      whole = !take({piece.data(), *size});
+      continue;
     }
+    const ssize_t got = ::read(descriptor, packed.data(), packed.size());
+    whole = got == 0 && decompressor.is_complete();
+    if (got <= 0) break;
+    rest = {packed.data(), static_cast<std::size_t>(got)};
   }
   ::close(descriptor);
-  const bool whole = !wanted || (got == 0 && hint == 0);
   return whole ? OkStatus() : DataLoss("{}: corrupt or still incomplete", path);
 }
 

@@ -1,0 +1,83 @@
+#include "base/ingest/decompressor.h"
+
+#include <algorithm>
+#include <limits>
+
+#include <zlib.h>
+#include <zstd.h>
+
+#include "base/check.h"
+
+namespace carillon {
+
+struct Decompressor::Contexts {
+  z_stream zlib{};
+  ZSTD_DCtx* zstd = nullptr;  // created for the first zstd stream
+};
+
+Decompressor::Decompressor(StreamFormat format, int zstd_window_log)
+    : contexts_(std::make_unique<Contexts>()), zstd_window_log_(zstd_window_log) {
+  CHECK(::inflateInit2(&contexts_->zlib, MAX_WBITS) == Z_OK);
+  Reset(format);
+}
+
+Decompressor::~Decompressor() {
+  ::inflateEnd(&contexts_->zlib);
+  ::ZSTD_freeDCtx(contexts_->zstd);
+}
+
+void Decompressor::Reset(StreamFormat format) {
+  format_ = format;
+  is_complete_ = false;
+  if (format == StreamFormat::kZstd) {
+    if (contexts_->zstd == nullptr) contexts_->zstd = ::ZSTD_createDCtx();
+    CHECK(contexts_->zstd != nullptr);
+    ::ZSTD_DCtx_reset(contexts_->zstd, ZSTD_reset_session_only);
+    ::ZSTD_DCtx_setParameter(contexts_->zstd, ZSTD_d_windowLogMax, zstd_window_log_);
+    return;
+  }
+  int window_bits = MAX_WBITS;  // zlib encodes the format in this number
+  if (format == StreamFormat::kGzip) window_bits += 16;
+  if (format == StreamFormat::kBareDeflate) window_bits = -window_bits;
+  CHECK(::inflateReset2(&contexts_->zlib, window_bits) == Z_OK);
+}
+
+StatusOr<std::size_t> Decompressor::Read(std::string_view* input, char* to, std::size_t size) {
+  const bool is_zstd = format_ == StreamFormat::kZstd;
+  while (true) {
+    if (is_complete_) {
+      if (input->empty() || !(is_zstd || format_ == StreamFormat::kGzip)) return 0;
+      Reset(format_);
+    }
+    ASSIGN_OR_RETURN(const std::size_t got, is_zstd ? DecompressZstd(input, to, size) : Inflate(input, to, size));
+    if (got > 0 || input->empty()) return got;
+  }
+}
+
+StatusOr<std::size_t> Decompressor::Inflate(std::string_view* input, char* to, std::size_t size) {
+  constexpr std::size_t kMaxStep = std::numeric_limits<uInt>::max();
+  const std::size_t offered = std::min(input->size(), kMaxStep);
+  const std::size_t room = std::min(size, kMaxStep);
+  z_stream& stream = contexts_->zlib;
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(input->data()));
+  stream.avail_in = static_cast<uInt>(offered);
+  stream.next_out = reinterpret_cast<Bytef*>(to);
+  stream.avail_out = static_cast<uInt>(room);
+  const int result = ::inflate(&stream, Z_NO_FLUSH);
+  input->remove_prefix(offered - stream.avail_in);
+  is_complete_ = result == Z_STREAM_END;
+  if (is_complete_ || result == Z_OK || result == Z_BUF_ERROR) return room - stream.avail_out;
+  return DataLoss("{}", stream.msg == nullptr ? "malformed" : stream.msg);
+}
+
+StatusOr<std::size_t> Decompressor::DecompressZstd(std::string_view* input, char* to, std::size_t size) {
+  ZSTD_inBuffer in{input->data(), input->size(), 0};
+  ZSTD_outBuffer out{to, size, 0};
+  const std::size_t result = ::ZSTD_decompressStream(contexts_->zstd, &out, &in);
+  input->remove_prefix(in.pos);
+  is_complete_ = result == 0;
+  if (::ZSTD_isError(result) != 0) return DataLoss("{}", ::ZSTD_getErrorName(result));
+  return out.pos;
+}
+
+}  // namespace carillon
