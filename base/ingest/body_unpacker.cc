@@ -116,12 +116,14 @@ Status UnpackBrotli(std::string_view packed, std::size_t most, std::string* out)
 }  // namespace
 
 struct BodyUnpacker::Contexts {
-  Status Decompress(StreamFormat format, std::string_view packed, std::size_t most, std::string* out);
+  Status Decompress(StreamFormat format, std::string_view packed, std::size_t most,
+                    std::string* out);
 
   Decompressor decompressor{StreamFormat::kGzip, kMaxZstdWindowLog};
 };
 
-Status BodyUnpacker::Contexts::Decompress(StreamFormat format, std::string_view packed, std::size_t most, std::string* out) {
+Status BodyUnpacker::Contexts::Decompress(StreamFormat format, std::string_view packed,
+                                          std::size_t most, std::string* out) {
   const std::size_t start = out->size();
   decompressor.Reset(format);
   std::string_view rest = packed;
@@ -156,8 +158,9 @@ Status BodyUnpacker::Unpack(ContentCoding coding, std::string_view packed,
     case ContentCoding::kGzip:
       return contexts_->Decompress(StreamFormat::kGzip, packed, most, out);
     case ContentCoding::kDeflate:
-      return contexts_->Decompress(LooksLikeZlib(packed) ? StreamFormat::kZlib : StreamFormat::kBareDeflate, packed, most,
-                                out);
+      return contexts_->Decompress(
+          LooksLikeZlib(packed) ? StreamFormat::kZlib : StreamFormat::kBareDeflate, packed, most,
+          out);
     case ContentCoding::kZstd:
       return contexts_->Decompress(StreamFormat::kZstd, packed, most, out);
     case ContentCoding::kBrotli:

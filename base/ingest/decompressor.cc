@@ -49,7 +49,8 @@ StatusOr<std::size_t> Decompressor::Read(std::string_view* input, char* to, std:
       if (input->empty() || !(is_zstd || format_ == StreamFormat::kGzip)) return 0;
       Reset(format_);
     }
-    ASSIGN_OR_RETURN(const std::size_t got, is_zstd ? DecompressZstd(input, to, size) : Inflate(input, to, size));
+    ASSIGN_OR_RETURN(const std::size_t got,
+                     is_zstd ? DecompressZstd(input, to, size) : Inflate(input, to, size));
     if (got > 0 || input->empty()) return got;
   }
 }
@@ -70,7 +71,8 @@ StatusOr<std::size_t> Decompressor::Inflate(std::string_view* input, char* to, s
   return DataLoss("{}", stream.msg == nullptr ? "malformed" : stream.msg);
 }
 
-StatusOr<std::size_t> Decompressor::DecompressZstd(std::string_view* input, char* to, std::size_t size) {
+StatusOr<std::size_t> Decompressor::DecompressZstd(std::string_view* input, char* to,
+                                                   std::size_t size) {
   ZSTD_inBuffer in{input->data(), input->size(), 0};
   ZSTD_outBuffer out{to, size, 0};
   const std::size_t result = ::ZSTD_decompressStream(contexts_->zstd, &out, &in);

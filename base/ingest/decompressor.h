@@ -14,8 +14,8 @@ enum class StreamFormat : std::uint8_t { kGzip, kZlib, kBareDeflate, kZstd };
 // The largest window that the zstd program accepts by default: 128 MiB.
 inline constexpr int kZstdFileWindowLog = 27;
 
-// Decompresses a stream piece by piece. Several gzip members or zstd frames in a row are one stream.
-// The caller limits the output.
+// Decompresses a stream piece by piece. Several gzip members or zstd frames in a row are one
+// stream. The caller limits the output.
 //
 // Pure. Threads: one caller at a time. Memory: the window, which is 32 KiB except for zstd.
 class Decompressor {

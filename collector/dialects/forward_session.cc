@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ingest/body_unpacker.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/gzip_members.h"
-#include "base/ingest/body_unpacker.h"
 
 namespace carillon {
 namespace {
@@ -224,8 +224,9 @@ StatusOr<std::string_view> Unpack(std::string_view packed, std::string_view comp
   const bool is_gzip = compressed == "gzip";
   if (!is_gzip && compressed != "zstd") return Malformed("compressed: want gzip, zstd, or text");
   unpacked->clear();
-  const Status status = BodyUnpacker().Unpack(is_gzip ? ContentCoding::kGzip : ContentCoding::kZstd, packed,
-      {.max_bytes = kMaxForwardBytes, .max_ratio = kMaxGzipRatio}, unpacked);
+  const Status status =
+      BodyUnpacker().Unpack(is_gzip ? ContentCoding::kGzip : ContentCoding::kZstd, packed,
+                            {.max_bytes = kMaxForwardBytes, .max_ratio = kMaxGzipRatio}, unpacked);
   if (!status.ok()) return Annotate(status, "forward: entries");
   return *unpacked;
 }

@@ -8,7 +8,8 @@ namespace carillon {
 
 StatusOr<std::string> GunzipMembers(std::string_view packed, std::size_t max_bytes) {
   std::string out;
-  RETURN_IF_ERROR(BodyUnpacker().Unpack(ContentCoding::kGzip, packed, {.max_bytes = max_bytes, .max_ratio = kMaxGzipRatio}, &out));
+  RETURN_IF_ERROR(BodyUnpacker().Unpack(
+      ContentCoding::kGzip, packed, {.max_bytes = max_bytes, .max_ratio = kMaxGzipRatio}, &out));
   return out;
 }
 

@@ -19,5 +19,4 @@ std::string GzipMember(std::string_view bytes);
 
 inline constexpr std::size_t kMaxGzipRatio = 200;
 
-
 }  // namespace carillon

@@ -2,11 +2,11 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/status.h"
 #include "base/time/clock.h"
 #include "collector/copies/copy_link.h"
+#include "net/http/curl_request.h"
 
 namespace carillon {
 
@@ -26,25 +26,6 @@ struct HttpAnswer {
 // INVALID_ARGUMENT: not as HttpCallerOptions::url wants it.
 Status CheckPeerUrl(const std::string& url);
 
-// Requests to one server, one after the other, on a connection that is kept.
-//
-// Threads: one caller at a time.
-class HttpCaller {
- public:
-  explicit HttpCaller(HttpCallerOptions options);
-  ~HttpCaller();
-  HttpCaller(const HttpCaller&) = delete;
-  HttpCaller& operator=(const HttpCaller&) = delete;
-
-  // Blocks. `headers`: "Name: value". UNAVAILABLE: no answer; the connection is closed then.
-  StatusOr<HttpAnswer> Call(const std::string& method, const std::string& target,
-                            const std::vector<std::string>& headers, std::string_view body);
-
- private:
-  const HttpCallerOptions options_;
-  void* easy_;  // CURL
-};
-
 // Where CopyService is served, and how its key is shown.
 inline constexpr std::string_view kCopiesPath = "/v1/copies";
 inline constexpr std::string_view kBearer = "Bearer ";
@@ -53,12 +34,13 @@ inline constexpr std::string_view kBearer = "Bearer ";
 class HttpCopyLink final : public CopyLink {
  public:
   HttpCopyLink(HttpCallerOptions options, std::string key)
-      : caller_(std::move(options)), key_(std::move(key)) {}
+      : options_(std::move(options)), key_(std::move(key)) {}
   StatusOr<Bytes> Ask(ByteSpan ask) override;
 
  private:
-  HttpCaller caller_;
+  const HttpCallerOptions options_;
   const std::string key_;
+  CurlClient client_;
 };
 
 }  // namespace carillon

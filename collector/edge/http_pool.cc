@@ -44,30 +44,24 @@ class HttpPool::Runner {
  private:
   struct UnderWay {
     Waiting waiting;
-    CurlHeaders headers;
-    CurlAnswer answer;
+    CurlClient client;
   };
 
   void Begin(Waiting waiting) {
-    CURL* easy = curl_easy_init();
-    CHECK(easy != nullptr);
-    CurlHeaders headers = MakeCurlHeaders(waiting.request.headers);
-    auto owned =
-        std::make_unique<UnderWay>(UnderWay{.waiting = std::move(waiting),
-                                            .headers = std::move(headers),
-                                            .answer = {.limit = pool_->options_.max_answer_bytes}});
-    const PoolRequest& request = owned->waiting.request;
-    const bool wants_body = owned->answer.limit > 0;
-    SetCurlRequest(easy, {.url = request.url,
-                          .method = request.method,
-                          .body = request.body.view(),
-                          .headers = owned->headers.get(),
-                          .answer = wants_body ? &owned->answer : nullptr,
-                          .connect_timeout = pool_->options_.connect_timeout,
-                          .timeout = pool_->options_.timeout,
-                          .patience = pool_->options_.patience,
-                          .ca_file = pool_->options_.ca_file});
-    under_way_.emplace(easy, std::move(owned));
+    auto one = std::make_unique<UnderWay>();
+    one->waiting = std::move(waiting);
+    const PoolRequest& request = one->waiting.request;
+    one->client.Prepare({.url = request.url,
+                         .method = request.method,
+                         .body = request.body.view(),
+                         .headers = MakeCurlHeaders(request.headers),
+                         .max_answer_bytes = pool_->options_.max_answer_bytes,
+                         .connect_timeout = pool_->options_.connect_timeout,
+                         .timeout = pool_->options_.timeout,
+                         .patience = pool_->options_.patience,
+                         .ca_file = pool_->options_.ca_file});
+    CURL* const easy = one->client.handle();
+    under_way_.emplace(easy, std::move(one));
     curl_multi_add_handle(multi_, easy);
   }
 
@@ -76,14 +70,12 @@ class HttpPool::Runner {
     while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
       if (message->msg != CURLMSG_DONE) continue;
       CURL* easy = message->easy_handle;
-      if (message->data.result != CURLE_OK) {
-        End(easy, Unavailable("{}", curl_easy_strerror(message->data.result)));
+      CurlResponse got = under_way_.at(easy)->client.Finish(message->data.result);
+      if (got.code != CURLE_OK) {
+        End(easy, Unavailable("{}", got.error()));
         continue;
       }
-      long status = 0;
-      curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-      std::string body = std::move(under_way_.at(easy)->answer.body);
-      End(easy, HttpAnswer{.status = static_cast<int>(status), .body = std::move(body)});
+      End(easy, HttpAnswer{.status = static_cast<int>(got.status), .body = std::move(got.body)});
     }
   }
 
@@ -93,7 +85,6 @@ class HttpPool::Runner {
     const std::unique_ptr<UnderWay> one = std::move(found->second);
     under_way_.erase(found);
     curl_multi_remove_handle(multi_, easy);
-    curl_easy_cleanup(easy);
     one->waiting.done(std::move(answer));
   }
 

@@ -9,8 +9,8 @@
 #include <cstring>
 #include <utility>
 
-#include "collector/tail/tail_file_copies.h"
 #include "base/ingest/decompressor.h"
+#include "collector/tail/tail_file_copies.h"
 
 namespace carillon {
 namespace {

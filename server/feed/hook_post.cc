@@ -47,40 +47,26 @@ std::string Shortened(std::string_view body) {
   return text;
 }
 
-struct PostResponse {
-  CURLcode code = CURLE_OK;
-  long status = 0;
-  std::string body = {};
+bool HasArrived(const CurlResponse& response) {
+  return response.code == CURLE_OK || response.is_cut();
+}
 
-  bool is_cut() const { return code == CURLE_WRITE_ERROR; }  // at kMaxAnswerBytes
-  bool has_arrived() const { return code == CURLE_OK || is_cut(); }
-  bool is_success() const { return status >= 200 && status < 300; }
-  std::string Describe() const { return fmt::format("HTTP {}: {}", status, Shortened(body)); }
-};
+std::string DescribeResponse(const CurlResponse& response) {
+  return fmt::format("HTTP {}: {}", response.status, Shortened(response.body));
+}
 
 // The one place where a node calls a URL of a definition. Errors: as of AllowedHosts::Check.
-StatusOr<PostResponse> PostIfAllowed(const AllowedHosts& allowed, const std::string& url,
+StatusOr<CurlResponse> PostIfAllowed(const AllowedHosts& allowed, const std::string& url,
                                      const std::vector<std::string>& header_lines, ByteSpan body,
                                      Duration timeout) {
   RETURN_IF_ERROR(allowed.Check(url));
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy(curl_easy_init(),
-                                                                 &curl_easy_cleanup);
-  if (easy == nullptr) return PostResponse{.code = CURLE_OUT_OF_MEMORY};
-  const CurlHeaders headers = MakeCurlHeaders(header_lines);
-  CurlAnswer answer{.body = {}, .limit = kMaxAnswerBytes};
-  SetCurlRequest(easy.get(), {.url = url,
-                              .method = "POST",
-                              .body = body,
-                              .headers = headers.get(),
-                              .answer = &answer,
-                              .connect_timeout = std::chrono::seconds(5),
-                              .timeout = timeout,
-                              .patience = std::chrono::seconds(0),
-                              .ca_file = {}});
-  PostResponse response{.code = curl_easy_perform(easy.get())};
-  curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &response.status);
-  response.body = std::move(answer.body);
-  return response;
+  return CurlClient().Call({.url = url,
+                            .method = "POST",
+                            .body = body,
+                            .headers = MakeCurlHeaders(header_lines),
+                            .max_answer_bytes = kMaxAnswerBytes,
+                            .connect_timeout = std::chrono::seconds(5),
+                            .timeout = timeout});
 }
 
 }  // namespace
@@ -88,7 +74,7 @@ StatusOr<PostResponse> PostIfAllowed(const AllowedHosts& allowed, const std::str
 HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
                       ByteSpan body) {
   const bool has_query = hook.url.find('?') != std::string::npos;
-  const StatusOr<PostResponse> response = PostIfAllowed(
+  const StatusOr<CurlResponse> response = PostIfAllowed(
       allowed, fmt::format("{}{}{}", hook.url, has_query ? '&' : '?', query),
       {hook.events ? "Content-Type: application/x-ndjson" : "Content-Type: application/json",
        "X-Carillon-Hook: " + hook.name},
@@ -98,22 +84,22 @@ HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string
             .trouble = std::string(Message(response.status())),
             .body = {}};
   }
-  if (!response->has_arrived()) return Failure(response->code);
-  if (response->is_success()) return Success(hook, response->body, response->is_cut());
+  if (!HasArrived(*response)) return Failure(response->code);
+  if (response->status / 100 == 2) return Success(hook, response->body, response->is_cut());
   const long status = response->status;
   const bool is_refusal = status < 500 && status != kTooManyRequests && status != kTimedOut;
   return {.kind = is_refusal ? HookAnswer::Kind::kRefused : HookAnswer::Kind::kFailed,
-          .trouble = response->Describe(),
+          .trouble = DescribeResponse(*response),
           .body = {}};
 }
 
 Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& body) {
-  ASSIGN_OR_RETURN(const PostResponse response, PostIfAllowed(allowed, alert.url,
+  ASSIGN_OR_RETURN(const CurlResponse response, PostIfAllowed(allowed, alert.url,
                                                               {"Content-Type: application/json",
                                                                "X-Carillon-Alert: " + alert.name},
                                                               body, std::chrono::seconds(10)));
-  if (!response.has_arrived()) return Unavailable("{}", curl_easy_strerror(response.code));
-  return response.is_success() ? OkStatus() : Unavailable("{}", response.Describe());
+  if (!HasArrived(response)) return Unavailable("{}", response.error());
+  return response.status / 100 == 2 ? OkStatus() : Unavailable("{}", DescribeResponse(response));
 }
 
 }  // namespace carillon

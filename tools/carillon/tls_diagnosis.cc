@@ -33,18 +33,8 @@ bool AwaitSocket(int socket, short events, Instant end) {
 // Errors as TlsStream::ShakeHands.
 Status TryHandshake(std::shared_ptr<const TlsContext> context, const std::string& address,
                     Duration timeout) {
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(),
-                                                                 &curl_easy_cleanup);
-  if (curl == nullptr) return Unavailable("libcurl cannot be used");
-  CurlRequest request;
-  request.url = "http://" + address;
-  request.method = "GET";
-  request.timeout = timeout;
-  SetCurlRequest(curl.get(), request);
-  curl_easy_setopt(curl.get(), CURLOPT_CONNECT_ONLY, 1L);
-  if (curl_easy_perform(curl.get()) != CURLE_OK) return Unavailable("no connection");
-  curl_socket_t socket = CURL_SOCKET_BAD;
-  curl_easy_getinfo(curl.get(), CURLINFO_ACTIVESOCKET, &socket);
+  CurlClient client;
+  ASSIGN_OR_RETURN(const int socket, client.Connect(address, timeout));
   // As for frames: gRPC's side of the port closes a connection without saying why.
   if (::send(socket, TlsMark().data(), TlsMark().size(), MSG_NOSIGNAL) < 0) {
     return Unavailable("no connection");

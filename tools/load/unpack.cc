@@ -18,7 +18,8 @@ class UnpackedSource final : public ByteSource {
       const StatusOr<std::size_t> got = decompressor_.Read(&input_, to, size);
       if (!got.ok()) {
         ended_ = true;
-        return DataLoss("{} data is damaged before byte {}: {}", name_, position(), Message(got.status()));
+        return DataLoss("{} data is damaged before byte {}: {}", name_, position(),
+                        Message(got.status()));
       }
       if (*got > 0) return *got;
       ended_ = true;  // unless more input comes
@@ -39,7 +40,7 @@ class UnpackedSource final : public ByteSource {
   Decompressor decompressor_;
   const char* const name_;
   std::array<char, kBlockBytes> block_;
-  std::string_view input_;  // the part of block_ that is not consumed yet
+  std::string_view input_;      // the part of block_ that is not consumed yet
   bool input_is_empty_ = true;  // an empty file is no error
   bool ended_ = false;
 };

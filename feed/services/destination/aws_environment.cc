@@ -6,7 +6,6 @@
 #include <fstream>
 #include <sstream>
 
-#include "base/check.h"
 #include "feed/services/destination/aws_request.h"
 #include "feed/services/destination/command_output.h"
 
@@ -20,37 +19,21 @@ constexpr Duration kCommandTimeout = std::chrono::seconds(30);
 // At a terminal, the program may ask a person for a code.
 constexpr Duration kDialogTimeout = std::chrono::minutes(5);
 
-// Called by curl at least once a second; 1 ends the request.
-int EndIfStopping(void* is_stopping, curl_off_t /*to_receive*/, curl_off_t /*received*/,
-                  curl_off_t /*to_send*/, curl_off_t /*sent*/) {
-  return *static_cast<const std::atomic<bool>*>(is_stopping) ? 1 : 0;
-}
-
 StatusOr<AwsReply> Call(const AwsCall& call, const std::atomic<bool>* is_stopping) {
-  const CurlHandle easy(curl_easy_init(), &curl_easy_cleanup);
-  CHECK(easy != nullptr);
-  const CurlHeaders headers = SignedHeaders(call.headers, call.signer);
-  CurlAnswer answer{.body = {}, .limit = kMaxReplyBytes};
-  SetCurlRequest(easy.get(), {.url = call.url,
-                              .method = call.method,
-                              .body = call.body,
-                              .headers = headers.get(),
-                              .answer = &answer,
-                              .timeout = call.is_local ? kLocalTimeout : kStsTimeout,
-                              .ca_file = call.ca_file});
-  if (!call.is_local) curl_easy_setopt(easy.get(), CURLOPT_PROXY, nullptr);  // the environment's
-  if (!call.signer.key_id.empty()) SetSignature(easy.get(), call.signer, call.region, "sts");
-  if (is_stopping != nullptr) {
-    curl_easy_setopt(easy.get(), CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(easy.get(), CURLOPT_XFERINFODATA, is_stopping);
-    curl_easy_setopt(easy.get(), CURLOPT_XFERINFOFUNCTION, &EndIfStopping);
-  }
-  if (const CURLcode result = curl_easy_perform(easy.get()); result != CURLE_OK) {
-    return Unavailable("{}: {}", call.url, curl_easy_strerror(result));
-  }
-  AwsReply reply{.body = std::move(answer.body)};
-  curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &reply.code);
-  return reply;
+  CurlClient client;
+  client.Prepare({.url = call.url,
+                  .method = call.method,
+                  .body = call.body,
+                  .headers = SignedHeaders(call.headers, call.signer),
+                  .max_answer_bytes = kMaxReplyBytes,
+                  .timeout = call.is_local ? kLocalTimeout : kStsTimeout,
+                  .ca_file = call.ca_file,
+                  .uses_proxy = !call.is_local,
+                  .is_wanted = [is_stopping] { return is_stopping == nullptr || !*is_stopping; }});
+  if (!call.signer.key_id.empty()) SetSignature(client.handle(), call.signer, call.region, "sts");
+  CurlResponse response = client.Perform();
+  if (response.code != CURLE_OK) return Unavailable("{}: {}", call.url, response.error());
+  return AwsReply{.code = response.status, .body = std::move(response.body)};
 }
 
 std::string ReadVariable(const char* name) {

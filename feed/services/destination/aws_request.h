@@ -1,6 +1,5 @@
 #pragma once
 
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,8 +10,6 @@
 namespace carillon {
 
 struct AwsCredentials;
-
-using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
 
 // Percent-encoding as signatures expect it. In a path, '/' stays.
 std::string EscapeValue(std::string_view text);

@@ -9,7 +9,6 @@
 
 #include <curl/curl.h>
 
-#include "base/check.h"
 #include "base/model/chunk_key.h"
 #include "base/text/base64.h"
 #include "base/time/clock.h"
@@ -170,34 +169,32 @@ class S3 final : public Destination {
     const StatusOr<AwsSettings> settings = session_.Get();
     if (is_stopping_) return Aborted("stopped");
     RETURN_IF_ERROR(settings.status());
-    CurlHandle easy = TakeHandle();
-    auto object = Send(easy.get(), *settings, request, content, is_wanted);
+    std::unique_ptr<CurlClient> client = TakeClient();
+    auto object = Send(client.get(), *settings, request, content, is_wanted);
     // Servers differ in how they name an expired key: Ceph says AccessDenied.
-    if (const long code = CodeOf(easy.get()); code == 400 || code == 401 || code == 403) {
+    if (const long code = CodeOf(client->handle()); code == 400 || code == 401 || code == 403) {
       const bool is_denied_read = object.status().code() == StatusCode::kPermissionDenied;
       if (const auto renewed = session_.RenewRefused(*settings, is_denied_read)) {
-        curl_easy_reset(easy.get());
-        object = Send(easy.get(), *renewed, request, content, is_wanted);
+        object = Send(client.get(), *renewed, request, content, is_wanted);
       } else if (const Status lacking = session_.Get().status(); !lacking.ok()) {
         object = lacking;
       }
     }
-    curl_easy_reset(easy.get());  // keeps the connection
+    curl_easy_reset(client->handle());  // keeps the connection
     const std::lock_guard lock(mutex_);
-    if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(easy));
+    if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(client));
     return object;
   }
 
-  CurlHandle TakeHandle() {
+  std::unique_ptr<CurlClient> TakeClient() {
     const std::lock_guard lock(mutex_);
-    if (idle_.empty()) idle_.emplace_back(curl_easy_init(), &curl_easy_cleanup);
-    CurlHandle easy = std::move(idle_.back());
+    if (idle_.empty()) return std::make_unique<CurlClient>();
+    std::unique_ptr<CurlClient> client = std::move(idle_.back());
     idle_.pop_back();
-    CHECK(easy != nullptr);
-    return easy;
+    return client;
   }
 
-  StatusOr<std::optional<Object>> Send(CURL* easy, const AwsSettings& settings,
+  StatusOr<std::optional<Object>> Send(CurlClient* client, const AwsSettings& settings,
                                        const Request& request, const FileContent& content,
                                        const IsWanted& is_wanted) {
     const std::string& method = request.method;
@@ -211,40 +208,36 @@ class S3 final : public Destination {
         lines.push_back("x-amz-checksum-sha256: " + ToBase64(content.sha256()));
     }
     if (!request.header.empty()) lines.emplace_back(request.header);
-    const CurlHeaders headers = SignedHeaders(lines, settings.credentials);
-    CurlAnswer answer{.body = {}, .limit = request.max_bytes + kMaxAnswer};
-    if (request.query.empty() && request.max_bytes <= kMaxReserved) {
-      answer.body.reserve(request.max_bytes);
-    }
+    const bool reserves = request.query.empty() && request.max_bytes <= kMaxReserved;
     const std::string url = request.query.empty()
                                 ? S3Url(settings, bucket_, prefix_ + name)
                                 : S3Url(settings, bucket_, "") + "?" + request.query;
-    SetCurlRequest(easy, {.url = url,
-                          .method = method,
-                          .body = content.bytes(),
-                          .headers = headers.get(),
-                          .answer = &answer,
-                          .connect_timeout = kConnectWithin,
-                          .patience = kPatience,
-                          .ca_file = settings.ca_file});
-    curl_easy_setopt(easy, CURLOPT_PROXY, nullptr);  // the environment's
-    SetSignature(easy, settings.credentials, settings.region, "s3");
-    curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     const IsWanted goes_on = [&] { return !is_stopping_ && is_wanted(); };
     if (!goes_on()) return Aborted("the write of {} was cancelled", name);
-    curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &goes_on);
-    curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &Look);
+    client->Prepare({.url = url,
+                     .method = method,
+                     .body = content.bytes(),
+                     .headers = SignedHeaders(lines, settings.credentials),
+                     .max_answer_bytes = request.max_bytes + kMaxAnswer,
+                     .expected_bytes = reserves ? request.max_bytes : 0,
+                     .connect_timeout = kConnectWithin,
+                     .patience = kPatience,
+                     .ca_file = settings.ca_file,
+                     .uses_proxy = true,
+                     .is_wanted = goes_on});
+    CURL* const easy = client->handle();
+    SetSignature(easy, settings.credentials, settings.region, "s3");
     int sends = 0;
     if (request.header == kIfAbsent) {
       curl_easy_setopt(easy, CURLOPT_PREREQDATA, &sends);
       curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, &SendOnce);
     }
-    const CURLcode result = curl_easy_perform(easy);
+    CurlResponse answer = client->Perform();
     if (sends > 1) return Unavailable("{}: the server closed the connection", Describe(name));
-    const long code = CodeOf(easy);
+    const long code = answer.status;
     const std::string what = Describe(name);
-    const bool is_cut = result == CURLE_WRITE_ERROR && code != 0;  // a long answer: its code counts
-    if (result != CURLE_OK && !is_cut) return FailureOf(what, result);
+    const bool is_cut = answer.is_cut() && code != 0;  // a long answer: its code counts
+    if (answer.code != CURLE_OK && !is_cut) return FailureOf(what, answer.code);
     if (code / 100 == 2) {
       RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
       if (ShowsVersioning(easy)) keeps_versions_ = true;
@@ -296,12 +289,6 @@ class S3 final : public Destination {
   static int SendOnce(void* sends, char* /*peer*/, char* /*own*/, int /*peer_port*/,
                       int /*own_port*/) {
     return ++*static_cast<int*>(sends) > 1 ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
-  }
-
-  // Called by curl at least once a second; 1 ends the request.
-  static int Look(void* goes_on, curl_off_t /*to_receive*/, curl_off_t /*received*/,
-                  curl_off_t /*to_send*/, curl_off_t /*sent*/) {
-    return (*static_cast<const IsWanted*>(goes_on))() ? 0 : 1;
   }
 
   static Status FailureOf(const std::string& what, CURLcode result) {
@@ -373,7 +360,7 @@ class S3 final : public Destination {
   AwsSession session_;
   std::mutex mutex_;  // guards what follows
   Instant rest_until_{};
-  std::vector<CurlHandle> idle_;  // each keeps its connection
+  std::vector<std::unique_ptr<CurlClient>> idle_;  // each keeps its connection
 };
 
 }  // namespace

@@ -22,13 +22,16 @@ std::string AsZstdFrame(const std::string& text) {
 std::string AsZlibStream(const std::string& text) {
   uLongf size = compressBound(text.size());
   std::string stream(size, '\0');
-  EXPECT_EQ(compress(reinterpret_cast<Bytef*>(stream.data()), &size, reinterpret_cast<const Bytef*>(text.data()), text.size()), Z_OK);
+  EXPECT_EQ(compress(reinterpret_cast<Bytef*>(stream.data()), &size,
+                     reinterpret_cast<const Bytef*>(text.data()), text.size()),
+            Z_OK);
   stream.resize(size);
   return stream;
 }
 
 // Feeds `packed` in pieces of `step` bytes, and reads the output in pieces of 7.
-StatusOr<std::string> ReadInPieces(Decompressor* decompressor, std::string_view packed, std::size_t step) {
+StatusOr<std::string> ReadInPieces(Decompressor* decompressor, std::string_view packed,
+                                   std::size_t step) {
   std::string text;
   std::array<char, 7> piece{};
   for (std::size_t at = 0; at < packed.size(); at += step) {
@@ -52,8 +55,9 @@ TEST(DecompressorTest, ReadsFramesInARowWhereverTheInputIsCut) {
 }
 
 TEST(DecompressorTest, AStreamWithoutItsLastByteIsIncomplete) {
-  for (const auto& [format, packed] : {std::pair(StreamFormat::kZstd, AsZstdFrame(NumberedLines())),
-                                       std::pair(StreamFormat::kZlib, AsZlibStream(NumberedLines()))}) {
+  for (const auto& [format, packed] :
+       {std::pair(StreamFormat::kZstd, AsZstdFrame(NumberedLines())),
+        std::pair(StreamFormat::kZlib, AsZlibStream(NumberedLines()))}) {
     Decompressor decompressor(format, kZstdFileWindowLog);
     EXPECT_TRUE(ReadInPieces(&decompressor, packed.substr(0, packed.size() - 1), 1).ok());
     EXPECT_FALSE(decompressor.is_complete());
@@ -64,7 +68,8 @@ TEST(DecompressorTest, AStreamWithoutItsLastByteIsIncomplete) {
 
 TEST(DecompressorTest, RefusesALargeWindowAndWorksAgainAfterAReset) {
   Decompressor decompressor(StreamFormat::kZstd, /*zstd_window_log=*/10);
-  EXPECT_EQ(ReadInPieces(&decompressor, AsZstdFrame(NumberedLines()), 100).status().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(ReadInPieces(&decompressor, AsZstdFrame(NumberedLines()), 100).status().code(),
+            StatusCode::kDataLoss);
   decompressor.Reset(StreamFormat::kZstd);
   EXPECT_EQ(ReadInPieces(&decompressor, AsZstdFrame("small"), 1).value_or(""), "small");
 }
