@@ -111,6 +111,10 @@ TEST(ClusterSimTest, AReplicaGetsEveryEventOnceAndIsNeverCompleteTooEarly) {
   ExpectClean("replication", Seeds(10));
 }
 
+TEST(ClusterSimTest, ARestoreGivesWhatTheBackupHadAtItsTime) {
+  ExpectClean("backup", Seeds(10));
+}
+
 struct BrokenRule {
   std::string_view scenario;
   const char* mutation;
@@ -154,6 +158,11 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-feed", "checkpoints_early"}, BrokenRule{"cluster-feed", "trusts_views"},
         BrokenRule{"cluster-feed", "skips_remainders"}, BrokenRule{"replication", "hides_removals"},
         BrokenRule{"replication", "marks_early"}, BrokenRule{"replication", "hides_late"},
+        BrokenRule{"replication", "ids_differ"}, BrokenRule{"replication", "hides_writers"},
+        BrokenRule{"replication", "hides_paths"}, BrokenRule{"replication", "hides_deletions"},
+        BrokenRule{"replication", "hides_bucket_removal"}, BrokenRule{"backup", "ids_agree"},
+        BrokenRule{"backup", "hides_replications"}, BrokenRule{"backup", "hides_backups"},
+        BrokenRule{"backup", "forgets_own_cluster"},
         BrokenRule{"cluster-seals", "marks_after_scan"},
         BrokenRule{"cluster-two-away", "hints_not_asked"},
         BrokenRule{"cluster-losses", "losses_ignored"},

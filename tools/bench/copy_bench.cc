@@ -9,6 +9,7 @@
 #include "base/checksum.h"
 #include "client/write/rewrite_store.h"
 #include "feed/services/backup/bucket_restore.h"
+#include "feed/services/cluster/cluster_side.h"
 #include "feed/services/copy/copier.h"
 #include "tools/bench/benches.h"
 #include "tools/bench/figures.h"
@@ -17,7 +18,6 @@
 #include "tools/bench/second_load.h"
 #include "tools/bench/socket_bytes.h"
 #include "tools/bench/steady_bench.h"
-#include "tools/carillon/cluster_side.h"
 
 namespace carillon {
 namespace {
@@ -64,7 +64,7 @@ struct BenchBackup {
 
   std::unique_ptr<TemporaryDirectory> directory;
   std::unique_ptr<Destination> destination;
-  backup::Repository repository{destination.get(), &SystemClock(), Duration(0)};
+  backup::Repository repository{destination.get(), SystemEnvironment(), Duration(0)};
   backup::PackWriter packs{&repository};
   backup::BackupSide side;
 };
@@ -106,8 +106,8 @@ class CopyBench {
   Status Run(Session* session) {
     RETURN_IF_ERROR(source_.CreateBucket(kCopyBenchBucket));
     RETURN_IF_ERROR(target_.CreateBucket(kCopyBenchBucket));
-    ClusterSide from(source_.client.get(), nullptr, kCopyBenchBucket);
-    ClusterSide to(target_.client.get(), nullptr, kCopyBenchBucket);
+    ClusterSide from(SystemEnvironment(), {source_.client.get()}, kCopyBenchBucket);
+    ClusterSide to(SystemEnvironment(), {target_.client.get()}, kCopyBenchBucket);
     RETURN_IF_ERROR(MeasureDisk());
     RETURN_IF_ERROR(Measure("write", [&] {
       return FillSeconds(&from, epochs_, kSteadyChunksPerSecond, options_.chunk_bytes);
@@ -224,7 +224,7 @@ class CopyBench {
 
   Status RestoreAll(backup::Repository* repository, const std::string& bucket,
                     bool reads_first) const {
-    ClusterSide to(target_.client.get(), nullptr, bucket);
+    ClusterSide to(SystemEnvironment(), {target_.client.get()}, bucket);
     ClientRewriteStore store(target_.client.get(), bucket);
     backup::BucketRestore restore(
         repository, {.bucket = {.name = kCopyBenchBucket}, .reads_first = reads_first},
@@ -238,8 +238,8 @@ class CopyBench {
     const std::string bucket = fmt::format("idle{}", hours);
     RETURN_IF_ERROR(source_.CreateBucket(bucket));
     RETURN_IF_ERROR(target_.CreateBucket(bucket));
-    ClusterSide from(source_.client.get(), nullptr, bucket);
-    ClusterSide to(target_.client.get(), nullptr, bucket);
+    ClusterSide from(SystemEnvironment(), {source_.client.get()}, bucket);
+    ClusterSide to(SystemEnvironment(), {target_.client.get()}, bucket);
     std::vector<Epoch> epochs;
     for (std::uint64_t hour = now_ / kHourSeconds - hours; hour < now_ / kHourSeconds; ++hour) {
       for (std::uint64_t i = 0; i < kSecondsOfIdleHour; ++i) {

@@ -6,8 +6,8 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/system_buckets.h"
+#include "feed/services/cluster/pages.h"
 #include "query/events/event_filter.h"
-#include "tools/carillon/second_list.h"
 
 namespace carillon {
 namespace {

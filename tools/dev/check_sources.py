@@ -21,6 +21,7 @@ LAYERS = {
     "query": ["base"],
     "client": ["base", "proto", "net/tls", "net/login", "net/frames", "ring"],
     "feed": ["base", "query", "net/http"],
+    "feed/services": ["base", "proto", "net/http", "ring", "query", "client", "feed"],
     "server/node": ["base", "ring"],
     "server/access": ["base", "proto", "net/tls", "net/login", "ring"],
     "server/shell": ["base", "ring", "storage", "server/access", "server/node"],
@@ -45,17 +46,18 @@ LAYERS = {
     "collector/tenant": ["base", "ring", "collector/dialects", "collector/user_agent"],
     "collector/copies": ["base", "storage"],
     "collector/pipeline": ["base", "storage", "collector/copies"],
-    "collector/archive": ["base", "storage", "feed", "collector/pipeline"],
+    "collector/archive": ["base", "storage", "feed", "feed/services", "collector/pipeline"],
     "collector/tail": ["base", "storage", "collector/dialects", "collector/formats", "collector/pipeline"],
     "collector/edge": ["base", "net/tls", "net/http", "ring", "collector/dialects", "collector/user_agent",
                        "collector/tenant", "collector/copies", "collector/pipeline"],
-    "collector": ["base", "net/tls", "ring", "storage", "client", "feed", "collector/host",
-                  "collector/dialects", "collector/user_agent",
+    "collector": ["base", "net/tls", "ring", "storage", "client", "feed", "feed/services",
+                  "collector/host", "collector/dialects", "collector/user_agent",
                   "collector/tenant", "collector/copies", "collector/pipeline",
                   "collector/formats", "collector/tail", "collector/edge", "collector/archive"],
     "tools/postgres": ["base", "query"],
     "tools": ["base", "proto", "net/tls", "net/login", "net/frames", "net/http", "ring", "storage",
-              "query", "client", "feed", "collector/formats", "collector/host", "collector/tenant"],
+              "query", "client", "feed", "feed/services", "collector/formats", "collector/host",
+              "collector/tenant"],
 }
 # Decisions only: they take time and chance as arguments.
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
@@ -63,7 +65,8 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "tools/postgres/rows/cells", "server/node/",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",
         "server/ingest/event_cutter", "server/ingest/post_terms",
-        "feed/services/copy/", "feed/services/replication/",
+        "feed/services/copy/", "feed/services/replication/replicator",
+        "feed/services/replication/replication_link", "feed/services/replication/deletions_to_repeat",
         "feed/services/exports/parquet_", "tools/riak/sereal", "tools/riak/values",
         "tools/riak/protobuf_codec", "tools/riak/http_codec",
         "feed/services/backup/catalog", "feed/services/backup/envelope", "feed/services/backup/names", "feed/services/backup/state",
@@ -95,14 +98,14 @@ FORBIDDEN = [
     (r"#include <(grpc|boost|rocksdb|sys/|unistd|fcntl)", "the outside"),
     (r"\bLog(Info|Warning|Error)\(", "logging"),
 ]
-# These get their threads from the Scheduler, and their clock from the BucketStore.
+# These get their threads from the Scheduler, and their clock from the BucketStore. The services
+# get both from an Environment.
 SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
              "server/query/columns/column_keeper", "server/query/counts/count_keeper")
-# Apart from the scheduler itself, S3, and the services that run in the command line.
-NOT_SCHEDULED = ("feed/scheduler.cc", "feed/services/destination/", "feed/services/backup/",
-                 "feed/services/exports/export_service")
+# Apart from the scheduler itself, and the S3 client with its credentials.
+NOT_SCHEDULED = ("feed/scheduler.cc", "feed/services/destination/")
 OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until)\b"
-                r"|\bSystemClock\(\)|_clock::now\b")
+                r"|\bSystem(Clock|Environment)\(\)|_clock::now\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"
                  r"|partition|stable_partition)\b")
 MAX_FILE_LINES = 600
@@ -150,7 +153,7 @@ def check_scheduled(path: str, lines: list[str]) -> None:
         return
     for number, line in enumerate(lines, 1):
         if re.search(OWN_SCHEDULE, line.split("//")[0]):
-            complain(path, number, f"use a TaskGroup, and the store's clock: {line.strip()}")
+            complain(path, number, f"use a TaskGroup or an Environment: {line.strip()}")
 
 
 def check_sizes(path, lines):

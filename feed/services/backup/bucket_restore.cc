@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <future>
 #include <utility>
 
 #include "base/model/restore_mark.h"
@@ -140,7 +139,7 @@ Status BucketRestore::CopyChunks(const Compared& compared, CopySide* target) {
   if (undoes() && !HasDefinitions(request_.bucket.name)) {
     RETURN_IF_ERROR(CommitRestoreMarks(new_keys, target));
   }
-  Copier copier(&source_, target, &SystemClock(), {.before_batch = progress_});
+  Copier copier(&source_, target, repository_->environment(), {.before_batch = progress_});
   Status status;
   while (status.ok() && !plan.commits.empty()) status = copier.Apply(&plan, kBatchBytes);
   const CopyTotals& totals = copier.totals();
@@ -166,13 +165,15 @@ Status BucketRestore::RewriteChunks(const std::vector<Rewrite>& rewrites, Rewrit
   struct Running {
     const Rewrite* rewrite;
     std::size_t bytes;
-    std::future<Status> done;
+    Status status = {};  // once `thread` has ended
+    std::unique_ptr<Environment::Thread> thread = {};
   };
   std::deque<Running> running;
   std::size_t bytes = 0;
   const auto await_first = [&]() -> Status {
     const Rewrite& rewrite = *running.front().rewrite;
-    const Status status = running.front().done.get();
+    running.front().thread.reset();
+    const Status status = running.front().status;
     bytes -= running.front().bytes;
     running.pop_front();
     if (EndsRestore(status)) return status;
@@ -194,11 +195,11 @@ Status BucketRestore::RewriteChunks(const std::vector<Rewrite>& rewrites, Rewrit
     while (running.size() >= kMaxRewritesUnderWay || bytes > kMaxRewriteBytes) {
       RETURN_IF_ERROR(await_first());
     }
-    const std::size_t size = events->size();
-    bytes += size;
-    running.push_back({&rewrites[i], size,
-                       std::async(std::launch::async, &Rewrite::Apply, &rewrites[i], store,
-                                  *std::move(events), limits_.max_chunk_bytes)});
+    bytes += events->size();
+    Running& one = running.emplace_back(Running{&rewrites[i], events->size()});
+    one.thread = repository_->environment()->Start([this, &one, store, lines = *std::move(events)] {
+      one.status = one.rewrite->Apply(store, lines, limits_.max_chunk_bytes);
+    });
     return OkStatus();
   }));
   while (!running.empty()) RETURN_IF_ERROR(await_first());

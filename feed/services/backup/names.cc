@@ -78,11 +78,6 @@ std::string_view TakeLastPart(std::string_view* path) {
 
 }  // namespace
 
-std::string TimeText(std::uint64_t seconds) {
-  return fmt::format("{}:{:02}:{:02}Z", HourText(seconds / kHourSeconds),
-                     seconds % kHourSeconds / 60, seconds % 60);
-}
-
 FileId NextFileId(const FileId& after, std::uint64_t now, std::uint64_t random) {
   // Ids of one second count up from a number below 2^63, in steps of at most 2^48.
   constexpr int kStepShift = 16;

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "feed/services/copy/time_text.h"
 
 // The names of a backup's files (docs/FORMATS.md, "Backups"). Pure.
 namespace carillon::backup {
@@ -61,8 +62,5 @@ struct ParsedName {
 std::optional<ParsedName> ParseName(std::string_view name);
 // The hour of a directory that DirectoryOf has named. nullopt: it is another one.
 std::optional<std::uint64_t> ParseHourDirectory(std::string_view name);
-
-// "2026-12-26T04:15:00Z", for messages.
-std::string TimeText(std::uint64_t seconds);
 
 }  // namespace carillon::backup

@@ -17,7 +17,8 @@ struct PackRead {
   std::size_t first = 0;
   std::size_t limit = 0;
   FileRange range;
-  std::future<StatusOr<std::optional<Bytes>>> bytes = {};
+  StatusOr<std::optional<Bytes>> bytes = std::optional<Bytes>();  // once `thread` has ended
+  std::unique_ptr<Environment::Thread> thread = {};
 };
 
 PackRead NextRead(std::span<const Line* const> lines, std::size_t first) {
@@ -56,7 +57,8 @@ void PackWriter::Start(const BucketHour& hour, const FileId& after) {
 }
 
 Status PackWriter::Await() {
-  if (writing_.valid()) failure_.Update(writing_.get());
+  writing_.reset();
+  failure_.Update(std::exchange(write_status_, OkStatus()));
   return failure_;
 }
 
@@ -65,8 +67,8 @@ Status PackWriter::WriteOpenPack() {
   if (open_.empty()) return OkStatus();
   std::swap(open_, written_);
   open_.clear();
-  writing_ = std::async(std::launch::async, [this, name = PackName(hour_, packs_.back().id)] {
-    return repository_->Create(name, FileContent(SharedBytes(nullptr, written_)));
+  writing_ = repository_->environment()->Start([this, name = PackName(hour_, packs_.back().id)] {
+    write_status_ = repository_->Create(name, FileContent(SharedBytes(nullptr, written_)));
   });
   return OkStatus();
 }
@@ -104,13 +106,14 @@ Status ReadPacked(Repository* repository, const Catalog& catalog,
   for (std::size_t next = 0; next < lines.size() || !reads.empty(); reads.pop_front()) {
     while (next < lines.size() && reads.size() < kMaxReadsUnderWay) {
       PackRead& read = reads.emplace_back(NextRead(lines, next));
-      read.bytes =
-          std::async(std::launch::async, &Repository::Get, repository,
-                     PackName(catalog.hour, catalog.packs[lines[next]->pack].id), read.range);
+      const std::string name = PackName(catalog.hour, catalog.packs[lines[next]->pack].id);
+      read.thread = repository->environment()->Start(
+          [&read, repository, name] { read.bytes = repository->Get(name, read.range); });
       next = read.limit;
     }
     PackRead& read = reads.front();
-    ASSIGN_OR_RETURN(std::optional<Bytes> got, read.bytes.get());
+    read.thread.reset();
+    ASSIGN_OR_RETURN(std::optional<Bytes> got, std::move(read.bytes));
     const bool is_missing = !got;
     const SharedBytes bytes(std::move(got).value_or(Bytes()));
     for (std::size_t i = read.first; i < read.limit; ++i) {

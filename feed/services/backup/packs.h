@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <future>
 #include <memory>
 #include <span>
 #include <vector>
@@ -47,8 +46,10 @@ class PackWriter {
   std::vector<Pack> packs_;  // the last one is open unless `open_` is empty
   Status failure_;
   Bytes open_;
-  Bytes written_;                // belongs to `writing_` while that is valid
-  std::future<Status> writing_;  // last, so that it is waited for first
+  // Both belong to `writing_` while that exists.
+  Bytes written_;
+  Status write_status_;
+  std::unique_ptr<Environment::Thread> writing_;  // last, so that it is waited for first
 };
 
 // Gets the index of a line, and its value or the reason (DATA_LOSS) why its pack lacks it. An

@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <ranges>
-#include <thread>
 #include <type_traits>
 
-#include "base/random.h"
 #include "base/time/backoff.h"
 
 namespace carillon::backup {
@@ -76,14 +74,14 @@ auto Repository::Repeat(const Request& request) -> decltype(request()) {
     } else {
       status = result.status();
     }
-    if (failures == 1) give_up = clock_->Now() + patience_;
-    if (status.code() != StatusCode::kUnavailable || clock_->Now() >= give_up) return result;
-    std::this_thread::sleep_for(BackoffAfter(failures, 20ms, 2000ms));
+    if (failures == 1) give_up = environment_->Now() + patience_;
+    if (status.code() != StatusCode::kUnavailable || environment_->Now() >= give_up) return result;
+    environment_->Sleep(BackoffAfter(failures, 20ms, 2000ms));
   }
 }
 
 FileId Repository::NewId(const FileId& after) const {
-  return NextFileId(after, Now(), RandomSeed());
+  return NextFileId(after, Now(), environment_->RandomNumber());
 }
 
 Status Repository::Create(const std::string& name, const FileContent& content) {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "base/process/environment.h"
 #include "base/status.h"
-#include "base/time/clock.h"
 #include "feed/services/backup/catalog.h"
 #include "feed/services/backup/state.h"
 #include "feed/services/destination/destination.h"
@@ -58,12 +58,13 @@ struct KnownBackup {
 class Repository {
  public:
   // Both pointers outlive it. `patience`: how long one request is repeated.
-  Repository(Destination* destination, const Clock* clock, Duration patience)
-      : destination_(destination), clock_(clock), patience_(patience) {}
+  Repository(Destination* destination, Environment* environment, Duration patience)
+      : destination_(destination), environment_(environment), patience_(patience) {}
 
   const std::string& place() const { return destination_->place(); }
   bool KeepsVersions() const { return destination_->KeepsVersions(); }
-  std::uint64_t Now() const { return WallSeconds(clock_->WallNow()); }
+  Environment* environment() const { return environment_; }
+  std::uint64_t Now() const { return environment_->NowSeconds(); }
   FileId NewId(const FileId& after) const;
 
   // The cluster whose backup it is. NOT_FOUND: it is no backup. DATA_LOSS: the identity is damaged
@@ -112,7 +113,7 @@ class Repository {
   StatusOr<bool> ReadCatalogs(const FileSet& files, LoadedHour* hour);
 
   Destination* const destination_;
-  const Clock* const clock_;
+  Environment* const environment_;
   const Duration patience_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -25,7 +24,7 @@ bool MayPass(const Status& status) {
 
 }  // namespace
 
-ExportService::ExportService(const ExportSettings& settings, Options options, ExportSource* source,
+ExportService::ExportService(const ExportSettings& settings, Options options, ExportMember* source,
                              Destination* destination)
     : settings_(settings),
       options_(std::move(options)),
@@ -68,14 +67,14 @@ Status ExportService::RunService() {
   Instant report_at{};
   std::string reported;
   return RunThreads([&] {
-    const Instant now = SystemClock().Now();
+    const Instant now = options_.environment->Now();
     if (now >= check_at) {
       check_at = now + kOwnerCheckInterval;
       Status status = exporter_.CheckOwner();
       if (status.ok() && !has_checked) status = exporter_.CheckLastWindow();
       has_checked = has_checked || status.ok();
       if (!status.ok()) Report(status);
-      if (std::exchange(is_failing, !status.ok()) && status.ok()) source_->SetTrouble("");
+      if (std::exchange(is_failing, !status.ok()) && status.ok()) source_->batches().SetTrouble("");
     }
     if (now < report_at) return false;
     if (const std::string missing = exporter_.MissingFiles(); missing != reported) {
@@ -87,18 +86,18 @@ Status ExportService::RunService() {
 }
 
 Status ExportService::RunThreads(const std::function<bool()>& is_done) {
-  std::vector<std::thread> threads;
+  std::vector<std::unique_ptr<Environment::Thread>> threads;
   const std::uint64_t count = std::clamp<std::uint64_t>(options_.threads, 1, kMaxThreads);
   threads.reserve(count);
   for (std::uint64_t i = 0; i < count && !is_stopped_; ++i)
-    threads.emplace_back([this] { Work(); });
+    threads.push_back(options_.environment->Start([this] { Work(); }));
   while (!ending_ && !is_stopped_) {
-    is_stopped_ = options_.wait_until(SystemClock().Now() + kExportTick);
+    is_stopped_ = options_.wait_until(options_.environment->Now() + kExportTick);
     if (!is_stopped_ && !ending_ && is_done()) break;
   }
   ending_ = true;
   if (is_stopped_) destination_->Stop();
-  for (std::thread& thread : threads) thread.join();
+  threads.clear();
   ending_ = false;
   const std::lock_guard lock(mutex_);
   return failure_;
@@ -107,7 +106,7 @@ Status ExportService::RunThreads(const std::function<bool()>& is_done) {
 // OK also if the user stops it.
 Status ExportService::Retry(const std::function<Status()>& attempt) {
   for (std::uint64_t failures = 1; !is_stopped_; ++failures) {
-    const Instant began = SystemClock().Now();
+    const Instant began = options_.environment->Now();
     Status status = attempt();
     if (status.ok() || !Report(status)) return status;
     is_stopped_ =
@@ -120,16 +119,16 @@ Status ExportService::Retry(const std::function<Status()>& attempt) {
 void ExportService::Work() {
   std::uint64_t failures = 0;  // in a row
   while (!ending_) {
-    const Instant began = SystemClock().Now();
+    const Instant began = options_.environment->Now();
     const StatusOr<bool> made = exporter_.ExportOne();
     if (made.ok()) {
       failures = 0;
-      if (*made) source_->SetTrouble("");
+      if (*made) source_->batches().SetTrouble("");
       continue;
     }
     Report(made.status());
     const Instant until = began + BackoffAfter(++failures, kFirstExportPause, kLongestExportPause);
-    while (!ending_ && SystemClock().Now() < until) std::this_thread::sleep_for(kFirstExportPause);
+    options_.environment->SleepUntil(until, ending_);
   }
 }
 
@@ -142,9 +141,9 @@ bool ExportService::Report(const Status& status) {
     return false;
   }
   const std::string trouble = options_.explain(status);
-  source_->SetTrouble(trouble);
-  if (trouble != told_) options_.warn(trouble + "; trying again");
-  told_ = trouble;
+  source_->batches().SetTrouble(trouble);
+  if (trouble != last_warning_) options_.warn(trouble + "; trying again");
+  last_warning_ = trouble;
   return true;
 }
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/time/clock.h"
+#include "base/process/environment.h"
 #include "feed/services/exports/exporter.h"
 
 namespace carillon {
@@ -23,6 +23,7 @@ class ExportService {
   struct Options {
     std::optional<EpochRange> range;  // nullopt: a service, without an end
     std::uint64_t threads = 2;
+    Environment* environment = nullptr;
     // Prints a line for the user. Any thread calls it.
     std::function<void(const std::string&)> warn;
     // Words an error for the user.
@@ -31,7 +32,7 @@ class ExportService {
     std::function<bool(Instant)> wait_until;
   };
   // `source` and `destination` outlive it.
-  ExportService(const ExportSettings& settings, Options options, ExportSource* source,
+  ExportService(const ExportSettings& settings, Options options, ExportMember* source,
                 Destination* destination);
 
   // Call once. DATA_LOSS: the range is done, but files of it are missing in the destination; the
@@ -55,14 +56,14 @@ class ExportService {
 
   const ExportSettings settings_;
   const Options options_;
-  ExportSource* const source_;
+  ExportMember* const source_;
   Destination* const destination_;
   Exporter exporter_;
   std::atomic<bool> ending_{false};
   bool is_stopped_ = false;
   std::mutex mutex_;
   Status failure_;
-  std::string told_;
+  std::string last_warning_;
 };
 
 }  // namespace carillon

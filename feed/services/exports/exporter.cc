@@ -28,7 +28,7 @@ std::string SchemaTextOf(const ExportSettings& settings) {
 
 }  // namespace
 
-Exporter::Exporter(ExportSettings settings, ExportSource* source, Destination* destination,
+Exporter::Exporter(ExportSettings settings, ExportMember* source, Destination* destination,
                    Warn warn)
     : settings_(std::move(settings)),
       source_(source),
@@ -96,20 +96,21 @@ Status Exporter::CheckDirectory() {
 }
 
 StatusOr<bool> Exporter::ExportOne() {
-  ASSIGN_OR_RETURN(const std::optional<ExportBatch> batch, source_->Next());
+  ASSIGN_OR_RETURN(const std::optional<TakenBatch> batch,
+                   source_->batches().Next(std::chrono::milliseconds(500)));
   if (!batch) return false;
   StatusOr<std::string> result = batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch);
   if (!result.ok()) {
     // What the destination has by now may be the other member's work.
-    const bool is_lost = source_->IsLost(*batch);
-    source_->GiveBack(*batch);
+    const bool is_lost = source_->batches().IsLost(*batch);
+    source_->batches().GiveBack(*batch);
     return is_lost ? Aborted("batch {} belongs to another member", batch->id) : result.status();
   }
-  const Status finished = source_->Finish(*batch, *std::move(result));
-  // It has changed meanwhile, or somebody else has it, and makes the same.
-  if (finished.code() == StatusCode::kAborted) return true;
-  RETURN_IF_ERROR(finished);
-  return true;
+  const Status finished = source_->batches().Finish(*batch, *std::move(result));
+  // The batch has changed meanwhile, or another member has it and makes the same file.
+  if (finished.ok() || finished.code() == StatusCode::kAborted) return true;
+  source_->batches().GiveBack(*batch);
+  return finished;
 }
 
 WindowFiles Exporter::NamesOf(std::uint64_t window) const {
@@ -131,10 +132,10 @@ void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
                   ToString(key), fmt::join(lost, ", ")));
 }
 
-StatusOr<Bytes> Exporter::ReadAsLines(const ExportBatch& batch, ExportedFile* file) {
+StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* file) {
   const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
   const EventLines form{.with_key = settings_.with_key};
-  RETURN_IF_ERROR(source_->Read(
+  RETURN_IF_ERROR(source_->reader()(
       batch,
       [&](const ChunkKey& key, Bytes lines) -> Status {
         CheckKeyParts(key, lines);
@@ -149,10 +150,10 @@ StatusOr<Bytes> Exporter::ReadAsLines(const ExportBatch& batch, ExportedFile* fi
   return events->Take();
 }
 
-StatusOr<Bytes> Exporter::ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
                                         std::vector<ColumnCounts>* columns) {
   ParquetEvents events(*settings_.parquet);
-  RETURN_IF_ERROR(source_->Read(
+  RETURN_IF_ERROR(source_->reader()(
       batch,
       [&events](const ChunkKey& key, const Bytes& lines) {
         events.Add(key, lines);
@@ -204,13 +205,13 @@ std::vector<std::string> Exporter::ColumnWarnings() const {
   return warnings;
 }
 
-StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
+StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
   ExportedFile counted{.late = batch.late};
   std::vector<ColumnCounts> columns;
   ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
                                                   : ReadAsLines(batch, &counted));
-  const auto is_wanted = [&] { return !source_->IsLost(batch); };
+  const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };
   if (!is_wanted()) return Aborted("batch {} belongs to another member", batch.id);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
@@ -230,16 +231,16 @@ StatusOr<std::string> Exporter::MakeFile(const ExportBatch& batch) {
   return EncodeExportedFile(file);
 }
 
-StatusOr<std::string> Exporter::MakeManifest(const ExportBatch& batch) {
+StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch) {
   std::vector<ExportedFile> files;
-  for (const std::string& result : batch.results) {
+  for (const auto& [id, result] : batch.results) {
     ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));
     files.push_back(std::move(file));
   }
   RETURN_IF_ERROR(CheckDirectory());
   ASSIGN_OR_RETURN(const std::vector<std::string> missing,
                    files_.PutManifest(NamesOf(batch.window.first.value()), std::move(files),
-                                      [&] { return !source_->IsLost(batch); }));
+                                      [&] { return !source_->batches().IsLost(batch); }));
   NoteMissing(missing);
   return batch.digest;
 }

@@ -13,7 +13,7 @@
 #include "feed/services/destination/destination.h"
 #include "feed/services/exports/event_file.h"
 #include "feed/services/exports/export_files.h"
-#include "feed/services/exports/export_source.h"
+#include "feed/services/exports/export_member.h"
 #include "feed/services/exports/parquet_events.h"
 
 namespace carillon {
@@ -46,7 +46,7 @@ class Exporter {
  public:
   using Warn = std::function<void(const std::string&)>;
   // `source` and `destination` outlive it. `warn` prints a line for the user.
-  Exporter(ExportSettings settings, ExportSource* source, Destination* destination, Warn warn);
+  Exporter(ExportSettings settings, ExportMember* source, Destination* destination, Warn warn);
 
   // Call it first. Refuses a blank directory (IsBlankDirectory) to which the group has written,
   // unless `range` asks for written windows again and the export has never been a service.
@@ -77,18 +77,18 @@ class Exporter {
   // The part from `since` on of the last window with events that a service has written.
   StatusOr<std::optional<EpochRange>> FindLastWindow();
   WindowFiles NamesOf(std::uint64_t window) const;
-  StatusOr<std::string> MakeFile(const ExportBatch& batch);
+  StatusOr<std::string> MakeFile(const TakenBatch& batch);
   // These two count in `file`, and return its bytes.
-  StatusOr<Bytes> ReadAsLines(const ExportBatch& batch, ExportedFile* file);
-  StatusOr<Bytes> ReadAsParquet(const ExportBatch& batch, ExportedFile* file,
+  StatusOr<Bytes> ReadAsLines(const TakenBatch& batch, ExportedFile* file);
+  StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
                                 std::vector<ColumnCounts>* columns);
   void CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path);
-  StatusOr<std::string> MakeManifest(const ExportBatch& batch);
+  StatusOr<std::string> MakeManifest(const TakenBatch& batch);
   void CheckKeyParts(const ChunkKey& key, ByteSpan events);
   void NoteMissing(const std::vector<std::string>& paths);
 
   const ExportSettings settings_;
-  ExportSource* const source_;
+  ExportMember* const source_;
   Destination* const destination_;
   const Warn warn_;
   ExportFiles files_;

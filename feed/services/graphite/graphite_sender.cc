@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/time/event_time.h"
+#include "feed/services/cluster/pages.h"
 
 namespace carillon {
 namespace {
@@ -25,21 +26,21 @@ bool IsOldNode(const Status& status) {
   return status.code() == StatusCode::kUnimplemented;
 }
 
-std::string TextOfSecond(Epoch epoch) {
-  return TextOfTime(static_cast<std::int64_t>(epoch.value()) * kSecondUs);
+SqlValue ParameterOf(Epoch epoch) {
+  return {.kind = SqlValue::Kind::kInteger, .integer = static_cast<std::int64_t>(epoch.value())};
 }
 
 }  // namespace
 
-GraphiteSender::GraphiteSender(Options options, GraphiteSource* source, Carbon* carbon)
+GraphiteSender::GraphiteSender(Options options, Client* client, Carbon* carbon)
     : options_(std::move(options)),
-      source_(source),
+      client_(client),
       carbon_(carbon),
       bins_per_query_(kBinsPerQuery) {}
 
 // The view may have been removed, and created again with another definition.
 Status GraphiteSender::ReadSeries() {
-  ASSIGN_OR_RETURN(std::string select, source_->ViewSql(options_.view));
+  ASSIGN_OR_RETURN(std::string select, options_.view_sql());
   if (select == select_) return OkStatus();
   ASSIGN_OR_RETURN(series_, SeriesOf(options_.view, select, options_.paths));
   select_ = std::move(select);
@@ -82,7 +83,7 @@ Status GraphiteSender::Step(Epoch recent, Epoch now) {
 }
 
 Status GraphiteSender::FollowEvents(Epoch now) {
-  const StatusOr<BucketChanges> changes = source_->ListChanges(series_.bucket, following_.cursor);
+  const StatusOr<BucketChanges> changes = client_->ListChanges(series_.bucket, following_.cursor);
   following_.is_denied = IsDenied(changes.status());
   if (!following_.is_denied && !IsOldNode(changes.status())) RETURN_IF_ERROR(changes.status());
   if (now.value() >= following_.period_began.value() + kLatelySeconds) {
@@ -119,26 +120,27 @@ Status GraphiteSender::CompareTokens(Epoch now, bool has_gap) {
   const bool is_due =
       !following_.tokens || now.value() >= following_.tokens_at.value() + kTokenSeconds;
   if (!has_gap && !is_due) return OkStatus();
-  StatusOr<GraphiteSource::Tokens> tokens = source_->ListHours(series_.bucket);
-  if (!tokens.ok() && !has_gap)
-    return OkStatus();  // the older ones do, or the next step asks again
-  RETURN_IF_ERROR(tokens.status());
+  StatusOr<HoursPage> hours = ListAllHours(client_, series_.bucket, EpochsFrom(0, kMaxEpoch));
+  if (hours.ok() && hours->partial)
+    hours = Unavailable("too few replicas answer to list the hours");
+  if (!hours.ok() && !has_gap) return OkStatus();  // the older ones do, or the next step asks again
+  RETURN_IF_ERROR(hours.status());
   following_.tokens_at = now;
   if (!has_gap && following_.tokens) {
-    following_.next_tokens = *std::move(tokens);
+    following_.next_tokens = std::move(hours->tokens);
     return OkStatus();
   }
   if (has_gap && !following_.tokens) {
     options_.warn("the change log has a gap: changes older than --last may have been missed");
   } else if (has_gap) {
-    for (const auto& [hour, token] : *tokens) {
+    for (const auto& [hour, token] : hours->tokens) {
       const auto before = following_.tokens->find(hour);
       if (before != following_.tokens->end() && before->second == token) continue;
       NoteChange(EpochsOfHour(hour.value() / kHourSeconds));
     }
   }
   following_.next_tokens.reset();
-  following_.tokens = *std::move(tokens);
+  following_.tokens = std::move(hours->tokens);
   return OkStatus();
 }
 
@@ -146,7 +148,7 @@ Status GraphiteSender::CompareTokens(Epoch now, bool has_gap) {
 // again when the view stores that hour.
 Status GraphiteSender::FollowView() {
   const StatusOr<BucketChanges> changes =
-      source_->ListChanges(options_.view, following_.view_cursor);
+      client_->ListChanges(options_.view, following_.view_cursor);
   if (IsOldNode(changes.status()) || IsDenied(changes.status())) return OkStatus();
   RETURN_IF_ERROR(changes.status());
   EpochSet lately = following_.lately;
@@ -201,9 +203,9 @@ EpochRange GraphiteSender::BinsOver(const EpochRange& range) const {
 }
 
 // Of several numbers with one path and second carbon keeps the last: only that one stays.
-GraphiteSender::Bins GraphiteSender::BinsOf(const std::vector<ViewRow>& rows) {
+GraphiteSender::Bins GraphiteSender::BinsOf(const SqlAnswer& answer) {
   Bins bins;
-  for (const SeriesPoint& one : PointsOf(rows, series_)) {
+  for (const SeriesPoint& one : PointsOf(answer, series_)) {
     const Sent value{.value = one.point.value, .is_total = one.is_total};
     if (bins[one.point.epoch].insert_or_assign(one.point.path, value).second) continue;
     if (std::exchange(has_shared_path_, true)) continue;
@@ -218,8 +220,11 @@ GraphiteSender::Bins GraphiteSender::BinsOf(const std::vector<ViewRow>& rows) {
 
 StatusOr<std::size_t> GraphiteSender::SendRange(const EpochRange& range) {
   const EpochRange times = BinsOver(range);
-  ASSIGN_OR_RETURN(const std::vector<ViewRow> rows, source_->Query(series_, times));
-  Bins fresh = BinsOf(rows);
+  ASSIGN_OR_RETURN(
+      const SqlAnswer answer,
+      client_->Query({series_.query, {ParameterOf(times.first), ParameterOf(times.limit)}}));
+  if (answer.columns != series_.names) return Aborted("the view has changed");
+  Bins fresh = BinsOf(answer);
   RETURN_IF_ERROR(HandleVanished(range, &fresh));
   std::vector<GraphitePoint> points;
   for (const auto& [epoch, bin] : fresh) {
@@ -257,7 +262,7 @@ Status GraphiteSender::HandleVanished(const EpochRange& range, Bins* fresh) {
     if (gone.empty()) continue;
     const EpochRange changed{.first = std::max(range.first, Epoch(epoch)),
                              .limit = std::min(range.limit, Epoch(epoch + series_.bin_seconds))};
-    ASSIGN_OR_RETURN(const bool is_deleted, source_->HasDeletions(series_.bucket, changed));
+    ASSIGN_OR_RETURN(const bool is_deleted, HasDeletions(changed));
     for (const auto& [path, sent] : gone) {
       if (is_deleted && sent.is_total) {
         (*fresh)[epoch][path] = {.value = 0, .is_total = true};
@@ -271,12 +276,12 @@ Status GraphiteSender::HandleVanished(const EpochRange& range, Bins* fresh) {
   const EpochRange unknown{.first = range.first,
                            .limit = std::min(range.limit, *following_.known_from)};
   if (unknown.first >= unknown.limit || first != limit) return OkStatus();
-  ASSIGN_OR_RETURN(const bool is_deleted, source_->HasDeletions(series_.bucket, unknown));
+  ASSIGN_OR_RETURN(const bool is_deleted, HasDeletions(unknown));
   if (!is_deleted) return OkStatus();
-  WarnOnce(
-      fmt::format("events before {} were deleted. This run does not know which paths carbon "
-                  "has of that time, so a group without events keeps its values there",
-                  TextOfSecond(*following_.known_from)));
+  WarnOnce(fmt::format(
+      "events before {} were deleted. This run does not know which paths carbon "
+      "has of that time, so a group without events keeps its values there",
+      TextOfTime(static_cast<std::int64_t>(following_.known_from->value()) * kSecondUs)));
   return OkStatus();
 }
 
@@ -293,6 +298,15 @@ void GraphiteSender::Forget(Epoch recent) {
 void GraphiteSender::WarnOnce(const std::string& text) {
   if (warned_.size() >= kMaxWarnings) warned_.clear();
   if (warned_.insert(text).second) options_.warn(text);
+}
+
+// Nodes before 0.3.0 name no removed keys, but they list a second whose chunks are all deleted.
+StatusOr<bool> GraphiteSender::HasDeletions(const EpochRange& range) {
+  const auto is_empty = [](const Second& second) { return second.chunks.empty(); };
+  if (range.first >= range.limit) return false;
+  return AnyPage(client_, {series_.bucket, range}, [&](const SecondsPage& page) {
+    return !page.removed.empty() || std::ranges::any_of(page.seconds, is_empty);
+  });
 }
 
 }  // namespace carillon

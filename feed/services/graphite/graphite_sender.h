@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/model/epoch_set.h"
+#include "client/client.h"
 #include "feed/services/graphite/carbon.h"
-#include "feed/services/graphite/graphite_source.h"
 #include "feed/services/graphite/series.h"
 
 namespace carillon {
@@ -25,7 +25,7 @@ namespace carillon {
 //
 // Carbon cannot delete a value. When a deletion empties a group, its counts and sums are set to 0.
 //
-// It takes the time as an argument, and waits only in its source and in carbon. One caller at a
+// It takes the time as an argument, and waits only in its client and in carbon. One caller at a
 // time. Memory: kMaxRemembered points, or those of the recent bins if they are more.
 class GraphiteSender {
  public:
@@ -34,11 +34,13 @@ class GraphiteSender {
   struct Options {
     std::string view;
     std::string paths;  // as SeriesOf
+    // Reads the view's current SELECT.
+    std::function<StatusOr<std::string>()> view_sql;
     // Prints a line for the user.
     std::function<void(const std::string&)> warn;
   };
-  // `source` and `carbon` outlive it.
-  GraphiteSender(Options options, GraphiteSource* source, Carbon* carbon);
+  // `client` and `carbon` outlive it.
+  GraphiteSender(Options options, Client* client, Carbon* carbon);
 
   // Sends the values from the second `recent` on, and follows nothing. Returns how many.
   StatusOr<std::size_t> SendRecent(Epoch recent);
@@ -64,8 +66,8 @@ class GraphiteSender {
   struct Following {
     std::string cursor;       // of the events' bucket
     std::string view_cursor;  // of the view's own
-    std::optional<GraphiteSource::Tokens> tokens;
-    std::optional<GraphiteSource::Tokens> next_tokens;
+    std::optional<std::map<Epoch, Bytes>> tokens;
+    std::optional<std::map<Epoch, Bytes>> next_tokens;
     Epoch tokens_at;
     bool has_begun = false;
     bool needs_recent = true;
@@ -87,13 +89,14 @@ class GraphiteSender {
   EpochRange NextRange() const;
   EpochRange BinsOver(const EpochRange& range) const;
   StatusOr<std::size_t> SendRange(const EpochRange& range);
-  Bins BinsOf(const std::vector<ViewRow>& rows);
+  Bins BinsOf(const SqlAnswer& answer);
+  StatusOr<bool> HasDeletions(const EpochRange& range);
   Status HandleVanished(const EpochRange& range, Bins* fresh);
   void Forget(Epoch recent);
   void WarnOnce(const std::string& text);
 
   const Options options_;
-  GraphiteSource* const source_;
+  Client* const client_;
   Carbon* const carbon_;
   std::string select_;
   Series series_;

@@ -37,6 +37,39 @@ Status CheckPaths(const Series& series) {
       fmt::join(parts, ", "));
 }
 
+std::string PathTextOf(const SqlValue& value) {
+  switch (value.kind) {
+    case SqlValue::Kind::kNull:
+      return "none";
+    case SqlValue::Kind::kBool:
+      return value.integer != 0 ? "true" : "false";
+    case SqlValue::Kind::kInteger:
+      return fmt::to_string(value.integer);
+    case SqlValue::Kind::kTime:
+      return fmt::to_string(value.integer / kSecondUs);
+    case SqlValue::Kind::kDouble:
+      return fmt::to_string(value.number);
+    case SqlValue::Kind::kText:
+    case SqlValue::Kind::kJson:
+    case SqlValue::Kind::kInterval:
+      break;
+  }
+  return value.text;
+}
+
+// Times count in seconds since 1970. nullopt: a string, or null.
+std::optional<double> PointValueOf(const SqlValue& value) {
+  using enum SqlValue::Kind;
+  if (value.kind == kDouble) return value.number;
+  if (value.kind == kJson) {  // an integer beyond 64 bits
+    const std::optional<sql::Value> number = sql::NumberOf(value.text);
+    return number ? sql::ToDouble(*number) : std::nullopt;
+  }
+  const auto integer = static_cast<double>(value.integer);
+  if (value.kind == kTime) return integer / kSecondUs;
+  return value.kind == kInteger || value.kind == kBool ? std::optional(integer) : std::nullopt;
+}
+
 bool IsTotal(const sql::Query& query, const sql::Expression& value) {
   if (value.op != sql::Op::kSlot || value.slot < query.keys.size()) return false;
   const sql::AggregateKind kind = query.aggregates[value.slot - query.keys.size()].kind;
@@ -77,16 +110,17 @@ StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
   return series;
 }
 
-std::vector<SeriesPoint> PointsOf(const std::vector<ViewRow>& rows, const Series& series) {
+std::vector<SeriesPoint> PointsOf(const SqlAnswer& answer, const Series& series) {
   std::vector<SeriesPoint> points;
-  for (const ViewRow& row : rows) {
+  for (const std::vector<SqlValue>& row : answer.rows) {
     std::string path = series.paths;
     for (const std::size_t key : series.keys) {
-      absl::StrReplaceAll({{"{" + series.names[key] + "}", GraphiteName(row[key].text)}}, &path);
+      absl::StrReplaceAll({{"{" + series.names[key] + "}", GraphiteName(PathTextOf(row[key]))}},
+                          &path);
     }
-    const auto epoch = static_cast<std::uint64_t>(row[series.time].number.value_or(0));
+    const auto epoch = static_cast<std::uint64_t>(PointValueOf(row[series.time]).value_or(0));
     for (const std::size_t column : series.values) {
-      const std::optional<double>& value = row[column].number;
+      const std::optional<double> value = PointValueOf(row[column]);
       if (!value) continue;
       const std::string name = GraphiteName(series.names[column]);
       points.push_back({.point = {absl::StrReplaceAll(path, {{"{column}", name}}), epoch, *value},

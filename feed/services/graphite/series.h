@@ -1,11 +1,11 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
+#include "client/sql.h"
 #include "feed/services/graphite/protocol.h"
 
 // What the rows of a view are to Graphite. Pure.
@@ -28,18 +28,11 @@ struct Series {
 StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
                           const std::string& paths);
 
-// A value of a row. A time counts in seconds since 1970.
-struct ViewCell {
-  std::string text;
-  std::optional<double> number;  // nullopt: a string, or null
-};
-using ViewRow = std::vector<ViewCell>;
-
 struct SeriesPoint {
   GraphitePoint point;
   bool is_total = false;
 };
-// Requires: each row has a cell for each of series.names.
-std::vector<SeriesPoint> PointsOf(const std::vector<ViewRow>& rows, const Series& series);
+// Requires: the columns of `answer` are series.names.
+std::vector<SeriesPoint> PointsOf(const SqlAnswer& answer, const Series& series);
 
 }  // namespace carillon

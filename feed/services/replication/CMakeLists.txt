@@ -1,2 +1,2 @@
-# feed/services/replication: the order in which a replication copies, and what it seals. Pure.
-carillon_library(feed_services_copy)
+# feed/services/replication: the replication service, its safety checks, and what it seals.
+carillon_library(feed_services_cluster)

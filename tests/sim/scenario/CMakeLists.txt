@@ -1,5 +1,6 @@
 # tests/sim/scenario: simulated worlds that `carillon-sim` and sim_test run.
-carillon_library(tests_sim_support server_feed feed_jobs feed_services_replication
+carillon_library(tests_sim_support server_feed feed_jobs feed_services_backup
+  feed_services_replication
   FOLDERS ../register ../cluster ../cluster/checkers ../feed)
 add_executable(carillon-sim ../carillon_sim_main.cc)
 target_link_libraries(carillon-sim PRIVATE tests_sim_scenario)

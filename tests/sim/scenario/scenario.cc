@@ -2,6 +2,7 @@
 
 #include "tests/sim/cluster/cluster_scenario.h"
 #include "tests/sim/cluster/first_start_scenario.h"
+#include "tests/sim/feed/backup_scenario.h"
 #include "tests/sim/feed/replication_scenario.h"
 #include "tests/sim/register/register_scenario.h"
 
@@ -13,6 +14,7 @@ const std::vector<Scenario>& AllScenarios() {
     all.insert(all.begin(), FirstStartScenario());
     all.insert(all.begin(), RegisterScenario());
     all.push_back(ReplicationScenario());
+    all.push_back(BackupScenario());
     return all;
   }();
   return kAll;

@@ -6,16 +6,17 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
-#include "client/admin/catalog.h"
+#include "feed/services/backup/backup_passes.h"
 #include "tools/carillon/stop_signal.h"
-#include "tools/carillon/verbs/backup_passes.h"
 #include "tools/carillon/verbs/backup_support.h"
-#include "tools/carillon/verbs/backup_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_argument.h"
 
 namespace carillon {
 namespace {
+
+using backup::BackupPasses;
+using backup::BackupPassResult;
 
 const VerbText kBackupText = {
     .name = "backup",
@@ -89,9 +90,9 @@ std::string SummaryOfPass(const Session& session, const BackupPassResult& pass) 
 // Tells the cluster how far the backup is, so that the nodes can report it when it falls behind.
 class BackupReporter {
  public:
-  BackupReporter(Session* session, const std::string& place, const std::string& bucket,
+  BackupReporter(ClusterCalls cluster, const std::string& place, const std::string& bucket,
                  std::uint64_t max_lag_seconds)
-      : session_(session) {
+      : cluster_(std::move(cluster)) {
     copy_.set_name(BackupReportName(place, bucket));
     copy_.set_kind("backup");
     copy_.set_bucket(bucket);
@@ -102,9 +103,8 @@ class BackupReporter {
   // A restart must not hide how old the last whole pass is. A start that has failed with `trouble`
   // is reported only if the cluster knows the backup.
   void Begin(const std::string& trouble) {
-    const StatusOr<Catalog*> catalog = session_->catalog();
-    if (copy_.max_lag_seconds() == 0 || !catalog.ok()) return;
-    const auto copies = (*catalog)->ListCopies().value_or(std::vector<v1::Copy>());
+    if (copy_.max_lag_seconds() == 0) return;
+    const auto copies = cluster_.list_copies("").value_or(std::vector<v1::Copy>());
     const auto last = std::ranges::find(copies, copy_.name(), &v1::Copy::name);
     if (last != copies.end()) copy_.set_current_at(last->current_at());
     copy_.set_trouble(trouble);
@@ -130,14 +130,13 @@ class BackupReporter {
   void Send() {
     if (copy_.max_lag_seconds() == 0) return;
     sent_at_ = SystemClock().Now();
-    const StatusOr<Catalog*> catalog = session_->catalog();
-    const Status status = catalog.ok() ? (*catalog)->ReportCopy(copy_) : catalog.status();
+    const Status status = cluster_.report_copy(copy_);
     if (!std::exchange(is_failing_, !status.ok()) && is_failing_) {
       PrintWarning("cannot report to the cluster: " + Explain(status));
     }
   }
 
-  Session* const session_;
+  const ClusterCalls cluster_;
   v1::Copy copy_;
   Instant sent_at_;
   bool is_failing_ = false;
@@ -145,13 +144,14 @@ class BackupReporter {
 
 class BackupRun {
  public:
-  BackupRun(Session* session, backup::Repository* repository, BackupPasses::Options options,
-            const BackupTimes& times)
+  BackupRun(Session* session, const ClusterCalls& cluster, backup::Repository* repository,
+            BackupPasses::Options options, const BackupTimes& times)
       : session_(session),
+        place_(repository->place()),
         times_(times),
-        reporter_(session, repository->place(), options.only_bucket.value_or(""),
+        reporter_(cluster, repository->place(), options.only_bucket.value_or(""),
                   times.max_lag_seconds),
-        passes_(session, repository, WithProgress(std::move(options))) {}
+        passes_(cluster, repository, WithProgress(std::move(options))) {}
 
   Outcome RunOnce() {
     RETURN_IF_ERROR(Begin());
@@ -194,7 +194,10 @@ class BackupRun {
 
  private:
   Status Begin() {
-    const Status begun = passes_.Begin();
+    const StatusOr<bool> is_new = passes_.Begin();
+    // The cluster does not know a backup that never reports, and its disk may be missing too.
+    if (is_new.value_or(false) && !session_->json()) PrintError("began a new backup in " + place_);
+    const Status& begun = is_new.status();
     if (begun.ok() || begun.code() == StatusCode::kDataLoss) {
       reporter_.Begin(std::string(Message(begun)));
     }
@@ -223,6 +226,7 @@ class BackupRun {
   }
 
   Session* const session_;
+  const std::string place_;
   const BackupTimes times_;
   StopSignal stop_;
   BackupReporter reporter_;
@@ -238,8 +242,9 @@ Outcome RunBackup(Session* session, const BackupOptions& options, bool names_buc
   const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.destination);
   if (!opened.ok()) return OutcomeOfRequest(opened.status());
   session->BePatient();
+  ASSIGN_OR_RETURN(const ClusterCalls cluster, ConnectCluster(session));
   BackupRun run(
-      session, opened->repository.get(),
+      session, cluster, opened->repository.get(),
       {.only_bucket = names_bucket ? std::optional(session->options.bucket) : std::nullopt,
        .saves_accounts = !options.no_accounts},
       times);

@@ -18,10 +18,25 @@ StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& des
   OpenedBackup opened;
   ASSIGN_OR_RETURN(opened.destination, Destination::Open(destination));
   opened.repository = std::make_unique<backup::Repository>(
-      opened.destination.get(), &SystemClock(),
+      opened.destination.get(), SystemEnvironment(),
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds)));
   ::umask(::umask(S_IRWXO) | S_IRWXO);
   return opened;
+}
+
+StatusOr<ClusterCalls> ConnectCluster(Session* session) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(const std::shared_ptr<Accounts> accounts, session->ConnectAccounts());
+  ClusterCalls calls = CallsOf(client, catalog);
+  calls.read_state = [session]() -> StatusOr<ClusterState> {
+    ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+    ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+    return *view.state;
+  };
+  calls.export_accounts = std::bind_front(&Accounts::Export, accounts);
+  calls.import_accounts = std::bind_front(&Accounts::Import, accounts);
+  return calls;
 }
 
 std::string BackupReportName(const std::string& place, const std::string& bucket) {

@@ -7,6 +7,8 @@
 
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/repository.h"
+#include "feed/services/cluster/cluster_calls.h"
+#include "tools/carillon/command.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/session.h"
 
@@ -22,6 +24,12 @@ struct OpenedBackup {
 // Makes no request. A request that fails is repeated for --timeout. From here on, the files that
 // the process creates are closed to other users. Errors: as Destination::Open.
 StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination);
+
+// The session's cluster. `session` outlives the result. Errors: as Session::client.
+StatusOr<ClusterCalls> ConnectCluster(Session* session);
+
+// Adds status, verify, prune, and forget below `backup`.
+void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* session);
 
 // The name under which a backup reports to the cluster. `bucket`: empty if it saves all.
 std::string BackupReportName(const std::string& place, const std::string& bucket);

@@ -10,7 +10,6 @@
 #include "feed/services/backup/prune.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
-#include "tools/carillon/verbs/backup_verbs.h"
 #include "tools/load/time_text.h"
 
 namespace carillon {

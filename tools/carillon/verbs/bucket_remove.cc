@@ -2,8 +2,8 @@
 
 #include "base/text/units.h"
 #include "client/admin/jobs.h"
+#include "feed/services/cluster/pages.h"
 #include "tools/carillon/older_node.h"
-#include "tools/carillon/second_list.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 
 namespace carillon {
@@ -15,7 +15,7 @@ StatusOr<std::uint64_t> CountStoredEvents(Client* client, const std::string& buc
     for (const ChunkInfo& chunk : second.chunks) events += chunk.events;
     return OkStatus();
   };
-  RETURN_IF_ERROR(ForEachSecond(client, {.bucket = bucket, .range = kAllTime}, count));
+  RETURN_IF_ERROR(ForEachSecond(client, {.bucket = bucket, .range = kEveryEpoch}, count));
   return events;
 }
 

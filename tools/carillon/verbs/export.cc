@@ -13,7 +13,7 @@
 #include "client/admin/catalog.h"
 #include "feed/groups/group_message.h"
 #include "feed/services/exports/export_service.h"
-#include "tools/carillon/export_member.h"
+#include "tools/carillon/batch_reader.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -166,7 +166,7 @@ struct ExportResult {
 };
 
 ExportResult Export(Session* session, const ExportSettings& settings,
-                    ExportService::Options options, ExportSource* source,
+                    ExportService::Options options, ExportMember* source,
                     Destination* destination) {
   const bool draws = IsTerminal(2);
   const auto erase = [draws] {
@@ -174,6 +174,7 @@ ExportResult Export(Session* session, const ExportSettings& settings,
   };
   StopSignal stop;
   std::function<std::string()> describe;
+  options.environment = SystemEnvironment();
   options.warn = [&](const std::string& text) {
     erase();
     PrintError(text);
@@ -240,7 +241,9 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
                                 .with_key = options.with_key,
                                 .is_new = opened->created(),
                                 .overwrite = options.overwrite};
-  auto member = std::make_unique<ExportMember>(client, catalog, settings.group);
+  BatchReader reader(client, settings.group.bucket);
+  auto member = std::make_unique<ExportMember>(client, catalog, settings.group, MemberName(),
+                                               std::bind_front(&BatchReader::Read, &reader));
   const ExportResult result = Export(
       session, settings,
       {.range = plan.once ? std::optional(plan.range) : std::nullopt, .threads = options.parallel},

@@ -7,9 +7,10 @@
 #include <thread>
 
 #include "base/text/units.h"
+#include "feed/services/replication/replication_service.h"
 #include "tools/carillon/child_node.h"
 #include "tools/carillon/one_ring.h"
-#include "tools/carillon/replication_link.h"
+#include "tools/carillon/replication_run.h"
 #include "tools/carillon/ring/local_layout.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/verbs/ring_verbs.h"
@@ -168,12 +169,13 @@ Status PrintClusters(Session* session, const std::vector<Cluster>& clusters) {
 }
 
 // Each cluster gets the dc of each other one.
-StatusOr<std::vector<LinkOptions>> LinksOf(Session* session, const std::vector<Cluster>& clusters) {
-  std::vector<LinkOptions> links;
+StatusOr<std::vector<ReplicationRun>> LinksOf(Session* session,
+                                              const std::vector<Cluster>& clusters) {
+  std::vector<ReplicationRun> links;
   for (const Cluster& from : clusters) {
     for (const Cluster& to : clusters) {
       if (&from == &to) continue;
-      LinkOptions link{.bucket = "events", .dc = from.dc};
+      ReplicationRun link{.options = {.bucket = "events", .dc = from.dc}};
       ASSIGN_OR_RETURN(link.source, ClientOptionsOf(session, from));
       ASSIGN_OR_RETURN(link.target, ClientOptionsOf(session, to));
       links.push_back(std::move(link));
@@ -221,15 +223,17 @@ Outcome RunLocal(Session* session, LocalOptions options) {
     RETURN_IF_ERROR(MakeOneRing(*session, admin.get(), cluster.nodes.size(), &stop));
     RETURN_IF_ERROR(Remember(cluster.directory, cluster.nodes));
   }
-  ASSIGN_OR_RETURN(const std::vector<LinkOptions> links, LinksOf(session, clusters));
+  ASSIGN_OR_RETURN(const std::vector<ReplicationRun> links, LinksOf(session, clusters));
   RETURN_IF_ERROR(PrintClusters(session, clusters));
   std::vector<std::thread> services;
   services.reserve(links.size());
-  for (const LinkOptions& link : links) {
+  for (const ReplicationRun& link : links) {
     services.emplace_back([&] {
-      const Status status = RunReplicationService(link, &stop);
+      ReplicationService service(
+          {.print = PrintError, .wait_until = [&](Instant time) { return stop.WaitUntil(time); }});
+      const Status status = link.Run(std::bind_front(&ReplicationService::Serve, &service));
       if (!status.ok())
-        PrintError(fmt::format("dc {} is not replicated: {}", link.dc, Message(status)));
+        PrintError(fmt::format("dc {} is not replicated: {}", link.options.dc, Message(status)));
     });
   }
   const ExitCode code = Watch(clusters, &children, &stop);

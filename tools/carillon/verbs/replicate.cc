@@ -1,12 +1,17 @@
 #include <algorithm>
 #include <memory>
 
+#include <fmt/ranges.h>
+
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "base/time/backoff.h"
 #include "base/time/moment.h"
-#include "tools/carillon/deletions_to_repeat.h"
+#include "feed/services/replication/deletions_to_repeat.h"
+#include "feed/services/replication/replication_service.h"
+#include "tools/carillon/http_get.h"
 #include "tools/carillon/output/table.h"
-#include "tools/carillon/replication_link.h"
+#include "tools/carillon/replication_run.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -63,12 +68,21 @@ StatusOr<LinkOptions> LinkOptionsOf(const Session& session, const ReplicateOptio
   if (!options.from.empty()) {
     ASSIGN_OR_RETURN(link.since, ParseMoment("--from", options.from, Now()));
   }
-  ASSIGN_OR_RETURN(link.target, session.MakeClientOptions());
-  link.source = link.target;
-  ASSIGN_OR_RETURN(link.source.endpoints, ParseEndpoints(options.source));
-  link.source.login = options.source_login;
-  link.source.ring_aware = !options.gateway;
   return link;
+}
+
+Status ExplainSourceFailure(const ClientOptions& source, const Status& status) {
+  if (status.code() == StatusCode::kUnauthenticated) {
+    return MakeStatus(status.code(), fmt::format("{}; see --source-token-file", Message(status)));
+  }
+  const auto wants_tls = [](const std::string& one) {
+    return WantsTls(one, std::chrono::seconds(1));
+  };
+  if (IsAway(status) && source.login.certs.empty() &&
+      std::ranges::any_of(source.endpoints, wants_tls)) {
+    return FailedPrecondition("the source requires TLS: give --source-certs DIR with its ca.crt");
+  }
+  return status;
 }
 
 Status PrintCopied(Session* session, const CopyTotals& totals) {
@@ -94,45 +108,30 @@ Status PrintCopied(Session* session, const CopyTotals& totals) {
   return session->out().Write(text + "\n");
 }
 
-// It seals nothing and stores no status, so it may run in either direction.
-Outcome ReplicateOnce(Session* session, const LinkOptions& options) {
-  ASSIGN_OR_RETURN(const auto link, ReplicationLink::Connect(options));
-  ASSIGN_OR_RETURN(v1::Copy status, link->MakeStatus());
-  StopSignal stop;
-  Bandwidth bandwidth(options.bytes_per_second);
-  CopyOptions copy{.range = {.first = options.since.value_or(Epoch()), .limit = kEveryEpoch.limit},
-                   .filter = {.dc = options.dc},
-                   .source_removed_at = status.replication().source_removed_at()};
-  copy.before_batch = [&](std::uint64_t bytes) {
-    if (stop.WaitUntil(std::max(bandwidth.free_at(), SystemClock().Now()))) {
-      return Cancelled("stopped: run the command again to go on");
-    }
-    bandwidth.Use(bytes, SystemClock().Now());
-    return OkStatus();
-  };
-  if (options.bytes_per_second != 0) copy.batch_bytes = options.bytes_per_second / 2;
-  Copier copier(link->source(), link->target(), &SystemClock(), copy);
-  HourSchedule hours;
-  RETURN_IF_ERROR(copier.RunPass(&hours));
-  if (copier.totals().chunks == 0) {
-    ASSIGN_OR_RETURN(const std::string missing, link->DescribeMissingDc());
-    if (!missing.empty()) PrintWarning(missing);
-  }
-  RETURN_IF_ERROR(link->RetireDictionaries());
-  RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
-  const Deletions& to_repeat = status.replication().deletions_to_repeat();
-  for (const v1::Deletion& one : to_repeat) PrintWarning(DescribeDeletionToRepeat(status, one));
-  RETURN_IF_ERROR(PrintCopied(session, copier.totals()));
-  const bool is_whole =
-      copier.totals().conflicts.empty() && copier.totals().left_out == 0 && to_repeat.empty();
-  return is_whole ? ExitCode::kDone : ExitCode::kPartial;
-}
-
 Outcome RunReplicate(Session* session, const ReplicateOptions& options) {
-  ASSIGN_OR_USAGE(const LinkOptions link, LinkOptionsOf(*session, options));
-  if (options.once) return ReplicateOnce(session, link);
-  StopSignal stop;
-  return RunReplicationService(link, &stop);
+  ASSIGN_OR_USAGE(LinkOptions link_options, LinkOptionsOf(*session, options));
+  ASSIGN_OR_USAGE(const ClientOptions to, session->MakeClientOptions());
+  ClientOptions from = to;
+  ASSIGN_OR_USAGE(from.endpoints, ParseEndpoints(options.source));
+  from.login = options.source_login;
+  from.ring_aware = !options.gateway;
+  link_options.explain_source_failure = std::bind_front(ExplainSourceFailure, from);
+  // A single pass dies of a signal at once until it begins to copy.
+  std::optional<StopSignal> stop;
+  if (!options.once) stop.emplace();
+  ReplicationService service({.print = PrintError, .wait_until = [&](Instant time) {
+                                return (stop ? *stop : stop.emplace()).WaitUntil(time);
+                              }});
+  ExitCode code = ExitCode::kDone;
+  const ReplicationRun run{.options = link_options, .source = from, .target = to};
+  RETURN_IF_ERROR(run.Run([&](ReplicationLink* link) -> StatusOr<bool> {
+    if (!options.once) return service.Serve(link);
+    ASSIGN_OR_RETURN(const auto pass, service.CopyOnce(link));
+    RETURN_IF_ERROR(PrintCopied(session, pass.totals));
+    if (!pass.is_complete) code = ExitCode::kPartial;
+    return false;
+  }));
+  return code;
 }
 
 std::string ReplicationJson(const v1::Copy& copy) {

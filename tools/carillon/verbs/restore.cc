@@ -10,14 +10,17 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
+#include "feed/services/backup/restore_run.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
-#include "tools/carillon/verbs/restore_run.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
 
 namespace carillon {
 namespace {
+
+using backup::RestoreChoice;
+using backup::RestoreRun;
 
 const VerbText kRestoreText = {
     .name = "restore",
@@ -290,13 +293,17 @@ Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_b
   const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.source);
   if (!opened.ok()) return OutcomeOfRequest(opened.status());
   session->BePatient();
+  const StatusOr<ClusterCalls> cluster = ConnectCluster(session);
+  if (!cluster.ok()) return OutcomeOfRequest(cluster.status());
   std::optional<ByteMeter> meter(std::in_place, "checking");
-  RestoreRun run(session, opened->repository.get(), std::move(choice), [&](std::uint64_t bytes) {
+  RestoreRun run(*cluster, opened->repository.get(), std::move(choice), [&](std::uint64_t bytes) {
     meter->Add(bytes);
     return OkStatus();
   });
-  if (const Status prepared = run.Prepare(); !prepared.ok()) return OutcomeOfRequest(prepared);
+  const Status prepared = run.Prepare();
   meter.reset();
+  for (const std::string& warning : run.warnings()) PrintWarning(warning);
+  if (!prepared.ok()) return OutcomeOfRequest(prepared);
   const RestoreOutlook outlook = OutlookOf(run);
   RETURN_IF_ERROR(CheckRestoreIsWhole(outlook, options.partial));
   if (!session->json() && !options.only_accounts) {

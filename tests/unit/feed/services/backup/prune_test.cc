@@ -1,7 +1,6 @@
 #include "feed/services/backup/prune.h"
 
 #include <map>
-#include <mutex>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,63 +8,22 @@
 #include "base/checksum.h"
 #include "base/chunk/dictionary.h"
 #include "feed/services/backup/backup_side.h"
-#include "tests/unit/server/access/set_clock.h"
+#include "tests/sim/support/memory_destination.h"
 
 namespace carillon::backup {
 namespace {
 
-// Files in memory. After `changes_left` changes it refuses all others, as if its user were killed.
-class MemoryDestination final : public Destination {
- public:
-  std::map<std::string, Bytes> files;
-  std::set<std::string> garbled_once;
-  int changes_left = std::numeric_limits<int>::max();
-
-  Status Check() override { return OkStatus(); }
-  const std::string& place() const override { return place_; }
-  Status Put(const std::string& name, const FileContent&, const IsWanted&) override {
-    ADD_FAILURE() << name << " may have been replaced";
-    return OkStatus();
-  }
-  Status Create(const std::string& name, const FileContent& content, const IsWanted&) override {
-    const std::lock_guard lock(mutex_);
-    if (--changes_left < 0) return Aborted("killed");
-    EXPECT_TRUE(files.emplace(name, content.bytes()).second) << name;
-    return OkStatus();
-  }
-  Status Remove(const std::string& name) override {
-    const std::lock_guard lock(mutex_);
-    if (--changes_left < 0) return Aborted("killed");
-    files.erase(name);
-    return OkStatus();
-  }
-  StatusOr<std::optional<Bytes>> Get(const std::string& name, FileRange range) override {
-    const std::lock_guard lock(mutex_);
-    if (!files.contains(name)) return std::nullopt;
-    if (garbled_once.erase(name) > 0) return Bytes("<Error/>");
-    return files[name].substr(std::min(range.offset, files[name].size()), range.length);
-  }
-  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string&) override {
-    return Unimplemented("not needed");
-  }
-  StatusOr<FilePage> List(const FileQuery& query) override {
-    const std::lock_guard lock(mutex_);
-    FilePage page;
-    for (const auto& [name, bytes] : files) {
-      if (!name.starts_with(query.prefix)) continue;
-      const std::size_t slash = name.find('/', query.prefix.size());
-      if (query.is_shallow && slash != std::string::npos) {
-        page.directories.push_back(name.substr(0, slash + 1));
-      } else {
-        page.files.push_back({name, bytes.size()});
-      }
-    }
-    return page;
+// The machine's threads, and a clock that the test sets.
+struct SetEnvironment final : Environment {
+  Instant Now() const override { return Instant(time.time_since_epoch()); }
+  WallTime WallNow() const override { return time; }
+  std::uint64_t RandomNumber() override { return RandomSeed(); }
+  void Sleep(Duration /*time*/) override { ADD_FAILURE() << "a request is repeated"; }
+  std::unique_ptr<Thread> Start(std::function<void()> work) override {
+    return SystemEnvironment()->Start(std::move(work));
   }
 
- private:
-  const std::string place_ = "memory";
-  std::mutex mutex_;
+  WallTime time;
 };
 
 class PruneTest : public testing::Test {
@@ -80,7 +38,7 @@ class PruneTest : public testing::Test {
   }
 
   void SetTime(std::uint64_t seconds) {
-    clock_.passed += WallTime(std::chrono::seconds(seconds)) - clock_.WallNow();
+    environment_.time = WallTime(std::chrono::seconds(seconds));
   }
 
   void SaveState(std::map<std::string, BucketProperties> buckets) {
@@ -141,9 +99,9 @@ class PruneTest : public testing::Test {
   }
 
   const BucketLife kShop{"shop", 1};
-  SetClock clock_;
+  SetEnvironment environment_;
   MemoryDestination destination_;
-  Repository repository_{&destination_, &clock_, Duration(0)};
+  Repository repository_{&destination_, &environment_, Duration(0)};
   PackWriter packs_{&repository_, 8 + 3 * 9};
   BackupSide side_{&repository_, &packs_, kShop};
   SavedState state_;

@@ -4,6 +4,8 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/sim/support/unimplemented_client.h"
+
 namespace carillon {
 namespace {
 
@@ -12,23 +14,30 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 
 // A view with bins of a minute, its cluster, and carbon.
-class GraphiteSenderTest : public testing::Test, public GraphiteSource, public Carbon {
+class GraphiteSenderTest : public testing::Test, public UnimplementedClient, public Carbon {
  public:
   static constexpr std::uint64_t kNow = 1'700'002'800;  // a whole hour
   static constexpr std::uint64_t kOld = kNow - 30 * kDaySeconds;
 
-  StatusOr<std::string> ViewSql(const std::string& /*view*/) override {
+  static std::string ViewSql() {
     return "SELECT date_bin('1 min', time) AS t, page, count(*) AS n, max(ms) AS ms FROM events "
            "GROUP BY 1, 2";
   }
-  StatusOr<std::vector<ViewRow>> Query(const Series& /*series*/, const EpochRange& range) override {
+  StatusOr<SqlAnswer> Query(const SqlQuestion& question,
+                            const SqlProgressCallback& /*progress*/) override {
+    using enum SqlValue::Kind;
     ++queries_;
-    std::vector<ViewRow> rows;
+    SqlAnswer answer;
+    answer.columns = {"t", "page", "n", "ms"};
     for (const auto& [group, count] : counts_) {
-      if (Epoch(group.first) < range.first || Epoch(group.first) >= range.limit) continue;
-      rows.push_back({{"", group.first}, {group.second, {}}, {"", count}, {"", max_ms_}});
+      const auto time = static_cast<std::int64_t>(group.first);
+      if (time < question.parameters[0].integer || time >= question.parameters[1].integer) continue;
+      answer.rows.push_back({{.kind = kTime, .integer = time * 1'000'000},
+                             {.kind = kText, .text = group.second},
+                             {.kind = kDouble, .number = count},
+                             {.kind = max_ms_ ? kDouble : kNull, .number = max_ms_.value_or(0)}});
     }
-    return rows;
+    return answer;
   }
   StatusOr<BucketChanges> ListChanges(const std::string& bucket,
                                       const std::string& cursor) override {
@@ -38,9 +47,14 @@ class GraphiteSenderTest : public testing::Test, public GraphiteSource, public C
     changes.cursor = "on";
     return changes;
   }
-  StatusOr<Tokens> ListHours(const std::string& /*bucket*/) override { return tokens_; }
-  StatusOr<bool> HasDeletions(const std::string& /*bucket*/, const EpochRange& range) override {
-    return deleted_.Overlaps(range);
+  StatusOr<HoursPage> ListHours(const std::string& /*bucket*/,
+                                const EpochRange& /*range*/) override {
+    return HoursPage{.tokens = tokens_};
+  }
+  StatusOr<SecondsPage> ListSeconds(const ListQuery& query) override {
+    SecondsPage page;
+    if (deleted_.Overlaps(query.range)) page.removed.emplace_back();
+    return page;
   }
   Status Send(const std::vector<GraphitePoint>& points) override {
     if (is_carbon_down_ && !points.empty()) return Unavailable("carbon is down");
@@ -76,17 +90,19 @@ class GraphiteSenderTest : public testing::Test, public GraphiteSource, public C
   std::optional<double> max_ms_;
   std::map<std::string, BucketChanges> logs_;
   Status log_error_;
-  Tokens tokens_;
+  std::map<Epoch, Bytes> tokens_;
   EpochSet deleted_;
   bool is_carbon_down_ = false;
   bool has_broken_ = false;
   int queries_ = 0;
   std::vector<std::string> lines_;
   std::vector<std::string> warnings_;
-  GraphiteSender sender_{
-      {.view = "v", .paths = "", .warn = [this](const auto& text) { warnings_.push_back(text); }},
-      this,
-      this};
+  GraphiteSender sender_{{.view = "v",
+                          .paths = "",
+                          .view_sql = ViewSql,
+                          .warn = [this](const auto& text) { warnings_.push_back(text); }},
+                         this,
+                         this};
 };
 
 TEST_F(GraphiteSenderTest, SendsTheRecentValuesAndThenQueriesNothing) {

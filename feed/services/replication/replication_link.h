@@ -1,43 +1,44 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "client/admin/catalog.h"
+#include "feed/services/cluster/cluster_side.h"
 #include "feed/services/replication/replicator.h"
-#include "tools/carillon/cluster_side.h"
 
 namespace carillon {
 
-class StopSignal;
-
 // What the user has asked to replicate.
 struct LinkOptions {
-  ClientOptions source;
-  ClientOptions target;
   std::string bucket;
   std::string dc;
   std::optional<Epoch> since = {};  // nullopt: as the replication was set up, or else everything
   std::uint64_t bytes_per_second = 0;
   std::uint64_t max_lag_seconds = 60;
+  std::string source_name = {};  // its endpoints, for the status
+  // Adds advice to the error of the first call to the source.
+  std::function<Status(const Status&)> explain_source_failure = std::identity();
 };
 
-// The connections of a replication to its two clusters, and the rules for setting one up.
-// Threads: the sides have one caller at a time; the other functions may be called beside it.
+// The two clusters of a replication, and the checks that keep it from losing events.
+// Threads: one caller at a time; each side may have a caller of its own.
 class ReplicationLink {
  public:
-  // As Client::Connect.
-  static StatusOr<std::unique_ptr<ReplicationLink>> Connect(const LinkOptions& options);
+  ReplicationLink(Environment* environment, LinkOptions options, ClusterCalls source,
+                  ClusterCalls target);
 
-  CopySide* source() { return &source_.side; }
-  CopySide* target() { return &target_.side; }
-  Catalog* target_catalog() { return target_.catalog.get(); }
+  Environment* environment() const { return environment_; }
+  const LinkOptions& options() const { return options_; }
+  ClusterSide SourceSide() const { return SideOf(source_); }
+  ClusterSide TargetSide() const { return SideOf(target_); }
 
+  // Stores the status in the target.
+  Status Report(const v1::Copy& status) const { return target_.calls.report_copy(status); }
   // The target's status of this replication. nullopt: it is not set up.
-  StatusOr<std::optional<v1::Copy>> FindStatus();
+  StatusOr<std::optional<v1::Copy>> FindStatus() const { return FindReplication(target_); }
   // The status of a replication that begins now; it is not stored. FAILED_PRECONDITION: the bucket
   // cannot be replicated, or the source's removals would delete events of the target.
   StatusOr<v1::Copy> MakeStatus();
@@ -63,35 +64,25 @@ class ReplicationLink {
 
  private:
   struct End {
-    End(std::unique_ptr<Client> to_nodes, std::unique_ptr<Catalog> to_catalog,
-        const std::string& bucket, const std::string& name);
-    // For the thread that does not use `side`.
-    ClusterSide OtherSide() const { return {client.get(), catalog.get(), side.bucket(), label}; }
     Status CheckId();
 
-    const std::unique_ptr<Client> client;
-    const std::unique_ptr<Catalog> catalog;
+    const ClusterCalls calls;
     const std::string label;
-    ClusterSide side;
-    std::optional<Uuid> id;
+    std::optional<Uuid> id = {};
   };
 
-  ReplicationLink(const LinkOptions& options, std::unique_ptr<Client> source,
-                  std::unique_ptr<Catalog> source_catalog, std::unique_ptr<Client> target,
-                  std::unique_ptr<Catalog> target_catalog);
-  Status ExplainSourceFailure(const Status& status) const;
+  ClusterSide SideOf(const End& end) const {
+    return {environment_, end.calls, options_.bucket, end.label};
+  }
+  StatusOr<std::optional<v1::Copy>> FindReplication(const End& end) const;
   StatusOr<bool> TargetHasEvents(EpochRange range);
-  Status LeaveOutReplicated(std::set<std::string>* dcs);
+  Status EraseReplicatedDcs(std::set<std::string>* dcs);
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
+  Environment* const environment_;
   const LinkOptions options_;
   End source_;
   End target_;
 };
-
-// Replicates until `stop`, and reports its status to the target. It waits for clusters that are
-// unreachable. Errors: the replication cannot be set up, forms a circle, or has lost its source's
-// bucket.
-Status RunReplicationService(const LinkOptions& options, StopSignal* stop);
 
 }  // namespace carillon

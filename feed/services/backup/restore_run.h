@@ -8,16 +8,16 @@
 #include <vector>
 
 #include "feed/services/backup/bucket_restore.h"
-#include "tools/carillon/session.h"
+#include "feed/services/cluster/cluster_calls.h"
 
-namespace carillon {
+namespace carillon::backup {
 
 struct RestoreChoice {
   std::optional<std::string> bucket = {};  // nullopt: the whole cluster
   std::string into = {};                   // of one bucket; empty: its own name
   std::optional<Epoch> from = {};
   std::optional<Epoch> to = {};
-  backup::LineFilter filter = {};
+  LineFilter filter = {};
   std::optional<std::uint64_t> ttl_seconds = {};  // of the buckets of events that it creates
   std::set<std::string> with = {};                // "hooks", "groups", "alerts", "accounts"
   bool is_only_accounts = false;
@@ -31,26 +31,27 @@ class RestoreRun {
   struct Bucket {
     enum class Change : std::uint8_t { kNone, kCreate, kSet };
 
-    backup::SavedBucket saved;  // `removed_at` is that of the newest state
-    std::string name;           // in the cluster
+    SavedBucket saved;  // `removed_at` is that of the newest state
+    std::string name;   // in the cluster
     Change change = Change::kNone;
-    backup::RestoreRequest request = {};
-    BucketProperties properties = {};                    // after the change
-    std::unique_ptr<backup::BucketRestore> events = {};  // null: it restores none
-    backup::RestorePreview preview = {};
+    RestoreRequest request = {};
+    BucketProperties properties = {};            // after the change
+    std::unique_ptr<BucketRestore> events = {};  // null: it restores none
+    RestorePreview preview = {};
   };
 
-  // Both pointers outlive it.
-  RestoreRun(Session* session, backup::Repository* repository, RestoreChoice choice,
-             backup::Progress progress);
+  // `repository` outlives it.
+  RestoreRun(ClusterCalls cluster, Repository* repository, RestoreChoice choice, Progress progress);
 
   // Changes nothing. NOT_FOUND: the backup has no such bucket or time. DATA_LOSS: its state is
   // damaged. FAILED_PRECONDITION: the limits of a bucket are too small.
   Status Prepare();
+  // Found by Prepare, also if it has failed.
+  const std::vector<std::string>& warnings() const { return warnings_; }
   // In the order of their restore.
   const std::vector<Bucket>& buckets() const { return buckets_; }
   const Uuid& saved_cluster() const { return saved_cluster_; }
-  // What a restore of all buckets leaves out although the backup has it, as words of `with`.
+  // The saved definitions that a restore of all buckets leaves out, as words of `with`.
   const std::vector<std::string>& left_out() const { return left_out_; }
   // Whether the choice includes users and tenants, and whether the backup has saved them.
   bool WantsAccounts() const;
@@ -64,22 +65,23 @@ class RestoreRun {
 
  private:
   Status ReadStates();
-  StatusOr<bool> NeedsViews(const backup::SavedBucket& views);
+  StatusOr<bool> NeedsViews(const SavedBucket& views);
   Status ChooseBuckets();
-  void Add(const backup::SavedBucket& saved, backup::RestoreRequest request);
+  void Add(const SavedBucket& saved, RestoreRequest request);
   Status PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>& present);
   Status ChangeBucket(const Bucket& bucket);
 
-  Session* const session_;
-  backup::Repository* const repository_;
+  const ClusterCalls cluster_;
+  Repository* const repository_;
   const RestoreChoice choice_;
-  const backup::Progress progress_;
+  const Progress progress_;
   Uuid saved_cluster_;
   bool is_own_cluster_ = false;
-  backup::SavedState state_;  // as of the chosen time
-  backup::SavedState newest_;
+  SavedState state_;  // as of the chosen time
+  SavedState newest_;
   std::vector<Bucket> buckets_;
   std::vector<std::string> left_out_;
+  std::vector<std::string> warnings_;
 };
 
-}  // namespace carillon
+}  // namespace carillon::backup

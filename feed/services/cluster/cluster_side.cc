@@ -1,14 +1,13 @@
-#include "tools/carillon/cluster_side.h"
+#include "feed/services/cluster/cluster_side.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "base/model/epoch_set.h"
 #include "base/model/listings.h"
 #include "base/model/second_digest.h"
 #include "base/time/backoff.h"
-#include "client/admin/catalog.h"
 #include "client/write/dictionary_store.h"
+#include "feed/services/cluster/pages.h"
 
 namespace carillon {
 namespace {
@@ -24,7 +23,8 @@ Status ClusterSide::Labelled(const Status& status) const {
 }
 
 StatusOr<BucketProperties> ClusterSide::GetProperties() {
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, Labelled(client_->ListBuckets()));
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets,
+                   Labelled(cluster_.client->ListBuckets()));
   const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
   if (found != buckets.end()) {
     const std::uint64_t quota = found->properties.quota_bytes_per_second;
@@ -32,20 +32,16 @@ StatusOr<BucketProperties> ClusterSide::GetProperties() {
     return found->properties;
   }
   // The list leaves out the buckets on which the user has no right. Another call names the right.
-  const Status refusal = client_->ListHours(bucket_, EpochsFrom(0, 1)).status();
+  const Status refusal = cluster_.client->ListHours(bucket_, EpochsFrom(0, 1)).status();
   return Labelled(refusal.ok() ? Unavailable("bucket '{}' is being created", bucket_) : refusal);
 }
 
 StatusOr<SideHours> ClusterSide::ListHours(const EpochRange& range) {
+  ASSIGN_OR_RETURN(HoursPage all, Labelled(ListAllHours(cluster_.client, bucket_, range)));
+  if (all.partial) return Labelled(ListIsPartial());
   SideHours hours;
-  for (EpochRange rest = range; rest.first < rest.limit;) {
-    ASSIGN_OR_RETURN(HoursPage page, Labelled(client_->ListHours(bucket_, rest)));
-    if (page.partial) return Labelled(ListIsPartial());
-    for (auto& [first, token] : page.tokens) {
-      hours.tokens[first.value() / kHourSeconds] = std::move(token);
-    }
-    rest.first = page.next_from.value_or(rest.limit);
-  }
+  for (auto& [hour, token] : all.tokens)
+    hours.tokens[hour.value() / kHourSeconds] = std::move(token);
   return hours;
 }
 
@@ -55,7 +51,7 @@ StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyF
                         .range = range,
                         .filter = {.dc = filter.dc, .type = filter.type},
                         .omit_chunks = detail == Detail::kDigests};
-  ASSIGN_OR_RETURN(SecondsPage listed, Labelled(client_->ListSeconds(query)));
+  ASSIGN_OR_RETURN(SecondsPage listed, Labelled(cluster_.client->ListSeconds(query)));
   if (listed.partial) return Labelled(ListIsPartial());
   if (query.omit_chunks && std::ranges::count(listed.digests, 0) != 0) {
     return Labelled(Unimplemented("a node is older than 0.3.0, and cannot be copied"));
@@ -80,7 +76,7 @@ StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyF
 Status ClusterSide::ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) {
   Status taken;
   const Status read =
-      client_->ReadChunks(bucket_, chunks, [&](std::size_t i, StatusOr<Bytes> value) {
+      cluster_.client->ReadChunks(bucket_, chunks, [&](std::size_t i, StatusOr<Bytes> value) {
         taken = value.ok() ? take(i, SharedBytes(*std::move(value)))
                            : take(i, Labelled(value.status()));
         return taken.ok();
@@ -89,22 +85,21 @@ Status ClusterSide::ReadValues(const std::vector<ChunkInfo>& chunks, const TakeV
 }
 
 StatusOr<Bytes> ClusterSide::ReadDictionary(const ChunkKey& key) {
-  return Labelled(client_->GetChunk(kDictionaryBucket, key));
+  return Labelled(cluster_.client->GetChunk(kDictionaryBucket, key));
 }
 
 StatusOr<std::uint64_t> ClusterSide::GetRemovalTime() {
-  if (catalog_ == nullptr) return 0;
-  ASSIGN_OR_RETURN(const auto removal, Labelled(catalog_->GetBucketRemoval(bucket_)));
+  ASSIGN_OR_RETURN(const auto removal, Labelled(cluster_.get_bucket_removal(bucket_)));
   return removal.removed_at();
 }
 
 StatusOr<BucketChanges> ClusterSide::ListChanges(const std::string& cursor) {
-  return Labelled(client_->ListChanges(bucket_, cursor));
+  return Labelled(cluster_.client->ListChanges(bucket_, cursor));
 }
 
 StatusOr<std::set<ChunkKey>> ClusterSide::ListDictionaries() {
   std::set<ChunkKey> keys;
-  const StatusOr<SecondsPage> page = client_->ListSeconds(
+  const StatusOr<SecondsPage> page = cluster_.client->ListSeconds(
       {.bucket = kDictionaryBucket, .range = kDictionarySecond, .filter = {.subtype = bucket_}});
   if (page.status().code() == StatusCode::kNotFound) return keys;  // no such bucket yet
   RETURN_IF_ERROR(Labelled(page.status()));
@@ -113,7 +108,7 @@ StatusOr<std::set<ChunkKey>> ClusterSide::ListDictionaries() {
 }
 
 Status ClusterSide::StoreDictionary(const ChunkKey& key, const Bytes& bytes) {
-  return Labelled(carillon::StoreDictionary(client_, key, bytes));
+  return Labelled(carillon::StoreDictionary(cluster_.client, key, bytes));
 }
 
 std::function<void(Status)> ClusterSide::Admit(std::size_t bytes, std::size_t max_requests) {
@@ -147,18 +142,18 @@ void ClusterSide::StartPut(const ChunkInfo& chunk, SharedBytes value) {
   auto done = Admit(value.size(), kMaxPutsUnderWay);
   if (!done) return;
   // A put that the quota refuses until its timeout would have its value read again.
-  if (const Instant now = SystemClock().Now(); now < quota_.free_at()) {
-    std::this_thread::sleep_for(quota_.free_at() - now);
+  if (const Instant now = environment_->Now(); now < quota_.free_at()) {
+    environment_->Sleep(quota_.free_at() - now);
   }
-  quota_.Use(value.size(), SystemClock().Now());
-  client_->PutChunkAsync(
+  quota_.Use(value.size(), environment_->Now());
+  cluster_.client->PutChunkAsync(
       bucket_, chunk.key, std::move(value),
       [done = std::move(done)](const StatusOr<PutReply>& reply) { done(reply.status()); });
 }
 
 std::vector<Status> ClusterSide::CommitAll(const std::vector<Commit>& commits) {
   for (const Commit& commit : commits) {
-    if (auto done = Admit(0, kMaxCommitsUnderWay)) client_->CommitSecondAsync(commit, done);
+    if (auto done = Admit(0, kMaxCommitsUnderWay)) cluster_.client->CommitSecondAsync(commit, done);
   }
   return Drain();
 }

@@ -9,9 +9,9 @@
 
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/packs.h"
-#include "tools/carillon/session.h"
+#include "feed/services/cluster/cluster_calls.h"
 
-namespace carillon {
+namespace carillon::backup {
 
 struct BackupPassResult {
   std::uint64_t chunks = 0;
@@ -24,8 +24,8 @@ struct BackupPassResult {
   std::uint64_t incomplete_hours = 0;  // a chunk of each was left out
   Status last_left_out;
   std::vector<ChunkKey> conflicts;  // the backup has these keys with other bytes
-  std::vector<backup::Damage> damage;
-  // The first error. The pass has gone on with the other buckets, if that could help.
+  std::vector<Damage> damage;
+  // The first error. The pass continues with the other buckets, unless it is cancelled.
   Status failure;
 };
 
@@ -36,16 +36,16 @@ class BackupPasses {
   struct Options {
     std::optional<std::string> only_bucket = {};  // of events
     bool saves_accounts = true;
-    backup::Progress progress = {};
+    Progress progress = {};
   };
 
-  // Both pointers outlive it.
-  BackupPasses(Session* session, backup::Repository* repository, Options options);
+  // `repository` outlives it.
+  BackupPasses(ClusterCalls cluster, Repository* repository, Options options);
   ~BackupPasses();
 
   // Checks the cluster and the rights, and only then makes the destination a backup of it.
-  // Errors: as Repository::Claim.
-  Status Begin();
+  // True: the backup is new. Errors: as Repository::Claim.
+  StatusOr<bool> Begin();
   // Requires: Begin was OK.
   BackupPassResult RunPass();
 
@@ -55,17 +55,17 @@ class BackupPasses {
   Status ReadCluster();
   Status CheckDestination();
   Status SaveState(BackupPassResult* result);
-  Status SaveBucket(const backup::SavedBucket& bucket, BackupPassResult* result);
+  Status SaveBucket(const SavedBucket& bucket, BackupPassResult* result);
 
-  Session* const session_;
-  backup::Repository* const repository_;
+  const ClusterCalls cluster_;
+  Repository* const repository_;
   const Options options_;
-  backup::PackWriter packs_;
-  std::optional<backup::SeenState> seen_;
-  std::optional<backup::ClusterVersion> saved_version_;  // `state_` is right for it
+  PackWriter packs_;
+  std::optional<SeenState> seen_;
+  std::optional<ClusterVersion> saved_version_;  // `state_` is right for it
   Instant check_state_at_;
-  backup::SavedState state_;
-  std::map<backup::BucketLife, std::unique_ptr<BucketCopy>> buckets_;
+  SavedState state_;
+  std::map<BucketLife, std::unique_ptr<BucketCopy>> buckets_;
 };
 
-}  // namespace carillon
+}  // namespace carillon::backup

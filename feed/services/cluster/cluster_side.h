@@ -7,13 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "client/client.h"
+#include "base/process/environment.h"
+#include "feed/services/cluster/cluster_calls.h"
 #include "feed/services/copy/bandwidth.h"
 #include "feed/services/copy/side.h"
 
 namespace carillon {
-
-class Catalog;
 
 // A bucket of a cluster as the source or the target of a Copier. A source needs the right `read` on
 // the bucket, and a target `admin`. Errors are the client's, after `label`.
@@ -24,10 +23,13 @@ class ClusterSide final : public CopySide {
   static constexpr std::size_t kMaxPutsUnderWay = 1024;
   static constexpr std::size_t kMaxCommitsUnderWay = 128;
 
-  // `client` and `catalog` outlive it. Only GetRemovalTime needs `catalog`, which may be null.
-  // `label`: such as "source"; may be empty.
-  ClusterSide(Client* client, Catalog* catalog, std::string bucket, std::string label = {})
-      : client_(client), catalog_(catalog), bucket_(std::move(bucket)), label_(std::move(label)) {}
+  // Only GetRemovalTime needs more of `cluster` than its client. `label`: such as "source".
+  ClusterSide(Environment* environment, ClusterCalls cluster, std::string bucket,
+              std::string label = {})
+      : environment_(environment),
+        cluster_(std::move(cluster)),
+        bucket_(std::move(bucket)),
+        label_(std::move(label)) {}
   ~ClusterSide() override { (void)Drain(); }
   ClusterSide(const ClusterSide&) = delete;
   ClusterSide& operator=(const ClusterSide&) = delete;
@@ -61,15 +63,15 @@ class ClusterSide final : public CopySide {
   // Waits for all admitted requests, and returns their results.
   std::vector<Status> Drain();
 
-  Client* const client_;
-  Catalog* const catalog_;
+  Environment* const environment_;
+  const ClusterCalls cluster_;
   const std::string bucket_;
   const std::string label_;
   Bandwidth quota_;   // the bucket's, as of the last GetProperties
   std::mutex mutex_;  // guards what follows
   std::condition_variable answered_;
   std::vector<Status> results_;
-  Status outage_;  // the first of `results_` that says so
+  Status outage_;  // the first of `results_` that shows an unreachable cluster
   std::size_t requests_under_way_ = 0;
   std::size_t bytes_under_way_ = 0;
 };

@@ -1,4 +1,4 @@
-#include "tools/carillon/replication_link.h"
+#include "feed/services/replication/replication_link.h"
 
 #include <algorithm>
 #include <set>
@@ -12,12 +12,9 @@
 #include "base/contains.h"
 #include "base/hash.h"
 #include "base/model/system_buckets.h"
-#include "base/random.h"
-#include "base/time/backoff.h"
-#include "tools/carillon/deletions_to_repeat.h"
-#include "tools/carillon/http_get.h"
-#include "tools/carillon/session.h"
-#include "tools/load/time_text.h"
+#include "feed/services/cluster/pages.h"
+#include "feed/services/copy/time_text.h"
+#include "feed/services/replication/deletions_to_repeat.h"
 
 namespace carillon {
 namespace {
@@ -30,90 +27,52 @@ std::string ReplicationName(const std::string& bucket, const std::string& dc) {
                      Hash64(bucket + ":" + dc) >> 32);
 }
 
-StatusOr<std::optional<v1::Copy>> FindReplication(Catalog* catalog, const LinkOptions& options) {
-  const StatusOr<std::vector<v1::Copy>> all = catalog->ListCopies(options.bucket);
+}  // namespace
+
+ReplicationLink::ReplicationLink(Environment* environment, LinkOptions options, ClusterCalls source,
+                                 ClusterCalls target)
+    : environment_(environment),
+      options_(std::move(options)),
+      source_{std::move(source), "source"},
+      target_{std::move(target), "target"} {}
+
+StatusOr<std::optional<v1::Copy>> ReplicationLink::FindReplication(const End& end) const {
+  const StatusOr<std::vector<v1::Copy>> all = end.calls.list_copies(options_.bucket);
   if (all.status().code() == StatusCode::kUnimplemented) {
-    return Unimplemented("the node is older than 0.3.0 and cannot replicate: upgrade it");
+    return Annotate(Unimplemented("the node is older than 0.3.0 and cannot replicate: upgrade it"),
+                    end.label);
   }
-  RETURN_IF_ERROR(all.status());
+  RETURN_IF_ERROR(Annotate(all.status(), end.label));
   const auto found =
-      std::ranges::find(*all, ReplicationName(options.bucket, options.dc), &v1::Copy::name);
+      std::ranges::find(*all, ReplicationName(options_.bucket, options_.dc), &v1::Copy::name);
   return found == all->end() ? std::nullopt : std::optional(*found);
 }
 
-}  // namespace
-
-ReplicationLink::End::End(std::unique_ptr<Client> to_nodes, std::unique_ptr<Catalog> to_catalog,
-                          const std::string& bucket, const std::string& name)
-    : client(std::move(to_nodes)),
-      catalog(std::move(to_catalog)),
-      label(name),
-      side(client.get(), catalog.get(), bucket, name) {}
-
 Status ReplicationLink::End::CheckId() {
-  const StatusOr<Uuid> now = client->GetClusterId();
+  const StatusOr<Uuid> now = calls.client->GetClusterId();
   RETURN_IF_ERROR(Annotate(now.status(), label));
   if (id.value_or(*now) != *now) return Aborted("the {} is another cluster now", label);
   id = *now;
   return OkStatus();
 }
 
-StatusOr<std::unique_ptr<ReplicationLink>> ReplicationLink::Connect(const LinkOptions& options) {
-  ASSIGN_OR_RETURN(auto source, Client::Connect(options.source));
-  ASSIGN_OR_RETURN(auto source_catalog, Catalog::Connect(options.source));
-  ASSIGN_OR_RETURN(auto target, Client::Connect(options.target));
-  ASSIGN_OR_RETURN(auto target_catalog, Catalog::Connect(options.target));
-  return std::unique_ptr<ReplicationLink>(
-      new ReplicationLink(options, std::move(source), std::move(source_catalog), std::move(target),
-                          std::move(target_catalog)));
-}
-
-ReplicationLink::ReplicationLink(const LinkOptions& options, std::unique_ptr<Client> source,
-                                 std::unique_ptr<Catalog> source_catalog,
-                                 std::unique_ptr<Client> target,
-                                 std::unique_ptr<Catalog> target_catalog)
-    : options_(options),
-      source_(std::move(source), std::move(source_catalog), options.bucket, "source"),
-      target_(std::move(target), std::move(target_catalog), options.bucket, "target") {}
-
-Status ReplicationLink::ExplainSourceFailure(const Status& status) const {
-  if (status.code() == StatusCode::kUnauthenticated) {
-    return carillon::MakeStatus(status.code(),
-                                fmt::format("{}; see --source-token-file", Message(status)));
-  }
-  const auto wants_tls = [](const std::string& one) {
-    return WantsTls(one, std::chrono::seconds(1));
-  };
-  if (IsAway(status) && options_.source.login.certs.empty() &&
-      std::ranges::any_of(options_.source.endpoints, wants_tls)) {
-    return FailedPrecondition("the source requires TLS: give --source-certs DIR with its ca.crt");
-  }
-  return status;
-}
-
 Status ReplicationLink::CheckClusters() {
   RETURN_IF_ERROR(target_.CheckId());
-  RETURN_IF_ERROR(ExplainSourceFailure(source_.CheckId()));
+  RETURN_IF_ERROR(options_.explain_source_failure(source_.CheckId()));
   if (source_.id != target_.id) return OkStatus();
   return FailedPrecondition(
       "the source and the target are the same cluster: --endpoint names the target");
-}
-
-StatusOr<std::optional<v1::Copy>> ReplicationLink::FindStatus() {
-  auto found = FindReplication(target_.catalog.get(), options_);
-  RETURN_IF_ERROR(Annotate(found.status(), target_.label));
-  return found;
 }
 
 StatusOr<v1::Copy> ReplicationLink::MakeStatus() {
   const std::string& bucket = options_.bucket;
   RETURN_IF_ERROR(CheckClusters());
   for (const End* end : {&source_, &target_}) {
-    ASSIGN_OR_RETURN(const BucketProperties properties, end->OtherSide().GetProperties());
+    ASSIGN_OR_RETURN(const BucketProperties properties, SideOf(*end).GetProperties());
     if (IsSystemBucket(bucket) && IsSystemBucket(bucket, properties)) {
       return FailedPrecondition("'{}' is a system bucket: each cluster has its own", bucket);
     }
-    const Status view = end->catalog->FindView(bucket).status();
+    const Status view = end->calls.find_view(bucket);
     if (view.ok()) {
       return FailedPrecondition(
           "'{}' is a view in the {}: replicate its events, and create the view in both clusters",
@@ -121,29 +80,28 @@ StatusOr<v1::Copy> ReplicationLink::MakeStatus() {
     }
     if (view.code() != StatusCode::kNotFound) return Annotate(view, end->label);
   }
-  ASSIGN_OR_RETURN(const std::uint64_t removed_at, source_.OtherSide().GetRemovalTime());
+  ASSIGN_OR_RETURN(const std::uint64_t removed_at, SourceSide().GetRemovalTime());
   RETURN_IF_ERROR(CheckRemovalIsHarmless(removed_at));
   v1::Copy status;
   status.set_name(ReplicationName(bucket, options_.dc));
   status.set_kind("replication");
   status.set_bucket(bucket);
   status.set_dc(options_.dc);
-  status.mutable_replication()->set_writer(RandomSeed() >> 12);  // exact in any JSON parser
+  status.mutable_replication()->set_writer(environment_->RandomNumber() >>
+                                           12);  // exact in any JSON parser
   status.mutable_replication()->set_source_removed_at(removed_at);
   return status;
 }
 
 StatusOr<bool> ReplicationLink::TargetHasEvents(EpochRange range) {
-  while (range.first < range.limit) {
-    ASSIGN_OR_RETURN(
-        const SidePage page,
-        target_.OtherSide().ListSeconds(range, {.dc = options_.dc}, CopySide::Detail::kLines));
-    if (std::ranges::any_of(page.seconds, [](const auto& one) { return !one.chunks.empty(); })) {
-      return true;
-    }
-    range.first = page.next_from.value_or(range.limit);
-  }
-  return false;
+  if (range.first >= range.limit) return false;
+  const auto has_events = [](const SecondsPage& page) -> StatusOr<bool> {
+    if (page.partial) return Unavailable("too few nodes answer to list all events");
+    return !std::ranges::all_of(page.seconds, [](const auto& one) { return one.chunks.empty(); });
+  };
+  const auto found =
+      AnyPage(target_.calls.client, {options_.bucket, range, {.dc = options_.dc}}, has_events);
+  return found.ok() ? found : Annotate(found.status(), target_.label);
 }
 
 // The source lists a removal for each chunk of its earlier bucket.
@@ -156,16 +114,17 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
   return FailedPrecondition(
       "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
       "events here: add --from {} to keep them, also if the source has restored the bucket",
-      options_.bucket, FormatTime(Epoch(removed_at)), removed_at + 1);
+      options_.bucket, TimeText(removed_at), removed_at + 1);
 }
 
 Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
-  const auto first_kept = [now = Now().value()](const End& end) -> StatusOr<Epoch> {
-    ASSIGN_OR_RETURN(const BucketProperties bucket, end.OtherSide().GetProperties());
+  const auto first_kept = [this,
+                           now = environment_->NowSeconds()](const End& end) -> StatusOr<Epoch> {
+    ASSIGN_OR_RETURN(const BucketProperties bucket, SideOf(end).GetProperties());
     return Epoch(bucket.ttl_seconds == 0 ? 0 : now - std::min(now, bucket.ttl_seconds));
   };
   const auto deletions = [&](const End& end) -> StatusOr<Deletions> {
-    const auto removal = end.catalog->GetBucketRemoval(options_.bucket);
+    const auto removal = end.calls.get_bucket_removal(options_.bucket);
     RETURN_IF_ERROR(Annotate(removal.status(), end.label));
     return removal->deletions();
   };
@@ -182,9 +141,8 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
         stored.value_or(*status).replication().deletions_dismissed_to());
   }
   ASSIGN_OR_RETURN(clusters.source, deletions(source_));
-  const auto upstream = FindReplication(source_.catalog.get(), options_);
-  RETURN_IF_ERROR(Annotate(upstream.status(), source_.label));
-  if (*upstream) clusters.upstream = (*upstream)->replication();
+  ASSIGN_OR_RETURN(const std::optional<v1::Copy> upstream, FindReplication(source_));
+  if (upstream) clusters.upstream = upstream->replication();
   if (only.first < only.limit || has_open) {
     ASSIGN_OR_RETURN(clusters.target, deletions(target_));
   }
@@ -194,9 +152,9 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
 Status ReplicationLink::RetireDictionaries() {
   const auto list = [this](const End& end) -> StatusOr<SecondsPage> {
     auto page =
-        end.client->ListSeconds({.bucket = kDictionaryBucket,
-                                 .range = kDictionarySecond,
-                                 .filter = {.dc = options_.dc, .subtype = options_.bucket}});
+        end.calls.client->ListSeconds({.bucket = kDictionaryBucket,
+                                       .range = kDictionarySecond,
+                                       .filter = {.dc = options_.dc, .subtype = options_.bucket}});
     if (page.status().code() == StatusCode::kNotFound) return SecondsPage();  // no such bucket yet
     RETURN_IF_ERROR(Annotate(page.status(), end.label));
     return page;
@@ -216,17 +174,16 @@ Status ReplicationLink::RetireDictionaries() {
     request.set_cell(key.cell);
     request.set_type(key.type);
     request.set_id(key.number);
-    RETURN_IF_ERROR(
-        Annotate(target_.catalog->ReplaceDictionaries(request).status(), target_.label));
+    RETURN_IF_ERROR(Annotate(target_.calls.replace_dictionaries(request), target_.label));
   }
   return OkStatus();
 }
 
 Status ReplicationLink::CheckNotWrittenHere() {
-  const std::uint64_t now = Now().value();
+  const std::uint64_t now = environment_->NowSeconds();
   ASSIGN_OR_RETURN(const SidePage page,
-                   target_.OtherSide().ListSeconds(EpochsFrom(now, now + 1), {.dc = options_.dc},
-                                                   CopySide::Detail::kDigests));
+                   TargetSide().ListSeconds(EpochsFrom(now, now + 1), {.dc = options_.dc},
+                                            CopySide::Detail::kDigests));
   if (!page.watermarks.contains(options_.dc) || Contains(page.idle_dcs, options_.dc)) {
     return OkStatus();
   }
@@ -239,10 +196,9 @@ Status ReplicationLink::CheckNotWrittenHere() {
 // With seals in a circle, each cluster would wait for the other.
 Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
   RETURN_IF_ERROR(CheckClusters());
-  const auto upstream = FindReplication(source_.catalog.get(), options_);
-  RETURN_IF_ERROR(Annotate(upstream.status(), source_.label));
+  ASSIGN_OR_RETURN(const std::optional<v1::Copy> upstream, FindReplication(source_));
   v1::Replication* const link = status->mutable_replication();
-  auto path = upstream->value_or(v1::Copy()).replication().path();
+  auto path = upstream.value_or(v1::Copy()).replication().path();
   if (std::ranges::count(path, ToString(target_.id.value_or(Uuid()))) != 0) {
     return FailedPrecondition(
         "the source gets dc {} from this cluster, so this replication would form a circle. To "
@@ -252,16 +208,16 @@ Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
   }
   path.Add(ToString(source_.id.value_or(Uuid())));
   *link->mutable_path() = std::move(path);
-  ASSIGN_OR_RETURN(const BucketProperties properties, source_.OtherSide().GetProperties());
+  ASSIGN_OR_RETURN(const BucketProperties properties, SourceSide().GetProperties());
   link->set_source_ttl_seconds(properties.ttl_seconds);
   return OkStatus();
 }
 
-Status ReplicationLink::LeaveOutReplicated(std::set<std::string>* dcs) {
+Status ReplicationLink::EraseReplicatedDcs(std::set<std::string>* dcs) {
   dcs->erase(options_.dc);
   for (const End* end : {&source_, &target_}) {
     if (dcs->empty()) break;
-    ASSIGN_OR_RETURN(const auto copies, end->catalog->ListCopies(options_.bucket));
+    ASSIGN_OR_RETURN(const auto copies, end->calls.list_copies(options_.bucket));
     for (const v1::Copy& copy : copies) {
       if (copy.has_replication()) dcs->erase(copy.dc());
     }
@@ -271,35 +227,36 @@ Status ReplicationLink::LeaveOutReplicated(std::set<std::string>* dcs) {
 
 StatusOr<std::set<std::string>> ReplicationLink::FindUnreplicatedDcs() {
   constexpr std::uint64_t kRecentSeconds = 90;
-  ASSIGN_OR_RETURN(
-      const SidePage page,
-      source_.OtherSide().ListSeconds({Epoch(Now().value() - kRecentSeconds), kEveryEpoch.limit},
-                                      {}, CopySide::Detail::kDigests));
+  ASSIGN_OR_RETURN(const SidePage page,
+                   SourceSide().ListSeconds(
+                       {Epoch(environment_->NowSeconds() - kRecentSeconds), kEveryEpoch.limit}, {},
+                       CopySide::Detail::kDigests));
   std::set<std::string> dcs;
   for (const SideSecond& second : page.seconds) dcs.insert(second.dc);
-  RETURN_IF_ERROR(LeaveOutReplicated(&dcs));
+  RETURN_IF_ERROR(EraseReplicatedDcs(&dcs));
   return dcs;
 }
 
 StatusOr<std::string> ReplicationLink::DescribeMissingDc() {
   constexpr std::uint64_t kRecentSeconds = 60;
   std::set<std::string> dcs;
-  for (const std::uint64_t first : {Now().value() - kRecentSeconds, std::uint64_t{0}}) {
+  for (const std::uint64_t first :
+       {environment_->NowSeconds() - kRecentSeconds, std::uint64_t{0}}) {
     ASSIGN_OR_RETURN(const SidePage page,
-                     source_.OtherSide().ListSeconds({Epoch(first), kEveryEpoch.limit}, {},
-                                                     CopySide::Detail::kDigests));
+                     SourceSide().ListSeconds({Epoch(first), kEveryEpoch.limit}, {},
+                                              CopySide::Detail::kDigests));
     for (const auto& [dc, mark] : page.watermarks) dcs.insert(dc);
     for (const SideSecond& second : page.seconds) dcs.insert(second.dc);
     if (dcs.contains(options_.dc)) return "";
   }
-  RETURN_IF_ERROR(LeaveOutReplicated(&dcs));
+  RETURN_IF_ERROR(EraseReplicatedDcs(&dcs));
   if (dcs.empty()) return "";
   return fmt::format("found no events of dc {} in the source, which has dc {}: check --dc",
                      options_.dc, fmt::join(dcs, ", "));
 }
 
 StatusOr<bool> ReplicationLink::IsSourceBucketRemoved(const v1::Copy& status) {
-  ASSIGN_OR_RETURN(const std::uint64_t removed_at, source_.OtherSide().GetRemovalTime());
+  ASSIGN_OR_RETURN(const std::uint64_t removed_at, SourceSide().GetRemovalTime());
   return removed_at > status.replication().source_removed_at();
 }
 

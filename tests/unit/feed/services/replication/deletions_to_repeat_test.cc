@@ -1,4 +1,4 @@
-#include "tools/carillon/deletions_to_repeat.h"
+#include "feed/services/replication/deletions_to_repeat.h"
 
 #include <gtest/gtest.h>
 

@@ -1,27 +1,24 @@
-#include "tools/carillon/verbs/restore_run.h"
+#include "feed/services/backup/restore_run.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/model/system_buckets.h"
-#include "client/admin/accounts.h"
-#include "client/admin/catalog.h"
 #include "client/write/rewrite_store.h"
 #include "feed/documents.h"
+#include "feed/services/cluster/cluster_side.h"
 #include "proto/replicated_dc.h"
 #include "ring/changes/bucket_change.h"
-#include "tools/carillon/cluster_side.h"
-#include "tools/load/time_text.h"
 
-namespace carillon {
+namespace carillon::backup {
 namespace {
 
-Status NoSavedBucket(const backup::SavedState& newest, const std::string& name) {
+Status NoSavedBucket(const SavedState& newest, const std::string& name) {
   for (auto bucket = newest.buckets.rbegin(); bucket != newest.buckets.rend(); ++bucket) {
     if (bucket->life.name != name || !bucket->has_events) continue;
     if (bucket->removed_at == 0) return NotFound("the backup did not have bucket '{}' then", name);
     return NotFound("bucket '{}' was removed before {}: give an earlier time with --as-of", name,
-                    FormatTime(Epoch(bucket->removed_at)));
+                    TimeText(bucket->removed_at));
   }
   return NotFound("the backup has no events of a bucket '{}'", name);
 }
@@ -36,9 +33,9 @@ StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
 
 }  // namespace
 
-RestoreRun::RestoreRun(Session* session, backup::Repository* repository, RestoreChoice choice,
-                       backup::Progress progress)
-    : session_(session),
+RestoreRun::RestoreRun(ClusterCalls cluster, Repository* repository, RestoreChoice choice,
+                       Progress progress)
+    : cluster_(std::move(cluster)),
       repository_(repository),
       choice_(std::move(choice)),
       progress_(std::move(progress)) {}
@@ -51,25 +48,24 @@ Status RestoreRun::ReadStates() {
   if (const std::uint64_t as_of = choice_.filter.as_of; as_of < newest->first.time) {
     ASSIGN_OR_RETURN(auto then, repository_->FindState(as_of));
     if (!then) {
-      ASSIGN_OR_RETURN(const backup::FileSet states, repository_->ListStates());
+      ASSIGN_OR_RETURN(const FileSet states, repository_->ListStates());
       return NotFound("the backup begins at {}: give a later --as-of",
-                      FormatTime(Epoch(std::min(newest->first, *states.files.begin()).time)));
+                      TimeText(std::min(newest->first, *states.files.begin()).time));
     }
     state_ = std::move(then->second);
   }
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
-  ASSIGN_OR_RETURN(const Uuid cluster, client->GetClusterId());
+  ASSIGN_OR_RETURN(const Uuid cluster, cluster_.client->GetClusterId());
   is_own_cluster_ = cluster == saved_cluster_;
   return OkStatus();
 }
 
-void RestoreRun::Add(const backup::SavedBucket& saved, backup::RestoreRequest request) {
+void RestoreRun::Add(const SavedBucket& saved, RestoreRequest request) {
   const bool is_renamed = !choice_.into.empty() && saved.life.name == choice_.bucket;
   Bucket& bucket = buckets_.emplace_back(
       Bucket{.saved = saved, .name = is_renamed ? choice_.into : saved.life.name});
-  if (const backup::SavedBucket* const now = newest_.FindLife(saved.life)) {
+  if (const SavedBucket* const now = newest_.FindLife(saved.life)) {
     bucket.saved.removed_at = now->removed_at;
-    request.expired_before = backup::FirstTaken(now->properties.ttl_seconds, repository_->Now());
+    request.expired_before = FirstTaken(now->properties.ttl_seconds, repository_->Now());
   }
   request.bucket = saved.life;
   request.filter.as_of = choice_.filter.as_of;
@@ -78,9 +74,9 @@ void RestoreRun::Add(const backup::SavedBucket& saved, backup::RestoreRequest re
 }
 
 // Only the restore of a view needs a right on the bucket of the definitions.
-StatusOr<bool> RestoreRun::NeedsViews(const backup::SavedBucket& views) {
+StatusOr<bool> RestoreRun::NeedsViews(const SavedBucket& views) {
   if (!choice_.bucket || !choice_.into.empty()) return !choice_.bucket;
-  ASSIGN_OR_RETURN(const backup::LoadedHour hour, repository_->LoadHour({views.life, 0}));
+  ASSIGN_OR_RETURN(const LoadedHour hour, repository_->LoadHour({views.life, 0}));
   const SidePage page = PageOf(hour.catalog, kDefinitionsSecond,
                                {.as_of = choice_.filter.as_of, .subtype = choice_.bucket}, 1);
   return !page.seconds.empty() && !page.seconds.front().chunks.empty();
@@ -89,10 +85,10 @@ StatusOr<bool> RestoreRun::NeedsViews(const backup::SavedBucket& views) {
 // Definitions come last: a view that found its rows missing would compute them from what is there,
 // and a hook would deliver everything. Checkpoints of views hold the old cluster's tokens.
 Status RestoreRun::ChooseBuckets() {
-  const backup::SavedBucket* const views = state_.FindBucket(kViewsBucket);
+  const SavedBucket* const views = state_.FindBucket(kViewsBucket);
   const bool has_views = views != nullptr && views->is_system() && views->has_events;
   if (choice_.bucket) {
-    const backup::SavedBucket* const saved = state_.FindBucket(*choice_.bucket);
+    const SavedBucket* const saved = state_.FindBucket(*choice_.bucket);
     if (saved == nullptr || !saved->has_events) return NoSavedBucket(newest_, *choice_.bucket);
     if (saved->is_system()) {
       return InvalidArgument("'{}' is a system bucket: see --with", *choice_.bucket);
@@ -101,7 +97,7 @@ Status RestoreRun::ChooseBuckets() {
                            choice_.to.value_or(kEveryEpoch.limit)},
                  .filter = choice_.filter});
   } else {
-    for (const backup::SavedBucket& saved : state_.buckets) {
+    for (const SavedBucket& saved : state_.buckets) {
       const bool is_wanted = !saved.is_system() || saved.life.name == kDictionaryBucket;
       if (saved.removed_at == 0 && is_wanted) Add(saved, {});
     }
@@ -117,7 +113,7 @@ Status RestoreRun::ChooseBuckets() {
         std::pair(kHooksBucket, choice_.with.contains("hooks")),
         std::pair(kGroupsBucket, choice_.with.contains("groups")),
         std::pair(kAlertStateBucket, with_alerts), std::pair(kAlertRulesBucket, with_alerts)}) {
-    const backup::SavedBucket* const saved = state_.FindBucket(name);
+    const SavedBucket* const saved = state_.FindBucket(name);
     if (saved == nullptr || !saved->is_system()) continue;
     if (is_wanted) {
       Add(*saved, {});
@@ -129,8 +125,7 @@ Status RestoreRun::ChooseBuckets() {
 }
 
 Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>& present) {
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
-  ClusterSide side(client, nullptr, bucket->name);
+  ClusterSide side(repository_->environment(), cluster_, bucket->name);
   const auto there = std::ranges::find(present, bucket->name, &NamedBucket::name);
   const bool is_system = bucket->saved.is_system();
   bucket->properties = bucket->saved.properties;
@@ -152,13 +147,13 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   if (!bucket->saved.has_events) return OkStatus();
   ASSIGN_OR_RETURN(const std::string unfinished,
                    DescribeUnfinishedPass(repository_, bucket->saved.life, choice_.filter.as_of));
-  if (!unfinished.empty()) PrintWarning(unfinished);
+  if (!unfinished.empty()) warnings_.push_back(unfinished);
 
   // Without --from, the bucket must take what the saved one would still keep.
   const bool keeps_as_long = wanted_ttl == bucket->properties.ttl_seconds;
   bucket->request.must_fit_from = choice_.from.value_or(
-      keeps_as_long ? kEveryEpoch.limit : backup::FirstTaken(wanted_ttl, repository_->Now()));
-  bucket->events = std::make_unique<backup::BucketRestore>(repository_, bucket->request, progress_);
+      keeps_as_long ? kEveryEpoch.limit : FirstTaken(wanted_ttl, repository_->Now()));
+  bucket->events = std::make_unique<BucketRestore>(repository_, bucket->request, progress_);
   ASSIGN_OR_RETURN(bucket->preview,
                    bucket->events->Prepare(there == present.end() ? nullptr : &side, bucket->name,
                                            bucket->properties));
@@ -176,8 +171,7 @@ Status RestoreRun::Prepare() {
   }
   if (choice_.is_only_accounts) return OkStatus();
   RETURN_IF_ERROR(ChooseBuckets());
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> present, client->ListBuckets());
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> present, cluster_.client->ListBuckets());
   for (Bucket& bucket : buckets_) {
     RETURN_IF_ERROR(PrepareBucket(&bucket, present));
     const bool is_filtered =
@@ -188,8 +182,7 @@ Status RestoreRun::Prepare() {
           bucket.saved.life.name);
     }
     if (bucket.preview.returning.empty()) continue;
-    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
-    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies(bucket.name));
+    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, cluster_.list_copies(bucket.name));
     for (const auto& [time, undone] : bucket.preview.returning) {
       RETURN_IF_ERROR(CheckNotReplicated(copies, bucket.name, choice_.filter.dc, undone.seconds,
                                          repository_->Now()));
@@ -200,33 +193,30 @@ Status RestoreRun::Prepare() {
 
 Status RestoreRun::ChangeBucket(const Bucket& bucket) {
   if (bucket.change == Bucket::Change::kNone) return OkStatus();
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
   const BucketProperties& to = bucket.properties;
   const BucketChange change{
       to.n_val, to.w, to.ttl_seconds, to.sync, to.max_chunk_bytes, to.quota_bytes_per_second};
   const Status status = bucket.change == Bucket::Change::kCreate
-                            ? client->CreateBucket(bucket.name, change).status()
-                            : client->SetBucket(bucket.name, change).status();
+                            ? cluster_.client->CreateBucket(bucket.name, change).status()
+                            : cluster_.client->SetBucket(bucket.name, change).status();
   // The answer to the first try may have been lost.
   return status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;
 }
 
 Status RestoreRun::RestoreBuckets() {
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
   for (const Bucket& bucket : buckets_) {
     RETURN_IF_ERROR(Annotate(ChangeBucket(bucket), "bucket " + bucket.name));
   }
   for (const Bucket& bucket : buckets_) {
     if (bucket.events == nullptr) continue;
-    ClusterSide side(client, nullptr, bucket.name);
-    ClientRewriteStore store(client, bucket.name);
+    ClusterSide side(repository_->environment(), cluster_, bucket.name);
+    ClientRewriteStore store(cluster_.client, bucket.name);
     RETURN_IF_ERROR(Annotate(bucket.events->Run(&side, &store), "bucket " + bucket.name));
     if (!bucket.events->result().has_stored_dictionaries) continue;
     // A deletion may have retired them. No writer must take them up again.
-    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
     v1::ReplaceDictionariesRequest request;
     request.set_name(bucket.name);
-    RETURN_IF_ERROR(catalog->ReplaceDictionaries(request).status());
+    RETURN_IF_ERROR(cluster_.replace_dictionaries(request));
   }
   return OkStatus();
 }
@@ -243,9 +233,9 @@ StatusOr<bool> RestoreRun::RestoreAccounts() {
   ASSIGN_OR_RETURN(const UserSection users, DecodeUserSection(state_.accounts->users));
   ASSIGN_OR_RETURN(const TenantSection tenants, DecodeTenantSection(state_.accounts->tenants));
   if (users.users.empty() && tenants.tenants.empty()) return false;
-  ASSIGN_OR_RETURN(const auto accounts, session_->ConnectAccounts());
-  RETURN_IF_ERROR(accounts->Import({state_.accounts->users, state_.accounts->tenants}, merges));
+  RETURN_IF_ERROR(
+      cluster_.import_accounts({state_.accounts->users, state_.accounts->tenants}, merges));
   return true;
 }
 
-}  // namespace carillon
+}  // namespace carillon::backup

@@ -1,15 +1,11 @@
+#include "feed/services/replication/replication_service.h"
+
 #include <algorithm>
 #include <atomic>
 #include <mutex>
 
-#include <fmt/ranges.h>
-
-#include "base/process/mailbox_thread.h"
 #include "base/time/backoff.h"
-#include "tools/carillon/deletions_to_repeat.h"
-#include "tools/carillon/replication_link.h"
-#include "tools/carillon/session.h"
-#include "tools/carillon/stop_signal.h"
+#include "feed/services/replication/deletions_to_repeat.h"
 
 namespace carillon {
 namespace {
@@ -35,11 +31,14 @@ class ReplicationWorker {
   };
 
   ReplicationWorker(ReplicationLink* link, const ReplicationOptions& options)
-      : replicator_(link->source(), link->target(), &SystemClock(), options) {
-    thread_.Start([this] { Loop(); });
-  }
+      : environment_(link->environment()),
+        source_(link->SourceSide()),
+        target_(link->TargetSide()),
+        replicator_(&source_, &target_, environment_, options),
+        thread_(environment_->Start([this] { Loop(); })) {}
+  ~ReplicationWorker() { is_ending_ = true; }
 
-  // Until then it only repeats the seal.
+  // Before this call the worker only repeats the seal.
   void StartCopying() { is_copying_ = true; }
   State state() const {
     const std::lock_guard lock(mutex_);
@@ -49,7 +48,7 @@ class ReplicationWorker {
  private:
   void Loop() {
     std::uint64_t failures = 0;
-    for (Duration pause{}; thread_.Pause(pause);) {
+    for (Duration pause{}; environment_->SleepUntil(environment_->Now() + pause, is_ending_);) {
       const StatusOr<Duration> next = is_copying_ ? replicator_.Step() : kReplicationTick / 10;
       Status status = next.status();
       status.Update(replicator_.Seal());
@@ -73,19 +72,23 @@ class ReplicationWorker {
     state_ = std::move(state);
   }
 
+  Environment* const environment_;
+  ClusterSide source_;
+  ClusterSide target_;
   Replicator replicator_;
+  std::atomic<bool> is_ending_{false};
   std::atomic<bool> is_copying_{false};
   mutable std::mutex mutex_;  // guards `state_`
   State state_;
-  MailboxThread<> thread_;
+  const std::unique_ptr<Environment::Thread> thread_;
 };
 
 // A replication between the two clusters that answer at its start. It reads the source's status,
 // and reports to the target.
 class ReplicationRun {
  public:
-  ReplicationRun(const LinkOptions& options, ReplicationLink* link, StopSignal* stop)
-      : options_(options), link_(link), stop_(stop) {}
+  ReplicationRun(ReplicationLink* link, const ReplicationService::Console& console)
+      : options_(link->options()), link_(link), console_(console) {}
 
   // Finds or creates the status. `earlier`: of this process' last run, whose target may be gone.
   Status SetUp(const std::optional<v1::Copy>& earlier);
@@ -99,6 +102,7 @@ class ReplicationRun {
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
   void Report(const ReplicationWorker::State& state);
+  Instant Now() const { return link_->environment()->Now(); }
   Duration ReportPause() const {
     return std::min(kLongestReportPause,
                     Duration(std::chrono::seconds(options_.max_lag_seconds)) / 4);
@@ -106,7 +110,7 @@ class ReplicationRun {
 
   const LinkOptions& options_;
   ReplicationLink* const link_;
-  StopSignal* const stop_;
+  const ReplicationService::Console& console_;
   v1::Copy report_;
   v1::Copy reported_;
   std::optional<Instant> trouble_since_;
@@ -133,14 +137,16 @@ Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
       RETURN_IF_ERROR(link_->CheckNotWrittenHere());
     }
     HourSchedule hours;
-    RETURN_IF_ERROR(Copier(link_->source(), link_->target(), &SystemClock(), {}).Refresh(&hours));
+    ClusterSide source = link_->SourceSide();
+    ClusterSide target = link_->TargetSide();
+    RETURN_IF_ERROR(Copier(&source, &target, link_->environment(), {}).Refresh(&hours));
   }
   if (report_.replication().source_removed()) return RefuseRemovedSource();
   if (options_.since) report_.mutable_replication()->set_since(options_.since->value());
-  report_.set_peer(fmt::format("{}", fmt::join(options_.source.endpoints, ",")));
+  report_.set_peer(options_.source_name);
   report_.set_max_lag_seconds(options_.max_lag_seconds);
   // Before the next check: of two services that form a circle, one then sees the other.
-  return Annotate(link_->target_catalog()->ReportCopy(report_), "target");
+  return Annotate(link_->Report(report_), "target");
 }
 
 Status ReplicationRun::RefuseRemovedSource() {
@@ -151,7 +157,7 @@ Status ReplicationRun::RefuseRemovedSource() {
   report_.mutable_replication()->set_source_removed(true);
   report_.set_trouble(std::string(Message(refusal)));
   // If this fails, the next start finds the source's job.
-  (void)link_->target_catalog()->ReportCopy(report_);
+  (void)link_->Report(report_);
   return refusal;
 }
 
@@ -166,13 +172,13 @@ Status ReplicationRun::Check(const Status& failure) {
   RETURN_IF_ERROR(link_->FindDeletionsToRepeat(&report_));
   for (const v1::Deletion& deletion : report_.replication().deletions_to_repeat()) {
     if (std::ranges::count(known, deletion.job(), &v1::Deletion::job) != 0) continue;
-    PrintWarning(DescribeDeletionToRepeat(report_, deletion));
+    console_.Warn(DescribeDeletionToRepeat(report_, deletion));
   }
   if (!has_checked_ || !missing_dc_.empty()) {
     ASSIGN_OR_RETURN(missing_dc_, link_->DescribeMissingDc());
   }
   has_checked_ = true;
-  return SystemClock().Now() < upkeep_at_ ? OkStatus() : RunUpkeep();
+  return Now() < upkeep_at_ ? OkStatus() : RunUpkeep();
 }
 
 Status ReplicationRun::RunUpkeep() {
@@ -180,17 +186,17 @@ Status ReplicationRun::RunUpkeep() {
   ASSIGN_OR_RETURN(const std::set<std::string> dcs, link_->FindUnreplicatedDcs());
   for (const std::string& dc : dcs) {
     if (!unreplicated_dcs_.insert(dc).second) continue;
-    PrintWarning(
+    console_.Warn(
         fmt::format("the source has new events of dc {}, which no service copies here", dc));
   }
-  upkeep_at_ = SystemClock().Now() + kReportsPerUpkeep * ReportPause();
+  upkeep_at_ = Now() + kReportsPerUpkeep * ReportPause();
   return OkStatus();
 }
 
 void ReplicationRun::NoteTrouble(const Status& trouble) {
-  const Instant now = SystemClock().Now();
+  const Instant now = Now();
   if (trouble.ok()) {
-    if (!report_.trouble().empty()) PrintError("the replication works again");
+    if (!report_.trouble().empty()) console_.print("the replication works again");
     trouble_since_.reset();
     return report_.clear_trouble();
   }
@@ -198,7 +204,7 @@ void ReplicationRun::NoteTrouble(const Status& trouble) {
   if (now - *trouble_since_ < kTroubleAfter) return;
   std::string text(Message(trouble).substr(0, kMaxTroubleBytes));
   std::erase_if(text, [](char c) { return c < ' ' || c > '~'; });  // the cut may split a character
-  if (report_.trouble().empty()) PrintError(text + "; retrying");
+  if (report_.trouble().empty()) console_.print(text + "; retrying");
   report_.set_trouble(text);
 }
 
@@ -206,8 +212,9 @@ void ReplicationRun::NoteTrouble(const Status& trouble) {
 void ReplicationRun::Report(const ReplicationWorker::State& state) {
   const ReplicationProgress& progress = state.progress;
   if (state.conflicts > report_.conflicts()) {
-    PrintWarning(fmt::format("the target has other bytes under {} of the source's keys, such as {}",
-                             state.conflicts, state.first_conflict));
+    console_.Warn(
+        fmt::format("the target has other bytes under {} of the source's keys, such as {}",
+                    state.conflicts, state.first_conflict));
   }
   report_.set_current_at(std::max(report_.current_at(), progress.current_at));
   report_.set_pending_hours(progress.pending_hours);
@@ -222,11 +229,11 @@ void ReplicationRun::Report(const ReplicationWorker::State& state) {
   const bool has_news = report_.trouble().empty() != reported_.trouble().empty() ||
                         report_.conflicts() != reported_.conflicts() ||
                         report_.current_at() > reported_.current_at() + options_.max_lag_seconds;
-  const Instant now = SystemClock().Now();
+  const Instant now = Now();
   if (now < (has_news ? earliest_report_at_ : report_at_)) return;
   earliest_report_at_ = report_at_ = now + std::chrono::seconds(1);
   // The worker meets the target's failures too, and the nodes notice missing reports.
-  if (!link_->target_catalog()->ReportCopy(report_).ok()) return;
+  if (!link_->Report(report_).ok()) return;
   reported_ = report_;
   report_at_ = now + ReportPause();
 }
@@ -243,11 +250,11 @@ Status ReplicationRun::Run() {
   do {
     const ReplicationWorker::State state = worker.state();
     if (IsSourceRemoved(state.failure)) return RefuseRemovedSource();
-    const bool is_well = checked.ok() && state.failure.ok();
-    const Duration pause = is_well ? ReportPause() : kLongestRetry;
-    if (!checked_at || SystemClock().Now() >= *checked_at + pause) {
+    const bool is_healthy = checked.ok() && state.failure.ok();
+    const Duration pause = is_healthy ? ReportPause() : kLongestRetry;
+    if (!checked_at || Now() >= *checked_at + pause) {
       checked = Check(state.failure);
-      checked_at = SystemClock().Now();
+      checked_at = Now();
       const StatusCode code = checked.code();
       if (code == StatusCode::kAborted || code == StatusCode::kFailedPrecondition) return checked;
       if (checked.ok()) worker.StartCopying();
@@ -259,33 +266,65 @@ Status ReplicationRun::Run() {
     if (!missing_dc_.empty()) trouble.Update(NotFound("{}", missing_dc_));
     NoteTrouble(trouble);
     Report(state);
-  } while (!stop_->WaitUntil(SystemClock().Now() + kReplicationTick));
+  } while (!console_.wait_until(Now() + kReplicationTick));
   return OkStatus();
 }
 
 }  // namespace
 
-Status RunReplicationService(const LinkOptions& options, StopSignal* stop) {
-  std::optional<v1::Copy> earlier;
-  std::string told;
-  do {
-    ASSIGN_OR_RETURN(const auto link, ReplicationLink::Connect(options));
-    ReplicationRun run(options, link.get(), stop);
-    Status status = run.SetUp(earlier);
-    if (status.ok()) {
-      PrintError(fmt::format("replicating dc {} of bucket {} from {}", options.dc, options.bucket,
-                             fmt::join(options.source.endpoints, ",")));
-      earlier = run.report();
-      status = run.Run();
-      if (status.code() != StatusCode::kAborted) return status;
+StatusOr<bool> ReplicationService::Serve(ReplicationLink* link) {
+  const LinkOptions& options = link->options();
+  ReplicationRun run(link, console_);
+  Status status = run.SetUp(earlier_);
+  if (status.ok()) {
+    console_.print(fmt::format("replicating dc {} of bucket {} from {}", options.dc, options.bucket,
+                               options.source_name));
+    earlier_ = run.report();
+    status = run.Run();
+    if (status.ok()) return false;
+    if (status.code() != StatusCode::kAborted) return status;
+  }
+  // A cluster that replaces another may not have its buckets and users yet.
+  const bool may_pass =
+      IsAway(status) || (earlier_ && status.code() != StatusCode::kFailedPrecondition);
+  if (!may_pass) return status;
+  if (std::exchange(printed_failure_, Message(status)) != printed_failure_) {
+    console_.print(printed_failure_ + "; retrying");
+  }
+  return !console_.wait_until(link->environment()->Now() + kLongestRetry);
+}
+
+StatusOr<ReplicationService::PassResult> ReplicationService::CopyOnce(ReplicationLink* link) const {
+  const LinkOptions& options = link->options();
+  const Clock* const clock = link->environment();
+  ASSIGN_OR_RETURN(v1::Copy status, link->MakeStatus());
+  Bandwidth bandwidth(options.bytes_per_second);
+  CopyOptions copy{.range = {.first = options.since.value_or(Epoch()), .limit = kEveryEpoch.limit},
+                   .filter = {.dc = options.dc},
+                   .source_removed_at = status.replication().source_removed_at()};
+  copy.before_batch = [&](std::uint64_t bytes) {
+    if (console_.wait_until(std::max(bandwidth.free_at(), clock->Now()))) {
+      return Cancelled("stopped: run the command again to go on");
     }
-    // A cluster that replaces another may not have its buckets and users yet.
-    const bool may_pass =
-        IsAway(status) || (earlier && status.code() != StatusCode::kFailedPrecondition);
-    if (!may_pass) return status;
-    if (std::exchange(told, Message(status)) != told) PrintError(told + "; retrying");
-  } while (!stop->WaitUntil(SystemClock().Now() + kLongestRetry));
-  return OkStatus();
+    bandwidth.Use(bytes, clock->Now());
+    return OkStatus();
+  };
+  if (options.bytes_per_second != 0) copy.batch_bytes = options.bytes_per_second / 2;
+  ClusterSide source = link->SourceSide();
+  ClusterSide target = link->TargetSide();
+  Copier copier(&source, &target, clock, copy);
+  HourSchedule hours;
+  RETURN_IF_ERROR(copier.RunPass(&hours));
+  if (copier.totals().chunks == 0) {
+    ASSIGN_OR_RETURN(const std::string missing, link->DescribeMissingDc());
+    if (!missing.empty()) console_.Warn(missing);
+  }
+  RETURN_IF_ERROR(link->RetireDictionaries());
+  RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
+  const Deletions& to_repeat = status.replication().deletions_to_repeat();
+  for (const v1::Deletion& one : to_repeat) console_.Warn(DescribeDeletionToRepeat(status, one));
+  const CopyTotals& totals = copier.totals();
+  return PassResult{totals, totals.conflicts.empty() && totals.left_out == 0 && to_repeat.empty()};
 }
 
 }  // namespace carillon

@@ -1,4 +1,4 @@
-#include "tools/carillon/export_member.h"
+#include "feed/services/exports/export_member.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,61 +8,17 @@
 #include "client/chunk_decoder.h"
 #include "feed/groups/group_message.h"
 #include "feed/groups/window.h"
-#include "tools/carillon/second_list.h"
-#include "tools/carillon/session.h"
+#include "feed/services/cluster/pages.h"
 
 namespace carillon {
 
-ExportMember::ExportMember(Client* client, Catalog* catalog, Group group)
+ExportMember::ExportMember(Client* client, Catalog* catalog, Group group, std::string name,
+                           Reader reader)
     : client_(client),
       catalog_(catalog),
       group_(std::move(group)),
-      member_(client, group_.name, MemberName()),
-      reader_(client, group_.bucket) {}
-
-StatusOr<std::optional<ExportBatch>> ExportMember::Next() {
-  ASSIGN_OR_RETURN(std::optional<TakenBatch> taken, member_.Next(std::chrono::milliseconds(500)));
-  if (!taken) return std::nullopt;
-  ExportBatch batch{
-      .id = taken->id, .window = taken->window, .late = taken->late, .digest = taken->digest};
-  for (const auto& done : taken->results) batch.results.push_back(done.second);
-  const std::lock_guard lock(mutex_);
-  taken_[batch.id] = *std::move(taken);
-  return batch;
-}
-
-Status ExportMember::Read(const ExportBatch& batch,
-                          const std::function<Status(const ChunkKey&, Bytes)>& each,
-                          std::uint64_t* damaged) {
-  std::unique_lock lock(mutex_);
-  const auto found = taken_.find(batch.id);
-  // After its lease ran out, another thread may have taken and finished the same batch.
-  if (found == taken_.end()) return Aborted("batch {} belongs to another member", batch.id);
-  const TakenBatch taken = found->second;
-  lock.unlock();
-  return reader_.Read(taken, each, damaged);
-}
-
-bool ExportMember::IsLost(const ExportBatch& batch) const {
-  return member_.IsLost({.id = batch.id});
-}
-
-TakenBatch ExportMember::Release(const ExportBatch& batch) {
-  const std::lock_guard lock(mutex_);
-  auto found = taken_.extract(batch.id);
-  return found.empty() ? TakenBatch{.id = batch.id} : std::move(found.mapped());
-}
-
-Status ExportMember::Finish(const ExportBatch& batch, std::string result) {
-  const TakenBatch taken = Release(batch);
-  const Status finished = member_.Finish(taken, std::move(result));
-  if (!finished.ok() && finished.code() != StatusCode::kAborted) member_.GiveBack(taken);
-  return finished;
-}
-
-void ExportMember::GiveBack(const ExportBatch& batch) {
-  member_.GiveBack(Release(batch));
-}
+      member_(client, group_.name, std::move(name)),
+      reader_(std::move(reader)) {}
 
 Status ExportMember::RequestRange(const EpochRange& range) {
   v1::Group message;

@@ -1,10 +1,10 @@
-#include "tools/carillon/deletions_to_repeat.h"
+#include "feed/services/replication/deletions_to_repeat.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "tools/load/time_text.h"
+#include "feed/services/copy/time_text.h"
 
 namespace carillon {
 namespace {
@@ -106,9 +106,8 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
 }
 
 std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion& deletion) {
-  const std::string range =
-      fmt::format("--dc {} --from {} --to {}", status.dc(), FormatTime(Epoch(deletion.from())),
-                  FormatTime(Epoch(deletion.to())));
+  const std::string range = fmt::format("--dc {} --from {} --to {}", status.dc(),
+                                        TimeText(deletion.from()), TimeText(deletion.to()));
   if (deletion.job().empty()) {
     return fmt::format(
         "more deletions cover events that the replication does not reach ({}): repeat here those "

@@ -1,45 +1,41 @@
-#include "tools/carillon/verbs/backup_passes.h"
+#include "feed/services/backup/backup_passes.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/accounts.h"
-#include "client/admin/catalog.h"
 #include "feed/services/backup/backup_side.h"
+#include "feed/services/cluster/cluster_side.h"
 #include "feed/services/copy/copier.h"
 #include "ring/changes/bucket_change.h"
-#include "tools/carillon/cluster_side.h"
 
-namespace carillon {
+namespace carillon::backup {
 
 struct BackupPasses::BucketCopy {
-  BucketCopy(Client* client, backup::Repository* repository, backup::PackWriter* packs,
-             const backup::BucketLife& life, const backup::Progress& progress)
-      : source(client, nullptr, life.name),
+  BucketCopy(const ClusterCalls& cluster, Repository* repository, PackWriter* packs,
+             const BucketLife& life, const Progress& progress)
+      : source(repository->environment(), cluster, life.name),
         target(repository, packs, life),
-        copier(&source, &target, &SystemClock(), {.before_batch = progress}) {}
+        copier(&source, &target, repository->environment(), {.before_batch = progress}) {}
 
   ClusterSide source;
-  backup::BackupSide target;
+  BackupSide target;
   Copier copier;
   HourSchedule schedule;
   bool has_noted_pass = false;
 };
 
-BackupPasses::BackupPasses(Session* session, backup::Repository* repository, Options options)
-    : session_(session),
+BackupPasses::BackupPasses(ClusterCalls cluster, Repository* repository, Options options)
+    : cluster_(std::move(cluster)),
       repository_(repository),
       options_(std::move(options)),
       packs_(repository) {}
 
 BackupPasses::~BackupPasses() = default;
 
-// The view needs the right to read every bucket. A mere list leaves out the buckets that the user
+// The state needs the right to read every bucket. A mere list leaves out the buckets that the user
 // may not see, and they would count as removed.
 Status BackupPasses::ReadCluster() {
-  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session_->admin());
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
-  const ClusterState& state = *view.state;
+  ASSIGN_OR_RETURN(const ClusterState state, cluster_.read_state());
   if (state.level < kLevel3) {
     return FailedPrecondition("a backup needs a finished upgrade: run carillon ring upgrade");
   }
@@ -47,15 +43,14 @@ Status BackupPasses::ReadCluster() {
     return FailedPrecondition("{} has the backup of cluster {}, but the endpoint is now cluster {}",
                               repository_->place(), seen_->cluster, state.cluster);
   }
-  backup::SeenState seen{.cluster = state.cluster,
-                         .version = {state.generation, state.version.value()},
-                         .buckets = state.buckets,
-                         .accounts = std::nullopt};
+  SeenState seen{.cluster = state.cluster,
+                 .version = {state.generation, state.version.value()},
+                 .buckets = state.buckets,
+                 .accounts = std::nullopt};
   if (seen_ && seen.version <= seen_->version) return OkStatus();
   std::erase_if(seen.buckets, [](const auto& bucket) { return IsClosed(bucket.second); });
   if (options_.saves_accounts) {
-    ASSIGN_OR_RETURN(const auto accounts, session_->ConnectAccounts());
-    StatusOr<EncodedAccounts> exported = accounts->Export();
+    StatusOr<EncodedAccounts> exported = cluster_.export_accounts();
     if (exported.status().code() == StatusCode::kPermissionDenied) {
       return Annotate(exported.status(), "cannot save users and tenants (see --no-accounts)");
     }
@@ -66,30 +61,27 @@ Status BackupPasses::ReadCluster() {
   return OkStatus();
 }
 
-Status BackupPasses::Begin() {
+StatusOr<bool> BackupPasses::Begin() {
   RETURN_IF_ERROR(ReadCluster());
   if (const std::optional<std::string>& name = options_.only_bucket) {
     const auto bucket = seen_->buckets.find(*name);
     if (bucket == seen_->buckets.end()) return NotFound("no bucket '{}'", *name);
-    if (!backup::IsWorthSaving(*name, bucket->second)) {
+    if (!IsWorthSaving(*name, bucket->second)) {
       return InvalidArgument("a backup does not save the system bucket '{}'", *name);
     }
   }
   const Status found = repository_->ReadIdentity().status();
   const bool is_new = found.code() == StatusCode::kNotFound;
   if (!is_new) RETURN_IF_ERROR(found);
-  std::vector<backup::KnownBackup> known;
+  std::vector<KnownBackup> known;
   if (is_new) {
-    ASSIGN_OR_RETURN(Catalog* const catalog, session_->catalog());
-    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, catalog->ListCopies());
+    ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, cluster_.list_copies(""));
     for (const v1::Copy& copy : copies) {
       if (copy.kind() == "backup") known.push_back({.place = copy.peer(), .bucket = copy.bucket()});
     }
   }
   RETURN_IF_ERROR(repository_->Claim(seen_->cluster, known));
-  // The cluster does not know a backup that never reports, and its disk may be missing too.
-  if (is_new && !session_->json()) PrintError("began a new backup in " + repository_->place());
-  return OkStatus();
+  return is_new;
 }
 
 // The files that this process remembers may have gone below the mount point of a missing disk.
@@ -105,38 +97,37 @@ Status BackupPasses::CheckDestination() {
 Status BackupPasses::SaveState(BackupPassResult* result) {
   RETURN_IF_ERROR(ReadCluster());
   RETURN_IF_ERROR(CheckDestination());
-  if (saved_version_ == seen_->version && SystemClock().Now() < check_state_at_) return OkStatus();
+  if (saved_version_ == seen_->version && repository_->environment()->Now() < check_state_at_)
+    return OkStatus();
   // Another process may have saved a state since, or a prune removed a damaged one.
   ASSIGN_OR_RETURN(auto found, repository_->FindState());
-  auto [last_id, last] = std::move(found).value_or(std::pair<backup::FileId, backup::SavedState>());
+  auto [last_id, last] = std::move(found).value_or(std::pair<FileId, SavedState>());
   // As in catalogs, a removal gets the next second.
   const std::uint64_t now = repository_->Now();
-  std::optional<backup::SavedState> next = NextState(last, *seen_, options_.only_bucket, now + 1);
+  std::optional<SavedState> next = NextState(last, *seen_, options_.only_bucket, now + 1);
   if (next) {
-    const bool removes =
-        std::ranges::count(next->buckets, now + 1, &backup::SavedBucket::removed_at) > 0;
-    const backup::FileId after = std::max(last_id, {.time = removes ? now + 1 : 0});
+    const bool removes = std::ranges::count(next->buckets, now + 1, &SavedBucket::removed_at) > 0;
+    const FileId after = std::max(last_id, {.time = removes ? now + 1 : 0});
     RETURN_IF_ERROR(repository_->WriteState(repository_->NewId(after), *next));
     result->has_saved_state = true;
   }
   state_ = std::move(next).value_or(std::move(last));
   saved_version_ = seen_->version;
-  check_state_at_ = SystemClock().Now() + std::chrono::hours(1);
+  check_state_at_ = repository_->environment()->Now() + std::chrono::hours(1);
   std::erase_if(buckets_, [&](const auto& one) {
-    const backup::SavedBucket* const bucket = state_.FindLife(one.first);
+    const SavedBucket* const bucket = state_.FindLife(one.first);
     return bucket == nullptr || bucket->removed_at != 0;
   });
   return OkStatus();
 }
 
-Status BackupPasses::SaveBucket(const backup::SavedBucket& bucket, BackupPassResult* result) {
+Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* result) {
   // A chunk that is deleted between its list and its read is left out. The next list shows why.
   constexpr int kMaxRounds = 3;
-  ASSIGN_OR_RETURN(Client* const client, session_->client());
   std::unique_ptr<BucketCopy>& copy = buckets_[bucket.life];
   if (copy == nullptr) {
-    copy =
-        std::make_unique<BucketCopy>(client, repository_, &packs_, bucket.life, options_.progress);
+    copy = std::make_unique<BucketCopy>(cluster_, repository_, &packs_, bucket.life,
+                                        options_.progress);
   }
   const std::uint64_t now = repository_->Now();
   const std::uint64_t ttl = bucket.properties.ttl_seconds;
@@ -176,7 +167,7 @@ BackupPassResult BackupPasses::RunPass() {
   BackupPassResult result;
   result.failure = SaveState(&result);
   if (!result.failure.ok()) return result;
-  for (const backup::SavedBucket& bucket : state_.buckets) {
+  for (const SavedBucket& bucket : state_.buckets) {
     const std::string& name = bucket.life.name;
     if (bucket.removed_at != 0 || !bucket.has_events) continue;
     if (options_.only_bucket.value_or(name) != name) continue;
@@ -191,4 +182,4 @@ BackupPassResult BackupPasses::RunPass() {
   return result;
 }
 
-}  // namespace carillon
+}  // namespace carillon::backup

@@ -1,0 +1,2 @@
+# feed/services/cluster: a cluster as the services reach it, through a Client.
+carillon_library(client feed_services_copy)

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <functional>
+
+#include "client/client.h"
+
+// Lists over all pages. Memory: one page.
+namespace carillon {
+
+// Calls `visit` with each second that `query` lists, in order. The first error ends it, of a list
+// or of `visit`.
+Status ForEachSecond(Client* client, ListQuery query,
+                     const std::function<Status(const Second&)>& visit);
+// Whether `matches` holds for a page. Later pages are not listed.
+StatusOr<bool> AnyPage(Client* client, ListQuery query,
+                       const std::function<StatusOr<bool>(const SecondsPage&)>& matches);
+// The tokens of the hours that overlap `range`, as one page. A partial page ends the list.
+StatusOr<HoursPage> ListAllHours(Client* client, const std::string& bucket, EpochRange range);
+
+}  // namespace carillon

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <algorithm>
+#include <string>
+
+#include <fmt/chrono.h>
+
+#include "base/ids.h"
+
+namespace carillon {
+
+// "2026-12-26T04:15:00Z", for messages.
+inline std::string TimeText(std::uint64_t seconds) {
+  const auto time = static_cast<std::time_t>(std::min(seconds, kMaxEpoch));
+  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(time));
+}
+
+}  // namespace carillon

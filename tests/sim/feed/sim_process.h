@@ -1,0 +1,111 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/process/environment.h"
+#include "feed/services/cluster/cluster_calls.h"
+#include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/support/unimplemented_client.h"
+
+// What a replication, a backup, or a restore has around it in a simulated world.
+namespace carillon {
+
+// Its threads are fibers. They must end before Fibers::End, after which nothing can wait for them.
+class SimEnvironment final : public Environment {
+ public:
+  SimEnvironment(ClusterShared* shared, Fibers* fibers)
+      : shared_(shared), fibers_(fibers), clock_(&shared->events) {}
+
+  Instant Now() const override { return clock_.Now(); }
+  WallTime WallNow() const override { return clock_.WallNow(); }
+  std::uint64_t RandomNumber() override { return shared_->random.Next(); }
+  void Sleep(Duration time) override;
+  std::unique_ptr<Thread> Start(std::function<void()> work) override;
+
+ private:
+  ClusterShared* const shared_;
+  Fibers* const fibers_;
+  const MachineClock clock_;
+};
+
+// Simulated nodes, and plain records in place of their catalog and their users.
+struct SimCluster {
+  SimCluster(std::uint64_t seed, const ClusterSettings& settings, bool verbose, EventQueue* events,
+             Fibers* all_fibers)
+      : world(seed, settings, {}, verbose, events),
+        fibers(all_fibers),
+        store(world.shared(), fibers, world.nodes()) {}
+
+  ClusterWorld world;
+  Fibers* const fibers;
+  SimStore store;
+  Uuid id;
+  std::map<std::string, v1::Copy> copies;  // by name
+  v1::GetBucketRemovalResponse removal;    // of every bucket
+  EncodedAccounts accounts;
+  std::set<ChunkKey> doubtful;  // lines that a SimClient has sent without an acknowledgement
+};
+
+// A connection to a SimCluster, for code on fibers. Nothing is retried.
+//
+// A mutation makes it lie, so that one safety rule of the services is blind:
+//   hides_removals        a removed chunk is just missing
+//   marks_early           the watermark is ahead of the seals
+//   hides_late            tokens never change, and there is no change feed
+//   hides_writers         no dc has a live writer
+//   ids_differ            each connection reaches a cluster with another id
+//   ids_agree             all clusters have one id
+//   hides_paths           a replication does not name the clusters through which its dc comes
+//   hides_replications    the cluster lists no replication
+//   hides_backups         the cluster lists no backup
+//   hides_deletions       the cluster lists no deletion job
+//   hides_bucket_removal  no bucket was ever removed
+class SimClient final : public UnimplementedClient {
+ public:
+  // `reach` comes before each request. It takes the link's time, and fails while the link is cut or
+  // the process is dead.
+  SimClient(SimCluster* cluster, std::function<Status()> reach, std::string mutation)
+      : cluster_(cluster),
+        reach_(std::move(reach)),
+        mutation_(std::move(mutation)),
+        own_id_(cluster->world.shared()->random.Next()) {}
+
+  // The client outlives the result.
+  ClusterCalls Calls();
+
+  StatusOr<PutReply> PutChunk(const std::string& bucket, const ChunkKey& key,
+                              SharedBytes value) override;
+  Status CommitSecond(const Commit& commit) override;
+  StatusOr<SecondsPage> ListSeconds(const ListQuery& query) override;
+  StatusOr<HoursPage> ListHours(const std::string& bucket, const EpochRange& range) override;
+  // It keeps one cursor.
+  StatusOr<BucketChanges> ListChanges(const std::string& bucket,
+                                      const std::string& cursor) override;
+  StatusOr<Uuid> GetClusterId() override;
+  StatusOr<Bytes> GetChunk(const std::string& bucket, const ChunkKey& key) override;
+  Status ReadChunks(const std::string& bucket, const std::vector<ChunkInfo>& chunks,
+                    const EachValue& each) override;
+  StatusOr<std::vector<NamedBucket>> ListBuckets() override;
+  StatusOr<NamedBucket> CreateBucket(const std::string& name,
+                                     const BucketChange& properties) override;
+  StatusOr<NamedBucket> SetBucket(const std::string& name, const BucketChange& change) override;
+
+ private:
+  StatusOr<std::vector<v1::Copy>> ListCopies(const std::string& bucket);
+  StatusOr<v1::GetBucketRemovalResponse> GetBucketRemoval();
+  StatusOr<ClusterState> ReadState();
+  template <typename Request>
+  StatusOr<NamedBucket> ChangeBucket(const std::string& name, const BucketChange& change);
+
+  SimCluster* const cluster_;
+  const std::function<Status()> reach_;
+  const std::string mutation_;
+  const std::uint64_t own_id_;
+  ChangeCursor cursor_;
+};
+
+}  // namespace carillon
