@@ -32,6 +32,9 @@ struct BucketProperties {
   SyncMode sync = SyncMode::kAlways;
   std::uint32_t max_chunk_bytes = 512'000;   // 1..8 MiB
   std::uint64_t quota_bytes_per_second = 0;  // 0: none
+  // A commit needs w different racks, so lists stay complete without a rack. A cluster sets it
+  // for new buckets.
+  bool rack_quorum = false;
 
   std::uint32_t AcksWanted() const { return w != 0 ? w : n_val / 2 + 1; }
   friend bool operator==(const BucketProperties&, const BucketProperties&) = default;
@@ -45,6 +48,7 @@ struct BucketChange {
   std::optional<SyncMode> sync = {};
   std::optional<std::uint32_t> max_chunk_bytes = {};
   std::optional<std::uint64_t> quota_bytes_per_second = {};
+  std::optional<bool> rack_quorum = {};
 };
 
 // INVALID_ARGUMENT names the property and its range.

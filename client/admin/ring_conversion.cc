@@ -169,6 +169,10 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
   if (message.has_settling()) {
     ASSIGN_OR_RETURN(state.settling, FromMessage(state, message.settling()));
   }
+  state.racks.since = StateVersion(message.racks_since());
+  for (const std::string& uuid : message.racks_waiting_uuid()) {
+    ASSIGN_OR_RETURN(state.racks.waiting.emplace_back(), ParseNode(uuid));
+  }
   if (!message.plan_id().empty()) {
     ASSIGN_OR_RETURN(const NodeId id, ParseNode(message.plan_id()));
     state.plan = SavedPlan{.id = id.value(), .targets = {}};

@@ -167,6 +167,7 @@ v1::BucketProperties ToMessage(const BucketChange& change) {
   if (change.quota_bytes_per_second) {
     message.set_quota_bytes_per_second(*change.quota_bytes_per_second);
   }
+  if (change.rack_quorum) message.set_rack_quorum(*change.rack_quorum);
   return message;
 }
 
@@ -223,7 +224,8 @@ NamedBucket FromMessage(const v1::Bucket& message) {
                          .ttl_seconds = from.ttl_seconds(),
                          .sync = FromMessage(from.sync()),
                          .max_chunk_bytes = from.max_chunk_bytes(),
-                         .quota_bytes_per_second = from.quota_bytes_per_second()}};
+                         .quota_bytes_per_second = from.quota_bytes_per_second(),
+                         .rack_quorum = from.rack_quorum()}};
 }
 
 PutReply FromMessage(const v1::PutChunkResponse& message) {

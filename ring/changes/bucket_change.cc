@@ -18,7 +18,16 @@ BucketProperties Apply(BucketProperties properties, const BucketChange& change) 
   if (change.quota_bytes_per_second) {
     properties.quota_bytes_per_second = *change.quota_bytes_per_second;
   }
+  if (change.rack_quorum) properties.rack_quorum = *change.rack_quorum;
   return properties;
+}
+
+Status CheckForLevel(const BucketProperties& properties, RingLevel level) {
+  if (properties.rack_quorum && level < kLevel4) {
+    return FailedPrecondition(
+        "rack_quorum cannot be set before the upgrade is finished: carillon ring upgrade --finish");
+  }
+  return Validate(properties);
 }
 
 }  // namespace
@@ -30,8 +39,8 @@ StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::strin
   if (state.buckets.size() >= kMaxBuckets) {
     return ResourceExhausted("there are {} buckets, the most there can be", kMaxBuckets);
   }
-  const BucketProperties wanted = Apply({}, properties);
-  RETURN_IF_ERROR(Validate(wanted));
+  const BucketProperties wanted = Apply({.rack_quorum = state.level >= kLevel4}, properties);
+  RETURN_IF_ERROR(CheckForLevel(wanted, state.level));
   if (IsSystemBucket(name) && !IsSystemBucket(name, wanted)) {
     return InvalidArgument("the name '{}' is reserved for a system bucket: choose another name",
                            name);
@@ -53,7 +62,7 @@ StatusOr<ClusterState> WithBucketChanged(const ClusterState& state, const std::s
   if (before == nullptr) return NotFound("no bucket '{}'", name);
   RETURN_IF_ERROR(CheckOpen(name, *before));
   const BucketProperties wanted = Apply(*before, change);
-  RETURN_IF_ERROR(Validate(wanted));
+  RETURN_IF_ERROR(CheckForLevel(wanted, state.level));
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} changed", name));
   next.buckets[name] = wanted;
   if (RuleOf(*before) != RuleOf(wanted)) BeginToSettle(name, RuleOf(*before), &next);

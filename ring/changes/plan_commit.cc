@@ -3,6 +3,7 @@
 
 #include "ring/changes/change_plan.h"
 #include "ring/changes/plan_risks.h"
+#include "ring/changes/rack_spread.h"
 
 namespace carillon {
 namespace {
@@ -74,9 +75,11 @@ StatusOr<ClusterState> WithPlanCommitted(const ClusterState& state, const Uuid& 
   ClusterState next = NextVersionOf(state, fmt::format("plan {} committed", id));
   next.members = MembersWhenCommitted(state);
   if (split) Split(&next);
+  const bool has_new_racks = HasNewRacks(state, next);
   for (std::size_t p = 0; p < next.placement.size(); ++p) {
     PartitionHomes& partition = next.placement[p];
     if (partition.homes != state.plan->targets[p]) partition.target = state.plan->targets[p];
+    if (has_new_racks) partition.changed = next.version;
   }
   next.staged.clear();
   next.plan.reset();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "ring/changes/rack_spread.h"
+
 namespace carillon {
 namespace {
 
@@ -83,6 +85,8 @@ StatusOr<RecoveredState> ForceRecover(const ClusterState& state,
     next.settling->since = next.version;
     next.settling->ready.clear();
   }
+  next.racks = {};
+  FollowRacks(state, &next);
   RETURN_IF_ERROR(Validate(next));
   recovered.state = std::move(next);
   return recovered;

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "ring/changes/rack_spread.h"
 
 namespace carillon {
 namespace {
@@ -351,6 +352,7 @@ Status RingRegister::CheckMayPropose(const Proposal& proposal) const {
 StatusOr<SharedState> RingRegister::Make(const Proposal& proposal) {
   ASSIGN_OR_RETURN(ClusterState next, proposal.maker(*committed()));
   next.change = TakeUuid(random_);
+  FollowRacks(*committed(), &next);
   RETURN_IF_ERROR(ValidateStep(*committed(), next));
   return Share(std::move(next));
 }

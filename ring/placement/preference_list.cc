@@ -1,8 +1,11 @@
 #include "ring/placement/preference_list.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 #include "base/contains.h"
+#include "ring/changes/rack_spread.h"
 
 namespace carillon {
 namespace {
@@ -95,6 +98,45 @@ std::vector<Quorum> ReadQuorumsOf(const PartitionHomes& partition, const BucketR
 std::vector<Quorum> FormerQuorumsOf(const PartitionHomes& partition, const BucketRules& rules) {
   if (partition.phase != Phase::kReadNew) return {};
   return ReadsOf(partition.homes, rules);
+}
+
+StandIns::StandIns(const ClusterState& state, const PartitionHomes& partition,
+                   const BucketRules& rules) {
+  if (!rules.now.rack_quorum && !rules.before.value_or(rules.now).rack_quorum) return;
+  if (state.racks.is_relabelled) {
+    choice_ = Choice::kNone;
+  } else if (AreOnDistinctRacks(state, partition.homes) ||
+             AreOnDistinctRacks(state, partition.next)) {
+    choice_ = Choice::kByRack;
+    for (const MemberIndex home : WriteSetsOf(partition, rules.MostHomes()).members) {
+      home_of_rack_.emplace(state.members[home].rack, home);
+    }
+  }
+}
+
+bool StandIns::Take(const ClusterState& state, MemberIndex home, MemberIndex member) {
+  if (choice_ != Choice::kByRack) return choice_ == Choice::kAny;
+  const std::string& rack = state.members[member].rack;
+  return rack == state.members[home].rack ||
+         home_of_rack_.try_emplace(rack, home).first->second == home;
+}
+
+std::vector<MemberIndex> FailureDomainsOf(const ClusterState& state, const BucketRules& rules) {
+  const bool by_rack = rules.now.rack_quorum && !rules.before && state.racks.holds();
+  std::map<std::string_view, MemberIndex> first_of_rack;
+  std::vector<MemberIndex> domains;
+  for (const Member& member : state.members) {
+    const auto own = static_cast<MemberIndex>(domains.size());
+    domains.push_back(by_rack ? first_of_rack.try_emplace(member.rack, own).first->second : own);
+  }
+  return domains;
+}
+
+std::size_t CountDomains(const std::vector<MemberIndex>& domains,
+                         const std::vector<MemberIndex>& members) {
+  std::set<MemberIndex> different;
+  for (const MemberIndex member : members) different.insert(domains[member]);
+  return different.size();
 }
 
 ClaimHomes ClaimHomesOf(const PartitionHomes& partition, const BucketRules& rules) {

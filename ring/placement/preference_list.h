@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,6 +52,30 @@ std::vector<Quorum> ReadQuorumsOf(const PartitionHomes& partition, const BucketR
 // Who is worth asking beside them: in READNEW, of each rule as many of the homes before. They have
 // what a new home was too late for, which it gets with its second pull. Otherwise none.
 std::vector<Quorum> FormerQuorumsOf(const PartitionHomes& partition, const BucketRules& rules);
+
+// The members that may store a commit in the place of each home, so that the w acknowledgements
+// of a bucket with `rack_quorum` come from w racks. For other buckets, and where homes share a
+// rack, that is any member. Use it only with the state that it was made from.
+class StandIns {
+ public:
+  StandIns() = default;  // any member
+  StandIns(const ClusterState& state, const PartitionHomes& partition, const BucketRules& rules);
+
+  // False: `member` must not stand in for `home`. True: from now on, its rack serves no other home.
+  bool Take(const ClusterState& state, MemberIndex home, MemberIndex member);
+
+ private:
+  enum class Choice : std::uint8_t { kAny, kByRack, kNone } choice_ = Choice::kAny;
+  std::map<std::string, MemberIndex> home_of_rack_;
+};
+
+// For each member, a number below the count of members. The w copies of a commit are on members
+// with w different numbers, so a read can miss all members of w - 1 numbers. Members of one rack
+// share a number if the bucket's commits are known to be on w racks.
+std::vector<MemberIndex> FailureDomainsOf(const ClusterState& state, const BucketRules& rules);
+// How many different numbers the `members` have.
+std::size_t CountDomains(const std::vector<MemberIndex>& domains,
+                         const std::vector<MemberIndex>& members);
 
 // Whom a read asks, best first: the homes that serve reads in this phase, then those of the other
 // list.

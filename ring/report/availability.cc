@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <map>
-#include <tuple>
+#include <utility>
 
 #include "base/contains.h"
 #include "ring/changes/bucket_change.h"
@@ -44,35 +44,52 @@ std::size_t CountAble(const std::vector<MemberIndex>& members, const std::vector
 struct Outage {
   std::size_t unwritable = 0;
   std::size_t unreadable = 0;
-  std::size_t partial =
-      0;  // enough replicas respond, but the nodes that are down may hold a commit
+  // Enough replicas respond, but the nodes that are down may hold a commit.
+  std::size_t partial = 0;
 };
 
 // The members that are down, and may hold commits as replicas or as fallbacks.
-std::size_t CountSilent(const ClusterState& state, const Abilities& able) {
-  std::size_t silent = 0;
+std::vector<MemberIndex> SilentMembers(const ClusterState& state, const Abilities& able) {
+  std::vector<MemberIndex> silent;
   for (std::size_t i = 0; i < state.members.size(); ++i) {
     const Member& member = state.members[i];
-    if (!able.reads[i] && member.role != MemberRole::kJoining && !IsGoneForGood(member)) ++silent;
+    if (able.reads[i] || member.role == MemberRole::kJoining || IsGoneForGood(member)) continue;
+    silent.push_back(static_cast<MemberIndex>(i));
   }
   return silent;
 }
 
+// By member: whether it, or a fallback in its place, can store a commit of the partition.
+std::vector<bool> WritersOf(const ClusterState& state, std::size_t p, const BucketRules& rules,
+                            const Abilities& able) {
+  const std::vector<MemberIndex> homes = WriteSetsOf(state.placement[p], rules.MostHomes()).members;
+  StandIns stand_ins(state, state.placement[p], rules);
+  std::vector<bool> writers = able.writes;
+  std::vector<MemberIndex> used = homes;
+  for (const MemberIndex home : homes) {
+    if (writers[home]) continue;
+    const auto may_stand_in = [&](MemberIndex member) {
+      return able.writes[member] && state.members[member].role == MemberRole::kNormal &&
+             stand_ins.Take(state, home, member);
+    };
+    for (const MemberIndex member :
+         FallbacksOf(state, PartitionId(static_cast<std::uint16_t>(p)), used, 1, may_stand_in)) {
+      used.push_back(member);
+      writers[home] = true;
+    }
+  }
+  return writers;
+}
+
 Outage OutageOf(const ClusterState& state, const BucketRules& rules, const Abilities& able) {
   Outage outage;
-  const std::size_t silent = CountSilent(state, able);
+  const std::size_t silent =
+      CountDomains(FailureDomainsOf(state, rules), SilentMembers(state, able));
   for (std::size_t p = 0; p < state.placement.size(); ++p) {
     const PartitionHomes& partition = state.placement[p];
-    const std::vector<MemberIndex> homes = WriteSetsOf(partition, rules.MostHomes()).members;
-    const std::size_t fallbacks =
-        FallbacksOf(state, PartitionId(static_cast<std::uint16_t>(p)), homes, homes.size(),
-                    [&](MemberIndex member) {
-                      return able.writes[member] &&
-                             state.members[member].role == MemberRole::kNormal;
-                    })
-            .size();
+    const std::vector<bool> writers = WritersOf(state, p, rules, able);
     const auto lacks_writers = [&](const Quorum& quorum) {
-      return CountAble(quorum.homes, able.writes) + fallbacks < quorum.wanted;
+      return CountAble(quorum.homes, writers) < quorum.wanted;
     };
     const auto lacks_readers = [&](const Quorum& quorum) {
       return CountAble(quorum.homes, able.reads) < quorum.wanted;
@@ -99,7 +116,7 @@ std::string NamesOfUnable(const ClusterState& state, const std::vector<bool>& ab
 }
 
 void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
-  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint32_t, std::uint32_t>, Outage> by_rules;
+  std::map<std::pair<ReplicaRule, ReplicaRule>, Outage> by_rules;
   std::vector<std::string> unwritable;
   std::vector<std::string> unreadable;
   std::vector<std::string> partial;
@@ -108,8 +125,7 @@ void AddOutages(const ClusterState& state, const Abilities& able, ClusterProblem
     if (IsClosed(bucket)) continue;
     const BucketRules rules = RulesOf(state, name);
     const ReplicaRule before = rules.before.value_or(rules.now);
-    const auto [known, is_new] =
-        by_rules.try_emplace({rules.now.n_val, rules.now.w, before.n_val, before.w});
+    const auto [known, is_new] = by_rules.try_emplace({rules.now, before});
     if (is_new) known->second = OutageOf(state, rules, able);
     const Outage& outage = known->second;
     if (outage.unwritable > 0) unwritable.push_back(name);
@@ -196,6 +212,27 @@ ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProbl
   AddLostMajority(view, able, &problems);
   AddReplicasDown(*view.state, able, &problems);
   return problems;
+}
+
+std::string RackText(const ClusterState& state) {
+  if (state.racks.since.value() == 0) return {};
+  std::vector<std::string_view> names;
+  for (const NodeId& node : state.racks.waiting) {
+    if (const Member* member = state.FindMember(node)) names.push_back(member->name);
+  }
+  if (!names.empty()) {
+    return fmt::format("racks: lists are partial without a rack until {} {} handed off\n",
+                       fmt::join(names, ", "), names.size() == 1 ? "has" : "have");
+  }
+  for (const auto& [name, bucket] : state.buckets) {
+    const std::uint32_t w = bucket.AcksWanted();
+    if (!bucket.rack_quorum || w < 2 || w >= bucket.n_val) names.push_back(name);
+  }
+  if (names.empty()) return "racks: reads and writes survive the loss of a rack\n";
+  return fmt::format(
+      "racks: the loss of a rack affects {}; a bucket survives it with --rack-quorum on and a w "
+      "from 2 to n_val - 1\n",
+      fmt::join(names, ", "));
 }
 
 }  // namespace carillon

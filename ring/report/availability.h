@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "ring/report/cluster_view.h"
 #include "ring/report/problem.h"
 
@@ -10,5 +12,9 @@ namespace carillon {
 // that lack replicas. It goes by the quorums and fallbacks that requests use (preference_list.h).
 // Pure.
 ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProblems& reported);
+
+// A line for people: which buckets survive the loss of a rack. Empty if the homes of a partition
+// share a rack, or each rack has one member.
+std::string RackText(const ClusterState& state);
 
 }  // namespace carillon

@@ -116,10 +116,11 @@ struct SavedPlan {
 struct ReplicaRule {
   std::uint32_t n_val = 3;
   std::uint32_t w = 2;  // 1..n_val
-  friend bool operator==(const ReplicaRule&, const ReplicaRule&) = default;
+  bool rack_quorum = false;
+  friend auto operator<=>(const ReplicaRule&, const ReplicaRule&) = default;
 };
 inline ReplicaRule RuleOf(const BucketProperties& bucket) {
-  return {.n_val = bucket.n_val, .w = bucket.AcksWanted()};
+  return {.n_val = bucket.n_val, .w = bucket.AcksWanted(), .rack_quorum = bucket.rack_quorum};
 }
 
 // Buckets whose rule has changed, until every home has what was acknowledged by the rule before:
@@ -129,6 +130,18 @@ struct SettlingRules {
   std::map<std::string, ReplicaRule> before;  // of these buckets; never empty
   std::vector<std::uint16_t> ready;           // members that have pulled since; ascending
   friend bool operator==(const SettlingRules&, const SettlingRules&) = default;
+};
+
+// Whether lists may count racks instead of members (rack_spread.h). Commits from before `since` may
+// be on members of one rack, until those members have handed them off.
+struct RackSpread {
+  StateVersion since = {};           // 0: the homes of some partition share a rack
+  std::vector<NodeId> waiting = {};  // members that have not handed off since then; ascending
+  // A member got another rack, and those that wait may still count by the old racks.
+  bool is_relabelled = false;
+
+  bool holds() const { return since.value() != 0 && waiting.empty(); }
+  friend bool operator==(const RackSpread&, const RackSpread&) = default;
 };
 
 struct ClusterState {
@@ -151,6 +164,7 @@ struct ClusterState {
   TenantSection tenants;
   UserSection users;  // none before kLevel2
   std::optional<SettlingRules> settling;
+  RackSpread racks = {};      // empty before kLevel4
   RingLevel level = kLevel1;  // what members may use; never falls (ring_upgrade.h)
 
   std::size_t partitions() const { return std::size_t{1} << partition_bits; }

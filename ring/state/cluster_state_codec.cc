@@ -145,18 +145,19 @@ StagedChange TakeStaged(Reader* reader) {
   return change;
 }
 
-void PutSettling(Bytes* out, const SettlingRules& settling) {
+void PutSettling(Bytes* out, const SettlingRules& settling, RingLevel level) {
   PutVarint(out, settling.since.value());
   PutVarint(out, settling.before.size());
   for (const auto& [bucket, rule] : settling.before) {
     PutString(out, bucket);
     PutVarint(out, rule.n_val);
     PutVarint(out, rule.w);
+    if (level >= kLevel4) PutVarint(out, rule.rack_quorum ? 1 : 0);
   }
   PutIndexes(out, settling.ready);
 }
 
-SettlingRules TakeSettling(Reader* reader) {
+SettlingRules TakeSettling(Reader* reader, RingLevel level) {
   SettlingRules settling;
   settling.since = StateVersion(reader->Number(kAny64));
   const std::uint64_t buckets = reader->Number(kMaxBuckets);
@@ -164,9 +165,26 @@ SettlingRules TakeSettling(Reader* reader) {
     ReplicaRule& rule = settling.before[reader->Text()];
     rule.n_val = static_cast<std::uint32_t>(reader->Number(kMaxReplicas));
     rule.w = static_cast<std::uint32_t>(reader->Number(kMaxReplicas));
+    rule.rack_quorum = level >= kLevel4 && reader->Number(1) == 1;
   }
   settling.ready = reader->TakeIndexes();
   return settling;
+}
+
+void PutRacks(Bytes* out, const RackSpread& racks) {
+  PutVarint(out, racks.since.value());
+  PutVarint(out, racks.is_relabelled ? 1 : 0);
+  PutVarint(out, racks.waiting.size());
+  for (const NodeId& node : racks.waiting) PutUuid(out, node.value());
+}
+
+RackSpread TakeRacks(Reader* reader) {
+  RackSpread racks;
+  racks.since = StateVersion(reader->Number(kAny64));
+  racks.is_relabelled = reader->Number(1) == 1;
+  racks.waiting.resize(reader->Number(kMaxMembers));
+  for (NodeId& node : racks.waiting) node = NodeId(reader->TakeUuid());
+  return racks;
 }
 
 std::optional<SavedPlan> TakePlan(Reader* reader) {
@@ -194,7 +212,8 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
     PutString(out, has_tenants ? EncodeTenantSection(state.tenants) : Bytes());
   }
   if (format >= kWithLevel) PutVarint(out, state.settling ? 1 : 0);
-  if (state.settling) PutSettling(out, *state.settling);
+  if (state.settling) PutSettling(out, *state.settling, state.level);
+  if (state.level >= kLevel4) PutRacks(out, state.racks);
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
 }
 
@@ -205,7 +224,8 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
     if (state->tenants.changed.value() == 0) return DataLoss("cluster state with tenants of never");
   }
   const bool settles = format == kWithSettling || (format >= kWithLevel && reader->Number(1) == 1);
-  if (settles) state->settling = TakeSettling(reader);
+  if (settles) state->settling = TakeSettling(reader, state->level);
+  if (state->level >= kLevel4) state->racks = TakeRacks(reader);
   if (format == kWithUsers) {
     ASSIGN_OR_RETURN(state->users, DecodeUserSection(reader->Text()));
     if (state->users.changed.value() == 0) return DataLoss("cluster state with users of never");
@@ -247,7 +267,9 @@ Bytes EncodeClusterState(const ClusterState& state) {
   PutVarint(&bytes, state.buckets.size());
   for (const auto& [name, properties] : state.buckets) {
     PutBucket(&bytes, name, properties);
-    if (state.level >= kLevel4) PutVarint(&bytes, GenerationOfBucket(state, name).value());
+    if (state.level < kLevel4) continue;
+    PutVarint(&bytes, GenerationOfBucket(state, name).value());
+    PutVarint(&bytes, properties.rack_quorum ? 1 : 0);
   }
   PutVarint(&bytes, state.staged.size());
   for (const StagedChange& change : state.staged) PutStaged(&bytes, change);
@@ -289,6 +311,7 @@ StatusOr<ClusterState> DecodeClusterState(ByteSpan bytes) {
     state.buckets[name] = TakeBucket(&reader);
     const std::uint64_t generation = state.level >= kLevel4 ? reader.Number(kAny64) : 0;
     if (generation != 0) state.bucket_generations[name] = StateVersion(generation);
+    state.buckets[name].rack_quorum = state.level >= kLevel4 && reader.Number(1) == 1;
   }
   const std::uint64_t staged = reader.Number(kMaxStagedChanges);
   for (std::uint64_t i = 0; i < staged && !reader.failed(); ++i) {

@@ -3,6 +3,7 @@
 
 #include "base/model/chunk_key.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/changes/rack_spread.h"
 #include "ring/changes/settling.h"
 #include "ring/state/cluster_state.h"
 
@@ -148,7 +149,8 @@ Status CheckSteps(const ClusterState& state, const ClusterState& next) {
     return InvalidArgument("{} partitions cannot become {} now", state.partitions(),
                            next.partitions());
   }
-  const bool new_rules = HasNewRules(state, next) || ClosesBucket(state, next);
+  const bool new_rules =
+      HasNewRules(state, next) || ClosesBucket(state, next) || HasNewRacks(state, next);
   for (std::size_t p = 0; p < next.placement.size(); ++p) {
     const PartitionHomes& from = Origin(state, next, p);
     const PartitionHomes& to = next.placement[p];

@@ -97,6 +97,7 @@ StatusOr<BucketChange> FromProto(const v1::BucketProperties& properties) {
   if (properties.has_quota_bytes_per_second()) {
     change.quota_bytes_per_second = properties.quota_bytes_per_second();
   }
+  if (properties.has_rack_quorum()) change.rack_quorum = properties.rack_quorum();
   return change;
 }
 
@@ -159,6 +160,7 @@ void ToProto(const std::string& name, const BucketProperties& properties, v1::Bu
   to->set_sync(ToProto(properties.sync));
   to->set_max_chunk_bytes(properties.max_chunk_bytes);
   to->set_quota_bytes_per_second(properties.quota_bytes_per_second);
+  to->set_rack_quorum(properties.rack_quorum);
 }
 
 void ToProto(const WriteCost& cost, v1::Cost* message) {

@@ -152,6 +152,10 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
   if (state.plan) message->set_plan_id(ToString(state.plan->id));
   message->set_paused(state.paused);
   if (state.settling) ToProto(state, *state.settling, message->mutable_settling());
+  message->set_racks_since(state.racks.since.value());
+  for (const NodeId& node : state.racks.waiting) {
+    message->add_racks_waiting_uuid(ToString(node.value()));
+  }
   message->set_level(state.level);
   message->set_frozen(view.frozen);
   message->set_refusal(view.refusal);

@@ -56,6 +56,11 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
   if (name == "quota_bytes_per_second") {
     return ReadSize(name, value, &change->quota_bytes_per_second);
   }
+  if (name == "rack_quorum") {
+    if (change->rack_quorum) return InvalidArgument("member 'rack_quorum' is given twice");
+    ASSIGN_OR_RETURN(change->rack_quorum, JsonFlag(name, value));
+    return OkStatus();
+  }
   if (name != "sync") return InvalidArgument("unknown member '{}'", name);
   if (change->sync) return InvalidArgument("member 'sync' is given twice");
   ASSIGN_OR_RETURN(const std::string_view text, JsonText(name, value));
@@ -67,10 +72,11 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
 
 std::string BucketJson(std::string_view name, const BucketProperties& properties) {
   return fmt::format(R"({{"name":{},"n_val":{},"w":{},"ttl":"{}","sync":"{}","max_chunk_bytes":{},)"
-                     R"("quota_bytes_per_second":{}}})",
+                     R"("quota_bytes_per_second":{},"rack_quorum":{}}})",
                      JsonString(name), properties.n_val, properties.w,
                      FormatTtl(properties.ttl_seconds), ToString(properties.sync),
-                     properties.max_chunk_bytes, properties.quota_bytes_per_second);
+                     properties.max_chunk_bytes, properties.quota_bytes_per_second,
+                     properties.rack_quorum);
 }
 
 StatusOr<BucketChange> ParseBucketJson(ByteSpan body, std::string* warning) {

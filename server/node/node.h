@@ -176,6 +176,8 @@ class Node {
   void DriveRing();
   void SayReady();
   void SaySettled();
+  void SayHandedOff();
+  void Say(StateMaker report);
   void TellAddress();
   void ProposeAddress(Outbox* out);
   void HandleAddressTold(const NodeId& member, const PeerReply& reply, Outbox* out);

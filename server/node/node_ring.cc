@@ -1,9 +1,11 @@
 // The ring: changes that admins and members ask for, and what a change sets in motion.
 #include <algorithm>
 
+#include "base/contains.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/change_plan.h"
 #include "ring/changes/ownership.h"
+#include "ring/changes/rack_spread.h"
 #include "ring/changes/readmission.h"
 #include "ring/changes/settling.h"
 #include "ring/changes/staging.h"
@@ -148,8 +150,12 @@ void Node::MakePlanOf(PlanInput input) {
   if (!input.save) return AnswerRing(request, {.status = OkStatus(), .state = state_}, plan);
   Outbox out = OutboxOf(kRing);
   ring_.Propose(
-      state_->version, input.deadline,
-      [plan, id = input.id](const ClusterState& state) { return WithPlanSaved(state, *plan, id); },
+      std::nullopt, input.deadline,
+      [plan, id = input.id, base = state_](const ClusterState& state) {
+        ChangePlan current = *plan;
+        if (DiffersOnlyInHandoffs(*base, state)) current.made_from = state.version;
+        return WithPlanSaved(state, current, id);
+      },
       [this, request, plan](const RingControl::Outcome& outcome, Outbox*) {
         AnswerRing(request, outcome, plan);
       },
@@ -413,37 +419,44 @@ void Node::SayReady() {
   for (const Phase phase : {Phase::kDual, Phase::kReadNew}) {
     const std::vector<PartitionId> ready = schedule_.ReadyIn(phase, scene_);
     if (ready.empty()) continue;
-    saying_ready_ = true;
-    Outbox out = OutboxOf(kRing);
-    ring_.Propose(
-        std::nullopt, std::nullopt,
-        [self = options_.self, ready, phase,
-         bits = state_->partition_bits](const ClusterState& state) -> StatusOr<ClusterState> {
-          if (state.partition_bits != bits) {
-            return FailedPrecondition("the partitions have other numbers now");
-          }
-          return WithReady(state, self, ready, phase);
-        },
-        [this](const RingControl::Outcome&, Outbox* done) {
-          saying_ready_ = false;
-          ready_at_ = done->scene().time.now + kRetry;
-        },
-        &out);
-    return;
+    return Say([self = options_.self, ready, phase, bits = state_->partition_bits](
+                   const ClusterState& state) -> StatusOr<ClusterState> {
+      if (state.partition_bits != bits) {
+        return FailedPrecondition("the partitions have other numbers now");
+      }
+      return WithReady(state, self, ready, phase);
+    });
   }
   SaySettled();
+  if (!saying_ready_) SayHandedOff();
 }
 
 // The same of the rules of buckets that settle.
 void Node::SaySettled() {
   if (!schedule_.HasSettled(scene_)) return;
+  Say([self = options_.self, since = state_->settling->since](const ClusterState& state) {
+    return WithSettled(state, self, since);
+  });
+}
+
+// The same of what this node held for others when the racks began to count.
+void Node::SayHandedOff() {
+  if (!Contains(state_->racks.waiting, options_.self)) return;
+  const StateVersion since = state_->racks.since;
+  if (handoff().handed_off_since() < since && !options_.mutations.says_handed_off_at_once) {
+    ready_at_ = scene_.time.now + kRetry;
+    return;
+  }
+  Say([self = options_.self, since](const ClusterState& state) {
+    return WithHandedOff(state, self, since);
+  });
+}
+
+void Node::Say(StateMaker report) {
   saying_ready_ = true;
   Outbox out = OutboxOf(kRing);
   ring_.Propose(
-      std::nullopt, std::nullopt,
-      [self = options_.self, since = state_->settling->since](const ClusterState& state) {
-        return WithSettled(state, self, since);
-      },
+      std::nullopt, std::nullopt, std::move(report),
       [this](const RingControl::Outcome&, Outbox* done) {
         saying_ready_ = false;
         ready_at_ = done->scene().time.now + kRetry;

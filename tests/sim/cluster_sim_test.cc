@@ -59,6 +59,14 @@ TEST(ClusterSimTest, SucceedsInTimeWhileOneNodeIsAway) {
   ExpectClean("cluster-one-away", Seeds(35));
 }
 
+TEST(ClusterSimTest, MissesNothingInAListWhileRacksFailAndChange) {
+  ExpectClean("cluster-racks", Seeds(12));
+}
+
+TEST(ClusterSimTest, WritesAndListsAllWhileARackIsDown) {
+  ExpectClean("cluster-rack-away", Seeds(5));
+}
+
 TEST(ClusterSimTest, KeepsAQuorumOfHomesWhileTheRingChangesAndAllIsLate) {
   ExpectClean("cluster-fences", Seeds(15));
 }
@@ -165,6 +173,7 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"backup", "forgets_own_cluster"},
         BrokenRule{"cluster-seals", "marks_after_scan"},
         BrokenRule{"cluster-two-away", "hints_not_asked"},
+        BrokenRule{"cluster-racks", "stand_ins_from_any_rack"},
         BrokenRule{"cluster-losses", "losses_ignored"},
         BrokenRule{"cluster-clocks", "own_clock_believed"},
         BrokenRule{"cluster-claims", "taken_by_one"},

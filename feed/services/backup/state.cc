@@ -105,6 +105,7 @@ std::optional<SavedState> NextState(const SavedState& last, const SeenState& see
     if (bucket.removed_at != 0) continue;
     const std::string& name = bucket.life.name;
     bucket.properties = seen.buckets.at(name);
+    bucket.properties.rack_quorum = false;  // not stored, so it must not count as a change
     bucket.has_events = bucket.has_events || (IsWorthSaving(name, bucket.properties) &&
                                               only_bucket.value_or(name) == name);
   }

@@ -183,15 +183,18 @@ void HoursCoordinator::HandleTime(Outbox* out) {
 // By the rule of ManifestReads: fewer than w of those that may hold a line are missing. A member
 // that is gone may have been one of the w, so it is missing too, unless all others have answered.
 HoursCoordinator::Coverage HoursCoordinator::CoverageOf(const Scene& scene) const {
-  std::size_t silent = 0;
+  std::vector<MemberIndex> silent_members;
   std::size_t gone = scene.lately_removed;
   for (std::size_t m = 0; m < scene.state->members.size(); ++m) {
     const auto member = static_cast<MemberIndex>(m);
-    if (MayHoldForOthers(scene, member) && !replies_.contains(member)) ++silent;
+    if (MayHoldForOthers(scene, member) && !replies_.contains(member)) {
+      silent_members.push_back(member);
+    }
     if (IsGoneForGood(scene.state->members[m]) && !scene.IsUp(member)) ++gone;
   }
-  if (silent > 0) silent += gone;
   const BucketRules rules = scene.RulesOf(input_.bucket);
+  std::size_t silent = CountDomains(FailureDomainsOf(*scene.state, rules), silent_members);
+  if (silent > 0) silent += gone;
   Coverage coverage = Coverage::kWhole;
   for (const PartitionHomes& homes : scene.state->placement) {
     for (const Quorum& quorum : ReadQuorumsOf(homes, rules)) {

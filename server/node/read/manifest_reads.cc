@@ -75,6 +75,7 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
     given_up_ += given_up ? 1 : 0;
   }
   given_up_ += scene.lately_removed;
+  domains_ = FailureDomainsOf(*scene.state, rules);
   const Quorum& quorum = partitions_.front().quorums.back();
   confirmations_ = std::min<std::size_t>(quorum.wanted, quorum.homes.size() - quorum.wanted + 1);
   CountUntold();
@@ -88,22 +89,36 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
 }
 
 void ManifestReads::CountUntold() {
-  untold_ = doubtful_untold_ = 0;
-  for (const OfMember& member : members_) {
-    if (!member.may_hold || member.told) continue;
-    ++untold_;
-    doubtful_untold_ += member.doubtful ? 1 : 0;
+  untold_ = doubtful_untold_ = {.members = std::vector<std::size_t>(members_.size())};
+  for (std::size_t m = 0; m < members_.size(); ++m) {
+    if (!members_[m].may_hold || members_[m].told) continue;
+    if (untold_.members[domains_[m]]++ == 0) ++untold_.domains;
+    if (members_[m].doubtful && doubtful_untold_.members[domains_[m]]++ == 0) {
+      ++doubtful_untold_.domains;
+    }
   }
 }
 
-// How many that may hold lines of the partition for its homes have not told them.
-std::size_t ManifestReads::Untold(const OfPartition& partition, bool only_doubtful) const {
-  std::size_t untold = only_doubtful ? doubtful_untold_ : untold_;
+// Whether the home has answered for the partition, or is asked and not late.
+bool ManifestReads::IsExpected(const OfPartition& partition, MemberIndex home) const {
+  return Has(partition.answered, home) ||
+         (Has(partition.waiting, home) && !members_[home].doubtful);
+}
+
+// In how many failure domains a member may hold lines of the partition for its homes, and has not
+// told them. The domain of a home without an answer is left out, as that home counts as missing.
+std::size_t ManifestReads::UntoldOf(const OfPartition& partition, bool only_doubtful) const {
+  const Untold& untold = only_doubtful ? doubtful_untold_ : untold_;
+  std::size_t domains = untold.domains;
   for (const MemberIndex home : partition.homes) {
     const OfMember& member = members_[home];
-    if (member.may_hold && !member.told && (member.doubtful || !only_doubtful)) --untold;
+    const std::size_t in_domain = untold.members[domains_[home]];
+    const bool is_untold = member.may_hold && !member.told && (member.doubtful || !only_doubtful);
+    const bool answers =
+        only_doubtful ? IsExpected(partition, home) : Has(partition.answered, home);
+    if (in_domain > 0 && (!answers || (is_untold && in_domain == 1))) --domains;
   }
-  return untold + partition.given_away;
+  return domains + partition.given_away;
 }
 
 // How many homes of a quorum must answer.
@@ -122,7 +137,7 @@ bool ManifestReads::HasHomes(const OfPartition& partition) const {
 }
 
 bool ManifestReads::IsWhole(const OfPartition& partition) const {
-  const std::size_t untold = Untold(partition, /*only_doubtful=*/false);
+  const std::size_t untold = UntoldOf(partition, /*only_doubtful=*/false);
   return std::all_of(partition.quorums.begin(), partition.quorums.end(), [&](const Quorum& quorum) {
     return HomesAmong(partition.answered, quorum) >= Needed(quorum, untold);
   });
@@ -131,7 +146,7 @@ bool ManifestReads::IsWhole(const OfPartition& partition) const {
 // Whom to ask for the sake of a quorum that has too few; nullopt: there is none, or nobody is left.
 std::optional<MemberIndex> ManifestReads::Choose(const OfPartition& partition,
                                                  const Scene& scene) const {
-  const std::size_t untold = Untold(partition, /*only_doubtful=*/true);
+  const std::size_t untold = UntoldOf(partition, /*only_doubtful=*/true);
   for (const Quorum& quorum : partition.quorums) {
     const auto in_time =
         std::count_if(partition.waiting.begin(), partition.waiting.end(), [&](MemberIndex member) {

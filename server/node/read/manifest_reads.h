@@ -22,6 +22,9 @@ namespace carillon {
 // By each of two rules while the bucket's settles. A dead member that is being removed, or was so
 // lately (removed_members.h), also asks for one more home, as far as the partition has one left.
 //
+// What counts as missing is a failure domain (FailureDomainsOf): one member, or all members of a
+// rack if the bucket's commits are on w racks. So a lost rack counts once.
+//
 // A node that fails or is late is replaced by the next home, and counts as missing unless it
 // answers in time. When too many are missing the page is partial. It is refused, unless the caller
 // takes a part, only when a partition has fewer than n - w + 1 homes: that others may have stood in
@@ -78,6 +81,11 @@ class ManifestReads {
     bool asked = false;
     bool given_up = false;  // dead, and being removed
   };
+  // Members that may hold lines of others and have not told them.
+  struct Untold {
+    std::vector<std::size_t> members;  // by failure domain
+    std::size_t domains = 0;           // with any
+  };
   struct Asked {
     MemberIndex member;
     std::vector<PartitionId> partitions;
@@ -87,7 +95,8 @@ class ManifestReads {
   using SecondKey = std::pair<Epoch, std::string>;
 
   void CountUntold();
-  std::size_t Untold(const OfPartition& partition, bool only_doubtful) const;
+  std::size_t UntoldOf(const OfPartition& partition, bool only_doubtful) const;
+  bool IsExpected(const OfPartition& partition, MemberIndex home) const;
   std::size_t Needed(const Quorum& quorum, std::size_t untold) const;
   bool HasHomes(const OfPartition& partition) const;
   bool IsWhole(const OfPartition& partition) const;
@@ -112,9 +121,10 @@ class ManifestReads {
   Instant started_;
   std::vector<OfPartition> partitions_;
   std::vector<OfMember> members_;
-  std::size_t untold_ = 0;           // members that may hold lines of others and have not told them
-  std::size_t doubtful_untold_ = 0;  // those of them that may never do
-  std::size_t given_up_ = 0;         // members whose lines have one copy fewer
+  std::vector<MemberIndex> domains_;  // by member
+  Untold untold_;
+  Untold doubtful_untold_;    // those of them that may never do
+  std::size_t given_up_ = 0;  // members whose lines have one copy fewer
   std::map<OperationId, Asked> asked_;
   bool asks_dead_ = false;                             // the others are not enough
   std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some

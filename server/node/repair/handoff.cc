@@ -63,6 +63,7 @@ void Handoff::Handle(HeldDone done, Outbox* out) {
 }
 
 void Handoff::Next(Outbox* out) {
+  if (holds_.empty()) handed_off_since_ = looked_under_;
   if (left_.empty()) return Rest(holds_.empty() ? kIdlePause : kRoundPause, out);
   state_ = State::kSumming;
   out->Do(ListDigests{.operation = out->Begin(), .partition = left_.front()});

@@ -42,6 +42,8 @@ class Handoff {
   bool done() const { return false; }
   // Has looked since the ring changed, and there was nothing foreign.
   bool is_empty() const { return has_looked_ && holds_.empty(); }
+  // Nothing is left of what this node took for others before it knew this version.
+  StateVersion handed_off_since() const { return handed_off_since_; }
   // Foreign partitions at the last look, those that were dropped since taken out.
   const std::set<PartitionId>& holds() const { return holds_; }
   std::uint64_t dropped() const { return dropped_; }
@@ -58,6 +60,7 @@ class Handoff {
   State state_ = State::kNew;
   Instant look_at_;
   StateVersion looked_under_;
+  StateVersion handed_off_since_;
   std::set<PartitionId> holds_;
   std::deque<PartitionId> left_;  // of this round; the first is under way
   DigestLine total_;              // of the first

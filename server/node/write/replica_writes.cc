@@ -32,10 +32,13 @@ void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbo
   quorums_ = WriteQuorumsOf(homes, rules);
   if (scene.mutations.dual_acks_old_only) quorums_.resize(rules.before ? 2 : 1);
   const std::vector<MemberIndex> members = WriteSetsOf(homes, rules.MostHomes()).members;
-  fallbacks_ = FallbacksOf(
-      state, partition, members, kMaxFallbacks * members.size(), [&](MemberIndex member) {
-        return scene.IsUp(member) && state.members[member].role == MemberRole::kNormal;
-      });
+  const bool is_commit = std::holds_alternative<ReplicaCommit>(message_);
+  if (is_commit && !scene.mutations.stand_ins_from_any_rack) stand_ins_ = {state, homes, rules};
+  // The stand-ins of one rack may come after all members of the others.
+  const std::size_t limit = is_commit ? state.members.size() : kMaxFallbacks * members.size();
+  fallbacks_ = FallbacksOf(state, partition, members, limit, [&](MemberIndex member) {
+    return scene.IsUp(member) && state.members[member].role == MemberRole::kNormal;
+  });
   fallback_at_ = scene.time.now + kFallbackAfter;
   give_up_at_ = scene.time.now + kGiveUpAfter;
   for (const MemberIndex home : members) slots_.push_back({.home = home});
@@ -54,9 +57,13 @@ void ReplicaWrites::Ask(std::size_t slot, MemberIndex member, Outbox* out) {
 }
 
 bool ReplicaWrites::AskFallback(std::size_t slot, Outbox* out) {
-  if (fallbacks_.empty() || slots_[slot].fallbacks >= kMaxFallbacks) return false;
-  const MemberIndex member = fallbacks_.front();
-  fallbacks_.erase(fallbacks_.begin());
+  if (slots_[slot].fallbacks >= kMaxFallbacks) return false;
+  const auto next = std::ranges::find_if(fallbacks_, [&](MemberIndex member) {
+    return stand_ins_.Take(*out->scene().state, slots_[slot].home, member);
+  });
+  if (next == fallbacks_.end()) return false;
+  const MemberIndex member = *next;
+  fallbacks_.erase(next);
   ++slots_[slot].fallbacks;
   Ask(slot, member, out);
   return true;

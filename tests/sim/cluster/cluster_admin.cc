@@ -111,6 +111,11 @@ void ClusterAdmin::StageSomething() {
       return Stage({.kind = StagedChange::Kind::kReplace, .node = member, .other = joining->node});
     }
     case 2:
+      if (const std::uint64_t racks = shared_->settings.racks; racks != 0) {
+        return Stage({.kind = StagedChange::Kind::kRack,
+                      .node = member,
+                      .rack = fmt::format("r{}", shared_->random.Below(racks))});
+      }
       return Stage({.kind = StagedChange::Kind::kWeight,
                     .node = member,
                     .weight = static_cast<std::uint32_t>(25 + shared_->random.Below(300))});
@@ -167,7 +172,12 @@ void ClusterAdmin::ChangeBucket() {
   if (!shared_->settings.bucket_changes) return;
   ClusterNode* node = AnyServing();
   if (node == nullptr) return;
-  BucketChange change{.n_val = 2 + static_cast<std::uint32_t>(shared_->random.Below(2))};
+  BucketChange change;
+  if (shared_->settings.racks == 0) {
+    change.n_val = 2 + static_cast<std::uint32_t>(shared_->random.Below(2));
+  } else {
+    change.rack_quorum = !shared_->random.OneIn(3);
+  }
   const RequestId request = node->NewRequest();
   node->Ask(request,
             SetBucketInput{.request = request, .name = kSimBucket, .change = std::move(change)},

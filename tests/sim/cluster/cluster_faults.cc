@@ -22,6 +22,7 @@ ClusterFaults::ClusterFaults(ClusterShared* shared, const Nodes* nodes,
   add(settings.slow_disks, {Kind::kSlowDisks});
   add(settings.wipes, {Kind::kWipe});
   if (settings.loses_segments) kinds_.push_back(Kind::kLoseSegments);
+  if (settings.racks != 0) kinds_.insert(kinds_.end(), 2, Kind::kLoseRack);
   if (settings.cuts) kinds_.push_back(Kind::kHeal);
   if (kinds_.empty()) kinds_.push_back(Kind::kCrash);
   every_ = settings.fault_every_ms * kMillisecond;
@@ -91,6 +92,10 @@ void ClusterFaults::Do(Kind kind) {
       return Wipe();
     case Kind::kLoseSegments:
       return LoseSegments();
+    case Kind::kLoseRack: {
+      const std::uint64_t time = random.Below(12 * kSecond);
+      return SendRackAway(time, random.OneIn(2));
+    }
   }
 }
 
@@ -112,6 +117,11 @@ void ClusterFaults::PutClockOff() {
 // One node is gone for a while, and comes back; then all have time to find each other.
 void ClusterFaults::SendOneAway() {
   if (!shared_->storm) return;
+  if (shared_->settings.racks != 0) {
+    // Once the racks count, and for longer than a client tries.
+    if (shared_->ring.newest()->racks.holds()) return SendRackAway(60 * kSecond, /*crashes=*/true);
+    return shared_->events.After(kSecond, [this] { SendOneAway(); });
+  }
   Random& random = shared_->random;
   const std::uint64_t time = kSecond + random.Below(6 * kSecond);
   ClusterNode* node = AnyNode();
@@ -147,6 +157,23 @@ void ClusterFaults::SendTwoAway() {
     shared_->network.Heal();
     shared_->events.After(kSecond, [this] { SendTwoAway(); });
   });
+}
+
+void ClusterFaults::SendRackAway(std::uint64_t time, bool crashes) {
+  const ClusterState& state = *shared_->ring.newest();
+  const std::string rack = state.members[shared_->random.Below(state.members.size())].rack;
+  shared_->Tell("rack {} {} for {} ms", rack, crashes ? "is down" : "is cut off",
+                time / kMillisecond);
+  std::vector<std::size_t> numbers;
+  for (const auto& node : *nodes_) {
+    const Member* member = state.FindMember(node->id());
+    if (member == nullptr || member->rack != rack) continue;
+    numbers.push_back(node->number());
+    if (crashes) CrashFor(node.get(), time);
+  }
+  if (crashes) return;
+  shared_->network.SplitOff(numbers);
+  HealAfter(time);
 }
 
 void ClusterFaults::CrashFor(ClusterNode* node, std::uint64_t time) {

@@ -34,7 +34,8 @@ class ClusterFaults {
     kClock,
     kSlowDisks,
     kWipe,
-    kLoseSegments
+    kLoseSegments,
+    kLoseRack
   };
 
   void ScheduleNext();
@@ -42,6 +43,7 @@ class ClusterFaults {
   void Do(Kind kind);
   void SendOneAway();
   void SendTwoAway();
+  void SendRackAway(std::uint64_t time, bool crashes);
   void CrashFor(ClusterNode* node, std::uint64_t time);
   void HealAfter(std::uint64_t time);
   void PutClockOff();

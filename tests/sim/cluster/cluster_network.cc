@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "tests/sim/cluster/event_queue.h"
 
 namespace carillon {
 
 ClusterNetwork::ClusterNetwork(const ClusterSettings& settings, Random* random)
     : random_(random),
-      nodes_(std::max(kLeastNodes, settings.nodes_most)),
+      nodes_(std::max(kLeastNodes, settings.nodes_most + settings.racks)),
       late_ms_(settings.late_ms),
       late_news_ms_(settings.late_news_ms) {
   Heal();
@@ -49,6 +50,15 @@ void ClusterNetwork::Split() {
   for (std::size_t from = 0; from < nodes_; ++from) {
     for (std::size_t to = 0; to < nodes_; ++to) {
       cut_[from][to] = ((sides >> from) & 1) != ((sides >> to) & 1);
+    }
+  }
+  is_good_ = false;
+}
+
+void ClusterNetwork::SplitOff(const std::vector<std::size_t>& nodes) {
+  for (std::size_t from = 0; from < nodes_; ++from) {
+    for (std::size_t to = 0; to < nodes_; ++to) {
+      cut_[from][to] = Contains(nodes, from) != Contains(nodes, to);
     }
   }
   is_good_ = false;

@@ -27,6 +27,7 @@ class ClusterNetwork {
   bool IsCutOff(std::size_t node) const { return cut_off_[node]; }
 
   void Split();  // in two halves that hear nothing of each other
+  void SplitOff(const std::vector<std::size_t>& nodes);  // they hear only each other
   void Isolate(std::size_t node);
   void CutOff(std::size_t node);  // as Isolate, and clients know
   void CutBetween(std::size_t node, std::size_t other);

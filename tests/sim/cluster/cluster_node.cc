@@ -39,8 +39,11 @@ ClusterNode::ClusterNode(std::size_t number, ClusterShared* shared, ClusterPeers
 }
 
 Member ClusterNode::AsMember() const {
-  return {
+  Member member{
       .node = id_, .name = fmt::format("n{}", number_), .address = fmt::format("n{}:1", number_)};
+  const std::uint64_t racks = shared_->settings.racks;
+  if (racks != 0) member.rack = fmt::format("r{}", number_ % racks);
+  return member;
 }
 
 void ClusterNode::Start() {

@@ -35,6 +35,8 @@ constexpr NamedMutation kMutations[] = {
     {"new_homes_not_told", &NodeMutations::new_homes_not_told},
     {"sync_overrides_votes", &NodeMutations::sync_overrides_votes},
     {"own_clock_believed", &NodeMutations::own_clock_believed},
+    {"stand_ins_from_any_rack", &NodeMutations::stand_ins_from_any_rack},
+    {"says_handed_off_at_once", &NodeMutations::says_handed_off_at_once},
 };
 struct NamedFeedMutation {
   std::string_view name;
@@ -263,6 +265,34 @@ SimResult RunRules(std::uint64_t seed, const SimOptions& options) {
                    .slow_anti_entropy = true});
 }
 
+// 12 to 30 nodes in three or four racks. Racks crash and are cut off, among the other faults; the
+// ring, the racks, and the bucket's rack_quorum change. A list that is not partial misses nothing.
+SimResult RunRacks(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options,
+                  {.nodes_least = 12,
+                   .nodes_most = seed % 10 == 0 ? 30u : 14u,
+                   .racks = seed % 4 == 0 ? 4u : 3u,
+                   .shares_racks_first = seed % 6 == 1,
+                   .storm_seconds = 30,
+                   .fault_every_ms = 3000,
+                   .admin_every_ms = seed % 3 == 0 ? 0u : 1000u,
+                   .clock_jumps = false,
+                   .bucket_changes = seed % 3 == 2,
+                   .slow_anti_entropy = true});
+}
+
+// A whole rack is down for good: all writes succeed, and lists are complete.
+SimResult RunRackAway(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options,
+                  {.nodes_least = 6,
+                   .nodes_most = 15,
+                   .racks = 3,
+                   .storm_seconds = 45,
+                   .writes_per_second = 5,
+                   .cuts = false,
+                   .one_away = true});
+}
+
 SimResult RunOneAway(std::uint64_t seed, const SimOptions& options) {
   return RunWorld(seed, options,
                   {.nodes_least = 4,
@@ -442,6 +472,8 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-expiry", .help = "segments expire all the time", .run = RunExpiry},
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
+      {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},
+      {.name = "cluster-rack-away", .help = "a rack is down: all succeeds", .run = RunRackAway},
       {.name = "cluster-hundred", .help = "100 nodes, one away", .run = RunHundred},
       {.name = "cluster-thousand", .help = "1,000 nodes, one away", .run = RunThousand},
   };

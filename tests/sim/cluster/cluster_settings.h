@@ -14,6 +14,10 @@ namespace carillon {
 struct ClusterSettings {
   std::uint64_t nodes_least = 3;
   std::uint64_t nodes_most = 5;
+  // Nodes are in so many racks, and the bucket has rack_quorum. Whole racks crash and are cut off;
+  // admins change racks and rack_quorum. 0: one rack, on a level without rack_quorum.
+  std::uint64_t racks = 0;
+  bool shares_racks_first = false;  // the homes of a partition do, until a plan moves them
   std::uint32_t partition_bits = kMinPartitionBits;
   std::uint64_t storm_seconds = 25;
   std::uint64_t writes_per_second = 10;   // 0: clients do nothing by themselves
@@ -40,7 +44,7 @@ struct ClusterSettings {
   bool bucket_changes = false;
   bool rule_changes = false;  // of all buckets n_val and w, up and down
   bool all_sizes = false;     // buckets that use fewer homes than others
-  bool one_away = false;      // at most one node is away at any time, and then all must succeed
+  bool one_away = false;      // at most one node, or rack, is away at a time, and all must succeed
   // Two nodes at a time are cut off for long: from one other node, or from all.
   enum class TwoAway : std::uint8_t { kNever, kFromOne, kFromAll };
   TwoAway two_away = TwoAway::kNever;

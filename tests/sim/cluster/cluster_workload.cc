@@ -329,7 +329,8 @@ void ClusterWorkload::ListIn(const std::string& bucket,
     // While nodes are away a list may miss a line if it says `partial`; while homes change too, it
     // may not know (docs/design/0005-the-ring.md).
     const ClusterSettings& settings = shared_->settings;
-    const bool homes_change = settings.admin_every_ms != 0 || settings.wipes;
+    const bool homes_change =
+        (settings.admin_every_ms != 0 && settings.racks == 0) || settings.wipes;
     for (const std::string& key : owed) {
       if (std::find(listed.begin(), listed.end(), key) != listed.end()) continue;
       if ((homes_change || list.partial) && !settings.nobody_away) continue;
@@ -418,6 +419,11 @@ void ClusterWorkload::Try(const Op& op) {
   node->Ask(request, op->input(request), [this, op, is_late](const Answer& answer) {
     if (is_late()) return;
     if (IsWorthAnother(answer.status)) return TryAgain(op, answer.status);
+    const auto* list = std::get_if<SecondsAnswer>(&answer.value);
+    if (list != nullptr && list->partial && shared_->settings.one_away &&
+        shared_->settings.racks != 0) {
+      return TryAgain(op, Unavailable("the list is partial"));
+    }
     End(op);
     op->done(answer);
   });

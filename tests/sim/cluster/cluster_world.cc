@@ -1,7 +1,11 @@
 #include "tests/sim/cluster/cluster_world.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
+#include "ring/changes/plan_risks.h"
+#include "ring/changes/rack_spread.h"
 #include "ring/placement/hash_ring.h"
 #include "ring/placement/placement.h"
 #include "tests/sim/cluster/checkers/replica_checker.h"
@@ -20,8 +24,8 @@ constexpr std::uint64_t kOpenRemovals = 60 * kSecond;
 
 // Each partition where a plan for members that have nothing yet would put it.
 ClusterState PlacedFairly(ClusterState state) {
-  const std::vector<PlacementMember> members(state.members.size());
-  const HomeLists lists = PlacePartitions(members, kHomes, HomeLists(state.placement.size()));
+  const HomeLists lists =
+      PlacePartitions(PlacementMembers(state.members), kHomes, HomeLists(state.placement.size()));
   for (std::size_t p = 0; p < lists.size(); ++p) state.placement[p].homes = lists[p];
   return state;
 }
@@ -39,7 +43,9 @@ ClusterWorld::ClusterWorld(std::uint64_t seed, const ClusterSettings& settings,
   expiry_ = std::make_unique<ExpiryWorkload>(&shared_, &nodes_);
   feed_ = std::make_unique<FeedWorld>(&shared_, &nodes_);
   admin_ = std::make_unique<ClusterAdmin>(&shared_, &nodes_, [this]() -> ClusterNode* {
-    return nodes_.size() < kMaxNodes ? AddNode() : nullptr;
+    const ClusterSettings& world = shared_.settings;
+    const std::size_t most = world.racks == 0 ? kMaxNodes : world.nodes_most + 2;
+    return nodes_.size() < most ? AddNode() : nullptr;
   });
   faults_ = std::make_unique<ClusterFaults>(&shared_, &nodes_, [this](ClusterNode* lost) {
     admin_->GiveUp(lost->id());
@@ -87,7 +93,12 @@ void ClusterWorld::FoundCluster() {
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),
             [](const Member& a, const Member& b) { return a.node < b.node; });
-  if (settings.many) return Begin(PlacedFairly(std::move(state)));
+  if (settings.racks != 0) {
+    state.level = kLevel4;
+    state.buckets[kSimBucket].rack_quorum = !settings.bucket_changes;
+  }
+  const bool is_fair = settings.many || (settings.racks != 0 && !settings.shares_racks_first);
+  if (is_fair) return Begin(PlacedFairly(std::move(state)));
   for (std::size_t p = 0; p < state.placement.size(); ++p) {
     auto& homes = state.placement[p].homes;
     homes.clear();
@@ -99,6 +110,7 @@ void ClusterWorld::FoundCluster() {
 }
 
 void ClusterWorld::Begin(ClusterState state) {
+  FollowRacks(ClusterState(state), &state);
   const SharedState first = Share(std::move(state));
   for (const auto& node : nodes_) node->Adopt(first);
   for (const auto& node : nodes_) node->Start();
@@ -168,6 +180,7 @@ void ClusterWorld::WatchCopies() {
   shared_.events.After(pause, [this] {
     if (IsOver()) return;
     shared_.settings.nobody_away ? CheckServing() : CountCopies();
+    if (shared_.settings.racks != 0) CountRacks();
     WatchCopies();
   });
 }
@@ -204,6 +217,38 @@ void ClusterWorld::CountCopies() {
     if (copies[i] >= wanted) continue;
     return shared_.Complain(fmt::format("I1: {} of partition {} is on {} disks of members",
                                         ToString(refs[i].key), refs[i].partition, copies[i]));
+  }
+}
+
+// While lists count racks, each acknowledged commit is on two of them. A node that cannot tell may
+// have any commit.
+void ClusterWorld::CountRacks() {
+  const ClusterState& state = *shared_.ring.newest();
+  const BucketRules rules = RulesOf(state, kSimBucket);
+  if (!state.racks.holds() || !rules.now.rack_quorum || rules.before) return;
+  ++rack_checks_;
+  std::set<std::string_view> unknown;
+  std::map<std::string, std::set<std::string_view>> racks_of_key;
+  for (const auto& node : nodes_) {
+    const Member* member = state.FindMember(node->id());
+    if (member == nullptr) continue;
+    if (!node->is_up() || !node->node().clocks().is_known()) {
+      unknown.insert(member->rack);
+      continue;
+    }
+    const auto held = node->machine()->store->HeldPartitions();
+    for (const PartitionId partition : held.value()) {
+      for (const SyncEntry& entry : node->machine()->AllOf(partition)) {
+        if (entry.kind != SyncEntry::Kind::kManifest) continue;
+        racks_of_key[ToString(entry.info.key)].insert(member->rack);
+      }
+    }
+  }
+  for (const auto& [key, chunk] : workload_->history().chunks) {
+    std::set<std::string_view>& racks = racks_of_key[key];
+    racks.insert(unknown.begin(), unknown.end());
+    if (!chunk.committed || racks.size() >= 2) continue;
+    return shared_.Complain(fmt::format("I4: the commit of {} is on {} racks", key, racks.size()));
   }
 }
 
@@ -394,6 +439,7 @@ SimResult ClusterWorld::Result() const {
                    {"moves", shared_.ring.moves_done()},
                    {"changes", admin_->changes()},
                    {"to rest", rest_seconds_}};
+  if (shared_.settings.racks != 0) result.counts.emplace_back("racks checked", rack_checks_);
   if (shared_.settings.many) AddLoad(&result);
   return result;
 }

@@ -51,6 +51,7 @@ class ClusterWorld {
   void RunFor(std::uint64_t time);
   void WatchCopies();
   void CountCopies();
+  void CountRacks();
   void CheckServing();
   void CheckDropped(const ClusterNode& by, PartitionId partition,
                     const std::vector<SyncEntry>& dropped);
@@ -76,6 +77,7 @@ class ClusterWorld {
   std::unique_ptr<FenceScript> script_;
   std::unique_ptr<SealingWriters> sealers_;
   std::uint64_t rest_seconds_ = 0;
+  std::uint64_t rack_checks_ = 0;
 };
 
 }  // namespace carillon

@@ -2,6 +2,8 @@
 whole rack dies under load.
 """
 
+import time
+
 from harness import cluster
 
 RACKS = {"node1": "a", "node2": "a", "node3": "b", "node4": "b", "node5": "c"}
@@ -20,6 +22,21 @@ class RackTest(cluster.ClusterTest):
             self.assertEqual(len(homes), 3)
             self.assertEqual(len({RACKS[home] for home in homes}), 3, homes)
         return members
+
+    def test_a_query_is_complete_without_a_rack(self):
+        members = self.make_racks()
+        events = "".join(f'{{"timestamp":{int(time.time()) - 100 - ago},"type":"A"}}\n'
+                         for ago in range(100))
+        self.assert_done(members[4].cli("load", "-", stdin=events.encode()))
+        self.wait_until(lambda: b"survive the loss of a rack"
+                        in members[4].cli("ring", "status").stdout, "the racks to count")
+        for member in members[:2]:
+            member.kill()
+        self.assert_done(members[4].cli("load", "-", "--dc", "2", stdin=events.encode()))
+        for select in ("count(*)", "count(timestamp)"):
+            done = members[4].cli("sql", "--format", "csv",
+                                  f"SELECT {select} FROM events WHERE time > '-1h'")
+            self.assertEqual(self.assert_done(done).stdout.split()[-1], b"200")
 
     def test_a_whole_rack_dies_under_load(self):
         members = self.make_racks()

@@ -7,6 +7,7 @@
 #include "base/text/units.h"
 #include "ring/changes/settling.h"
 #include "ring/changes/staged_order.h"
+#include "ring/report/availability.h"
 #include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/ring/ring_picture.h"
@@ -70,6 +71,9 @@ std::string SettlingText(const ClusterState& state) {
     const ReplicaRule rule = RuleOf(*bucket);
     text += fmt::format("settling: bucket {} from n_val {}, w {} to n_val {}, w {}", name,
                         before.n_val, before.w, rule.n_val, rule.w);
+    if (before.rack_quorum != rule.rack_quorum) {
+      text += rule.rack_quorum ? ", rack quorum" : ", no rack quorum";
+    }
     if (!waits.empty()) text += "; waits for " + NamesOf(state, waits);
     text += fmt::format("; next: {}\n", kShowMoves);
   }
@@ -109,6 +113,7 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
   text += HintForOneNode(state);
   text += LeavingText(view);
   text += SettlingText(state);
+  text += RackText(state);
   text += UpgradeHint(view);
   if (state.paused) text += "moves are paused: carillon ring resume\n";
   for (const StagedChange& change : state.staged) {

@@ -19,6 +19,7 @@ struct BucketOptions {
   std::optional<std::string> sync;
   std::optional<std::uint64_t> max_chunk_bytes;
   std::optional<std::uint64_t> quota;
+  std::optional<std::string> rack_quorum;
   bool yes = false;
 };
 
@@ -56,6 +57,12 @@ StatusOr<BucketChange> MakeChange(const BucketOptions& options) {
     ASSIGN_OR_RETURN(change.sync, ParseSyncMode(*options.sync));
   }
   change.quota_bytes_per_second = options.quota;
+  if (const auto& text = options.rack_quorum) {
+    if (text != "on" && text != "off") {
+      return InvalidArgument("--rack-quorum takes on or off, not '{}'", *text);
+    }
+    change.rack_quorum = text == "on";
+  }
   return change;
 }
 
@@ -64,7 +71,8 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json) {
   json->BeginObject().Field("name", bucket.name).Field("n_val", of.n_val);
   json->Field("w", of.AcksWanted()).Field("ttl_seconds", of.ttl_seconds);
   json->Field("sync", ToString(of.sync)).Field("max_chunk_bytes", of.max_chunk_bytes);
-  json->Field("quota_bytes_per_second", of.quota_bytes_per_second).EndObject();
+  json->Field("quota_bytes_per_second", of.quota_bytes_per_second);
+  json->Key("rack_quorum").Bool(of.rack_quorum).EndObject();
 }
 
 std::string BytesOrNone(std::uint64_t bytes) {
@@ -213,6 +221,8 @@ void AddProperties(Command* verb, BucketOptions* options) {
               "always, interval, or os: when acknowledged bytes are synced");
   verb->Size("--max-chunk-bytes", &options->max_chunk_bytes, "largest chunk, up to 8MiB");
   verb->Size("--quota", &options->quota, "bytes a second that may be written: 50MB; 0: no limit");
+  verb->Value("--rack-quorum", &options->rack_quorum,
+              "on or off: a commit needs w racks, and reads survive a lost rack");
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "ring/state/cluster_state.h"
+
+// Keeps ClusterState::racks true: whether every commit of a bucket with `rack_quorum` is on w
+// different racks, so that a list can do without a whole rack (docs/design/0027-racks.md). Pure.
+namespace carillon {
+
+// Whether there are at least two `homes`, and no two of them share a rack.
+bool AreOnDistinctRacks(const ClusterState& state, const std::vector<std::uint16_t>& homes);
+
+// Whether a member of both states has another rack in `next`. False below kLevel4.
+bool HasNewRacks(const ClusterState& state, const ClusterState& next);
+
+// Brings `next->racks` up to date with the step from `state`. Every proposal passes through here.
+// Cost: O(partitions * homes + members + buckets).
+void FollowRacks(const ClusterState& state, ClusterState* next);
+
+// The version after `state` in which `node` holds nothing for others that it took before `since`.
+// FAILED_PRECONDITION: the state does not wait for that.
+StatusOr<ClusterState> WithHandedOff(const ClusterState& state, const NodeId& node,
+                                     StateVersion since);
+
+// Whether only WithHandedOff lies between the two states.
+bool DiffersOnlyInHandoffs(const ClusterState& state, ClusterState later);
+
+}  // namespace carillon

@@ -1,0 +1,117 @@
+#include "ring/changes/rack_spread.h"
+
+#include <gtest/gtest.h>
+
+#include "ring/changes/bucket_change.h"
+#include "ring/placement/preference_list.h"
+#include "ring/report/availability.h"
+#include "tests/unit/ring/ring_builder.h"
+
+namespace carillon {
+namespace {
+
+// Member i is in rack i % racks. Partition 0 has the homes 0, 1, and 2.
+class RackSpreadTest : public testing::Test {
+ protected:
+  void Found(std::size_t members, std::size_t racks) {
+    state_ = RingOf(members, 3, racks);
+    state_.placement[0].homes = {0, 1, 2};
+    state_.level = kLevel4;
+    for (auto& [name, bucket] : state_.buckets) bucket.rack_quorum = true;
+    Step(NextVersionOf(state_, "first"));
+  }
+  void Step(ClusterState next) {
+    FollowRacks(state_, &next);
+    const Status legal = ValidateStep(state_, next);
+    ASSERT_TRUE(legal.ok()) << ToString(legal);
+    EXPECT_EQ(*DecodeClusterState(EncodeClusterState(next)), next);
+    state_ = next;
+  }
+  void HandOff() { Step(*WithHandedOff(state_, state_.racks.waiting.front(), state_.racks.since)); }
+  void HandOffAll() {
+    while (!state_.racks.waiting.empty()) HandOff();
+  }
+  std::size_t DomainsOf(const std::vector<MemberIndex>& members) const {
+    return CountDomains(FailureDomainsOf(state_, RulesOf(state_, kDefaultBucket)), members);
+  }
+  StandIns StandInsOfFirst() const {
+    return {state_, state_.placement[0], RulesOf(state_, kDefaultBucket)};
+  }
+
+  ClusterState state_;
+};
+
+TEST_F(RackSpreadTest, ARackCountsOnceAfterEveryMemberHasHandedOff) {
+  Found(6, 3);
+  for (int i = 0; i < 5; ++i) HandOff();
+  EXPECT_EQ(DomainsOf({0, 3}), 2U);
+  EXPECT_EQ(RackText(state_), "racks: lists are partial without a rack until n60 has handed off\n");
+  HandOff();
+  EXPECT_EQ(DomainsOf({0, 3}), 1U);
+  EXPECT_EQ(DomainsOf({0, 4}), 2U);
+  EXPECT_EQ(RackText(state_), "racks: reads and writes survive the loss of a rack\n");
+}
+
+TEST_F(RackSpreadTest, WithFewerRacksThanReplicasAnyMemberStandsInAndEachCounts) {
+  Found(6, 2);
+  EXPECT_EQ(state_.racks, RackSpread());
+  EXPECT_EQ(DomainsOf({0, 2}), 2U);
+  EXPECT_TRUE(StandInsOfFirst().Take(state_, 0, 3));
+}
+
+TEST_F(RackSpreadTest, ARackStandsInForOneHome) {
+  Found(8, 4);
+  StandIns stand_ins = StandInsOfFirst();
+  EXPECT_FALSE(stand_ins.Take(state_, 0, 5));  // the rack of home 1
+  EXPECT_TRUE(stand_ins.Take(state_, 1, 5));
+  EXPECT_TRUE(stand_ins.Take(state_, 0, 3));  // a rack without a home
+  EXPECT_FALSE(stand_ins.Take(state_, 1, 7));
+  EXPECT_TRUE(stand_ins.Take(state_, 0, 7));
+}
+
+TEST_F(RackSpreadTest, ListsStopCountingRacksBeforeCommitsStopNeedingThem) {
+  Found(6, 3);
+  HandOffAll();
+  Step(*WithBucketChanged(state_, kDefaultBucket, {.rack_quorum = false}));
+  HandOffAll();
+  EXPECT_EQ(DomainsOf({0, 3}), 2U);
+  EXPECT_FALSE(StandInsOfFirst().Take(state_, 0, 4));
+  state_.settling.reset();
+  EXPECT_TRUE(StandInsOfFirst().Take(state_, 0, 4));
+  EXPECT_TRUE(RackText(state_).starts_with("racks: the loss of a rack affects events;"));
+}
+
+TEST_F(RackSpreadTest, NobodyStandsInUntilAllKnowOfANewRack) {
+  Found(6, 3);
+  HandOffAll();
+  Step(
+      *WithStaged(state_, {.kind = StagedChange::Kind::kRack, .node = TestNode(10), .rack = "r1"}));
+  Step(Planned(state_));
+  Step(*WithPlanCommitted(state_, TestUuid(99)));
+  EXPECT_EQ(state_.placement[1].changed, state_.version);
+  EXPECT_FALSE(StandInsOfFirst().Take(state_, 2, 5));
+  HandOffAll();
+  EXPECT_TRUE(StandInsOfFirst().Take(state_, 2, 5));
+  EXPECT_FALSE(state_.racks.holds());  // homes 0 and 1 share a rack until they move
+}
+
+TEST_F(RackSpreadTest, OnlyReportsOfHandoffsLeaveAPlanValid) {
+  Found(6, 3);
+  const ClusterState planned_from = state_;
+  HandOff();
+  EXPECT_TRUE(DiffersOnlyInHandoffs(planned_from, state_));
+  Step(*WithPaused(state_, true));
+  EXPECT_FALSE(DiffersOnlyInHandoffs(planned_from, state_));
+}
+
+TEST_F(RackSpreadTest, NewBucketsHaveRackQuorumOnceTheUpgradeIsFinished) {
+  ClusterState state = RingOf(3);
+  EXPECT_FALSE(WithNewBucket(state, "b", {})->buckets.at("b").rack_quorum);
+  EXPECT_EQ(WithBucketChanged(state, kDefaultBucket, {.rack_quorum = true}).status().code(),
+            StatusCode::kFailedPrecondition);
+  state.level = kLevel4;
+  EXPECT_TRUE(WithNewBucket(state, "b", {})->buckets.at("b").rack_quorum);
+}
+
+}  // namespace
+}  // namespace carillon
