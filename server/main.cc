@@ -33,6 +33,7 @@
 #include "server/feed/group_service.h"
 #include "server/http/http_server.h"
 #include "server/local/node_runtime.h"
+#include "server/members/cluster_log.h"
 #include "server/node_certificates.h"
 #include "server/node_status.h"
 #include "server/peer/peer_server.h"
@@ -168,9 +169,19 @@ int AwaitStop(const std::function<void()>& reload) {
   }
 }
 
-// Keeps addresses, certificates, and the reports of other members up to date.
+// Other members are not asked: each logs its own problems.
+void LogClusterChanges(const ServerCore& core, ClusterLog* log) {
+  constexpr std::size_t kRecentVersions = 256;  // more than a ring makes between two checks
+  const ClusterView view = core.View(kRecentVersions);
+  const ClusterProblems problems = ProblemsOf(view, core.OwnProblems());
+  for (const ClusterLog::Line& line : log->Observe(view, problems, SystemClock().Now())) {
+    LogLine(line.level, line.text);
+  }
+}
+
+// Keeps addresses, certificates, the reports of other members, and the log up to date.
 TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
-                         MemberReports* members) {
+                         MemberReports* members, ClusterLog* log) {
   static constexpr Duration kCheckEvery = std::chrono::seconds(2);
   const auto step = [=] {
     network->LearnAddresses(core->View());
@@ -178,6 +189,7 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
     core->gate()->HearMajority(core->ReachesMajority());
     network->PollStrangers();
     members->Poll();
+    LogClusterChanges(*core, log);
     return kCheckEvery;
   };
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
@@ -363,6 +375,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
   CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
+  ClusterLog log(*core->node()->state());
   const std::string seed = OtherSeed(config, core_options.address);
   RegisterStatus({core.get(), &members, &followers, &network, seed});
   ASSIGN_OR_RETURN(const auto http,
@@ -382,7 +395,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   dictionaries.Start();
   copies.Start();
   TaskGroup checks(&runtime.scheduler);
-  checks.Add(ChecksOf(core.get(), &network, certificates.get(), &members));
+  checks.Add(ChecksOf(core.get(), &network, certificates.get(), &members, &log));
   const int received = AwaitStop([&] { Reload(read_again, &config); });
   LogInfo("stopping on signal {}", received);
   checks.Stop();

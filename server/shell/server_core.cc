@@ -297,9 +297,9 @@ Status ServerCore::Readiness() const {
   return OkStatus();
 }
 
-ClusterView ServerCore::View() const {
+ClusterView ServerCore::View(std::size_t history) const {
   ClusterView view;
-  node_->Look([&](const Node& node) { view = ViewOf(node, clock_.Now(), 0); });
+  node_->Look([&](const Node& node) { view = ViewOf(node, clock_.Now(), history); });
   return view;
 }
 

@@ -70,8 +70,8 @@ class ServerCore {
   // the reason.
   Status Readiness() const;
 
-  // What this node sees of its cluster now.
-  ClusterView View() const;
+  // What this node sees of its cluster now, with the newest `history` versions of the state.
+  ClusterView View(std::size_t history = 0) const;
 
   // Adds a part's problems to those of this node. What `source` refers to must live until the
   // node's APIs have stopped.

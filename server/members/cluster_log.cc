@@ -1,0 +1,148 @@
+#include "server/members/cluster_log.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/contains.h"
+#include "base/text/units.h"
+#include "ring/report/ring_summary.h"
+
+namespace carillon {
+namespace {
+
+// The lines about health and commits already cover these problems.
+constexpr std::array<std::string_view, 4> kKindsWithOwnLines = {"suspect", "degraded", "away",
+                                                                "moves"};
+
+std::string ElapsedText(Duration elapsed) {
+  return FormatSeconds(std::chrono::duration<double>(elapsed).count());
+}
+
+ClusterLog::Line HealthLine(const std::string& name, Health health, int changes) {
+  const bool is_expected = health == Health::kAlive || health == Health::kLeft;
+  std::string text = health == Health::kLeft
+                         ? fmt::format("member {} has stopped", name)
+                         : fmt::format("member {} is {}", name, ToString(health));
+  if (changes > 1) text += fmt::format("; its health changed {} times", changes);
+  return {is_expected && changes == 1 ? LogLevel::kInfo : LogLevel::kWarning, std::move(text)};
+}
+
+LogLevel LogLevelOf(Severity severity) {
+  switch (severity) {
+    case Severity::kInfo:
+      return LogLevel::kInfo;
+    case Severity::kWarning:
+      return LogLevel::kWarning;
+    case Severity::kCritical:
+      break;
+  }
+  return LogLevel::kError;
+}
+
+// "disk_full on node2".
+std::string ProblemName(const std::string& kind, const std::string& node) {
+  return node.empty() ? kind : fmt::format("{} on {}", kind, node);
+}
+
+}  // namespace
+
+ClusterLog::ClusterLog(const ClusterState& state) : version_(state.version) {
+  for (const Member& member : state.members) members_[member.node].name = member.name;
+}
+
+ClusterLog::Lines ClusterLog::Observe(const ClusterView& view, const ClusterProblems& problems,
+                                      Instant now) {
+  Lines lines;
+  ObserveMembers(view, now, &lines);
+  ObserveCommits(view, now, &lines);
+  ObserveProblems(problems, now, &lines);
+  return lines;
+}
+
+void ClusterLog::ObserveMembers(const ClusterView& view, Instant now, Lines* lines) {
+  std::erase_if(members_, [&](const auto& known) {
+    if (view.state->FindMember(known.first) != nullptr) return false;
+    lines->push_back({.text = fmt::format("member {} has left the cluster", known.second.name)});
+    return true;
+  });
+  for (const std::size_t i : ByName(*view.state)) {
+    const Member& member = view.state->members[i];
+    const auto [entry, is_new] = members_.try_emplace(member.node);
+    KnownMember& known = entry->second;
+    known.name = member.name;
+    if (is_new) {
+      lines->push_back(
+          {.text = fmt::format("member {} has joined, at {}", member.name, member.address)});
+    }
+    const Health health = view.HealthOf(i).health;
+    if (std::exchange(known.health, health) != health) ++known.changes;
+    const bool may_log = known.paid_until <= now + (kHealthBurst - 1) * kHealthInterval;
+    if (known.changes == 0 || !may_log) continue;
+    known.paid_until = std::max(known.paid_until, now) + kHealthInterval;
+    lines->push_back(HealthLine(member.name, health, std::exchange(known.changes, 0)));
+  }
+}
+
+void ClusterLog::ObserveCommits(const ClusterView& view, Instant now, Lines* lines) {
+  const auto end_change = [&] {
+    if (!change_began_) return;
+    lines->push_back(
+        {.text = "ring: all moves have ended, after " + ElapsedText(now - *change_began_)});
+    change_began_.reset();
+  };
+  for (const StateRecord& record : view.history) {
+    if (record.version <= version_) continue;
+    // The notes are those of ring/changes/plan_commit.cc.
+    const bool is_commit = record.note.starts_with("plan ") && record.note.ends_with(" committed");
+    if (!is_commit && !record.note.starts_with("moves ")) continue;
+    if (is_commit) {
+      end_change();  // no plan is committed while partitions move
+      change_began_ = now;
+    }
+    lines->push_back({.text = fmt::format("ring: {} (version {})", record.note, record.version)});
+  }
+  version_ = view.state->version;
+  const std::size_t moving = MovesOf(*view.state).all();
+  if (moving == 0) {
+    end_change();
+  } else if (!change_began_) {
+    change_began_ = now;
+    lines->push_back({.text = fmt::format("ring: moving {} (version {})",
+                                          Counted(moving, "partition"), version_)});
+  }
+}
+
+void ClusterLog::ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines) {
+  std::map<KindAndNode, ClusterProblems> groups;
+  for (const ClusterProblem& problem : problems) {
+    if (std::ranges::count(kKindsWithOwnLines, problem.kind) > 0) continue;
+    groups[{problem.kind, problem.node}].push_back(problem);
+  }
+  for (const auto& [key, group] : groups) {
+    OpenProblems& open = problems_.try_emplace(key, OpenProblems{.began = now}).first->second;
+    const bool has_grown = group.size() > open.most;
+    std::vector<std::string> texts;
+    for (const ClusterProblem& problem : group) {
+      if (problem.severity > open.highest || (has_grown && !Contains(open.texts, problem.text))) {
+        lines->push_back(
+            {LogLevelOf(problem.severity),
+             fmt::format("problem {}: {}", ProblemName(key.first, key.second), ToString(problem))});
+      }
+      open.highest = std::max(open.highest, problem.severity);
+      texts.push_back(problem.text);
+    }
+    open.texts = std::move(texts);
+    open.most = std::max(open.most, group.size());
+    open.last_seen = now;
+  }
+  std::erase_if(problems_, [&](const auto& entry) {
+    const auto& [key, open] = entry;
+    if (now - open.last_seen < kProblemEndsAfter) return false;
+    lines->push_back(
+        {.text = fmt::format("problem {} has ended, after {}", ProblemName(key.first, key.second),
+                             ElapsedText(open.last_seen - open.began))});
+    return true;
+  });
+}
+
+}  // namespace carillon

@@ -1,0 +1,70 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/process/log.h"
+#include "ring/report/cluster_view.h"
+#include "ring/report/problem.h"
+
+namespace carillon {
+
+// Decides what a node logs about its cluster: members that come and go, changes of their health,
+// each commit of a plan and its end, and the start and end of each problem. It compares each view
+// with the views before, so a lasting condition is logged once.
+//
+// Pure. One owner at a time. Memory: one entry for each member and for each open problem.
+class ClusterLog {
+ public:
+  // A member gets kHealthBurst lines at once, and then one line in each kHealthInterval, which has
+  // its current health and the number of changes.
+  static constexpr int kHealthBurst = 6;
+  static constexpr Duration kHealthInterval = std::chrono::minutes(1);
+  // A problem has ended when it has been absent for so long.
+  static constexpr Duration kProblemEndsAfter = std::chrono::seconds(30);
+
+  struct Line {
+    LogLevel level = LogLevel::kInfo;
+    std::string text;
+  };
+  using Lines = std::vector<Line>;
+
+  // Starts from `state`, with all members alive and no problem.
+  explicit ClusterLog(const ClusterState& state);
+
+  // Returns the lines for what has changed since the last call. Commits are found in
+  // `view.history`. A commit that is missing there is logged only if its partitions still move.
+  Lines Observe(const ClusterView& view, const ClusterProblems& problems, Instant now);
+
+ private:
+  struct KnownMember {
+    std::string name;
+    Health health = Health::kAlive;
+    int changes = 0;          // of `health`, since the last line
+    Instant paid_until = {};  // each line moves it kHealthInterval ahead
+  };
+  // The problems of one kind on one node. Their texts contain figures that keep changing, so a text
+  // does not identify a problem.
+  struct OpenProblems {
+    Instant began = {};
+    Instant last_seen = {};
+    Severity highest = Severity::kInfo;
+    std::size_t most = 0;                 // at one time
+    std::vector<std::string> texts = {};  // when they were last seen
+  };
+  using KindAndNode = std::pair<std::string, std::string>;
+
+  void ObserveMembers(const ClusterView& view, Instant now, Lines* lines);
+  void ObserveCommits(const ClusterView& view, Instant now, Lines* lines);
+  void ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines);
+
+  std::map<NodeId, KnownMember> members_;
+  StateVersion version_;
+  std::optional<Instant> change_began_;  // nullopt: no change of the ring is under way
+  std::map<KindAndNode, OpenProblems> problems_;
+};
+
+}  // namespace carillon
