@@ -37,7 +37,8 @@
   ROW(ForceRecover,        "",                     kAdminAll,  kOnce)    \
   ROW(RepairNode,          "",                     kAdminAll,  kAudited) \
   ROW(GetMetrics,          "metrics",              kReadSome,  kPlain)   \
-  ROW(GetActivity,         "activity",             kReadAll,   kPlain)
+  ROW(GetActivity,         "activity",             kReadAll,   kPlain)   \
+  ROW(GetMoveProgress,     "",                     kReadAll,   kPlain)
 
 // RevokeToken checks by itself that a token revokes no other token.
 #define CARILLON_USER_CALLS(ROW)                                         \

@@ -52,6 +52,15 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     return std::move(*response.mutable_json());
   }
 
+  StatusOr<TransfersLeft> LeftToMove() override {
+    ASSIGN_OR_RETURN(const auto response, calls_->Call(v1::GetMoveProgressRequest()));
+    TransfersLeft left;
+    if (response.has_bytes_left()) left.bytes = response.bytes_left();
+    if (response.has_seconds_left()) left.seconds = response.seconds_left();
+    left.bytes_per_second = response.bytes_per_second();
+    return left;
+  }
+
   StatusOr<std::optional<RingTenants>> Tenants(const RingTenants& known,
                                                const std::string& collector_status) override {
     v1::ListTenantsRequest request;

@@ -11,6 +11,7 @@
 #include "ring/report/cluster_problems.h"
 #include "ring/report/cluster_view.h"
 #include "ring/report/plan_json.h"
+#include "ring/report/ring_json.h"
 
 namespace carillon {
 
@@ -50,6 +51,8 @@ class ClusterAdmin {
   // What every member is busy with, as GET /v1/activity has it. UNIMPLEMENTED: the node that was
   // asked is of an older version.
   virtual StatusOr<std::string> ActivityJson() = 0;
+  // What the moves still have to copy. UNIMPLEMENTED: the node is older than version 0.4.
+  virtual StatusOr<TransfersLeft> LeftToMove() = 0;
 
   // Tenants and keys as the node that answers has them; nullopt: they are those of `known`, of
   // which only the cluster, the generation, and section.changed are looked at. `collector_status`:

@@ -38,6 +38,7 @@ std::uint64_t SumOf(const std::map<PartitionId, std::uint64_t>& bytes);
 struct TransfersLeft {
   std::optional<std::uint64_t> bytes;
   std::optional<double> seconds;
+  double bytes_per_second = 0;  // the recent rate of all members together
 };
 std::string TransfersJson(const ClusterState& state, const std::vector<MemberPulls>& members,
                           const std::optional<TransfersLeft>& left = {});

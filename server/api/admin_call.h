@@ -71,6 +71,8 @@ void GetMetrics(const AdminCall& call, const v1::GetMetricsRequest& request,
                 v1::GetMetricsResponse* response);
 void GetActivity(const AdminCall& call, const v1::GetActivityRequest& request,
                  v1::GetActivityResponse* response);
+void GetMoveProgress(const AdminCall& call, const v1::GetMoveProgressRequest& request,
+                     v1::GetMoveProgressResponse* response);
 void GetClusterView(const AdminCall& call, const v1::GetClusterViewRequest& request,
                     v1::GetClusterViewResponse* response);
 void StageChange(const AdminCall& call, const v1::StageChangeRequest& request,

@@ -96,4 +96,19 @@ void GetActivity(const AdminCall& call, const v1::GetActivityRequest& /*request*
   });
 }
 
+void GetMoveProgress(const AdminCall& call, const v1::GetMoveProgressRequest& /*request*/,
+                     v1::GetMoveProgressResponse* response) {
+  if (call.members == nullptr) return call.Finish(Unimplemented("members are not asked"));
+  if (call.rpc.trace() != nullptr) call.rpc.trace()->SetOpenEnded();  // as in GetActivity
+  const SharedState state = call.state();
+  call.members->AskAll(state, MemberReports::kTransfers,
+                       [=](const MemberReports::Reports& reports) {
+                         const TransfersLeft left = LeftOf(*state, TransfersOf(*state, reports));
+                         if (left.bytes) response->set_bytes_left(*left.bytes);
+                         if (left.seconds) response->set_seconds_left(*left.seconds);
+                         response->set_bytes_per_second(left.bytes_per_second);
+                         call.Finish(OkStatus());
+                       });
+}
+
 }  // namespace carillon

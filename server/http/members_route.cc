@@ -35,18 +35,7 @@ HttpResponse ArrayResponse(const ClusterState& state, const Reports& reports) {
 }
 
 HttpResponse TransfersResponse(const ClusterState& state, const Reports& reports) {
-  std::vector<MemberTransfers> members;
-  for (std::size_t i = 0; i < reports.size(); ++i) {
-    auto report = reports[i].ok() ? DecodeTransfers(*reports[i]) : reports[i].status();
-    MemberTransfers& member = members.emplace_back();
-    if (report.ok()) {
-      member = *std::move(report);
-    } else {
-      member.pulls.error = WhyNothing(report.status());
-    }
-    member.pulls.name = state.members[i].name;
-  }
-  AddBytesLeft(state, &members);
+  std::vector<MemberTransfers> members = TransfersOf(state, reports);
   const TransfersLeft left = LeftOf(state, members);
   std::vector<MemberPulls> pulls;
   for (MemberTransfers& member : members) pulls.push_back(std::move(member.pulls));

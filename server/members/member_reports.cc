@@ -269,6 +269,23 @@ std::string WhyNothing(const Status& status) {
   return std::string(Message(status));
 }
 
+std::vector<MemberTransfers> TransfersOf(const ClusterState& state,
+                                         const MemberReports::Reports& reports) {
+  std::vector<MemberTransfers> members;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    auto report = reports[i].ok() ? DecodeTransfers(*reports[i]) : reports[i].status();
+    MemberTransfers& member = members.emplace_back();
+    if (report.ok()) {
+      member = *std::move(report);
+    } else {
+      member.pulls.error = WhyNothing(report.status());
+    }
+    member.pulls.name = state.members[i].name;
+  }
+  AddBytesLeft(state, &members);
+  return members;
+}
+
 std::string ArrayOf(const ClusterState& state, const MemberReports::Reports& reports) {
   std::string out = "[";
   for (std::size_t i = 0; i < reports.size(); ++i) {

@@ -111,6 +111,10 @@ class MemberReports {
 // Why a member's report is not there, for people.
 std::string WhyNothing(const Status& status);
 
+// Decodes the reports of kTransfers, and adds the bytes that each member still has to receive.
+std::vector<MemberTransfers> TransfersOf(const ClusterState& state,
+                                         const MemberReports::Reports& reports);
+
 // What members said, as an array of JSON; of one that said nothing, {"name": ..., "error": ...}.
 std::string ArrayOf(const ClusterState& state, const MemberReports::Reports& reports);
 

@@ -143,6 +143,7 @@ TransfersLeft LeftOf(const ClusterState& state, const std::vector<MemberTransfer
     rate += pulls;
     if (pulls > 0) longest = std::max(longest, static_cast<double>(bytes) / pulls);
   }
+  left.bytes_per_second = rate;
   if (state.paused || rate <= 0 || left.bytes.value_or(0) == 0) return left;
   // Some may wait for their turn: then all have to be as quick as those that pull now.
   left.seconds = std::max(longest, static_cast<double>(*left.bytes) / rate);

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kRowBar = 16;
 constexpr std::size_t kLineBar = 24;
+constexpr std::size_t kShortLineBar = 10;  // leaves room for the bytes in 80 columns
 
 double RunningSeconds(const PullView& pull) {
   return std::chrono::duration<double>(pull.running).count();
@@ -82,6 +83,21 @@ std::string TransfersText(const ClusterState& state, const std::vector<MemberPul
   return text + notes;
 }
 
+std::string BytesLeftText(const TransfersLeft& left) {
+  if (!left.bytes) return {};
+  std::string text = FormatBytes(*left.bytes) + " to copy";
+  if (!left.seconds || *left.bytes == 0) return text;
+  return fmt::format("{}  {}/s  about {} left", text,
+                     FormatBytes(static_cast<std::uint64_t>(left.bytes_per_second)),
+                     FormatSeconds(*left.seconds));
+}
+
+void MoveProgress::UpdateBytes(const TransfersLeft& left) {
+  if (!left.bytes) return;
+  total_bytes_ = std::max(total_bytes_, *left.bytes);
+  bytes_left_ = left;
+}
+
 void MoveProgress::Update(std::size_t moving, double seconds) {
   total_ = std::max(total_, moving);
   left_ = moving;
@@ -89,6 +105,11 @@ void MoveProgress::Update(std::size_t moving, double seconds) {
 }
 
 std::string MoveProgress::Line() const {
+  if (const std::uint64_t bytes = bytes_left_.bytes.value_or(0); bytes > 0 && left_ > 0) {
+    const double copied = 1 - (static_cast<double>(bytes) / static_cast<double>(total_bytes_));
+    return fmt::format("{} {:3.0f}%  {}", FormatBar(copied, kShortLineBar), copied * 100,
+                       BytesLeftText(bytes_left_));
+  }
   const std::size_t done = total_ - left_;
   const double share = total_ == 0 ? 1.0 : static_cast<double>(done) / static_cast<double>(total_);
   std::string line = fmt::format("{} {:3.0f}%  {} of {} partitions", FormatBar(share, kLineBar),

@@ -59,8 +59,11 @@ Outcome PrintTransfers(Session* session, ClusterAdmin* admin, bool clear) {
     members.push_back(AskPulls(*session, member));
     all_answered = all_answered && members.back().error.empty();
   }
-  std::string text =
-      session->json() ? TransfersJson(*view.state, members) : TransfersText(*view.state, members);
+  // An older node, or a user who may not read all buckets, gets no totals.
+  const TransfersLeft left = admin->LeftToMove().value_or(TransfersLeft());
+  std::string text = session->json() ? TransfersJson(*view.state, members, left)
+                                     : TransfersText(*view.state, members);
+  if (!session->json() && left.bytes.value_or(0) > 0) text += BytesLeftText(left) + "\n";
   if (clear) text = "\033[H\033[2J" + text;
   RETURN_IF_ERROR(session->out().Write(text));
   RETURN_IF_ERROR(session->out().Flush());

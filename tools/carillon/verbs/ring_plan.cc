@@ -140,6 +140,7 @@ StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, StateVer
     const std::chrono::duration<double> seconds = SystemClock().Now() - began;
     if (!progress) progress.emplace(moving);
     progress->Update(moving, seconds.count());
+    if (draws) progress->UpdateBytes(admin->LeftToMove().value_or(TransfersLeft()));
     if (draws) fmt::print(stderr, "\r{}\033[K", progress->Line());
     all_moved = moving == 0;
   } while (!all_moved && !stop->WaitUntil(SystemClock().Now() + kFollowInterval));

@@ -72,6 +72,18 @@ TEST(MoveProgressTest, CountsWhatHasArrivedAndGuessesTheRest) {
   EXPECT_EQ(progress.Line(), "[========================] 100%  40 of 40 partitions");
 }
 
+TEST(MoveProgressTest, ShowsTheShareOfBytesWhileSomeAreLeft) {
+  MoveProgress progress(40);
+  progress.UpdateBytes({.bytes = 4'000'000'000, .seconds = std::nullopt});
+  EXPECT_EQ(progress.Line(), "[>         ]   0%  4.0 GB to copy");
+  progress.UpdateBytes({.bytes = 1'000'000'000, .seconds = 20, .bytes_per_second = 50e6});
+  progress.UpdateBytes({});
+  EXPECT_EQ(progress.Line(), "[=======>  ]  75%  1.0 GB to copy  50.0 MB/s  about 20.0 s left");
+  progress.Update(4, 90);
+  progress.UpdateBytes({.bytes = 0, .seconds = std::nullopt});
+  EXPECT_THAT(progress.Line(), HasSubstr("90%  36 of 40 partitions"));
+}
+
 TEST(MoveProgressTest, TakesMoreThanEverAsTheWhole) {
   MoveProgress progress(0);
   EXPECT_THAT(progress.Line(), HasSubstr("100%  0 of 0"));
