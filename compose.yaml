@@ -38,7 +38,7 @@ services:
     image: carillon
     pull_policy: never
     environment: {CARILLON_ENDPOINT: "node1:7480"}
-    command: sh -c "carillon ring plan && carillon ring commit --yes --wait"
+    command: sh -c "carillon ring resize 3 --grow-only --for 10m"
     depends_on:
       node1: {condition: service_healthy}
       node2: {condition: service_healthy}

@@ -128,7 +128,7 @@ Status MakeOneRing(const Session& session, ClusterAdmin* admin, std::size_t node
     const auto is_done = AdvanceToOneRing(admin, nodes, &committed);
     if (is_done.ok() && *is_done) return OkStatus();
     why = is_done.status();
-    RETURN_IF_ERROR(FollowMoves(session, admin, committed, stop).status());
+    RETURN_IF_ERROR(FollowMoves(session, admin, {.stop = stop, .since = committed}).status());
     if (stop->WaitUntil(SystemClock().Now() + kAskInterval)) break;
   }
   if (stop->IsRaised()) return Cancelled("stopped");

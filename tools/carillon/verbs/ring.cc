@@ -23,6 +23,8 @@ void AddRing(CommandParser* parser, Session* session) {
   ring.RequireVerb();
   AddRingLooks(&ring, session);
   AddRingPlans(&ring, session);
+  AddRingWait(&ring, session);
+  AddRingResize(&ring, session);
   AddRingChanges(&ring, session);
   AddRingUpgrade(&ring, session);
 }

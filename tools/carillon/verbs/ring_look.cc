@@ -59,7 +59,7 @@ Outcome PrintTransfers(Session* session, ClusterAdmin* admin, bool clear) {
     members.push_back(AskPulls(*session, member));
     all_answered = all_answered && members.back().error.empty();
   }
-  // An older node, or a user who may not read all buckets, gets no totals.
+  // An older node reports no totals.
   const TransfersLeft left = admin->LeftToMove().value_or(TransfersLeft());
   std::string text = session->json() ? TransfersJson(*view.state, members, left)
                                      : TransfersText(*view.state, members);

@@ -1,21 +1,12 @@
-#include <chrono>
-#include <cstdio>
 #include <memory>
-
-#include <fmt/ranges.h>
 
 #include "ring/changes/staged_order.h"
 #include "ring/report/plan_json.h"
-#include "ring/report/ring_summary.h"
 #include "tools/carillon/ring/plan_report.h"
-#include "tools/carillon/ring/transfer_report.h"
 #include "tools/carillon/verbs/ring_verbs.h"
 
 namespace carillon {
 namespace {
-
-constexpr auto kFollowInterval = std::chrono::milliseconds(500);
-constexpr int kFailuresAtMost = 20;  // in a row, while moves are followed
 
 struct PlanOptions {
   bool look = false;
@@ -42,43 +33,6 @@ Outcome RunPlan(Session* session, const PlanOptions& options) {
   return session->out().Write(session->json() ? PlanJson(*planned) : PlanText(*planned));
 }
 
-// After everything has moved: waits until the members that leave are in the ring no more, and may
-// be stopped. One that is dead is named, and not waited for. False: `stop`.
-StatusOr<bool> FollowLeaving(Session* session, ClusterAdmin* admin, StateVersion since,
-                             StopSignal* stop) {
-  std::vector<std::string> left;
-  int failures = 0;
-  do {
-    const auto view = admin->View();
-    if (!view.ok()) {
-      if (++failures >= kFailuresAtMost) return view.status();
-      continue;
-    }
-    failures = 0;
-    if (view->state->version < since) continue;
-    const Leaving leaving = LeavingOf(*view);
-    if (!leaving.busy.empty()) {
-      if (left.empty() && !session->json()) {
-        PrintError(fmt::format("{} still hands off what it holds for others",
-                               fmt::join(leaving.busy, ", ")));
-      }
-      left = leaving.busy;
-      continue;
-    }
-    for (const std::string& name : leaving.dead) {
-      PrintError(fmt::format(
-          "{} is dead and stays in the ring until it runs again, or until carillon ring remove {}",
-          name, name));
-    }
-    if (!left.empty() && !session->json()) {
-      RETURN_IF_ERROR(session->out().Write(
-          fmt::format("{} left the ring and may be stopped\n", fmt::join(left, ", "))));
-    }
-    return true;
-  } while (!stop->WaitUntil(SystemClock().Now() + kFollowInterval));
-  return false;
-}
-
 bool IsConfirmed(const ClusterState& state) {
   std::string text;
   for (const StagedChange& change : state.staged) {
@@ -97,55 +51,22 @@ Outcome RunCommit(Session* session, const CommitOptions& options) {
   if (!options.yes && IsTerminal(0) && !IsConfirmed(*view.state)) {
     return Cancelled("nothing was changed");
   }
-  ASSIGN_OR_RETURN(const StateVersion version, admin->Commit(id));
-  if (session->json()) {
-    RETURN_IF_ERROR(
-        session->out().Write(fmt::format("{{\"version\":{},\"plan\":\"{}\"}}\n", version, id)));
-  } else {
-    RETURN_IF_ERROR(session->out().Write(
-        fmt::format("committed as version {}{}\n", version,
-                    options.wait ? "" : "; follow it with: carillon ring transfers --watch")));
-  }
-  RETURN_IF_ERROR(session->out().Flush());
-  if (!options.wait) return ExitCode::kDone;
-  StopSignal stop;
-  ASSIGN_OR_RETURN(const bool all_moved, FollowMoves(*session, admin, version, &stop));
-  if (!all_moved) return ExitCode::kPartial;
-  if (!session->json()) {
-    RETURN_IF_ERROR(session->out().Write("nothing moves any more\n"));
-    RETURN_IF_ERROR(session->out().Flush());
-  }
-  ASSIGN_OR_RETURN(const bool all_left, FollowLeaving(session, admin, version, &stop));
-  return all_left ? ExitCode::kDone : ExitCode::kPartial;
+  const std::string_view advice =
+      options.wait ? "" : "; follow it with: carillon ring transfers --watch";
+  ASSIGN_OR_RETURN(const StateVersion version, CommitPlan(session, admin, id, advice));
+  return options.wait ? WaitForRing(session, admin, version) : ExitCode::kDone;
 }
 
 }  // namespace
 
-StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, StateVersion since,
-                           StopSignal* stop) {
-  const bool draws = IsTerminal(2) && !session.json();
-  const Instant began = SystemClock().Now();
-  std::optional<MoveProgress> progress;
-  int failures = 0;
-  bool all_moved = false;
-  do {
-    const auto view = admin->View();
-    if (!view.ok()) {
-      if (++failures >= kFailuresAtMost) return view.status();
-      continue;
-    }
-    failures = 0;
-    if (view->state->version < since) continue;
-    const std::size_t moving = MovesOf(*view->state).all();
-    const std::chrono::duration<double> seconds = SystemClock().Now() - began;
-    if (!progress) progress.emplace(moving);
-    progress->Update(moving, seconds.count());
-    if (draws) progress->UpdateBytes(admin->LeftToMove().value_or(TransfersLeft()));
-    if (draws) fmt::print(stderr, "\r{}\033[K", progress->Line());
-    all_moved = moving == 0;
-  } while (!all_moved && !stop->WaitUntil(SystemClock().Now() + kFollowInterval));
-  if (draws) fmt::print(stderr, "\r\033[K");
-  return all_moved;
+StatusOr<StateVersion> CommitPlan(Session* session, ClusterAdmin* admin, const std::string& id,
+                                  std::string_view advice) {
+  ASSIGN_OR_RETURN(const StateVersion version, admin->Commit(id));
+  RETURN_IF_ERROR(session->out().Write(
+      session->json() ? fmt::format("{{\"version\":{},\"plan\":\"{}\"}}\n", version, id)
+                      : fmt::format("committed as version {}{}\n", version, advice)));
+  RETURN_IF_ERROR(session->out().Flush());
+  return version;
 }
 
 void AddRingPlans(Command* ring, Session* session) {

@@ -17,11 +17,33 @@ void AddRingPlans(Command* ring, Session* session);
 
 // upgrade.
 void AddRingUpgrade(Command* ring, Session* session);
+// wait.
+void AddRingWait(Command* ring, Session* session);
+// resize.
+void AddRingResize(Command* ring, Session* session);
 
-// Follows a change of the ring that was made as version `since`, until nothing moves or `stop`;
-// draws its progress on a terminal. A node that does not have that version yet is not believed.
-// UNAVAILABLE: nobody could be asked for a while. True: nothing moves.
-StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, StateVersion since,
-                           StopSignal* stop);
+// Commits the plan `id`, and prints the new version. For people, `advice` ends the line.
+StatusOr<StateVersion> CommitPlan(Session* session, ClusterAdmin* admin, const std::string& id,
+                                  std::string_view advice);
+
+// A wait for the ring ends early on `stop`, or at `deadline`.
+struct RingWait {
+  StopSignal* stop = nullptr;
+  StateVersion since = {};  // views of older versions are ignored
+  Instant deadline = Instant::max();
+};
+// The deadline of a flag --for. 0: none.
+Instant DeadlineAfter(std::uint64_t seconds);
+
+// Asks for views until `is_done` accepts one. False: the wait ended early. UNAVAILABLE: no node has
+// responded for a while.
+StatusOr<bool> PollRing(ClusterAdmin* admin, const RingWait& wait,
+                        const std::function<bool(const ClusterView&)>& is_done);
+// Polls until no partition moves, and draws the progress on a terminal.
+StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, const RingWait& wait);
+// Follows the moves and then the leaving members, and prints the end of each. kPartial: Ctrl-C or
+// `deadline` came first. Requires: no StopSignal exists.
+Outcome WaitForRing(Session* session, ClusterAdmin* admin, StateVersion since,
+                    Instant deadline = Instant::max());
 
 }  // namespace carillon

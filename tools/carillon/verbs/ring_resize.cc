@@ -1,0 +1,105 @@
+#include <memory>
+
+#include "base/contains.h"
+#include "base/text/units.h"
+#include "ring/report/ring_summary.h"
+#include "tools/carillon/ring/plan_report.h"
+#include "tools/carillon/ring/resize.h"
+#include "tools/carillon/verbs/ring_verbs.h"
+
+namespace carillon {
+namespace {
+
+struct ResizeOptions {
+  std::string nodes;
+  bool grow_only = false;
+  bool yes = false;
+  std::uint64_t seconds = 0;
+};
+
+// Waits until earlier moves have ended and enough nodes have joined. False: the wait ended early.
+StatusOr<bool> WaitUntilResizable(const Session& session, ClusterAdmin* admin, std::size_t nodes,
+                                  Instant deadline) {
+  StopSignal stop;
+  const RingWait wait{.stop = &stop, .deadline = deadline};
+  ASSIGN_OR_RETURN(const bool all_moved, FollowMoves(session, admin, wait));
+  if (!all_moved) return false;
+  Status printed;
+  return PollRing(admin, wait, [&](const ClusterView& view) {
+    const Status status = ChangesToResize(view, nodes).status();
+    if (status.code() != StatusCode::kUnavailable) return true;
+    if (Message(status) != Message(printed)) PrintError(Message(status));
+    printed = status;
+    return false;
+  });
+}
+
+Status ConfirmLeaves(const ClusterState& state, const std::vector<StagedChange>& leaves) {
+  std::string names;
+  for (const StagedChange& leave : leaves) {
+    names += (names.empty() ? "" : ", ") + NameOf(state, leave.node);
+  }
+  if (!IsTerminal(0)) return FailedPrecondition("{} would leave the ring: add --yes", names);
+  return Confirm(fmt::format("Remove {} from the ring?", names)) ? OkStatus()
+                                                                 : Cancelled("nothing was changed");
+}
+
+// Stages `changes`, and saves a plan that contains no other change.
+StatusOr<PlannedChange> PlanResize(ClusterAdmin* admin, const ClusterState& state,
+                                   const std::vector<StagedChange>& changes) {
+  for (const StagedChange& change : changes) {
+    if (Contains(state.staged, change)) continue;
+    RingChange request;
+    request.kind = change.kind;
+    request.node = ToString(change.node.value());
+    RETURN_IF_ERROR(admin->Stage(request).status());
+  }
+  ASSIGN_OR_RETURN(PlannedChange planned, admin->Plan(false, false));
+  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  if (!std::ranges::is_permutation(view.state->staged, changes) ||
+      RingSize(*view.state) != RingSize(state)) {
+    return Aborted("the ring was changed during the resize: see carillon ring status");
+  }
+  return planned;
+}
+
+Outcome RunResize(Session* session, const ResizeOptions& options) {
+  ASSIGN_OR_USAGE(const std::uint64_t nodes, ParseDecimal("NODES", options.nodes, kMaxMembers));
+  if (nodes == 0) return UsageError(InvalidArgument("NODES must be at least 1"));
+  const Instant deadline = DeadlineAfter(options.seconds);
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  ASSIGN_OR_RETURN(const bool is_ready, WaitUntilResizable(*session, admin, nodes, deadline));
+  if (!is_ready) return ExitCode::kPartial;
+  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  const std::size_t size = RingSize(*view.state);
+  if (size == nodes || (size > nodes && options.grow_only)) {
+    PrintError(fmt::format("the ring has {}; nothing was changed", Counted(size, "node")));
+    return WaitForRing(session, admin, view.state->version, deadline);
+  }
+  ASSIGN_OR_RETURN(const std::vector<StagedChange> changes, ChangesToResize(view, nodes));
+  if (size > nodes && !options.yes) RETURN_IF_ERROR(ConfirmLeaves(*view.state, changes));
+  ASSIGN_OR_RETURN(const PlannedChange planned, PlanResize(admin, *view.state, changes));
+  if (!session->json()) RETURN_IF_ERROR(session->out().Write(PlanText(planned)));
+  ASSIGN_OR_RETURN(const StateVersion version, CommitPlan(session, admin, planned.id, ""));
+  return WaitForRing(session, admin, version, deadline);
+}
+
+}  // namespace
+
+void AddRingResize(Command* ring, Session* session) {
+  auto options = std::make_shared<ResizeOptions>();
+  Command verb = ring->AddVerb(
+      {"resize", "", "Bring the ring to a number of nodes: stage, plan, commit, and wait",
+       "To grow, it waits until enough nodes have started with --join. To shrink, it lets the\n"
+       "nodes with the last names leave. It changes nothing if the ring has that size.\n"
+       "Exit code 3: the time of --for has passed, or Ctrl-C ended the wait.\n\n"
+       "  carillon ring resize 5 --for 2h\n"
+       "  carillon ring resize 3 --yes"});
+  verb.Positional("NODES", &options->nodes, "the number of nodes");
+  verb.Flag("--grow-only", &options->grow_only, "leave a larger ring as it is");
+  verb.Flag("--yes", &options->yes, "do not ask before nodes leave");
+  verb.TimeSpan("--for", &options->seconds, "wait at most so long; 0: no limit");
+  verb.OnRun([=] { return RunResize(session, *options); });
+}
+
+}  // namespace carillon
