@@ -49,7 +49,7 @@ services:
     image: carillon
     pull_policy: never
     environment: {CARILLON_ENDPOINT: "node1:7480"}
-    command: sh -c "carillon tenant show demo || { carillon tenant create demo && carillon key create demo; }"
+    command: sh -c "carillon tenant create demo --if-not-exists && carillon key create demo --if-not-exists"
     depends_on: {ring: {condition: service_completed_successfully}}
 
   collector:

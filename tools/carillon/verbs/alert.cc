@@ -8,6 +8,7 @@
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
 #include "proto/json_of_message.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -219,7 +220,7 @@ void AddAlert(CommandParser* parser, Session* session) {
                 "format of the requests; by default the URL decides");
   create.Value("--summary", &created->summary, "a sentence for the people who are notified");
   create.Value("--link", &created->link, "URL of a board or a runbook");
-  create.OnRun([=] { return RunAlertCreate(session, *created); });
+  OnCreate(&create, [=] { return RunAlertCreate(session, *created); });
 
   alert.AddVerb({"list", "", "List all alerts and their state", "  carillon alert list"})
       .OnRun([=] { return RunAlertList(session); });

@@ -4,6 +4,8 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
+#include "ring/changes/bucket_change.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -226,6 +228,14 @@ void AddProperties(Command* verb, BucketOptions* options) {
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 
+Status CheckBucketAbsent(Session* session, const std::string& name) {
+  const StatusOr<NamedBucket> found = session->FindBucket(name);
+  if (!found.ok())
+    return found.status().code() == StatusCode::kNotFound ? OkStatus() : found.status();
+  if (IsClosed(found->properties)) return FailedPrecondition("bucket {} is being removed", name);
+  return AlreadyExists("bucket {} exists", name);
+}
+
 using RunBucket = Outcome (*)(Session*, const BucketOptions&);
 
 void AddOne(Command* bucket, Session* session, const VerbText& text, bool with_properties,
@@ -235,7 +245,9 @@ void AddOne(Command* bucket, Session* session, const VerbText& text, bool with_p
   verb.Positional("NAME", &options->name, "the bucket",
                   text.name == "create" ? Names::kOther : Names::kBuckets);
   if (with_properties) AddProperties(&verb, options.get());
-  verb.OnRun([=] { return run(session, *options); });
+  const auto run_verb = [=] { return run(session, *options); };
+  if (text.name != "create") return verb.OnRun(run_verb);
+  OnCreate(&verb, run_verb, [=] { return CheckBucketAbsent(session, options->name); });
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "net/tls/authority.h"
 #include "net/tls/tls_door.h"
 #include "storage/file_system.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 
@@ -253,19 +254,20 @@ void AddCerts(CommandParser* parser, Session* session) {
                    std::chrono::days(1));
     verb->Flag("--again", &options->again, "replace an existing certificate");
   };
-  add({"init", "", "Create a cluster's certificate authority and an admin certificate",
-       "  carillon certs init"})
-      .OnRun([=] { return RunCertsInit(session, *options); });
+  Command init =
+      add({"init", "", "Create a cluster's certificate authority and an admin certificate",
+           "  carillon certs init"});
+  OnCreate(&init, [=] { return RunCertsInit(session, *options); });
   Command node = add({"node", "", "Create a node's certificate and key",
                       "  carillon certs node n1 --host 10.0.0.1 --host n1.example.com"});
   add_owner(&node);
   node.Values("--host", &options->hosts, "host name or IP address of the node; repeat for more");
-  node.OnRun([=] { return RunNode(session, *options); });
+  OnCreate(&node, [=] { return RunNode(session, *options); });
   Command user = add({"user", "", "Create a certificate and key for a user or a program",
                       "A client with this certificate logs in as the user, without a password.\n\n"
                       "  carillon certs user admin"});
   add_owner(&user);
-  user.OnRun([=] { return RunUser(session, *options); });
+  OnCreate(&user, [=] { return RunUser(session, *options); });
   add({"renew-ca", "", "Extend the certificate authority by ten years",
        "The authority keeps its key, so the certificates of nodes and users stay valid.\n\n"
        "  carillon certs renew-ca"})

@@ -6,6 +6,7 @@
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "feed/groups/group.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -199,7 +200,7 @@ void AddGroup(CommandParser* parser, Session* session) {
   create.Value("--type", &created->group.types, "only these types: web,api");
   create.Value("--from", &created->from, "the first second (now)");
   create.Size("--batch", &created->group.batch_bytes, "size of a batch, in bytes of chunks (4MiB)");
-  create.OnRun([=] { return RunGroupCreate(session, *created); });
+  OnCreate(&create, [=] { return RunGroupCreate(session, *created); });
 
   auto reset = std::make_shared<ResetOptions>();
   Command again = group.AddVerb(

@@ -5,6 +5,7 @@
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -178,7 +179,7 @@ void AddHook(CommandParser* parser, Session* session) {
                "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
   create.TimeSpan("--delay", &created->delay, "deliver a second so long after its end, up to 1h");
-  create.OnRun([=] { return RunHookCreate(session, *created); });
+  OnCreate(&create, [=] { return RunHookCreate(session, *created); });
 
   auto replayed = std::make_shared<ReplayOptions>();
   Command replay = hook.AddVerb({"replay", "", "Deliver a time range again",

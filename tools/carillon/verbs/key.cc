@@ -6,6 +6,7 @@
 #include "base/text/units.h"
 #include "collector/tenant/write_key.h"
 #include "ring/report/write_key_json.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -53,6 +54,21 @@ StatusOr<NewKey> MakeKey(const std::string& sha256) {
   key.text = WriteKeyText(random);
   key.hash = HashOf(key.text).bytes;
   return key;
+}
+
+// A key has no name. It exists if the tenant has an active key of that hash, or else of that label.
+Status CheckKeyAbsent(Session* session, const CreateOptions& options) {
+  ASSIGN_OR_RETURN(const NewKey wanted, MakeKey(options.sha256));
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  ASSIGN_OR_RETURN(const auto tenants, admin->Tenants());
+  if (!tenants) return Internal("the node returned no tenants");
+  for (const auto& [hash, key] : tenants->section.keys) {
+    const bool matches = options.sha256.empty() ? key.label == options.label : hash == wanted.hash;
+    if (matches && key.tenant == options.tenant && StateOf(key, Now().value()) == "active") {
+      return AlreadyExists("tenant {} has the key {}", key.tenant, KeyIdOf(hash));
+    }
+  }
+  return OkStatus();
 }
 
 Outcome RunCreate(Session* session, const CreateOptions& options) {
@@ -157,7 +173,9 @@ void AddCreate(Command* key, Session* session) {
   verb.Value("--expires", &options->expires, "how long it is good: 90d, 36h, forever");
   verb.Value("--rate", &options->rate, "requests a second with it; 0: no limit of its own");
   verb.Value("--sha256", &options->sha256, "64 hexadecimal digits of a key that exists");
-  verb.OnRun([=] { return RunCreate(session, *options); });
+  OnCreate(
+      &verb, [=] { return RunCreate(session, *options); },
+      [=] { return CheckKeyAbsent(session, *options); });
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "collector/tenant/tenant_table.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 
@@ -181,6 +182,7 @@ void AddOne(Command* tenant, Session* session, const VerbText& text, FileOption 
     verb.Value("--expected", &options->expected,
                "fail if it was changed after this version (of tenant list)");
   }
+  if (text.name == "create") return OnCreate(&verb, [=] { return run(session, *options); });
   verb.OnRun([=]() -> Outcome {
     if (file == FileOption::kMust && options->file.empty()) {
       return UsageError(InvalidArgument("tenant set: --file is required"));

@@ -6,6 +6,7 @@
 #include "net/login/password.h"
 #include "net/login/token.h"
 #include "ring/state/user_section.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/password_input.h"
@@ -211,13 +212,31 @@ void WriteUserJson(const v1::User& user, JsonWriter* json) {
   json->EndArray().EndObject();
 }
 
+bool HasExpired(const v1::Token& token) {
+  return token.expires() != 0 && token.expires() <= Now().value();
+}
+
+// A token has no name. It exists if the user has a valid token with that note.
+Status CheckTokenAbsent(Session* session, const TokenOptions& options) {
+  if (!options.revoke.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
+  ASSIGN_OR_RETURN(const auto listed, admin->Call(v1::ListUsersRequest()));
+  for (const v1::User& user : listed.users()) {
+    if (user.name() != options.name) continue;
+    for (const v1::Token& token : user.tokens()) {
+      if (token.note() != options.note || HasExpired(token)) continue;
+      return AlreadyExists("user {} has the token {}", user.name(), IdOfToken(token));
+    }
+  }
+  return OkStatus();
+}
+
 std::string TokensText(const v1::User& user) {
   std::string text;
   for (const v1::Token& token : user.tokens()) {
-    const bool is_over = token.expires() != 0 && token.expires() <= Now().value();
-    text +=
-        fmt::format("{}{}{}{}", text.empty() ? "" : ", ", IdOfToken(token),
-                    token.note().empty() ? "" : " " + token.note(), is_over ? " (expired)" : "");
+    text += fmt::format("{}{}{}{}", text.empty() ? "" : ", ", IdOfToken(token),
+                        token.note().empty() ? "" : " " + token.note(),
+                        HasExpired(token) ? " (expired)" : "");
   }
   return text;
 }
@@ -266,7 +285,7 @@ void AddUserCreate(Command* user, Session* session) {
   verb.Positional("NAME", &options->name, "letters, digits, '_', '.', '-'");
   AddRights(&verb, &options->rights);
   AddPassword(&verb, options.get());
-  verb.OnRun([=] { return RunUserCreate(session, *options); });
+  OnCreate(&verb, [=] { return RunUserCreate(session, *options); });
 }
 
 void AddGrantAndRevoke(Command* user, Session* session) {
@@ -311,7 +330,9 @@ void AddPasswordAndToken(Command* user, Session* session) {
   token.Value("--expires", &options->expires, "lifetime of the token: 90d, 36h, forever");
   token.Value("--revoke", &options->revoke,
               "revoke a token, given its id, a prefix of the id, or the token");
-  token.OnRun([=] { return RunToken(session, *options); });
+  OnCreate(
+      &token, [=] { return RunToken(session, *options); },
+      [=] { return CheckTokenAbsent(session, *options); });
 }
 
 }  // namespace

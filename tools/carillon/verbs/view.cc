@@ -7,6 +7,7 @@
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
+#include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -45,6 +46,14 @@ std::string ViewJson(const v1::View& view) {
 
 void PrintWarnings(const v1::View& view) {
   for (const std::string& warning : view.warnings()) PrintError(warning);
+}
+
+// A bucket of that name also makes the creation fail with ALREADY_EXISTS, but is no view.
+Status CheckViewAbsent(Session* session, const std::string& name) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const Status found = catalog->FindView(name).status();
+  if (found.ok()) return AlreadyExists("view {} exists", name);
+  return found.code() == StatusCode::kNotFound ? OkStatus() : found;
 }
 
 Outcome RunViewCreate(Session* session, const ViewCreateOptions& options) {
@@ -163,7 +172,9 @@ void AddView(CommandParser* parser, Session* session) {
   create.Positional("SELECT", &created->sql, "the query, with GROUP BY", Names::kOther);
   create.Value("--ttl", &created->ttl, "how long rows are kept: 400d, forever");
   create.Value("--since", &created->since, "leave out older events: -7d, 2026-12-01 (none)");
-  create.OnRun([=] { return RunViewCreate(session, *created); });
+  OnCreate(
+      &create, [=] { return RunViewCreate(session, *created); },
+      [=] { return CheckViewAbsent(session, created->name); });
 
   struct Removed {
     std::string name;
