@@ -220,6 +220,7 @@ CommandParser::Parsed CommandParser::Parse(std::vector<std::string> arguments) {
     std::rotate(arguments.begin(), arguments.begin() + 1, arguments.end());
     arguments.back() = "--help";
   }
+  arguments = WithOwnSpellings(Describe(), std::move(arguments));
   shared_->selected = nullptr;
   arguments_ = arguments;
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());  // as CLI11 takes them

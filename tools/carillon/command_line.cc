@@ -15,6 +15,8 @@ const VerbText kProgram = {
     .name = "carillon",
     .description = "The command line of Carillon, a distributed store for events in time.",
     .examples =
+        "carillon status is ring status, and carillon query is sql.\n"
+        "--since and --from, --until and --to, and status and show are synonyms.\n"
         "Times: epoch seconds, 2015-04-07T13:57:23Z, now, -90s, -5m, -2h, -1d.\n"
         "Exit codes: 0 done, 1 failed, 2 usage, 3 partial or degraded.\n"
         "carillon help VERB says more, with examples.",

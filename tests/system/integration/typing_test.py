@@ -57,14 +57,28 @@ class WordsTest(support.NodeTest):
             self.assertIn(b"carillond ", subprocess.run([daemon, "-V"], capture_output=True,
                                                         check=True, timeout=30).stdout)
 
+    def test_common_spellings_are_accepted(self):
+        node = self.start()
+        self.assert_done(node.cli("load", "--time", "-1m", "-", stdin=b'{"type":"WEB"}\n'))
+        for common, own in (("status", "ring status"),
+                            ("bucket status events", "bucket show events"),
+                            ("hook show", "hook status"),
+                            ("read --since -1h --until now", "read --from -1h --to now")):
+            self.assertEqual(self.assert_done(node.cli(*common.split())).stdout,
+                             self.assert_done(node.cli(*own.split())).stdout)
+        rows = node.cli("query", "--as", "csv", "SELECT count(*) AS n FROM events")
+        self.assertEqual(self.assert_done(rows).stdout.split(), [b"n", b"1"])
+        self.assert_done(node.cli("tenant", "create", "status"))
+        self.assert_done(node.cli("key", "list", "status"))
+
     def test_what_was_meant_is_named(self):
         self.assert_advice("help raed", "no command 'raed'", "did you mean read?")
         self.assert_advice("tenants list", "no command 'tenants'", "did you mean tenant?")
         self.assert_advice("tenant ls", "no command 'ls'", "did you mean list?",
                            "show, create, set")
         self.assert_advice("ring leaf d", "did you mean leave?")
-        self.assert_advice("status", "or ring status")
-        self.assert_advice("read --since 1h", "no flag --since", "did you mean --from?")
+        self.assert_advice("members", "did you mean ring members?")
+        self.assert_advice("read --start 1h", "no flag --start", "did you mean --from?")
         self.assert_advice("bucket", "needs a command: list, show, create, set")
         self.assert_advice("load", "needs FILE", "standard input")
 

@@ -11,6 +11,12 @@
 namespace carillon {
 namespace {
 
+// Spellings that are accepted where only the second one exists.
+constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
+    {"--since", "--from"}, {"--from", "--since"}, {"--until", "--to"},
+    {"status", "show"},    {"show", "status"},    {"query", "sql"},
+};
+
 // What other programs call it.
 constexpr std::pair<std::string_view, std::string_view> kOtherWords[] = {
     {"ls", "list"},
@@ -26,14 +32,11 @@ constexpr std::pair<std::string_view, std::string_view> kOtherWords[] = {
     {"edit", "set"},
     {"update", "set"},
     {"cat", "read"},
-    {"query", "read"},
     {"follow", "tail"},
     {"import", "load"},
     {"nodes", "members"},
-    {"--since", "--from"},
     {"--start", "--from"},
     {"--begin", "--from"},
-    {"--until", "--to"},
     {"--end", "--to"},
     {"--count", "--limit"},
     {"--max", "--limit"},
@@ -156,6 +159,14 @@ std::string_view FlagOf(std::string_view word) {
   return word.starts_with("--") ? word.substr(0, word.find('=')) : word.substr(0, 2);
 }
 
+// `word` itself if it has no synonym.
+std::string_view SynonymOf(std::string_view word) {
+  for (const auto& [typed, own] : kSynonyms) {
+    if (word == typed) return own;
+  }
+  return word;
+}
+
 std::optional<std::string> AdviseOnWhatIsMissing(const CommandWalk& walk, std::size_t given) {
   const CommandNode& node = walk.node();
   if (node.needs_command) {
@@ -167,6 +178,37 @@ std::optional<std::string> AdviseOnWhatIsMissing(const CommandWalk& walk, std::s
 }
 
 }  // namespace
+
+std::vector<std::string> WithOwnSpellings(const CommandNode& root,
+                                          std::vector<std::string> arguments) {
+  CommandWalk walk(root);
+  for (std::size_t i = 0; i < arguments.size() && arguments[i] != "--"; ++i) {
+    const std::string word = arguments[i];
+    if (word.size() > 1 && word.starts_with('-')) {
+      const std::string_view flag = FlagOf(word);
+      const CommandNode::Option* option = walk.FindFlag(flag);
+      if (option == nullptr) {
+        option = walk.FindFlag(SynonymOf(flag));
+        if (option == nullptr) break;
+        arguments[i].replace(0, flag.size(), SynonymOf(flag));
+      }
+      if (option->takes_value && flag == word) ++i;
+      continue;
+    }
+    const CommandNode* verb = FindVerb(walk.node(), word);
+    if (verb == nullptr && walk.node().arguments.empty()) {
+      const bool is_ring_status = &walk.node() == &root && word == "status";
+      verb = FindVerb(walk.node(), is_ring_status ? "ring" : SynonymOf(word));
+      if (verb == nullptr) break;
+      arguments[i] = verb->name;
+      if (is_ring_status) {
+        arguments.insert(arguments.begin() + static_cast<std::ptrdiff_t>(i) + 1, word);
+      }
+    }
+    if (verb != nullptr) walk.Enter(*verb);
+  }
+  return arguments;
+}
 
 std::optional<std::string> AdviseOnTyping(const CommandNode& root,
                                           const std::vector<std::string>& arguments) {

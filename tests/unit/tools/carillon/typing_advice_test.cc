@@ -27,6 +27,24 @@ std::string Advice(const std::vector<std::string>& arguments) {
   return AdviseOnTyping(CommandTree(), arguments).value_or("none");
 }
 
+TEST(TypingAdviceTest, ReplacesCommonSpellingsOfCommandsAndFlags) {
+  using Words = std::vector<std::string>;
+  EXPECT_EQ(WithOwnSpellings(CommandTree(), {"--bucket", "status", "status", "-h"}),
+            Words({"--bucket", "status", "ring", "status", "-h"}));
+  EXPECT_EQ(WithOwnSpellings(CommandTree(), {"ring", "show"}), Words({"ring", "status"}));
+  EXPECT_EQ(WithOwnSpellings(CommandTree(), {"read", "--since=-1h", "--since", "--since"}),
+            Words({"read", "--from=-1h", "--from", "--since"}));
+}
+
+TEST(TypingAdviceTest, ReplacesNoValueAndNoWordWithoutASynonym) {
+  using Words = std::vector<std::string>;
+  for (const Words& words :
+       {Words{"load", "status"}, Words{"read", "--type", "--since"}, Words{"read", "--", "--since"},
+        Words{"tenant", "status"}, Words{"load", "--since", "1h"}}) {
+    EXPECT_EQ(WithOwnSpellings(CommandTree(), words), words);
+  }
+}
+
 TEST(TypingAdviceTest, NamesTheVerbThatWasMeant) {
   EXPECT_EQ(Advice({"tenants", "list"}),
             "no command 'tenants': did you mean tenant?"
@@ -47,7 +65,7 @@ TEST(TypingAdviceTest, NamesTheVerbThatWasMeant) {
 }
 
 TEST(TypingAdviceTest, NamesTheFirstWordThatHasNoPlace) {
-  EXPECT_EQ(Advice({"read", "--since", "1h"}), "read has no flag --since: did you mean --from?");
+  EXPECT_EQ(Advice({"read", "--start", "1h"}), "read has no flag --start: did you mean --from?");
   EXPECT_EQ(Advice({"read", "--tpye=web", "--since", "1h"}),
             "read has no flag --tpye: did you mean --type?");
   EXPECT_EQ(Advice({"read", "--quiet"}), "read has no flag --quiet");
