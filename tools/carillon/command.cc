@@ -193,7 +193,7 @@ CommandParser::CommandParser(const VerbText& text)
       shared_(std::make_unique<Command::Shared>()) {
   app_->footer(text.examples);
   app_->get_formatter()->column_width(kHelpColumn);
-  app_->get_formatter()->label("SUBCOMMAND", "VERB");
+  app_->get_formatter()->label("SUBCOMMAND", "COMMAND");
 }
 
 CommandParser::~CommandParser() = default;

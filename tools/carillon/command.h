@@ -18,11 +18,15 @@ class App;
 namespace carillon {
 
 // The groups of `carillon --help`.
-inline constexpr char kForLoggers[] = "For loggers";
-inline constexpr char kForDashboards[] = "For dashboards";
-inline constexpr char kForAdmins[] = "For admins";
-inline constexpr char kForMeasuring[] = "For measuring";
-inline constexpr char kForHelp[] = "For help";
+inline constexpr char kForSending[] = "Send events";
+inline constexpr char kForReading[] = "Read and query events";
+inline constexpr char kForDelivering[] = "Deliver events and alerts";
+inline constexpr char kForCluster[] = "Run a cluster";
+inline constexpr char kForAdmins[] = "Manage stored data";
+inline constexpr char kForAccess[] = "Control access";
+inline constexpr char kForCollectors[] = "Run collectors";
+inline constexpr char kForMeasuring[] = "Measure";
+inline constexpr char kForHelp[] = "Get help";
 
 // Before other verbs it asks for their help.
 inline constexpr char kHelpVerb[] = "help";

@@ -19,7 +19,7 @@ const VerbText kProgram = {
         "--since and --from, --until and --to, and status and show are synonyms.\n"
         "Times: epoch seconds, 2015-04-07T13:57:23Z, now, -90s, -5m, -2h, -1d.\n"
         "Exit codes: 0 done, 1 failed, 2 usage, 3 partial or degraded.\n"
-        "carillon help VERB says more, with examples.",
+        "carillon help COMMAND describes a command, with examples.",
 };
 
 void AddGeneralOptions(Command root, GeneralOptions* options) {
@@ -28,7 +28,7 @@ void AddGeneralOptions(Command root, GeneralOptions* options) {
   root.Value("--bucket", &options->bucket, "bucket to work on", Names::kBuckets);
   root.Choice("--format", &options->format, {"table", "json"}, "for people or for programs");
   root.ValueOrEnvironment("--certs", "CARILLON_CERTS", &options->certs,
-                          "speak TLS, with the certificates in this folder (carillon certs)");
+                          "use TLS, with the certificates in this directory (carillon certs)");
   root.ValueOrEnvironment(
       "--user", "CARILLON_USER", &options->user,
       "log in as this user; programs set CARILLON_TOKEN, CARILLON_TOKEN_FILE, or "

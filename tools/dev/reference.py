@@ -23,7 +23,7 @@ flag, with examples. Fixed limits are in [ARCHITECTURE](internals/ARCHITECTURE.m
 and [COLLECTORS](operating/COLLECTORS.md#health-and-limits).
 """
 FLAG = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
-VERBS = re.compile(r"^(?:For .*|Subcommands|Verbs):\n((?:  .*\n)+)", re.M)
+VERBS = re.compile(r"^(?!Options|Positionals)(?<=\n\n)[A-Z][a-z ]+:\n((?:  .*\n)+)", re.M)
 KEY = re.compile(r"((?:^# .*\n)+)(\w+) = |^\[(.+)\]$", re.M)
 
 Row = tuple[str, ...]

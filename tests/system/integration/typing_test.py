@@ -45,7 +45,7 @@ class WordsTest(support.NodeTest):
 
     def test_help_and_version_are_there_in_every_spelling(self):
         for typed in ("help", "--help", "-h"):
-            self.assertIn(b"For dashboards", self.assert_done(support.run_cli(typed)).stdout)
+            self.assertIn(b"Read and query events", self.assert_done(support.run_cli(typed)).stdout)
         read = self.assert_done(support.run_cli("read", "--help")).stdout
         self.assertEqual(self.assert_done(support.run_cli("help", "read")).stdout, read)
         status = self.assert_done(support.run_cli("help", "ring", "status")).stdout

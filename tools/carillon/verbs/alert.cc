@@ -18,7 +18,7 @@ namespace {
 
 const VerbText kAlertText = {
     .name = "alert",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Run a query at intervals, and notify Alertmanager or a webhook",
     .examples =
         "Each row of the query's result is one alert. Its strings are labels, which identify it,\n"

@@ -24,7 +24,7 @@ const VerbText kBackupText = {
     .description = "Save the cluster to a directory or to S3, once or as a service",
     .examples =
         "Saves events, dictionaries, views, buckets, tenants, and users while the cluster runs.\n"
-        "Each pass adds only what has changed, and never replaces a file. With --bucket, it saves\n"
+        "Each run adds only what has changed, and never replaces a file. With --bucket, it saves\n"
         "the events of that bucket only. carillon restore reads the backup.\n\n"
         "S3 settings come from ~/.aws or the environment, as for carillon export.\n\n"
         "  carillon backup s3://safe/cluster1\n"
@@ -257,11 +257,11 @@ void AddBackup(CommandParser* parser, Session* session) {
   auto options = std::make_shared<BackupOptions>();
   Command verb = parser->root().AddVerb(kBackupText);
   verb.OptionalPositional("DEST", &options->destination, kBackupDestinationHelp);
-  verb.Flag("--once", &options->once, "make one pass and exit");
-  verb.Value("--every", &options->every, "time from one pass to the next (1m)");
+  verb.Flag("--once", &options->once, "run once and exit");
+  verb.Value("--every", &options->every, "time from one run to the next (1m)");
   verb.Value("--max-lag", &options->max_lag,
-             "the cluster reports a problem when the last whole pass is older (15m or three\n"
-             "passes; with --once, never)");
+             "the cluster reports a problem when the last complete run is older (15m or three\n"
+             "runs; with --once, never)");
   verb.Flag("--no-accounts", &options->no_accounts,
             "leave out users and tenants; the backup then needs only the right to read");
   verb.OnRun([=] { return RunBackup(session, *options, parser->IsGiven("--bucket")); });

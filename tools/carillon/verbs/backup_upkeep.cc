@@ -296,7 +296,7 @@ void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* sess
   prune.TimeSpan("--keep-deleted", &options->keep_deleted,
                  "how long a deletion can be undone: 7d; then its events are erased");
   prune.TimeSpan("--keep-unfinished", &options->keep_unfinished,
-                 "how long the packs of a killed pass stay: 1d; less only while no pass runs");
+                 "how long the packs of a killed run stay: 1d; less only while no backup runs");
   prune.Flag("--damaged", &options->damaged,
              "read everything, and give up what is damaged or missing");
   prune.Flag("--dry-run", &options->dry_run, "only count what would be removed");

@@ -31,7 +31,7 @@ constexpr char kGossipKey[] = "gossip.key";
 
 const VerbText kCertsText = {
     .name = "certs",
-    .group = kForAdmins,
+    .group = kForAccess,
     .description = "Create TLS certificates for nodes and users",
     .examples =
         "To set up a new cluster:\n\n"

@@ -14,8 +14,8 @@ constexpr Duration kMaxWait = std::chrono::seconds(5);
 
 const VerbText kCollectorText = {
     .name = "collector",
-    .group = kForAdmins,
-    .description = "Ask collectors how they fare",
+    .group = kForCollectors,
+    .description = "Show the status of collectors",
     .examples =
         "  carillon collector status\n"
         "  carillon collector status edge1:7491 edge2:7491 --format json",
@@ -24,7 +24,7 @@ const VerbText kCollectorText = {
 const VerbText kStatus = {
     .name = "status",
     .group = "",
-    .description = "Ask collectors how they fare: rates, spool, lag, what they refuse",
+    .description = "Show each collector's rates, spool, lag, and refused requests",
     .examples =
         "URL: the port of --admin, or of --http if there is none; HOST:PORT will do. Rates are of\n"
         "the last ten seconds. Exit code 3: one does not answer, takes no events, or cannot pass\n"

@@ -9,7 +9,7 @@ namespace {
 
 const VerbText kCompletionText = {
     .name = "completion",
-    .group = kForAdmins,
+    .group = kForHelp,
     .description = "Print a completion script for a shell",
     .examples =
         "  source <(carillon completion bash)\n"

@@ -20,7 +20,7 @@ namespace {
 
 const VerbText kConsumeText = {
     .name = "consume",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Read events as a member of a consumer group",
     .examples =
         "The members of a group share the events of a bucket. Events arrive two seconds after\n"

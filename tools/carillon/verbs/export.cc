@@ -26,7 +26,7 @@ constexpr std::uint64_t kFileBytes = 32 << 20;  // of chunks
 
 const VerbText kExportText = {
     .name = "export",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Write events as files, to a directory or to S3",
     .examples =
         "Exports a range once, or with --every runs as a service until Ctrl-C. Run it on\n"

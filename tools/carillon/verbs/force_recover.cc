@@ -18,8 +18,8 @@ struct RecoverOptions {
 
 const VerbText kForceRecoverText = {
     .name = "force-recover",
-    .group = kForAdmins,
-    .description = "Go on without a majority of the members, which is gone for good",
+    .group = kForCluster,
+    .description = "Recover a cluster that has permanently lost a majority of its members",
     .examples =
         "Only the survivors stay members. If one of the others runs ever again with its old data,\n"
         "there are two clusters: so destroy them first. All survivors must run; the newest state\n"

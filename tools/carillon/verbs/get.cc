@@ -13,7 +13,7 @@ struct GetOptions {
 
 const VerbText kGetText = {
     .name = "get",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Print one chunk",
     .examples =
         "  carillon get 1428415043:1:cell0:WEB:app:chunk0 > chunk.zst\n"

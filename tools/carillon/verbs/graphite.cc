@@ -12,7 +12,7 @@ namespace {
 
 const VerbText kGraphiteText = {
     .name = "graphite",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Send a view's numbers to Graphite, each second",
     .examples =
         "Each number in a row of the view becomes a metric path. In --names, {column} stands\n"

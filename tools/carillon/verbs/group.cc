@@ -17,7 +17,7 @@ namespace {
 
 const VerbText kGroupText = {
     .name = "group",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Manage consumer groups",
     .examples =
         "A group's members share the events of a bucket: see carillon help consume.\n\n"

@@ -10,7 +10,7 @@ const VerbText kHelpText = {
     .group = kForHelp,
     .description = "Describe a command, with its flags and examples",
     .examples =
-        "The same as VERB --help.\n\n"
+        "The same as COMMAND --help.\n\n"
         "  carillon help read\n"
         "  carillon help ring status",
 };
@@ -32,7 +32,7 @@ Outcome RunVersion(Session* session) {
 void AddHelp(CommandParser* parser, Session* /*session*/) {
   auto verbs = std::make_shared<std::vector<std::string>>();
   Command help = parser->root().AddVerb(kHelpText);
-  help.OptionalPositionals("VERB", verbs.get(), "the command to describe");
+  help.OptionalPositionals("COMMAND", verbs.get(), "the command to describe");
   help.OnRun([=] { return parser->Parse({kHelpVerb}).outcome; });
 }
 

@@ -15,7 +15,7 @@ namespace {
 
 const VerbText kHookText = {
     .name = "hook",
-    .group = kForDashboards,
+    .group = kForDelivering,
     .description = "Send each second's events to a program over HTTP",
     .examples =
         "A node POSTs each second of a bucket to a program, in order, two seconds after it ends.\n"

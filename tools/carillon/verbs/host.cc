@@ -28,7 +28,7 @@ struct HostOptions {
 
 const VerbText kHostText = {
     .name = "host",
-    .group = kForLoggers,
+    .group = kForSending,
     .description = "Log this machine: CPU, memory, disk, network, processes, every second",
     .examples =
         "Events of type SYS, subtypes cpu, memory, disk, network, processes; each second is\n"

@@ -12,7 +12,7 @@ namespace {
 
 const VerbText kInitText = {
     .name = "init",
-    .group = kForAdmins,
+    .group = kForCluster,
     .description = "Make the data directory of a new cluster's first node, offline",
     .examples =
         "What cannot be changed later is chosen here: the partitions. DIR must be empty or not\n"

@@ -16,7 +16,7 @@ namespace {
 
 const VerbText kKeyText = {
     .name = "key",
-    .group = kForAdmins,
+    .group = kForCollectors,
     .description = "Create, list, and revoke write keys of tenants",
     .examples =
         "A write key lets its holder send events of one tenant to collectors, and nothing else, "

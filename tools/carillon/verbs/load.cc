@@ -37,7 +37,7 @@ constexpr std::size_t kMaxLocked = 256;
 
 const VerbText kLoadText = {
     .name = "load",
-    .group = kForLoggers,
+    .group = kForSending,
     .description = "Load events from JSON, tables (CSV), and logs",
     .examples =
         "Events are stored as they came; time, type, and subtype are only looked at, to file "

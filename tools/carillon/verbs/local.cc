@@ -36,7 +36,7 @@ constexpr std::uint64_t kMaxLocalDcs = 4;
 
 const VerbText kLocalText = {
     .name = "local",
-    .group = kForAdmins,
+    .group = kForCluster,
     .description = "Run a cluster of several nodes on this machine, until Ctrl-C",
     .examples =
         "Starts carillond N times on loopback, joins the nodes to one ring, and says how to reach\n"

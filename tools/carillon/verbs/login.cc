@@ -15,7 +15,7 @@ namespace {
 
 const VerbText kLoginText = {
     .name = "login",
-    .group = kForAdmins,
+    .group = kForAccess,
     .description = "Log in and save a token for later commands",
     .examples =
         "Asks for the password and creates a token. Saves the token, --endpoint, and --certs in\n"
@@ -28,7 +28,7 @@ const VerbText kLoginText = {
 
 const VerbText kLogoutText = {
     .name = "logout",
-    .group = kForAdmins,
+    .group = kForAccess,
     .description = "Revoke the saved token and remove the profile",
     .examples = "  carillon logout",
 };

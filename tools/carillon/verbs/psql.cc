@@ -27,7 +27,7 @@ struct PsqlOptions {
 
 const VerbText kPsqlText = {
     .name = "psql",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Query events in full SQL through a private PostgreSQL server",
     .examples =
         "Each event type is a table, and the table events has all types. \\d lists the tables.\n"

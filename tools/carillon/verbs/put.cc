@@ -18,7 +18,7 @@ struct PutOptions {
 
 const VerbText kPutText = {
     .name = "put",
-    .group = kForLoggers,
+    .group = kForSending,
     .description = "Store one chunk from a file",
     .examples =
         "Stores the bytes as they are; a chunk is found by range reads once it is committed.\n\n"

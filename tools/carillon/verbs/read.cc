@@ -27,7 +27,7 @@ struct ReadOptions {
 
 const VerbText kReadText = {
     .name = "read",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Print the events of a range, one JSON object a line",
     .examples =
         "Events come second by second, as they were stored. A chunk that cannot be read is\n"

@@ -11,7 +11,7 @@ namespace {
 
 const VerbText kRiakText = {
     .name = "riak",
-    .group = kForLoggers,
+    .group = kForSending,
     .description = "Serve programs that keep their events in Riak",
     .examples =
         "Runs a gateway for Riak's Protocol Buffers and HTTP clients until Ctrl-C. Run it on\n"

@@ -6,8 +6,8 @@ namespace {
 
 const VerbText kRingText = {
     .name = "ring",
-    .group = kForAdmins,
-    .description = "Look at the ring and change it: members, partitions, moves",
+    .group = kForCluster,
+    .description = "Show and change the ring: members, partitions, moves",
     .examples =
         "Changes are staged, planned, and committed; nothing moves before the commit, and the\n"
         "commit does exactly what the plan showed.\n\n"

@@ -65,13 +65,13 @@ constexpr StageText kStages[] = {
     {Kind::kJoin, "Stage: a joining member becomes one that owns partitions", "NODE", nullptr,
      "A new node stages this itself; after `ring clear` it can be staged again.\n\n"
      "  carillon ring join node4"},
-    {Kind::kLeave, "Stage: a member gives up all it owns, and goes", "NODE", nullptr,
+    {Kind::kLeave, "Stage: a member hands over its partitions, and leaves", "NODE", nullptr,
      "  carillon ring leave node2"},
     {Kind::kReplace, "Stage: a joining member takes the place of another", "OLD", "NEW",
      "  carillon ring replace node2 node5"},
-    {Kind::kRemove, "Stage: a member that is dead for good goes", "NODE", nullptr,
-     "Its partitions are copied from their other homes. One that is joining, or leaving and owns\n"
-     "nothing any more, goes at once: nothing is staged.\n\n"
+    {Kind::kRemove, "Stage: a permanently dead member is removed", "NODE", nullptr,
+     "Its partitions are copied from the other replicas. A member that is joining, or leaving\n"
+     "without partitions, is removed at once: nothing is staged.\n\n"
      "  carillon ring remove node2"},
     {Kind::kWeight, "Stage: a member's share of the partitions; 100 is usual", "NODE", "WEIGHT",
      "  carillon ring weight node2 200"},
@@ -179,17 +179,19 @@ void AddRingChanges(Command* ring, Session* session) {
   AddPlain(ring, session,
            {"pause", "", "Start no more moves; those under way go on", "  carillon ring pause"},
            "paused", [](ClusterAdmin* admin) { return admin->Pause(true); });
-  AddPlain(ring, session, {"resume", "", "Go on with the moves", "  carillon ring resume"},
+  AddPlain(ring, session, {"resume", "", "Resume the moves", "  carillon ring resume"},
            "moves go on", [](ClusterAdmin* admin) { return admin->Pause(false); });
   AddPlain(ring, session,
            {"abort", "", "Leave partitions where they are, as far as that is still possible",
-            "Partitions whose new homes are read already finish.\n\n  carillon ring abort"},
+            "Partitions whose new replicas already serve reads finish their moves.\n\n  carillon "
+            "ring abort"},
            "aborted", [](ClusterAdmin* admin) { return admin->AbortMoves(); });
   auto node = std::make_shared<std::string>();
-  Command repair = ring->AddVerb({"repair", "", "Have members pull now what they lack",
-                                  "Otherwise each compares with the other homes once a minute.\n\n"
-                                  "  carillon ring repair\n"
-                                  "  carillon ring repair --node node2"});
+  Command repair =
+      ring->AddVerb({"repair", "", "Make members copy missing data from other replicas now",
+                     "Otherwise each member compares with the other replicas once a minute.\n\n"
+                     "  carillon ring repair\n"
+                     "  carillon ring repair --node node2"});
   repair.Value("--node", node.get(), "only this member", Names::kMembers);
   repair.OnRun([=] { return RunRepair(session, *node); });
 }

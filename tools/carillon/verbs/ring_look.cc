@@ -116,7 +116,7 @@ Outcome RunHistory(Session* session, std::uint64_t count) {
 void AddStatus(Command* ring, Session* session) {
   auto options = std::make_shared<StatusOptions>();
   Command verb = ring->AddVerb(
-      {"status", "", "Show the ring: members, shares, what is wrong",
+      {"status", "", "Show the ring: members, shares, and problems",
        "On a terminal with a picture: a letter a partition, of the member that is its primary,\n"
        "small while it moves. Exit code 3: there are problems, each with the next command.\n\n"
        "  carillon ring status\n"
@@ -135,7 +135,7 @@ void AddRingLooks(Command* ring, Session* session) {
 
   auto watch = std::make_shared<bool>(false);
   Command transfers =
-      ring->AddVerb({"transfers", "", "Show what every member pulls now",
+      ring->AddVerb({"transfers", "", "Show the running transfers, and the data left to copy",
                      "Asks every member. Exit code 3: one of them did not answer.\n\n"
                      "  carillon ring transfers --watch"});
   transfers.Flag("--watch", watch.get(), "again every second, until Ctrl-C");

@@ -13,7 +13,7 @@ namespace {
 
 const VerbText kSecondsText = {
     .name = "seconds",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "List the seconds of a range and what they hold",
     .examples =
         "sealed: every writer of the dc has sealed the second. Only late events may still be\n"

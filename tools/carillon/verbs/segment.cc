@@ -14,7 +14,7 @@ namespace {
 const VerbText kSegmentText = {
     .name = "segment",
     .group = kForAdmins,
-    .description = "Look into segment files; accept that some are lost",
+    .description = "Inspect segment files, and accept the loss of some",
     .examples =
         "  carillon segment dump /var/lib/carillon/segments/0000000000000001.seg\n"
         "  carillon segment losses /var/lib/carillon\n"

@@ -32,7 +32,7 @@ struct SqlOptions {
 
 const VerbText kSqlText = {
     .name = "sql",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Run a SQL query on the nodes",
     .examples =
         "FROM names a bucket, a view, or an event type.\n"

@@ -34,7 +34,7 @@ struct TailOptions {
 
 const VerbText kTailText = {
     .name = "tail",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Print events as they are committed, until Ctrl-C",
     .examples =
         "Prints the stored events from now, or from --from, and then each event that is added.\n"

@@ -17,7 +17,7 @@ constexpr std::size_t kMaxFileBytes = std::size_t{16} << 20;
 
 const VerbText kTenantText = {
     .name = "tenant",
-    .group = kForAdmins,
+    .group = kForCollectors,
     .description = "Create, show, change, and remove tenants of the collectors",
     .examples =
         "A tenant's FILE is TOML: quota, streams, rules, enrich, and so on, as it would stand in\n"

@@ -17,7 +17,7 @@ constexpr char kClearScreen[] = "\033[H\033[2J";
 
 const VerbText kTopText = {
     .name = "top",
-    .group = kForAdmins,
+    .group = kForCluster,
     .description = "Show the cluster's load, its busiest clients, and slow requests",
     .examples =
         "On a terminal, refreshes every second until q or Ctrl-C; otherwise prints once. The\n"

@@ -19,7 +19,7 @@ struct TypesOptions {
 
 const VerbText kTypesText = {
     .name = "types",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "List the event types in a range, or the fields of one type",
     .examples =
         "Fields are taken from the newest events, and named as in carillon sql.\n\n"

@@ -18,7 +18,7 @@ namespace {
 
 const VerbText kUserText = {
     .name = "user",
-    .group = kForAdmins,
+    .group = kForAccess,
     .description = "Manage users, their rights, and tokens for programs",
     .examples =
         "The first user becomes an admin of everything. From then on every request to the\n"

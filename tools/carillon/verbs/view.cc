@@ -17,7 +17,7 @@ namespace {
 
 const VerbText kViewText = {
     .name = "view",
-    .group = kForDashboards,
+    .group = kForReading,
     .description = "Manage views, which store the result of a GROUP BY query",
     .examples =
         "Query a view like a bucket, with its name after FROM. Rows of completed hours are\n"
