@@ -66,7 +66,7 @@ class WordsTest(support.NodeTest):
                             ("read --since -1h --until now", "read --from -1h --to now")):
             self.assertEqual(self.assert_done(node.cli(*common.split())).stdout,
                              self.assert_done(node.cli(*own.split())).stdout)
-        rows = node.cli("query", "--as", "csv", "SELECT count(*) AS n FROM events")
+        rows = node.cli("query", "--all", "--as", "csv", "SELECT count(*) AS n FROM events")
         self.assertEqual(self.assert_done(rows).stdout.split(), [b"n", b"1"])
         self.assert_done(node.cli("tenant", "create", "status"))
         self.assert_done(node.cli("key", "list", "status"))

@@ -1,0 +1,131 @@
+"""A script can repeat every step, and the nodes' logs record what happened to the cluster."""
+
+import json
+import os
+
+from harness import support
+
+DONE, FAILED, USAGE, PARTIAL = 0, 1, 2, 3
+VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM events GROUP BY t"
+ALERT = "SELECT count(*) AS n FROM events WHERE time > '-5m' HAVING count(*) > 9"
+
+
+class IfNotExistsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+
+    def create(self, *command, code=DONE):
+        """Returns the standard output."""
+        return self.assert_done(self.node.cli(*command, "--if-not-exists"), code).stdout
+
+    def assert_created_once(self, *command):
+        self.assertNotEqual(self.create(*command), b"", command)
+        self.assertEqual(self.create(*command), b"", command)
+
+    def test_a_named_object_is_created_once(self):
+        certs = ("--dir", os.path.join(self.root, "certs"))
+        for command in (("bucket", "create", "archive"), ("tenant", "create", "shop"),
+                        ("view", "create", "minutes", VIEW), ("alert", "create", "busy", ALERT),
+                        ("hook", "create", "alarm", f"http://{support.free_address()}/"),
+                        ("group", "create", "billing"), ("certs", "init", *certs),
+                        ("certs", "node", "n1", "--host", "localhost", *certs),
+                        ("certs", "user", "ann", *certs)):
+            self.assert_created_once(*command)
+            self.assert_done(self.node.cli(*command), FAILED)
+
+    def test_a_key_is_identified_by_its_label_until_it_is_revoked(self):
+        self.create("tenant", "create", "shop")
+        self.assert_created_once("key", "create", "shop", "--label", "web")
+        self.assert_created_once("key", "create", "shop", "--label", "app")
+        keys = json.loads(self.assert_done(self.node.cli("key", "list", "--format", "json")).stdout)
+        self.assertEqual(sorted(key["label"] for key in keys), ["app", "web"])
+        self.assert_done(self.node.cli("key", "revoke", keys[0]["id"]))
+        self.assert_created_once("key", "create", "shop", "--label", keys[0]["label"])
+
+    def test_a_user_and_a_token_are_created_once(self):
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("a long enough password\n")
+        create_ann = ("user", "create", "ann", "--password-file", password)
+        self.assertNotEqual(self.create(*create_ann), b"")
+        os.environ["CARILLON_PASSWORD_FILE"] = password
+        self.addCleanup(os.environ.pop, "CARILLON_PASSWORD_FILE")
+        self.assertEqual(self.create("--user", "ann", *create_ann), b"")
+        for note in ("web", "app"):
+            self.assert_created_once("--user", "ann", "user", "token", "ann", "--note", note)
+
+    def test_other_failures_remain(self):
+        self.create("view", "create", "events", VIEW, code=FAILED)  # the name of a bucket
+        self.create("key", "create", "nobody", code=FAILED)
+        for tenant in ("shop", "blog"):
+            self.create("tenant", "create", tenant)
+        self.assert_created_once("key", "create", "shop", "--sha256", "ab" * 32)
+        self.create("key", "create", "blog", "--sha256", "ab" * 32, code=FAILED)
+
+
+class RingTest(support.NodeTest):
+    def ring(self, node, *words, code=DONE):
+        return self.assert_done(node.cli("ring", *words), code)
+
+    def members(self, node):
+        return json.loads(self.ring(node, "members", "--format", "json").stdout)
+
+    def await_log(self, node, text):
+        self.wait_until(lambda: text in node.log(), node.log)
+
+    def test_resize_grows_and_shrinks_the_ring_and_can_be_repeated(self):
+        nodes = []
+        for _ in range(4):
+            self.add_member(nodes)
+        first = nodes[0]
+        self.ring(first, "resize", "0", code=USAGE)
+        self.assertIn(b"1 more node", self.ring(first, "resize", "5", "--for", "1s",
+                                                code=PARTIAL).stderr)
+        self.assertIn(b"is staged", self.ring(first, "resize", "3", code=FAILED).stderr)
+        self.assertIn(b"committed", self.ring(first, "resize", "4").stdout)
+        self.ring(first, "status")
+        for again in (("4",), ("3", "--grow-only")):
+            self.assertNotIn(b"committed", self.ring(first, "resize", *again).stdout)
+        self.assertIn(b"add --yes", self.ring(first, "resize", "3", code=FAILED).stderr)
+        self.assertEqual(len(self.members(first)), 4)
+        self.ring(first, "resize", "3", "--yes")
+        self.assertEqual(len(self.members(first)), 3)
+
+        self.await_log(first, "has left the cluster")
+        self.wait_until(lambda: first.log().count("all moves have ended") == 2, first.log)
+        self.assertEqual(first.log().count("has joined"), 3, first.log())
+        self.assertEqual(first.log().count(" committed (version"), 2, first.log())
+
+    def test_wait_ends_with_the_moves_and_transfers_has_the_bytes_left(self):
+        nodes = []
+        self.add_member(nodes)
+        first = nodes[0]
+        self.assert_done(first.cli("load", "--time", "now", "-", stdin=b'{"type":"WEB"}\n'))
+        self.add_member(nodes)
+        self.ring(first, "pause")
+        self.ring(first, "plan")
+        self.ring(first, "commit", "--yes")
+        self.assertIn(b"paused", self.ring(first, "wait", "--for", "1s", code=PARTIAL).stderr)
+
+        def bytes_left():
+            transfers = self.ring(first, "transfers", "--format", "json")
+            return json.loads(transfers.stdout)["bytes_left"]
+
+        self.wait_until(bytes_left, "bytes to copy")
+        self.assertIn(b" to copy", self.ring(first, "transfers").stdout)
+        self.ring(first, "resume")
+        self.ring(first, "wait")
+        self.assertEqual(bytes_left(), 0)
+
+    def test_a_dead_member_and_its_consequences_are_logged_once(self):
+        first, second = self.start_ring(2)
+        second.kill()
+        self.await_log(first, " is dead")
+        self.await_log(first, "problem no_majority")
+        self.assertEqual(first.log().count(" is dead"), 1, first.log())
+        self.assertEqual(first.log().count("problem no_majority"), 1, first.log())
+
+
+if __name__ == "__main__":
+    support.main()
