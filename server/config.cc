@@ -31,6 +31,10 @@ const Key kKeys[] = {
      "Hosts that hooks and alerts may call besides this machine, each as HOST or HOST:PORT. Give\n"
      "# all nodes the same list.",
      &ServerConfig::allowed_hosts},
+    {"receiver_credentials",
+     "Files with the token or the password of a receiver of hooks and alerts, each as\n"
+     "# SCHEME://HOST:PORT=FILE.",
+     &ServerConfig::receiver_credentials},
     {"name",
      "Name of this node, for people; letters, digits, '_', '.', '-'. Read when a cluster is\n"
      "# founded or joined.",
@@ -138,7 +142,7 @@ Status Validate(const ServerConfig& config) {
     return InvalidArgument("partitions = {}: want a power of two", config.partitions);
   }
   RETURN_IF_ERROR(ParseLogLevel(config.log_level).status());
-  RETURN_IF_ERROR(AllowedHosts::Parse(config.allowed_hosts).status());
+  RETURN_IF_ERROR(AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials).status());
   ASSIGN_OR_RETURN(const TlsMode tls, ParseTlsMode(config.tls));
   const bool is_encrypted = !config.certs.empty() && tls == TlsMode::kRequire;
   for (const std::string& address : {config.listen, config.http}) {

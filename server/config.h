@@ -17,6 +17,7 @@ struct ServerConfig {
   std::string http = "127.0.0.1:7481";  // empty: no HTTP
   std::vector<std::string> http_names;  // in lower case
   std::vector<std::string> allowed_hosts;
+  std::vector<std::string> receiver_credentials;
   std::string name = "node1";
   std::string join;       // HOST:PORT of any member, for a new node; empty: found a cluster
   std::string advertise;  // HOST:PORT at which others reach this node; empty: as it listens

@@ -308,7 +308,7 @@ StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, cons
 // Requires: `config` is valid.
 FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCore* core,
                                            QueryService* queries) {
-  return {.allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts),
+  return {.allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials),
           .run_query = AwaitedQueries(queries),
           .may_read = [core](const std::string& owner, const std::string& bucket) {
             return CheckAlertOwner(core->node()->state()->users, owner, bucket);
@@ -323,7 +323,7 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .gate = core->gate(),
           .take_batches = std::bind_front(&GroupService::Take, groups),
           .run_query = AwaitedQueries(queries),
-          .allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts)};
+          .allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials)};
 }
 
 Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {

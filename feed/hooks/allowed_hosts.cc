@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/loopback.h"
+#include "base/text/base64.h"
 
 namespace carillon {
 namespace {
@@ -64,14 +65,40 @@ StatusOr<UrlOrigin> ParseUrlOrigin(std::string_view url) {
   return *std::move(origin);
 }
 
-StatusOr<AllowedHosts> AllowedHosts::Parse(const std::vector<std::string>& entries) {
+StatusOr<AllowedHosts> AllowedHosts::Parse(const std::vector<std::string>& entries,
+                                           const std::vector<std::string>& credentials) {
   AllowedHosts hosts;
   for (const std::string& entry : entries) {
     std::optional<UrlOrigin> origin = ParseHostAndPort(entry);
     if (!origin) return InvalidArgument("allowed_hosts: '{}' is not HOST or HOST:PORT", entry);
     hosts.entries_.push_back(*std::move(origin));
   }
+  for (const std::string& entry : credentials) {
+    const std::size_t equals = entry.find('=');
+    const std::string url = entry.substr(0, equals);
+    const StatusOr<UrlOrigin> origin = ParseUrlOrigin(url);
+    const bool has_path = std::ranges::count(url, '/') > 2;
+    if (!origin.ok() || has_path || equals >= entry.size() - 1) {
+      return InvalidArgument("receiver_credentials: '{}' is not SCHEME://HOST:PORT=FILE", entry);
+    }
+    hosts.credentials_files_[origin->ToString()] = entry.substr(equals + 1);
+  }
   return hosts;
+}
+
+std::string AllowedHosts::CredentialsFileOf(std::string_view url) const {
+  const StatusOr<UrlOrigin> origin = ParseUrlOrigin(url);
+  if (!origin.ok()) return {};
+  const auto found = credentials_files_.find(origin->ToString());
+  return found == credentials_files_.end() ? std::string() : found->second;
+}
+
+StatusOr<std::string> AuthorizationOfCredentials(std::string_view content) {
+  constexpr std::string_view kBearer = "Bearer ";
+  const std::string_view line = content.substr(0, content.find_first_of("\r\n"));
+  if (line.starts_with(kBearer) && line.size() > kBearer.size()) return std::string(line);
+  if (line.find(':') != std::string_view::npos) return "Basic " + ToBase64(line);
+  return InvalidArgument("expected 'Bearer TOKEN' or 'USER:PASSWORD' in the first line");
 }
 
 Status AllowedHosts::Check(std::string_view url) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,13 +32,22 @@ class AllowedHosts {
  public:
   AllowedHosts() = default;
   // Each entry is HOST, for all ports, or HOST:PORT. INVALID_ARGUMENT names one that is neither.
-  static StatusOr<AllowedHosts> Parse(const std::vector<std::string>& entries);
+  // `credentials` is the key `receiver_credentials`: each entry is URL=FILE.
+  static StatusOr<AllowedHosts> Parse(const std::vector<std::string>& entries,
+                                      const std::vector<std::string>& credentials = {});
 
   // INVALID_ARGUMENT: as ParseUrlOrigin, or the host is not allowed.
   Status Check(std::string_view url) const;
+  // The file with the credentials for the scheme, host, and port of `url`; empty: there is none.
+  std::string CredentialsFileOf(std::string_view url) const;
 
  private:
-  std::vector<UrlOrigin> entries_;  // port 0: any
+  std::vector<UrlOrigin> entries_;                        // port 0: any
+  std::map<std::string, std::string> credentials_files_;  // by UrlOrigin::ToString
 };
+
+// The value of the header Authorization for a credentials file, whose first line is "Bearer TOKEN"
+// or "USER:PASSWORD". INVALID_ARGUMENT, which does not quote the file: the line is neither.
+StatusOr<std::string> AuthorizationOfCredentials(std::string_view content);
 
 }  // namespace carillon

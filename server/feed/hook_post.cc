@@ -4,6 +4,7 @@
 
 #include "net/http/curl_request.h"
 #include "query/values/value.h"
+#include "storage/file_system.h"
 
 namespace carillon {
 namespace {
@@ -55,11 +56,23 @@ std::string DescribeResponse(const CurlResponse& response) {
   return fmt::format("HTTP {}: {}", response.status, Shortened(response.body));
 }
 
+// The file is read for each request, so a new token needs no restart.
+StatusOr<std::string> ReadAuthorization(const std::string& file) {
+  constexpr std::size_t kMaxBytes = std::size_t{16} << 10;
+  ASSIGN_OR_RETURN(const Bytes content, ReadWholeFile(MachineFileSystem(), file, kMaxBytes));
+  return AuthorizationOfCredentials(content);
+}
+
 // The one place where a node calls a URL of a definition. Errors: as of AllowedHosts::Check.
 StatusOr<CurlResponse> PostIfAllowed(const AllowedHosts& allowed, const std::string& url,
-                                     const std::vector<std::string>& header_lines, ByteSpan body,
+                                     std::vector<std::string> header_lines, ByteSpan body,
                                      Duration timeout) {
   RETURN_IF_ERROR(allowed.Check(url));
+  if (const std::string file = allowed.CredentialsFileOf(url); !file.empty()) {
+    const StatusOr<std::string> authorization = ReadAuthorization(file);
+    RETURN_IF_ERROR(Annotate(authorization.status(), "cannot read the receiver's credentials"));
+    header_lines.push_back("Authorization: " + *authorization);
+  }
   return CurlClient().Call({.url = url,
                             .method = "POST",
                             .body = body,
