@@ -31,6 +31,8 @@ struct QueryCaller {
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
   // No earlier second is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
+  // The query runs as of the end of the second before this one; nullopt: as of now.
+  std::optional<std::uint64_t> as_of = {};
 };
 
 struct QueryRows {

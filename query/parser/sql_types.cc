@@ -184,7 +184,15 @@ StatusOr<Value> ExpressionReader::TimeOfConstant(const Value& constant) const {
   const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(options_.now_us, 0));
   const StatusOr<Epoch> moment = ParseMoment("time", text, Epoch(now / kSecondUs));
   if (!moment.ok() || NumberOf(text)) return InvalidArgument("'{}' is not a valid time", text);
-  return Value::Time(static_cast<std::int64_t>(moment->value()) * kSecondUs);
+  // An alert runs as of the last microsecond of a second. Its '-1m' keeps that fraction, so that
+  // the ranges of consecutive evaluations do not overlap.
+  constexpr std::int64_t kLastUs = kSecondUs - 1;
+  const bool keeps_fraction =
+      options_.now_us % kSecondUs == kLastUs &&
+      ParseMoment("time", text, Epoch(now / kSecondUs + 1)).value_or(Epoch(0)).value() ==
+          moment->value() + 1;
+  return Value::Time(static_cast<std::int64_t>(moment->value()) * kSecondUs +
+                     (keeps_fraction ? kLastUs : 0));
 }
 
 Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type) const {

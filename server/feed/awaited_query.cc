@@ -23,7 +23,8 @@ StatusOr<QueryRows> AwaitQuery(QueryService* queries, const std::string& sql,
        .allow_partial = caller.allows_partial,
        .may_read = caller.may_read,
        .checked_fields = caller.checked_fields,
-       .since = caller.since},
+       .since = caller.since,
+       .as_of = caller.as_of},
       {}, [promise](StatusOr<QueryAnswer> one) { promise->set_value(std::move(one)); });
   const Clock& clock = *queries->parts().clock;
   const Instant deadline = clock.Now() + kLongestQuery;

@@ -54,6 +54,16 @@ struct QueryRequest {
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
   // No earlier second is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
+  // now() is the last microsecond before this second, and a range of time that is open towards the
+  // future ends there.
+  std::optional<std::uint64_t> as_of = {};
+
+  // The query's now(), in microseconds, if it begins at `began`.
+  std::int64_t NowMicros(WallTime began) const {
+    using std::chrono::microseconds;
+    if (as_of) return microseconds(std::chrono::seconds(*as_of)).count() - 1;
+    return std::chrono::floor<microseconds>(began.time_since_epoch()).count();
+  }
 };
 
 struct QueryProgress {

@@ -24,7 +24,7 @@ QueryRun::QueryRun(const NodeContext& parts, QueryRequest request, CancelFlag ca
     : parts_(parts),
       limits_(LimitsOfQuery(parts.limits, [cancelled] { return cancelled->load(); })),
       began_(parts.clock->WallNow()),
-      now_us_(std::chrono::floor<std::chrono::microseconds>(began_.time_since_epoch()).count()),
+      now_us_(request.NowMicros(began_)),
       request_(std::move(request)),
       cancelled_(std::move(cancelled)),
       progress_(std::move(progress)) {}

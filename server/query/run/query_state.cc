@@ -25,6 +25,10 @@ EpochRange QueryState::SecondsToRead() const {
   EpochRange all = sql::SecondsOf(source->times);
   all.limit = std::min(all.limit, Epoch(now + kDaySeconds));
   all.first = std::max(all.first, Epoch(request->since.value_or(0)));
+  const bool is_open = source->times.has_first() && source->times.limit == sql::TimeRange().limit;
+  if (request->as_of && is_open && source->view.empty() && all.first < Epoch(*request->as_of)) {
+    all.limit = Epoch(*request->as_of);
+  }
   return all;
 }
 

@@ -21,9 +21,7 @@ class StagedRun {
         cancelled_(std::move(cancelled)),
         progress_(progress) {
     parts_.limits = LimitsOfQuery(parts_.limits, [flag = cancelled_] { return flag->load(); });
-    options_.now_us =
-        std::chrono::floor<std::chrono::microseconds>(parts_.clock->WallNow().time_since_epoch())
-            .count();
+    options_.now_us = request.NowMicros(parts_.clock->WallNow());
     options_.parameters = request.parameters;
     options_.views = &views_;
   }
