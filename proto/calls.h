@@ -75,6 +75,7 @@
   ROW(ListAlerts,          "alerts",               kLogin,     kPlain)   \
   ROW(GetAlert,            "alert",                kReadSome,  kPlain)   \
   ROW(TestAlert,           "test_alert",           kReadSome,  kPlain)   \
+  ROW(MuteAlert,           "mute_alert",           kAdminSome, kAudited) \
   ROW(RemoveAlert,         "delete_alert",         kAdminSome, kAudited) \
   ROW(SaveItem,            "put_saved_item",       kReadSome,  kAudited) \
   ROW(ListSavedItems,      "saved_items",          kLogin,     kPlain)   \

@@ -31,6 +31,7 @@
 #include "server/feed/awaited_query.h"
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
+#include "server/feed/hook_post.h"
 #include "server/http/http_server.h"
 #include "server/local/node_runtime.h"
 #include "server/members/cluster_log.h"
@@ -318,12 +319,15 @@ FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCor
 CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* core,
                                      const Runtime& runtime, QueryService* queries,
                                      GroupService* groups) {
+  const AllowedHosts hosts =
+      *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials);
   return {.node = core->node(),
           .runtime = runtime,
           .gate = core->gate(),
           .take_batches = std::bind_front(&GroupService::Take, groups),
           .run_query = AwaitedQueries(queries),
-          .allowed_hosts = *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials)};
+          .allowed_hosts = hosts,
+          .post_alert = std::bind_front(PostAlert, hosts)};
 }
 
 Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {

@@ -1,5 +1,7 @@
 #include "feed/alerts/alert.h"
 
+#include <algorithm>
+
 #include "base/model/chunk_key.h"
 #include "base/text/json_writer.h"
 #include "feed/alerts/json_fields.h"
@@ -26,9 +28,16 @@ std::string Alert::RecordCell() const {
   return fmt::format("alert-{:x}", id);
 }
 
+std::vector<std::string> Alert::Urls() const {
+  std::vector<std::string> urls = more_urls;
+  if (!url.empty()) urls.insert(urls.begin(), url);
+  return urls;
+}
+
 Status Validate(const Alert& alert) {
   constexpr std::uint64_t kShortestInterval = 2;
   constexpr std::uint64_t kLongestTime = 86'400;
+  constexpr std::size_t kMaxUrls = 5;
   constexpr std::size_t kMaxSummaryBytes = 1024;
   constexpr std::size_t kMaxLinkBytes = 4096;
   constexpr std::size_t kMaxBytes = std::size_t{32} << 10;
@@ -40,10 +49,14 @@ Status Validate(const Alert& alert) {
   if (alert.every_seconds < kShortestInterval || alert.every_seconds > kLongestTime) {
     return InvalidArgument("an alert runs every {} to {} seconds", kShortestInterval, kLongestTime);
   }
-  if (alert.for_seconds > kLongestTime) {
+  if (std::max({alert.for_seconds, alert.delay_seconds, alert.resolve_after_seconds}) >
+      kLongestTime) {
     return InvalidArgument("an alert waits for at most {} seconds", kLongestTime);
   }
-  if (!alert.url.empty()) RETURN_IF_ERROR(ParseUrlOrigin(alert.url).status());
+  for (const std::string& url : alert.Urls()) RETURN_IF_ERROR(ParseUrlOrigin(url).status());
+  if (!alert.more_urls.empty() && (alert.url.empty() || alert.more_urls.size() >= kMaxUrls)) {
+    return InvalidArgument("an alert has one URL, and at most {} further ones", kMaxUrls - 1);
+  }
   if (alert.summary.size() > kMaxSummaryBytes) {
     return InvalidArgument("a summary can have at most {} bytes", kMaxSummaryBytes);
   }
@@ -54,7 +67,9 @@ Status Validate(const Alert& alert) {
     return InvalidArgument("a link begins with http://, https://, or #/, and has at most {} bytes",
                            kMaxLinkBytes);
   }
-  if (EncodeAlert(alert).size() > kMaxBytes) {
+  constexpr std::size_t kBytesOfNewMembers =
+      128;  // an alert of version 0.3 had 32 KiB without them
+  if (EncodeAlert(alert).size() > kMaxBytes + kBytesOfNewMembers) {
     return InvalidArgument("an alert's definition can have at most {} bytes", kMaxBytes);
   }
   return OkStatus();
@@ -72,7 +87,10 @@ std::string EncodeAlert(const Alert& alert) {
   for (const std::string& bucket : alert.buckets) json.Text(bucket);
   json.EndArray().Field("every_seconds", alert.every_seconds);
   json.Field("for_seconds", alert.for_seconds).Field("url", alert.url);
-  json.Field("format", ToString(alert.format)).Field("summary", alert.summary);
+  json.Field("delay_seconds", alert.delay_seconds).Field("muted_until", alert.muted_until);
+  json.Field("resolve_after_seconds", alert.resolve_after_seconds).Key("more_urls").BeginArray();
+  for (const std::string& url : alert.more_urls) json.Text(url);
+  json.EndArray().Field("format", ToString(alert.format)).Field("summary", alert.summary);
   json.Field("link", alert.link).Field("owner", alert.owner).Field("id", alert.id);
   return json.EndObject().Take() + "\n";
 }
@@ -86,11 +104,15 @@ StatusOr<Alert> DecodeAlert(std::string_view line) {
               .buckets = json.Texts("buckets"),
               .every_seconds = json.Number("every_seconds"),
               .for_seconds = json.Number("for_seconds"),
+              .delay_seconds = json.NumberOrZero("delay_seconds"),
+              .resolve_after_seconds = json.NumberOrZero("resolve_after_seconds"),
+              .muted_until = json.NumberOrZero("muted_until"),
               .url = json.Text("url"),
               .summary = json.Text("summary"),
               .link = json.Text("link"),
               .owner = json.Text("owner"),
               .id = json.Number("id")};
+  if (json.Has("more_urls")) alert.more_urls = json.Texts("more_urls");
   JsonFields source(object["anomalies"]);
   if (alert.sql.empty()) {
     alert.anomalies = AnomalySource{.bucket = source.Text("bucket"),

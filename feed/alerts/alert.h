@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,7 +47,12 @@ struct Alert {
   std::vector<std::string> buckets = {};  // all that it may read, sorted
   std::uint64_t every_seconds = 30;
   std::uint64_t for_seconds = 0;  // a row fires when it has been there for so long
-  std::string url = {};           // empty: nothing is sent
+  // Both are 0 in an alert that version 0.3 has stored.
+  std::uint64_t delay_seconds = 0;          // a round waits so long for the events of its range
+  std::uint64_t resolve_after_seconds = 0;  // a firing row ends when it has been gone for so long
+  std::uint64_t muted_until = 0;
+  std::string url = {};                     // empty: nothing is sent
+  std::vector<std::string> more_urls = {};  // further Alertmanagers
   AlertFormat format = AlertFormat::kWebhook;
   std::string summary = {};
   std::string link = {};
@@ -56,7 +62,13 @@ struct Alert {
 
   // The cell in the keys of its records and its history.
   std::string RecordCell() const;
+  // `url` and `more_urls`.
+  std::vector<std::string> Urls() const;
 };
+
+// Posts JSON to one URL of the alert. OK: the response was 2xx.
+using PostAlertFunction =
+    std::function<Status(const Alert& alert, const std::string& url, const std::string& body)>;
 
 // INVALID_ARGUMENT names what is wrong. It does not parse the SQL.
 Status Validate(const Alert& alert);

@@ -91,9 +91,9 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   }
   Lease round(services_.rounds);
   if (!round.Resize(1).ok()) return kWhileOthersRun;
-  const QueryCaller caller{.may_read = [this](const std::string& bucket, const std::string&) {
-    return MayRead(bucket);
-  }};
+  const QueryCaller caller{
+      .may_read = [this](const std::string& bucket, const std::string&) { return MayRead(bucket); },
+      .as_of = RangeEndOf(alert_, state_, now)};
   const StatusOr<AlertEvaluation> evaluation =
       was_read_ ? Evaluate(alert_, state_, now, services_.run_query, caller)
                 : Annotate(read, "cannot read the alert's state");
@@ -162,18 +162,46 @@ Status AlertSink::StoreHistory() {
   return OkStatus();
 }
 
-// People are told even if the history cannot be stored.
-void AlertSink::Deliver() {
-  Status trouble = Annotate(StoreHistory(), "cannot store the history");
-  if (const std::optional<std::string> body = NotificationOf(alert_, state_)) {
-    const Status sent = services_.post(alert_, *body);
+// Alertmanagers share their alerts, so one that accepts the message is enough.
+Status AlertSink::Notify() {
+  const std::optional<std::string> body = NotificationOf(alert_, state_);
+  if (!body) return OkStatus();
+  Status trouble;
+  for (const std::string& url : alert_.Urls()) {
+    const Status sent = services_.post(alert_, url, *body);
     if (sent.ok()) {
       for (AlertChange& change : state_.changes) change.is_sent = true;
     } else {
       trouble = Annotate(sent, "cannot notify");
     }
   }
-  state_.delivery_trouble = Message(trouble);
+  return trouble;
+}
+
+// People are told even if the history cannot be stored.
+void AlertSink::Deliver() {
+  const Status stored = Annotate(StoreHistory(), "cannot store the history");
+  const Status sent = Notify();
+  state_.delivery_trouble = Message(sent.ok() ? stored : sent);
+}
+
+// The stored state makes the next round of the alert's owner fail before it sends anything.
+Status AlertSink::Finish() {
+  constexpr int kMaxAttempts = 10;
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    RETURN_IF_ERROR(ReadState());
+    if (state_.instances.empty() && !HasNews(alert_, state_)) return OkStatus();
+    AlertState last = state_;
+    EndAllInstances(alert_, store_->NowSeconds(), &last);
+    // Only this call sends the changes.
+    AlertState fence = last;
+    fence.changes.clear();
+    if (!StoreState(fence)) continue;
+    state_ = std::move(last);
+    (void)StoreHistory();  // best effort: nobody could try again
+    return Notify();
+  }
+  return Aborted("its state keeps changing");
 }
 
 }  // namespace carillon

@@ -17,8 +17,7 @@ struct AlertServices {
   RunQuery run_query;
   // Whether the user `owner` may read the bucket now.
   std::function<Status(const std::string& owner, const std::string& bucket)> may_read;
-  // Posts JSON to the alert's URL. OK: the response was 2xx.
-  std::function<Status(const Alert& alert, const std::string& body)> post;
+  PostAlertFunction post;
   // Of the rounds that run at once; the others wait without a thread. Null: no limit.
   std::shared_ptr<Budget> rounds = {};
   std::uint64_t writer = 0;  // random for each process
@@ -37,6 +36,10 @@ class AlertSink final : public Sink {
 
   static FollowerSpec SpecOf(const Alert& alert);
 
+  // Resolves the rows of an alert whose definition is gone, on any node. Needs only `post` of the
+  // services. An error means that a receiver may not know.
+  Status Finish();
+
   StatusOr<std::uint64_t> Load(const Checkpoint& /*checkpoint*/) override { return 0; }
   StatusOr<Duration> Follow(const Turn& turn) override;
   std::optional<std::uint64_t> NoteIfDone(std::uint64_t /*hour*/) const override { return {}; }
@@ -49,6 +52,7 @@ class AlertSink final : public Sink {
   // False: another node has stored a state, which is to be read.
   bool StoreState(const AlertState& state);
   Status StoreHistory();
+  Status Notify();
   void Deliver();
 
   BucketStore* const store_;

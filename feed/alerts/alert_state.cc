@@ -1,7 +1,10 @@
 #include "feed/alerts/alert_state.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "feed/alerts/json_fields.h"
@@ -24,7 +27,42 @@ void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertIn
     instance->resolved_at = now;
   }
   const bool is_to_send = !alert.url.empty() && instance->fired_at != 0;
-  state->changes.push_back({.instance = *instance, .is_stored = false, .is_sent = !is_to_send});
+  AlertChange change{.instance = *instance, .is_stored = false, .is_sent = !is_to_send};
+  // Nobody hears of a row that comes and goes while the alert is muted.
+  const auto firing = std::ranges::find_if(state->changes, [&](const AlertChange& one) {
+    return !one.is_sent && one.instance.phase == AlertPhase::kFiring &&
+           one.instance.fired_at == instance->fired_at &&
+           one.instance.row.labels == instance->row.labels;
+  });
+  if (now < alert.muted_until && phase == AlertPhase::kResolved && firing != state->changes.end()) {
+    firing->is_sent = change.is_sent = true;
+  }
+  state->changes.push_back(std::move(change));
+}
+
+void EndInstance(const Alert& alert, std::uint64_t now, AlertInstance* instance,
+                 AlertState* state) {
+  const bool is_pending = instance->phase == AlertPhase::kPending;
+  EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, instance,
+             state);
+}
+
+// Of two rows of an alert on anomalies.
+bool AreOneIncident(const AlertRow& a, const AlertRow& b) {
+  constexpr double kSecondsBetweenStarts = 600;
+  return a.Label("measure") == b.Label("measure") && a.Label("kind") == b.Label("kind") &&
+         std::abs(a.Number("start") - b.Number("start")) <= kSecondsBetweenStarts;
+}
+
+// An incident is news when its first row fires, and when its last row is resolved.
+void MarkMinorChanges(std::size_t first, std::uint64_t now, AlertState* state) {
+  for (AlertChange& change : std::span(state->changes).subspan(first)) {
+    change.is_minor = !change.instance.is_failure() &&
+                      std::ranges::any_of(state->instances, [&](const AlertInstance& one) {
+                        return one.phase == AlertPhase::kFiring && one.fired_at < now &&
+                               AreOneIncident(one.row, change.instance.row);
+                      });
+  }
 }
 
 void ForgetOldChanges(std::vector<AlertChange>* changes) {
@@ -41,7 +79,8 @@ std::optional<AlertInstance> ReadInstance(simdjson::dom::element element) {
       .row = {.labels = json.TextsByName("labels"), .values = json.TextsByName("values")},
       .active_at = json.Number("active_at"),
       .fired_at = json.Number("fired_at"),
-      .resolved_at = json.Number("resolved_at")};
+      .resolved_at = json.Number("resolved_at"),
+      .last_seen_at = json.NumberOrZero("last_seen_at")};
   const auto* const phase = std::ranges::find(kPhaseNames, json.Get<std::string_view>("state"));
   if (!json.ok() || phase == std::end(kPhaseNames)) return std::nullopt;
   instance.phase = static_cast<AlertPhase>(phase - std::begin(kPhaseNames));
@@ -54,12 +93,28 @@ std::string_view ToString(AlertPhase phase) {
   return kPhaseNames[static_cast<std::size_t>(phase)];
 }
 
+std::string AlertRow::Label(const std::string& name) const {
+  const auto found = labels.find(name);
+  return found == labels.end() ? std::string() : found->second;
+}
+
+double AlertRow::Number(const std::string& name) const {
+  double number = 0;
+  if (const auto found = values.find(name); found != values.end()) {
+    const std::string& text = found->second;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+  }
+  return number;
+}
+
 std::uint64_t AlertInstance::changed_at() const {
   return std::max({active_at, fired_at, resolved_at});
 }
 
 void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
              AlertState* state) {
+  if (evaluation.trouble.empty()) state->read_until = RangeEndOf(alert, *state, now).value_or(0);
+  const std::size_t old_changes = state->changes.size();
   // The clock of another node may be behind, but no instance ends before it has begun.
   for (const AlertInstance& one : state->instances) now = std::max(now, one.changed_at());
   const bool has_gap = now > state->evaluated_at + LifetimeOfRound(alert);
@@ -74,10 +129,15 @@ void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_
     const auto row = std::ranges::find(rows, instance.row.labels, &AlertRow::labels);
     const bool is_pending = instance.phase == AlertPhase::kPending;
     const bool is_gone = row == rows.end() && evaluation.trouble.empty();
+    const bool lingers = is_gone && !is_pending && !instance.is_failure();
+    const std::uint64_t seen_at =
+        instance.last_seen_at != 0 ? instance.last_seen_at : std::min(state->evaluated_at, now);
+    const bool stays =
+        lingers && alert.resolve_after_seconds > 0 && now < seen_at + alert.resolve_after_seconds;
+    instance.last_seen_at = stays ? seen_at : 0;
     // Nobody knows whether a pending row was there while no round ran.
-    if (is_gone || (is_pending && has_gap)) {
-      EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, &instance,
-                 state);
+    if ((is_gone && !stays) || (is_pending && has_gap)) {
+      EndInstance(alert, now, &instance, state);
       continue;
     }
     if (row != rows.end()) {
@@ -101,14 +161,52 @@ void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_
   state->evaluated_at = now;
   state->trouble = evaluation.trouble;
   state->warnings = evaluation.warnings;
+  if (alert.anomalies && alert.resolve_after_seconds > 0) MarkMinorChanges(old_changes, now, state);
   ForgetOldChanges(&state->changes);
+}
+
+void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state) {
+  for (AlertInstance& instance : std::exchange(state->instances, {})) {
+    EndInstance(alert, std::max(now, instance.changed_at()), &instance, state);
+  }
+  state->evaluated_at = std::max(now, state->evaluated_at);
+  state->read_until = 0;
+}
+
+std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& state,
+                                        std::uint64_t now) {
+  // An alert that is further behind skips to the present.
+  constexpr std::uint64_t kMaxLagSeconds = 120;
+  constexpr std::uint64_t kMaxLagRounds = 20;
+  if (alert.delay_seconds == 0) return std::nullopt;
+  const std::uint64_t latest = now - std::min(now, alert.delay_seconds);
+  const std::uint64_t next = state.read_until + alert.every_seconds;
+  const std::uint64_t max_lag = std::min(kMaxLagSeconds, kMaxLagRounds * alert.every_seconds);
+  if (state.read_until == 0 || state.read_until > latest || next + max_lag < latest) return latest;
+  // A round that only repeats a notification comes early, and reads the same range again.
+  return next <= latest ? next : state.read_until;
+}
+
+bool HasNews(const Alert& alert, const AlertState& state) {
+  const bool is_over =
+      std::ranges::count(state.instances, AlertPhase::kFiring, &AlertInstance::phase) == 0;
+  const bool is_muted = state.evaluated_at < alert.muted_until;
+  return std::ranges::any_of(state.changes, [&](const AlertChange& one) {
+    return !one.is_sent && (is_over || (!is_muted && !one.is_minor));
+  });
 }
 
 std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state) {
   const bool is_well = state.trouble.empty() && state.delivery_trouble.empty() &&
-                       std::ranges::all_of(state.changes, IsDone);
-  return state.evaluated_at +
-         (is_well ? alert.every_seconds : std::min(alert.every_seconds, kRetrySeconds));
+                       std::ranges::all_of(state.changes, &AlertChange::is_stored) &&
+                       !HasNews(alert, state);
+  const std::uint64_t due_at =
+      state.evaluated_at +
+      (is_well ? alert.every_seconds : std::min(alert.every_seconds, kRetrySeconds));
+  if (alert.delay_seconds == 0 || state.read_until == 0 || !state.trouble.empty()) return due_at;
+  // An alert that is behind catches up with one round a second.
+  const std::uint64_t complete_at = state.read_until + alert.every_seconds + alert.delay_seconds;
+  return std::clamp(complete_at, state.evaluated_at + 1, due_at);
 }
 
 std::uint64_t LifetimeOfRound(const Alert& alert) {
@@ -127,17 +225,19 @@ void WriteInstance(const AlertInstance& instance, JsonWriter* json) {
 std::string EncodeAlertState(const AlertState& state) {
   JsonWriter json;
   json.BeginObject().Field("evaluated_at", state.evaluated_at).Field("trouble", state.trouble);
+  json.Field("read_until", state.read_until);
   json.Field("delivery_trouble", state.delivery_trouble).Key("warnings").BeginArray();
   for (const std::string& warning : state.warnings) json.Text(warning);
   json.EndArray().Key("instances").BeginArray();
   for (const AlertInstance& instance : state.instances) {
     WriteInstance(instance, &json.BeginObject());
-    json.EndObject();
+    json.Field("last_seen_at", instance.last_seen_at).EndObject();
   }
   json.EndArray().Key("changes").BeginArray();
   for (const AlertChange& change : state.changes) {
     WriteInstance(change.instance, &json.BeginObject());
-    json.Key("stored").Bool(change.is_stored).Key("sent").Bool(change.is_sent).EndObject();
+    json.Key("stored").Bool(change.is_stored).Key("sent").Bool(change.is_sent);
+    json.Key("minor").Bool(change.is_minor).EndObject();
   }
   return json.EndArray().EndObject().Take() + "\n";
 }
@@ -147,6 +247,7 @@ StatusOr<AlertState> DecodeAlertState(std::string_view line) {
   simdjson::dom::parser parser;
   JsonFields json(parser.parse(line));
   AlertState state{.evaluated_at = json.Number("evaluated_at"),
+                   .read_until = json.NumberOrZero("read_until"),
                    .trouble = json.Text("trouble"),
                    .warnings = json.Texts("warnings"),
                    .delivery_trouble = json.Text("delivery_trouble")};
@@ -161,7 +262,8 @@ StatusOr<AlertState> DecodeAlertState(std::string_view line) {
     JsonFields marks(element);
     state.changes.push_back({.instance = *std::move(instance),
                              .is_stored = marks.Get<bool>("stored"),
-                             .is_sent = marks.Get<bool>("sent")});
+                             .is_sent = marks.Get<bool>("sent"),
+                             .is_minor = marks.Has("minor") && marks.Get<bool>("minor")});
     if (!marks.ok()) return malformed;
   }
   if (!json.ok()) return malformed;

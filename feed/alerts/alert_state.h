@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,10 @@ struct AlertRow {
   AlertLabels labels;
   AlertLabels values = {};
   friend bool operator==(const AlertRow&, const AlertRow&) = default;
+
+  // Empty, and 0, if the row lacks it.
+  std::string Label(const std::string& name) const;
+  double Number(const std::string& name) const;
 };
 
 // The result of one round.
@@ -32,7 +37,7 @@ struct AlertEvaluation {
   std::vector<std::string> warnings = {};
 };
 
-//   (a row appears) --> pending --(for_seconds)--> firing --(the row is gone)--> resolved
+//   (a row appears) --> pending --(for_seconds)--> firing --(gone for a while)--> resolved
 //                          +--(the row is gone)--> cancelled
 enum class AlertPhase : std::uint8_t { kPending, kFiring, kResolved, kCancelled };
 std::string_view ToString(AlertPhase phase);
@@ -41,8 +46,9 @@ struct AlertInstance {
   AlertRow row;
   AlertPhase phase = AlertPhase::kPending;
   std::uint64_t active_at = 0;
-  std::uint64_t fired_at = 0;     // 0: it has not fired
-  std::uint64_t resolved_at = 0;  // also of one that is cancelled
+  std::uint64_t fired_at = 0;      // 0: it has not fired
+  std::uint64_t resolved_at = 0;   // also of one that is cancelled
+  std::uint64_t last_seen_at = 0;  // of a firing row that is gone; 0: the last result had it
   friend bool operator==(const AlertInstance&, const AlertInstance&) = default;
 
   // When it entered its phase.
@@ -58,11 +64,13 @@ struct AlertChange {
   AlertInstance instance;
   bool is_stored = false;  // in the history
   bool is_sent = false;    // or it is not to be sent
+  bool is_minor = false;   // part of an incident that fires: it waits for the next message
   friend bool operator==(const AlertChange&, const AlertChange&) = default;
 };
 
 struct AlertState {
   std::uint64_t evaluated_at = 0;
+  std::uint64_t read_until = 0;               // RangeEndOf the last round without trouble; 0: none
   std::vector<AlertInstance> instances = {};  // pending or firing
   // Oldest first: the last kRecentChanges, and those that are still to be stored or sent. Beyond
   // kMaxWaitingChanges the oldest are lost.
@@ -77,6 +85,16 @@ struct AlertState {
 // If the trouble lasts for 30 s, the alert's own failure fires.
 void Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
              AlertState* state);
+
+// Ends all instances, as when the alert is removed.
+void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state);
+
+// The second before which the range of a round at `now` ends; nullopt: the alert has no delay.
+// The ends are `every_seconds` apart, even if rounds are late or fail for a short time.
+std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& state,
+                                        std::uint64_t now);
+// Whether a change that is not sent yet calls for a message.
+bool HasNews(const Alert& alert, const AlertState& state);
 
 // When the next round is due. After trouble it comes within 30 s.
 std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state);

@@ -24,6 +24,9 @@ class JsonFields {
   }
   std::string Text(const char* name) { return std::string(Get<std::string_view>(name)); }
   std::uint64_t Number(const char* name) { return Get<std::uint64_t>(name); }
+  // For members that earlier versions did not write.
+  bool Has(const char* name) const { return object_[name].error() == simdjson::SUCCESS; }
+  std::uint64_t NumberOrZero(const char* name) { return Has(name) ? Number(name) : 0; }
 
   std::vector<simdjson::dom::element> Elements(const char* name) {
     std::vector<simdjson::dom::element> elements;

@@ -1,7 +1,7 @@
 #include "feed/alerts/notification.h"
 
 #include <algorithm>
-#include <charconv>
+#include <cmath>
 
 #include <re2/re2.h>
 
@@ -46,6 +46,7 @@ void WriteForAlertmanager(const Alert& alert, const AlertInstance& instance, std
 }
 
 std::optional<std::string> AlertmanagerBody(const Alert& alert, const AlertState& state) {
+  if (state.evaluated_at < alert.muted_until && !HasNews(alert, state)) return std::nullopt;
   // Alertmanager knows an alert by its labels, so only the newest news of each is sent.
   std::map<AlertLabels, const AlertInstance*> newest;
   for (const AlertChange& change : state.changes) {
@@ -88,45 +89,52 @@ std::string QuotedForChat(std::string_view text) {
   return quoted + "`";
 }
 
-// Of a row of an alert on anomalies.
-std::string AnomalySentenceOf(const AlertRow& row) {
-  const auto member = [](const AlertLabels& members, const char* name) {
-    const auto found = members.find(name);
-    return found == members.end() ? std::string() : found->second;
-  };
-  const auto number = [&](const char* name) {
-    const std::string text = member(row.values, name);
-    double value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
-  };
-  const std::string series = member(row.labels, "series");
-  const std::string measure = member(row.labels, "measure");
-  const double level = number("level");
-  const double usual = number("usual");
+// Three digits, but all of those before the point.
+std::string RoundedForChat(double number) {
+  constexpr double kThreeDigits = 100;
+  return std::abs(number) >= kThreeDigits ? fmt::format("{:.0f}", number)
+                                          : fmt::format("{:.3g}", number);
+}
+
+std::string AnomalySentenceOf(const AnomalySource& source, const AlertRow& row) {
+  const std::string series = row.Label("series");
+  const std::string measure = row.Label("measure");
+  const double scale = measure == "errors" ? 100 : 1;
+  const std::string level = RoundedForChat(scale * row.Number("level"));
+  const std::string usual = RoundedForChat(scale * row.Number("usual"));
+  const std::string_view unit =
+      source.duration.ends_with("_ms") || source.duration == "ms" ? " ms" : "";
   const std::string levels =
-      measure == "errors" ? fmt::format("{:.3g}% errors, usually {:.3g}%", 100 * level, 100 * usual)
+      measure == "errors"  ? fmt::format("{}% errors, usually {}%", level, usual)
       : measure == "count" ? fmt::format("{} events a second, usually {}", level, usual)
-                           : fmt::format("a duration of {}, usually {}", level, usual);
+                           : fmt::format("{0} times as slow, {1}{3} instead of {2}{3}",
+                                         RoundedForChat(row.Number("level") / row.Number("usual")),
+                                         level, usual, unit);
   return fmt::format("{}: {}, since {}", series.empty() ? "all events" : QuotedForChat(series),
-                     levels, Rfc3339(static_cast<std::uint64_t>(number("start"))));
+                     levels, Rfc3339(static_cast<std::uint64_t>(row.Number("start"))));
 }
 
 std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
   std::string line = fmt::format("{} {}", alert.name, ToString(changed.phase));
   if (!alert.summary.empty() && !changed.is_failure()) line += ": " + alert.summary;
   if (alert.anomalies && !changed.is_failure())
-    return line + " (" + AnomalySentenceOf(changed.row) + ")";
-  for (const AlertLabels* const members : {&changed.row.labels, &changed.row.values}) {
-    for (const auto& [name, value] : *members) {
-      line += " " + QuotedForChat(fmt::format("{}={}", name, value));
-    }
+    return line + " (" + AnomalySentenceOf(*alert.anomalies, changed.row) + ")";
+  static const RE2 kFraction(R"(-?\d+\.\d+)");
+  for (const auto& [name, value] : changed.row.labels) {
+    line += " " + QuotedForChat(fmt::format("{}={}", name, value));
+  }
+  for (const auto& [name, value] : changed.row.values) {
+    const bool is_fraction = RE2::FullMatch(value, kFraction);
+    line +=
+        " " + QuotedForChat(fmt::format(
+                  "{}={}", name, is_fraction ? RoundedForChat(changed.row.Number(name)) : value));
   }
   return line;
 }
 
 std::optional<std::string> WebhookBody(const Alert& alert, const AlertState& state) {
   constexpr std::size_t kMaxLines = 10;
+  if (!HasNews(alert, state)) return std::nullopt;
   JsonWriter json;
   json.BeginObject().Field("alert", alert.name).Field("summary", alert.summary);
   json.Field("link", alert.link).Key("changes").BeginArray();
@@ -137,9 +145,14 @@ std::optional<std::string> WebhookBody(const Alert& alert, const AlertState& sta
     json.BeginObject().Field("id", IdOfChange(alert, change.instance));
     WriteInstance(change.instance, &json);
     json.EndObject();
+    // A row that has waited for this message may have ended meanwhile.
+    const bool is_outdated = change.is_minor && change.instance.phase == AlertPhase::kFiring &&
+                             std::ranges::none_of(state.instances, [&](const AlertInstance& one) {
+                               return one.row.labels == change.instance.row.labels;
+                             });
+    if (is_outdated) continue;
     if (++count <= kMaxLines) text += (count > 1 ? "\n" : "") + ChatLineOf(alert, change.instance);
   }
-  if (count == 0) return std::nullopt;
   if (count > kMaxLines) text += fmt::format("\nand {} more", count - kMaxLines);
   return json.EndArray().Field("text", text).EndObject().Take();
 }

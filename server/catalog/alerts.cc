@@ -5,6 +5,7 @@
 #include <set>
 
 #include "feed/alerts/alert_records.h"
+#include "feed/alerts/alert_sink.h"
 #include "feed/alerts/evaluation.h"
 #include "query/functions/warnings.h"
 
@@ -23,10 +24,14 @@ StatusOr<DefinitionSummary> SummarizeAlert(std::string_view line) {
 
 template <typename Request>
 StatusOr<Alert> AlertOfRequest(const Request& request) {
+  constexpr std::uint64_t kDelay = 6;  // events that are 5 s late, and the time to commit them
+  constexpr std::uint64_t kResolveAfter = 300;
+  constexpr std::uint64_t kRoundsToResolve = 3;
   Alert alert{.name = request.name(),
               .sql = request.sql(),
               .for_seconds = request.for_seconds(),
               .url = request.url(),
+              .more_urls = {request.more_urls().begin(), request.more_urls().end()},
               .summary = request.summary(),
               .link = request.link()};
   if (request.has_every_seconds()) alert.every_seconds = request.every_seconds();
@@ -38,7 +43,17 @@ StatusOr<Alert> AlertOfRequest(const Request& request) {
                                     .errors = source.errors(),
                                     .duration = source.duration()};
   }
+  // The search for anomalies has its own delay.
+  if (!alert.anomalies)
+    alert.delay_seconds = request.has_delay_seconds() ? request.delay_seconds() : kDelay;
+  alert.resolve_after_seconds =
+      request.has_resolve_after_seconds() ? request.resolve_after_seconds()
+      : alert.anomalies                   ? kResolveAfter
+                        : std::min(kResolveAfter, kRoundsToResolve * alert.every_seconds);
   ASSIGN_OR_RETURN(alert.format, ParseAlertFormat(request.format(), alert.url));
+  if (!alert.more_urls.empty() && alert.format != AlertFormat::kAlertmanager) {
+    return InvalidArgument("only an alert for Alertmanager can have several URLs");
+  }
   RETURN_IF_ERROR(Validate(alert));
   return alert;
 }
@@ -62,8 +77,14 @@ void WriteAlertMessage(const CatalogCall& call, const Alert& alert, v1::Alert* m
   for (const std::string& bucket : alert.buckets) message->add_buckets(bucket);
   message->set_every_seconds(alert.every_seconds);
   message->set_for_seconds(alert.for_seconds);
-  if (const StatusOr<UrlOrigin> origin = ParseUrlOrigin(alert.url); origin.ok()) {
-    message->set_url(RequireUrlRight(call).ok() ? alert.url : origin->ToString());
+  message->set_delay_seconds(alert.delay_seconds);
+  message->set_resolve_after_seconds(alert.resolve_after_seconds);
+  message->set_muted_until(alert.muted_until);
+  for (const std::string& url : alert.Urls()) {
+    std::string* const shown =
+        message->url().empty() ? message->mutable_url() : message->add_more_urls();
+    *shown =
+        RequireUrlRight(call).ok() ? url : ParseUrlOrigin(url).value_or(UrlOrigin()).ToString();
   }
   message->set_format(std::string(ToString(alert.format)));
   message->set_summary(alert.summary);
@@ -79,6 +100,7 @@ void WriteInstanceMessage(const AlertInstance& instance, v1::AlertInstance* mess
   message->set_active_at(instance.active_at);
   message->set_fired_at(instance.fired_at);
   message->set_resolved_at(instance.resolved_at);
+  message->set_last_seen_at(instance.last_seen_at);
 }
 
 const char* NameOfAlertState(const AlertState& state) {
@@ -167,6 +189,37 @@ Status PrepareAlertBuckets(CatalogHost* host) {
                             kAlertStateBucket);
 }
 
+// The stored alert `name`, if the caller may change it.
+StatusOr<Alert> FindAlertToChange(const CatalogCall& call, const Definitions& all,
+                                  const std::string& name) {
+  ASSIGN_OR_RETURN(const Definition* const one, FindDefinition(call, kAlertKind, all, name));
+  RETURN_IF_ERROR(RequireAdminOf(call, kAlertKind, *one));
+  return DecodeAlert(one->line);
+}
+
+// Whether the rows of `old`, and what its receivers know of them, also hold for `changed`.
+bool KeepsAlertState(const Alert& old, const Alert& changed) {
+  return old.sql == changed.sql && old.anomalies == changed.anomalies &&
+         old.buckets == changed.buckets && old.Urls() == changed.Urls() &&
+         old.format == changed.format;
+}
+
+// Resolves the rows of an alert whose definition is gone. Returns a warning if that fails.
+std::optional<std::string> FinishAlert(const CatalogCall& call, const Alert& alert) {
+  if (!call.post_alert) return std::nullopt;
+  const Status finished =
+      AlertSink(call.store(), alert, {.run_query = {}, .may_read = {}, .post = call.post_alert})
+          .Finish();
+  if (finished.ok() || alert.url.empty()) return std::nullopt;
+  return fmt::format("the firing rows may not be resolved at the receiver: {}", Message(finished));
+}
+
+// Nodes of version 0.3 would ignore the setting.
+Status CheckAllNodesKnow(const CatalogCall& call, std::string_view setting) {
+  if (call.host->state()->level >= kLevel4) return OkStatus();
+  return FailedPrecondition("{} needs a finished upgrade: carillon ring upgrade --finish", setting);
+}
+
 }  // namespace
 
 const DefinitionKind kAlertKind = {.type = kAlertType,
@@ -181,27 +234,41 @@ const DefinitionKind kAlertKind = {.type = kAlertType,
 Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& request,
                    v1::CreateAlertResponse* response) {
   ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request));
-  if (!alert.url.empty()) {
+  for (const std::string& url : alert.Urls()) {
     RETURN_IF_ERROR(RequireUrlRight(call));
-    RETURN_IF_ERROR(call.allowed_hosts.Check(alert.url));
+    RETURN_IF_ERROR(call.allowed_hosts.Check(url));
   }
+  if (!alert.more_urls.empty()) RETURN_IF_ERROR(CheckAllNodesKnow(call, "a second URL"));
   RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
   ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, &alert));
   if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
   for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
   alert.owner = call.user;
+  std::optional<Alert> old;
   const auto decide = [&](const Definitions& all,
                           std::uint64_t serial) -> StatusOr<std::optional<std::string>> {
-    RETURN_IF_ERROR(CheckRoomFor(kAlertKind, all, alert.name));
-    alert.id = serial;
+    old.reset();
+    if (request.replace() && all.by_name.contains(alert.name)) {
+      ASSIGN_OR_RETURN(old, FindAlertToChange(call, all, alert.name));
+    } else {
+      RETURN_IF_ERROR(CheckRoomFor(kAlertKind, all, alert.name));
+    }
+    alert.id = old && KeepsAlertState(*old, alert) ? old->id : serial;
+    alert.muted_until = old ? old->muted_until : 0;
     RETURN_IF_ERROR(Validate(alert));  // it has grown
     RETURN_IF_ERROR(PrepareAlertBuckets(call.host));
     return EncodeAlert(alert);
   };
   RETURN_IF_ERROR(StoreDefinition(call, kAlertKind, alert.name, decide));
   WriteAlertMessage(call, alert, response->mutable_alert());
-  for (const std::string& warning : trial.warnings) {
-    if (!warning.starts_with(sql::kUnknownField)) continue;
+  std::vector<std::string> warnings = trial.warnings;
+  std::erase_if(warnings,
+                [](const std::string& one) { return !one.starts_with(sql::kUnknownField); });
+  if (old && old->id != alert.id) {
+    if (const std::optional<std::string> warning = FinishAlert(call, *old))
+      warnings.push_back(*warning);
+  }
+  for (const std::string& warning : warnings) {
     v1::AlertStatus* const status = response->mutable_alert()->mutable_status();
     status->set_state("unknown");
     status->add_warnings(warning);
@@ -248,9 +315,33 @@ Status TestAlert(const CatalogCall& call, const v1::TestAlertRequest& request,
   return OkStatus();
 }
 
+Status MuteAlert(const CatalogCall& call, const v1::MuteAlertRequest& request,
+                 v1::MuteAlertResponse* response) {
+  constexpr std::uint64_t kLongestMute = 30 * kDaySeconds;
+  if (request.seconds() > kLongestMute) return InvalidArgument("a mute lasts for at most 30 days");
+  Alert alert;
+  const auto decide = [&](const Definitions& all,
+                          std::uint64_t /*serial*/) -> StatusOr<std::optional<std::string>> {
+    ASSIGN_OR_RETURN(alert, FindAlertToChange(call, all, request.name()));
+    RETURN_IF_ERROR(CheckAllNodesKnow(call, "a mute"));
+    alert.muted_until = request.seconds() == 0 ? 0 : call.store()->NowSeconds() + request.seconds();
+    RETURN_IF_ERROR(Validate(alert));  // it has grown
+    return EncodeAlert(alert);
+  };
+  RETURN_IF_ERROR(StoreDefinition(call, kAlertKind, request.name(), decide));
+  WriteAlertMessage(call, alert, response->mutable_alert());
+  return OkStatus();
+}
+
 Status RemoveAlert(const CatalogCall& call, const v1::RemoveAlertRequest& request,
-                   v1::RemoveAlertResponse* /*response*/) {
-  return RemoveDefinition(call, kAlertKind, request.name());
+                   v1::RemoveAlertResponse* response) {
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+  const StatusOr<Alert> old = FindAlertToChange(call, all, request.name());
+  RETURN_IF_ERROR(RemoveDefinition(call, kAlertKind, request.name()));
+  if (!old.ok()) return OkStatus();  // it was unreadable, so it did not run
+  if (const std::optional<std::string> warning = FinishAlert(call, *old))
+    response->add_warnings(*warning);
+  return OkStatus();
 }
 
 QueryCaller QueryCallerOf(const CatalogCall& call) {

@@ -16,6 +16,8 @@ Status GetAlert(const CatalogCall& call, const v1::GetAlertRequest& request,
                 v1::GetAlertResponse* response);
 Status TestAlert(const CatalogCall& call, const v1::TestAlertRequest& request,
                  v1::TestAlertResponse* response);
+Status MuteAlert(const CatalogCall& call, const v1::MuteAlertRequest& request,
+                 v1::MuteAlertResponse* response);
 Status RemoveAlert(const CatalogCall& call, const v1::RemoveAlertRequest& request,
                    v1::RemoveAlertResponse* response);
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "carillon/v1/groups.pb.h"
+#include "feed/alerts/alert.h"
 #include "feed/alerts/run_query.h"
 #include "feed/bucket_store.h"
 #include "feed/hooks/allowed_hosts.h"
@@ -52,6 +53,7 @@ struct CatalogCall {
   RunQuery run_query = {};                  // null: this node runs none
   std::function<bool()> is_cancelled = {};  // the node stops
   AllowedHosts allowed_hosts = {};
+  PostAlertFunction post_alert = {};  // null: this node sends nothing
 
   BucketStore* store() const { return host->store(); }
   bool May(Right right, const std::string& bucket) const { return require(right, bucket).ok(); }

@@ -146,7 +146,8 @@ Status CatalogService::Call(const Caller& caller, const Work& work) {
                .user = caller.name,
                .run_query = parts_.run_query,
                .is_cancelled = [this] { return calls_.stopping().load(); },
-               .allowed_hosts = parts_.allowed_hosts});
+               .allowed_hosts = parts_.allowed_hosts,
+               .post_alert = parts_.post_alert});
 }
 
 void CatalogService::Stop() {

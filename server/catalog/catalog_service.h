@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/status.h"
+#include "feed/alerts/alert.h"
 #include "feed/alerts/run_query.h"
 #include "feed/hooks/allowed_hosts.h"
 #include "feed/runtime.h"
@@ -41,6 +42,7 @@ class CatalogService {
     TakeBatches take_batches;
     RunQuery run_query = {};
     AllowedHosts allowed_hosts = {};
+    PostAlertFunction post_alert = {};
   };
   explicit CatalogService(Parts parts);
   ~CatalogService();  // Stop

@@ -106,8 +106,9 @@ HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string
           .body = {}};
 }
 
-Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& body) {
-  ASSIGN_OR_RETURN(const CurlResponse response, PostIfAllowed(allowed, alert.url,
+Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& url,
+                 const std::string& body) {
+  ASSIGN_OR_RETURN(const CurlResponse response, PostIfAllowed(allowed, url,
                                                               {"Content-Type: application/json",
                                                                "X-Carillon-Alert: " + alert.name},
                                                               body, std::chrono::seconds(10)));

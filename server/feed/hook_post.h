@@ -28,6 +28,7 @@ struct HookAnswer {
 HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
                       ByteSpan body);
 // Waits 10 s at most. An error does not contain the URL's path, which may be a secret.
-Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& body);
+Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& url,
+                 const std::string& body);
 
 }  // namespace carillon

@@ -135,6 +135,7 @@ std::vector<HttpRoute> CatalogRoutes() {
       RouteOfDefinition("GET", "/v1/alerts/", "alert", HandleCatalog<GetAlert>),
       RouteOfDefinition("PUT", "/v1/alerts/", "put_alert", HandleCatalog<CreateAlert, kCreated>),
       RouteOfDefinition("POST", "/v1/alerts/", "test_alert", HandleCatalog<TestAlert>, "/test"),
+      RouteOfDefinition("POST", "/v1/alerts/", "mute_alert", HandleCatalog<MuteAlert>, "/mute"),
       RouteOfDefinition("DELETE", "/v1/alerts/", "delete_alert", HandleCatalog<RemoveAlert>),
       {"POST", "/v1/anomalies", "anomalies", kMaxDefinitionBodyBytes, HandleAnomalies,
        RouteKind::kQuestion},

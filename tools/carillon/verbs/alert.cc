@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/units.h"
+#include "base/time/duration_text.h"
 #include "client/admin/catalog.h"
 #include "proto/json_of_message.h"
 #include "tools/carillon/if_not_exists.h"
@@ -40,7 +41,11 @@ struct AlertOptions {
   std::string duration;
   std::uint64_t every = 30;
   std::uint64_t wait = 0;
+  std::string delay;  // both are durations; empty: the node's default
+  std::string resolve_after;
+  bool replace = false;
   std::string url;
+  std::vector<std::string> more_urls;
   std::string format;
   std::string summary;
   std::string link;
@@ -64,7 +69,17 @@ StatusOr<Request> AlertRequestOf(const Session& session, const AlertOptions& opt
   }
   request.set_every_seconds(options.every);
   request.set_for_seconds(options.wait);
+  constexpr std::chrono::seconds kSecond(1);
+  if (!options.delay.empty()) {
+    ASSIGN_OR_RETURN(const std::uint64_t seconds, ParseDurationIn(options.delay, kSecond));
+    request.set_delay_seconds(seconds);
+  }
+  if (!options.resolve_after.empty()) {
+    ASSIGN_OR_RETURN(const std::uint64_t seconds, ParseDurationIn(options.resolve_after, kSecond));
+    request.set_resolve_after_seconds(seconds);
+  }
   request.set_url(options.url);
+  for (const std::string& url : options.more_urls) request.add_more_urls(url);
   request.set_format(options.format);
   request.set_summary(options.summary);
   request.set_link(options.link);
@@ -97,12 +112,19 @@ Outcome RunAlertCreate(Session* session, const AlertOptions& options) {
   if (options.sql.empty() && !options.anomalies) {
     return UsageError(InvalidArgument("give a query, or --anomalies"));
   }
-  ASSIGN_OR_USAGE(const auto request, AlertRequestOf<v1::CreateAlertRequest>(*session, options));
+  ASSIGN_OR_USAGE(auto request, AlertRequestOf<v1::CreateAlertRequest>(*session, options));
+  request.set_replace(options.replace);
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const auto created = catalog->Call(request);
   if (!created.ok()) return OutcomeOfRequest(created.status());
   const v1::Alert& alert = created->alert();
   for (const std::string& warning : alert.status().warnings()) PrintWarning(warning);
+  if (alert.more_urls_size() != request.more_urls_size() ||
+      (!alert.has_anomalies() && alert.delay_seconds() < request.delay_seconds()) ||
+      alert.resolve_after_seconds() < request.resolve_after_seconds()) {
+    PrintWarning(
+        "the node is older than 0.4.0, and ignores --also-to, --delay, and --resolve-after");
+  }
   if (session->json()) return session->out().Write(MessageJson(alert) + "\n");
   return session->out().Write(
       fmt::format("created alert {0}: see carillon alert show {0}\n", alert.name()));
@@ -156,6 +178,12 @@ Outcome RunAlertShow(Session* session, const std::string& name) {
   line("every", FormatTtl(alert.every_seconds()));
   line("for", alert.for_seconds() == 0 ? "" : FormatTtl(alert.for_seconds()));
   line("to", alert.url().empty() ? "" : fmt::format("{} ({})", alert.url(), alert.format()));
+  for (const std::string& url : alert.more_urls()) line("also to", url);
+  line("delay", alert.delay_seconds() == 0 ? "" : FormatTtl(alert.delay_seconds()));
+  const std::uint64_t resolve_after = alert.resolve_after_seconds();
+  line("resolves", resolve_after == 0 ? "" : "after " + FormatTtl(resolve_after));
+  const bool is_muted = alert.muted_until() > status.evaluated_at();
+  line("muted", is_muted ? "until " + FormatTime(Epoch(alert.muted_until())) : "");
   line("link", alert.link());
   line("owner", alert.owner());
   line("state", status.state());
@@ -181,9 +209,22 @@ Outcome RunAlertTest(Session* session, const AlertOptions& options) {
   return tested->trouble().empty() ? ExitCode::kDone : ExitCode::kPartial;
 }
 
+Outcome RunAlertMute(Session* session, const AlertOptions& options) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  auto request = RequestFor<v1::MuteAlertRequest>(options.name);
+  request.set_seconds(options.wait);
+  ASSIGN_OR_RETURN(const auto response, catalog->Call(request));
+  if (session->json()) return session->out().Write(MessageJson(response.alert()) + "\n");
+  if (options.wait == 0)
+    return session->out().Write(fmt::format("unmuted alert {}\n", options.name));
+  return session->out().Write(fmt::format("muted alert {} until {}\n", options.name,
+                                          FormatTime(Epoch(response.alert().muted_until()))));
+}
+
 Outcome RunAlertRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  RETURN_IF_ERROR(catalog->Call(RequestFor<v1::RemoveAlertRequest>(name)).status());
+  ASSIGN_OR_RETURN(const auto removed, catalog->Call(RequestFor<v1::RemoveAlertRequest>(name)));
+  for (const std::string& warning : removed.warnings()) PrintWarning(warning);
   return session->out().Write(fmt::format("removed alert {}\n", name));
 }
 
@@ -220,6 +261,11 @@ void AddAlert(CommandParser* parser, Session* session) {
                 "format of the requests; by default the URL decides");
   create.Value("--summary", &created->summary, "a sentence for the people who are notified");
   create.Value("--link", &created->link, "URL of a board or a runbook");
+  create.Values("--also-to", &created->more_urls, "URL of a further Alertmanager");
+  create.Value("--delay", &created->delay, "wait so long for late events; default: 6s");
+  create.Value("--resolve-after", &created->resolve_after,
+               "a row ends when it has been gone for so long; default: 3 intervals, up to 5m");
+  create.Flag("--replace", &created->replace, "change the alert if it exists");
   OnCreate(&create, [=] { return RunAlertCreate(session, *created); });
 
   alert.AddVerb({"list", "", "List all alerts and their state", "  carillon alert list"})
@@ -239,6 +285,14 @@ void AddAlert(CommandParser* parser, Session* session) {
                      "  carillon alert test pages --anomalies --by page"});
   AddAlertSource(&test, tested.get());
   test.OnRun([=] { return RunAlertTest(session, *tested); });
+
+  auto muted = std::make_shared<AlertOptions>();
+  muted->wait = kHourSeconds;
+  Command mute = alert.AddVerb({"mute", "", "Stop the notifications of an alert for a while",
+                                "  carillon alert mute quiet --for 2h"});
+  mute.Positional("NAME", &muted->name, "the alert", Names::kOther);
+  mute.TimeSpan("--for", &muted->wait, "how long; 0 ends a mute");
+  mute.OnRun([=] { return RunAlertMute(session, *muted); });
 
   auto removed = std::make_shared<std::string>();
   Command remove =

@@ -22,7 +22,7 @@ class AlertStateTest : public testing::Test {
     Advance(alert_, evaluation, now_ += 30, &state_);
     EXPECT_EQ(DecodeAlertState(EncodeAlertState(state_)).value(), state_);
     std::vector<std::string> changes;
-    for (const auto& [instance, is_stored, is_sent] : state_.changes) {
+    for (const auto& [instance, is_stored, is_sent, is_minor] : state_.changes) {
       if (is_stored) continue;
       const std::string name = instance.is_failure() ? "failure" : instance.row.labels.at("k");
       changes.push_back(fmt::format("{} {}", name, ToString(instance.phase)));

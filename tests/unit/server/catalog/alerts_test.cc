@@ -91,7 +91,7 @@ class CatalogAlertsTest : public testing::Test {
                       .post = std::bind_front(&CatalogAlertsTest::Receive, this),
                       .writer = ++processes_});
   }
-  Status Receive(const Alert& /*alert*/, const std::string& body) {
+  Status Receive(const Alert& /*alert*/, const std::string& /*url*/, const std::string& body) {
     RETURN_IF_ERROR(post_failure_);
     simdjson::dom::parser parser;
     for (const simdjson::dom::element change : parser.parse(body)["changes"])
