@@ -124,6 +124,94 @@ TEST_F(AlertStateTest, AChatGetsAnAnomalyInWords) {
               HasSubstr("a firing (`BR`: 17% errors, usually 0.3%, since 2027-01-15T08:00:00Z)"));
 }
 
+TEST_F(AlertStateTest, ARowEndsWhenItHasBeenGoneForAWhile) {
+  alert_.for_seconds = 0;
+  alert_.resolve_after_seconds = 90;
+  Round("x");
+  for (const char* rows : {"", "", "x", "", ""}) EXPECT_THAT(Round(rows), IsEmpty());
+  EXPECT_THAT(Round(""), ElementsAre("x resolved"));
+}
+
+TEST_F(AlertStateTest, AMutedAlertAnnouncesOnlyRowsThatOutlastTheMute) {
+  alert_.for_seconds = 0;
+  alert_.muted_until = now_ + 90;
+  const AlertRow x{.labels = {{"k", "x"}}};
+  const AlertRow y{.labels = {{"k", "y"}}};
+  Advance(alert_, {.rows = {x, y}}, now_ += 30, &state_);
+  EXPECT_FALSE(NotificationOf(alert_, state_));
+  Advance(alert_, {.rows = {y}}, now_ += 30, &state_);
+  EXPECT_FALSE(NotificationOf(alert_, state_));
+  Advance(alert_, {.rows = {y}}, now_ += 30, &state_);
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""), HasSubstr(R"("text":"a firing `k=y`")"));
+}
+
+TEST_F(AlertStateTest, RangesFollowEachOtherThoughRoundsAreLateOrFail) {
+  alert_.every_seconds = 3;
+  alert_.delay_seconds = 6;
+  Advance(alert_, {}, now_, &state_);
+  std::uint64_t read_until = now_ - 6;
+  for (std::uint64_t round = 1; round < 200; ++round) {
+    now_ = NextRoundAt(alert_, state_) + (round % 25 == 0 ? 20 : 0);
+    const std::uint64_t end = RangeEndOf(alert_, state_, now_).value_or(0);
+    ASSERT_EQ(end, read_until + 3);
+    ASSERT_LE(end + 6, now_);
+    const bool fails = round % 17 == 0;
+    Advance(alert_, {.trouble = fails ? "down" : ""}, now_, &state_);
+    for (AlertChange& change : state_.changes) change.is_stored = true;
+    if (!fails) read_until = end;
+  }
+  EXPECT_EQ(RangeEndOf(alert_, state_, now_ + 3600), now_ + 3600 - 6);
+}
+
+TEST_F(AlertStateTest, AnIncidentInManySeriesIsTwoMessages) {
+  alert_.for_seconds = 0;
+  alert_.resolve_after_seconds = 60;
+  alert_.anomalies = AnomalySource{.bucket = "shop"};
+  const auto messages_of = [&](const std::vector<std::string>& rounds) {
+    int messages = 0;
+    for (const std::string& letters : rounds) {
+      AlertEvaluation evaluation;
+      for (const char letter : letters) {
+        evaluation.rows.push_back(
+            {.labels = {{"series", {letter}}, {"measure", "errors"}, {"kind", "up"}},
+             .values = {{"start", letter == 'z' ? "5000" : "1000"}}});
+      }
+      Advance(alert_, evaluation, now_ += 30, &state_);
+      EXPECT_EQ(DecodeAlertState(EncodeAlertState(state_)).value(), state_);
+      if (!NotificationOf(alert_, state_)) continue;
+      ++messages;
+      for (AlertChange& change : state_.changes) change.is_stored = change.is_sent = true;
+    }
+    return messages;
+  };
+  EXPECT_EQ(messages_of({"a", "ab", "bc", "abc", "c", "c", "c", "", ""}), 2);
+  EXPECT_EQ(messages_of({"a", "a", "az"}), 2);  // z began an hour later
+}
+
+TEST_F(AlertStateTest, AChatGetsThreeDigits) {
+  alert_.for_seconds = 0;
+  Advance(alert_, {.rows = {{.labels = {}, .values = {{"n", "12345"}, {"share", "0.0379008746"}}}}},
+          now_, &state_);
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""), HasSubstr("`n=12345` `share=0.0379`"));
+}
+
+TEST(AlertTest, OfVersion03KeepsItsTiming) {
+  const Alert alert =
+      DecodeAlert(R"({"name":"a","sql":"SELECT 1","buckets":[],"every_seconds":30,"for_seconds":0,)"
+                  R"("url":"","format":"webhook","summary":"","link":"","owner":"","id":7})")
+          .value();
+  EXPECT_EQ(alert, (Alert{.name = "a", .sql = "SELECT 1", .id = 7}));
+  AlertState state =
+      DecodeAlertState(
+          R"({"evaluated_at":90,"trouble":"","delivery_trouble":"","warnings":[],"changes":[],)"
+          R"("instances":[{"state":"firing","labels":{},"values":{},"active_at":9,"fired_at":9,)"
+          R"("resolved_at":0}]})")
+          .value();
+  EXPECT_EQ(RangeEndOf(alert, state, 120), std::nullopt);
+  Advance(alert, {}, 120, &state);
+  EXPECT_THAT(state.instances, IsEmpty());
+}
+
 TEST(AlertEvaluationTest, StringsAreLabelsWithNamesThatAlertmanagerTakes) {
   using sql::Value;
   const std::string text = std::string(199, 'x') + "\xc3\xa9";

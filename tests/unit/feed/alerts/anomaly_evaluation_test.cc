@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "feed/alerts/anomaly_search.h"
+#include "feed/alerts/notification.h"
 #include "tests/unit/feed/alerts/seeded_traffic.h"
 
 namespace carillon {
@@ -151,6 +152,62 @@ TEST(AnomalyEvaluationTest, DoesSoOnTheFirstDayToo) {
   Evaluation result = EvaluateSeeds(/*has_earlier_days=*/false);
   EXPECT_GE(ReportOn(&result), 0.85);
   EXPECT_LE(result.false_alarms, 3 * result.days);
+}
+
+// What a webhook gets from an alert on all series, in the steps [first, limit).
+int CountMessages(const SeededTraffic::Series& all, std::size_t first, std::size_t limit) {
+  const Alert alert{.name = "a",
+                    .anomalies = AnomalySource{.bucket = "shop"},
+                    .resolve_after_seconds = 300,
+                    .url = "http://127.0.0.1:1/"};
+  AlertState state;
+  int messages = 0;
+  for (std::size_t now = first; now < limit; now += kRound) {
+    std::map<AlertLabels, AlertLabels> rows;
+    for (std::size_t series = 0; series < all.size(); ++series) {
+      for (const LevelChange& change : OngoingAt(all[series], now, /*has_earlier_days=*/true)) {
+        const bool ends_new_events = series == SeededTraffic::kNewSeries && !change.rises();
+        if (ends_new_events) continue;
+        rows[{{"series", std::to_string(series)},
+              {"measure", std::string(ToString(change.measure))},
+              {"kind", change.rises() ? "up" : "down"}}]["start"] =
+            std::to_string(change.first * kStep);
+      }
+    }
+    AlertEvaluation evaluation;
+    for (const auto& [labels, values] : rows) evaluation.rows.push_back({labels, values});
+    Advance(alert, evaluation, now * kStep, &state);
+    if (!NotificationOf(alert, state)) continue;
+    ++messages;
+    for (AlertChange& change : state.changes) change.is_stored = change.is_sent = true;
+  }
+  return messages;
+}
+
+TEST(AnomalyEvaluationTest, AnIncidentIsTwoMessages) {
+  constexpr std::size_t kMinute = 60 / kStep;
+  SeededTraffic traffic(1);
+  std::map<int, int> incidents;  // by their messages
+  // With 20 strikes, an incident hits nearly all countries.
+  for (const auto& [incident, strikes] : {std::pair(Incident::kStep, 1),
+                                          {Incident::kRamp, 1},
+                                          {Incident::kSilence, 1},
+                                          {Incident::kSegmentFails, 1},
+                                          {Incident::kSlower, 1},
+                                          {Incident::kSegmentFails, 20},
+                                          {Incident::kSlower, 20}}) {
+    for (std::size_t hour = 4; hour < 24; hour += 4) {
+      SeededTraffic::Series series = traffic.series();
+      const std::size_t first = 8 * kDay + hour * 60 * kMinute;
+      for (int i = 0; i < strikes; ++i)
+        traffic.Inject(incident, first, first + 10 * kMinute, &series);
+      const int messages = CountMessages(series, first, first + 20 * kMinute);
+      EXPECT_LE(messages, 2) << kIncidentNames.at(incident) << " at " << hour;
+      ++incidents[messages];
+    }
+  }
+  std::cout << fmt::format("incidents with two messages: {} of 35\n", incidents[2]);
+  EXPECT_GE(incidents[2], 33);
 }
 
 }  // namespace

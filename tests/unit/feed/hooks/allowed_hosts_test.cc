@@ -44,5 +44,23 @@ TEST(AllowedHostsTest, AnOriginHasNoSecret) {
             "https://chat.example:443");
 }
 
+TEST(ReceiverCredentialsTest, GoOnlyToTheirSchemeHostAndPort) {
+  const AllowedHosts hosts = AllowedHosts::Parse({}, {"https://pager.example=/etc/a=b"}).value();
+  EXPECT_EQ(hosts.CredentialsFileOf("https://Pager.example:443/in"), "/etc/a=b");
+  for (const char* url :
+       {"http://pager.example:443/", "https://pager.example:8443/", "https://pager.example.org/"}) {
+    EXPECT_EQ(hosts.CredentialsFileOf(url), "");
+  }
+  for (const char* entry : {"", "https://a", "https://a=", "a=/f", "https://a/path=/f"}) {
+    EXPECT_FALSE(AllowedHosts::Parse({}, {entry}).ok()) << entry;
+  }
+}
+
+TEST(ReceiverCredentialsTest, AreATokenOrAPassword) {
+  EXPECT_EQ(AuthorizationOfCredentials("Bearer a:b\r\nmore").value(), "Bearer a:b");
+  EXPECT_EQ(AuthorizationOfCredentials("ann:pw\n").value(), "Basic YW5uOnB3");
+  EXPECT_FALSE(AuthorizationOfCredentials("secret").ok());
+}
+
 }  // namespace
 }  // namespace carillon

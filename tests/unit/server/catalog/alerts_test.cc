@@ -56,7 +56,11 @@ class CatalogAlertsTest : public testing::Test {
                                               : MakeStatus(StatusCode::kPermissionDenied, bucket);
     };
     Response response;
-    RETURN_IF_ERROR(function({.host = &host_, .require = require, .user = user, .run_query = run_},
+    RETURN_IF_ERROR(function({.host = &host_,
+                              .require = require,
+                              .user = user,
+                              .run_query = run_,
+                              .post_alert = std::bind_front(&CatalogAlertsTest::Receive, this)},
                              request, &response));
     return response;
   }
@@ -232,7 +236,7 @@ TEST_F(CatalogAlertsTest, EachChangeIsSentAndStoredOnceWhoeverRunsTheAlert) {
       ASSERT_TRUE(node->Follow({}).ok());
     }
     query_failure_ = post_failure_ = OkStatus();
-    Rounds(nodes[0].get(), 4);
+    Rounds(nodes[0].get(), 8);
 
     std::set<std::string> firing;
     for (const std::string& change : received_) {
@@ -245,8 +249,55 @@ TEST_F(CatalogAlertsTest, EachChangeIsSentAndStoredOnceWhoeverRunsTheAlert) {
     std::erase(history, "failure cancelled");
     EXPECT_EQ(history, std::exchange(received_, {}));
     ASSERT_TRUE(As("root", RemoveAlert).ok());
+    EXPECT_EQ(std::exchange(received_, {}).size(), rows_.size());
     ASSERT_TRUE(host_.RemoveBucket(kAlertHistoryBucket).ok());
   }
+}
+
+TEST_F(CatalogAlertsTest, RowsAreResolvedWhenTheQueryChangesOrTheAlertIsRemoved) {
+  ASSERT_EQ(Create("root", "shop", kUrl), StatusCode::kOk);
+  rows_ = {"x"};
+  Rounds(NewNode().get());
+  v1::CreateAlertRequest change;
+  change.set_sql("shop");
+  change.set_url(kUrl);
+  change.set_summary("the same rows");
+  change.set_replace(true);
+  ASSERT_TRUE(As("root", CreateAlert, change).ok());
+  Rounds(NewNode().get());
+  EXPECT_THAT(received_, ElementsAre("x firing"));
+
+  change.set_sql("shop, differently");
+  ASSERT_TRUE(As("root", CreateAlert, change).ok());
+  rows_ = {"y"};
+  Rounds(NewNode().get());
+  ASSERT_TRUE(As("root", RemoveAlert).ok());
+  EXPECT_THAT(received_, ElementsAre("x firing", "x resolved", "y firing", "y resolved"));
+}
+
+TEST_F(CatalogAlertsTest, ARemovalWarnsIfTheReceiverIsDown) {
+  ASSERT_EQ(Create("root", "shop", kUrl), StatusCode::kOk);
+  rows_ = {"x"};
+  Rounds(NewNode().get());
+  post_failure_ = Unavailable("down");
+  EXPECT_THAT(As("root", RemoveAlert)->warnings(), ElementsAre(HasSubstr("down")));
+}
+
+TEST_F(CatalogAlertsTest, AnAdminOfItsBucketsMutesAnAlert) {
+  ASSERT_EQ(Create("root", "shop", kUrl), StatusCode::kOk);
+  v1::MuteAlertRequest mute;
+  mute.set_seconds(60);
+  EXPECT_EQ(As("admin", MuteAlert, mute).status().code(), StatusCode::kFailedPrecondition);
+  host_.cluster.level = kLevel4;
+  EXPECT_EQ(As("reader", MuteAlert, mute).status().code(), StatusCode::kPermissionDenied);
+  ASSERT_TRUE(As("admin", MuteAlert, mute).ok());
+  rows_ = {"x"};
+  const auto node = NewNode();
+  Rounds(node.get());
+  EXPECT_EQ(Shown().state(), "firing");
+  EXPECT_THAT(received_, ElementsAre());
+  Rounds(node.get());
+  EXPECT_THAT(received_, ElementsAre("x firing"));
 }
 
 TEST_F(CatalogAlertsTest, OfTwoEditorsOfASavedItemOneIsRefused) {
