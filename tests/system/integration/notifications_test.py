@@ -126,6 +126,32 @@ class AlertTest(backups.BackupTest):
                                   "WHERE time > '-1h' AND labels.http_route = '/pay' ORDER BY time")
         self.assertEqual(history.split(), [b"state", b"pending", b"firing", b"resolved"])
 
+    def test_an_alert_whose_range_is_its_interval_sees_each_late_event_once(self):
+        node, chat = self.start(), self.webhook()
+        # A row's label lists the events of its range, so a second sight would be a second row.
+        query = ("SELECT string_agg(id, ' ') AS ids FROM events WHERE time > '-2s' "
+                 "HAVING count(*) > 0")
+        node.output("alert", "create", "each", query, "--every", "2s", "--to", chat.url)
+        self.wait_until(lambda: status_of(node, "each")["state"] == "ok", "the alert runs")
+        sent, first = [], int(time.time())
+
+        def send_due_events():
+            """Four events a second, one of them at its very start, and up to 5 s late."""
+            for quarter in range(24):
+                stamp = first + quarter / 4
+                if str(quarter) not in sent and time.time() >= stamp + quarter % 6:
+                    event = {"type": "WEB", "timestamp": stamp, "id": str(quarter)}
+                    self.assertLess(ask(node, "POST", "/v1/events", event).status, 300)
+                    sent.append(str(quarter))
+            return len(sent) == 24
+
+        self.wait_until(send_due_events, "all events are sent")
+        self.wait_until(lambda: status_of(node, "each")["state"] == "ok" and chat.bodies,
+                        "all rows have ended")
+        seen = [one for body in chat.bodies for change in body["changes"]
+                if change["state"] == "firing" for one in change["labels"]["ids"].split()]
+        self.assertCountEqual(seen, sent)
+
     def test_other_hosts_must_be_allowed_and_redirects_are_not_followed(self):
         target = self.webhook()
         mover = self.webhook(location=target.url)

@@ -88,6 +88,7 @@ class OpenApiTest(support.NodeTest):
         self.done("getView", part="v", status=1)
         self.done("getGroup", status=1)
         self.done("getHook", status=1)
+        self.done("muteAlert", {"seconds": 60})
         self.done("getAlert", status=1)
         self.done("listSeconds", chunks=1)
         for name, (method, path, _) in OPERATIONS.items():

@@ -106,6 +106,7 @@ def examples():
         ("alert list", "", ""),
         ("alert show", "traffic", "shop"),
         ("alert test", "traffic", ""),
+        ("alert mute", "traffic", ""),
         ("alert remove", "traffic", ""),
 
         ("group create", "billing --from -1h", ""),
