@@ -10,15 +10,17 @@
 
 namespace carillon::sql {
 
-BlockColumns::BlockColumns(const Query* query, const ColumnBlock* block, const ReadPart* read)
+BlockColumns::BlockColumns(const Query* query, const ColumnBlock* block, const BlockFields* fields,
+                           const ReadPart* read)
     : query_(query),
       block_(block),
+      fields_(fields),
       read_(read),
       slots_(query->columns.size()),
       row_(query->columns.size()) {
   for (std::uint32_t slot = 0; slot < slots_.size(); ++slot) {
     if (SourceOf(slot) != Column::Source::kField) continue;
-    slots_[slot].place = Find(*block, query->columns[slot].path);
+    slots_[slot].place = Find(*fields, query->columns[slot].path);
   }
   for (const ColumnBlock::Chunk& chunk : block->chunks) {
     first_epoch_ = std::min(first_epoch_, chunk.epoch);
@@ -62,7 +64,7 @@ StatusOr<ColumnValues*> BlockColumns::FieldOf(std::uint32_t slot) {
   if (place.kind != FieldPlace::Kind::kKept && place.kind != FieldPlace::Kind::kLeftOut) {
     return nullptr;
   }
-  const ColumnBlock::Field& field = block_->fields[place.field];
+  const ColumnBlock::Field& field = (*fields_)[place.field];
   if (place.kind == FieldPlace::Kind::kLeftOut && field.part.size == 0) return nullptr;
   ASSIGN_OR_RETURN(values, ColumnValues::Open(read_, field.form, field.part, block_->events()));
   return &*values;

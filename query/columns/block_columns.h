@@ -34,8 +34,9 @@ class BlockColumns {
     std::uint64_t greatest = 0;
   };
 
-  // All three outlive it.
-  BlockColumns(const Query* query, const ColumnBlock* block, const ReadPart* read);
+  // All four outlive it.
+  BlockColumns(const Query* query, const ColumnBlock* block, const BlockFields* fields,
+               const ReadPart* read);
 
   // Whether the block has the values of all slots of `expression`. InputsOf and all functions that
   // take a slot require that; FieldOf does not.
@@ -83,6 +84,7 @@ class BlockColumns {
 
   const Query* const query_;
   const ColumnBlock* const block_;
+  const BlockFields* const fields_;
   const ReadPart* const read_;
   std::uint64_t first_epoch_ = UINT64_MAX;
   std::uint64_t last_epoch_ = 0;

@@ -13,7 +13,8 @@
 namespace carillon::sql {
 namespace {
 
-constexpr std::string_view kMagic = "CRLNCOL2";
+constexpr std::string_view kMagic = "CRLNCOL3";
+constexpr std::string_view kMagicOfVersion2 = "CRLNCOL2";
 // Bounds the memory of a directory, whose chunks may take no bits at all.
 constexpr std::size_t kMaxFileChunks = std::size_t{16} << 20;
 constexpr std::uint8_t kHasObjects = 1;
@@ -85,16 +86,35 @@ void PutEntry(const ColumnBlock& block, Bytes* out) {
     for (const ColumnBlock::Chunk& chunk : block.chunks) numbers.push_back(chunk.*member);
     PutString(out, PackNumbers(numbers));
   });
-  PutVarint(out, block.fields.size());
-  for (const ColumnBlock::Field& field : block.fields) {
-    PutVarint(out, field.path.size());
-    for (const std::string& name : field.path) PutString(out, name);
-    PutFixed(out, static_cast<std::uint8_t>(field.form));
-    PutFixed(out, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
-                                            (field.has_lists ? kHasLists : 0)));
-    PutEntry(field.part, out);
-  }
+  PutEntry(block.table, out);
   PutEntry(block.times, out);
+}
+
+bool IsInside(const FilePart& part, const ColumnBlock& block) {
+  return part.offset >= block.offset && part.size <= block.size &&
+         part.offset - block.offset <= block.size - part.size;
+}
+
+// The offsets of the parts count from `origin`. False: malformed.
+bool TakeFields(Decoder* decoder, const ColumnBlock& block, std::uint64_t origin,
+                BlockFields* fields) {
+  for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
+    ColumnBlock::Field& field = fields->emplace_back();
+    for (std::uint64_t names = decoder->Varint(); names > 0 && !decoder->failed(); --names) {
+      field.path.emplace_back(decoder->String());
+    }
+    field.form = static_cast<ColumnValues::Form>(decoder->Fixed<std::uint8_t>());
+    const auto flags = decoder->Fixed<std::uint8_t>();
+    field.has_objects = (flags & kHasObjects) != 0;
+    field.has_lists = (flags & kHasLists) != 0;
+    field.part = TakePart(decoder);
+    field.part.offset += origin;
+    if (field.path.empty() || !IsInside(field.part, block) ||
+        field.form > ColumnValues::Form::kNumbers) {
+      return false;
+    }
+  }
+  return !decoder->failed();
 }
 
 // False: malformed. Requires: the block has its names.
@@ -129,7 +149,7 @@ bool TakeChunks(Decoder* decoder, ColumnBlock* block) {
 }
 
 // False: malformed. After a count that cannot be, the decoder fails soon.
-bool TakeBlock(Decoder* decoder, ColumnBlock* block) {
+bool TakeBlock(Decoder* decoder, bool is_version2, ColumnBlock* block) {
   block->offset = decoder->Varint();
   block->size = decoder->Varint();
   for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
@@ -139,32 +159,22 @@ bool TakeBlock(Decoder* decoder, ColumnBlock* block) {
     }
   }
   if (!TakeChunks(decoder, block)) return false;
-  for (std::uint64_t left = decoder->Varint(); left > 0 && !decoder->failed(); --left) {
-    ColumnBlock::Field& field = block->fields.emplace_back();
-    for (std::uint64_t names = decoder->Varint(); names > 0 && !decoder->failed(); --names) {
-      field.path.emplace_back(decoder->String());
-    }
-    field.form = static_cast<ColumnValues::Form>(decoder->Fixed<std::uint8_t>());
-    const auto flags = decoder->Fixed<std::uint8_t>();
-    field.has_objects = (flags & kHasObjects) != 0;
-    field.has_lists = (flags & kHasLists) != 0;
-    field.part = TakePart(decoder);
+  if (is_version2) {
+    BlockFields fields;
+    if (!TakeFields(decoder, *block, 0, &fields)) return false;
+    block->held_table = EncodeFieldTable(fields, block->offset);
+    block->held_table.shrink_to_fit();
+    block->table.offset = block->offset;
+  } else {
+    block->table = TakePart(decoder);
   }
   block->times = TakePart(decoder);
   return !decoder->failed();
 }
 
 bool IsSound(const ColumnBlock& block, std::uint64_t file_bytes) {
-  const auto is_inside = [&](const FilePart& part) {
-    return part.offset >= block.offset && part.size <= block.size &&
-           part.offset - block.offset <= block.size - part.size;
-  };
   return block.size <= file_bytes && block.offset <= file_bytes - block.size &&
-         is_inside(block.times) &&
-         std::ranges::all_of(block.fields, [&](const ColumnBlock::Field& field) {
-           return !field.path.empty() && is_inside(field.part) &&
-                  field.form <= ColumnValues::Form::kNumbers;
-         });
+         IsInside(block.times, block) && IsInside(block.table, block);
 }
 
 }  // namespace
@@ -185,18 +195,48 @@ ChunkInfo ColumnBlock::InfoOf(const Chunk& chunk) const {
 }
 
 void ColumnBlock::MoveTo(std::uint64_t new_offset) {
-  for (Field& field : fields) field.part.offset += new_offset - offset;
+  table.offset += new_offset - offset;
   times.offset += new_offset - offset;
   offset = new_offset;
 }
 
-FieldPlace Find(const ColumnBlock& block, const FieldPath& path) {
+Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset) {
+  Bytes table;
+  PutVarint(&table, fields.size());
+  for (const ColumnBlock::Field& field : fields) {
+    PutVarint(&table, field.path.size());
+    for (const std::string& name : field.path) PutString(&table, name);
+    PutFixed(&table, static_cast<std::uint8_t>(field.form));
+    PutFixed(&table, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
+                                               (field.has_lists ? kHasLists : 0)));
+    FilePart part = field.part;
+    part.offset -= offset;
+    PutEntry(part, &table);
+  }
+  return EncodeChunkValue(table);
+}
+
+StatusOr<BlockFields> ReadFields(const ColumnBlock& block, const ReadPart& read) {
+  Bytes frame = block.held_table;
+  if (frame.empty()) {
+    ASSIGN_OR_RETURN(frame, read(block.table));
+  }
+  const StatusOr<Bytes> table = DecodeChunkValue(frame);
+  if (table.ok()) {
+    Decoder decoder(*table);
+    BlockFields fields;
+    if (TakeFields(&decoder, block, block.offset, &fields) && decoder.Done()) return fields;
+  }
+  return DataLoss("malformed field table in a column file");
+}
+
+FieldPlace Find(const BlockFields& fields, const FieldPath& path) {
   const std::string name = JoinPath(path.parts);
   const DottedName dotted(path.parts, path.folds);
   const bool is_dotted = path.is_dotted();
   FieldPlace place{.kind = FieldPlace::Kind::kNowhere};
-  for (std::size_t i = 0; i < block.fields.size(); ++i) {
-    const ColumnBlock::Field& field = block.fields[i];
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const ColumnBlock::Field& field = fields[i];
     const std::string other = JoinPath(field.path);
     const bool is_same = path.folds ? EqualFolded(other, name) : field.path == path.parts;
     // "a_0" may be the first of the list a.
@@ -244,27 +284,30 @@ StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_byte
   const auto size = decoder.Fixed<std::uint32_t>();
   const auto crc = decoder.Fixed<std::uint32_t>();
   const ByteSpan magic = decoder.Take(kMagic.size());
-  if (magic != kMagic && magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
+  const bool is_known = magic == kMagic || magic == kMagicOfVersion2;
+  if (!is_known && magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
     return DataLoss("the column file has another format version");
   }
-  if (magic != kMagic || !decoder.Done() || size > file_bytes - kColumnTrailerBytes) {
+  if (!is_known || !decoder.Done() || size > file_bytes - kColumnTrailerBytes) {
     return DataLoss("invalid or truncated column file");
   }
   return FilePart{.offset = file_bytes - kColumnTrailerBytes - size, .size = size, .crc = crc};
 }
 
-StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, std::uint64_t file_bytes) {
+StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, ByteSpan trailer,
+                                           std::uint64_t file_bytes) {
   ASSIGN_OR_RETURN(const Bytes bytes, DecodeChunkValue(directory));
   Decoder decoder(bytes);
   ColumnFile file;
   file.bucket = decoder.String();
+  const bool is_version2 = trailer.ends_with(kMagicOfVersion2);
   file.hour = decoder.Varint();
   file.state = decoder.String();
   file.left_out = decoder.Varint();
   std::size_t chunks = 0;
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
     ColumnBlock& block = file.blocks.emplace_back();
-    const bool is_taken = TakeBlock(&decoder, &block);
+    const bool is_taken = TakeBlock(&decoder, is_version2, &block);
     chunks += block.chunks.size();
     if (!is_taken || !IsSound(block, file_bytes) || chunks > kMaxFileChunks) {
       return DataLoss("invalid block in a column file");

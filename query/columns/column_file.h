@@ -13,7 +13,8 @@
 
 // A column file holds what the events of an hour have in their fields, field by field. It is made
 // of blocks, each with the events of some chunks, and ends with a directory that says where all of
-// it stands. docs/FORMATS.md, "Column file", has the bytes. Pure.
+// it stands. Each block has a table of its fields, which is read on demand.
+// docs/FORMATS.md, "Column file", has the bytes. Pure.
 namespace carillon::sql {
 
 inline constexpr std::size_t kMaxBlockChunks = 65'536;
@@ -40,8 +41,10 @@ struct ColumnBlock {
 
   std::vector<Chunk> chunks;    // in the order in which they were added
   std::vector<ChunkKey> names;  // the different dc, cell, type, and subtype; the rest is 0
-  std::vector<Field> fields;    // every one that an event of these chunks has
   FilePart times;               // kNumbers: microseconds since the begin of the event's second
+  FilePart table;               // of its fields
+  // A file of version 2 has the fields in its directory. They are held here, encoded as a table.
+  Bytes held_table = {};
   // All parts lie in these bytes of the file.
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
@@ -55,6 +58,14 @@ struct ColumnBlock {
   void MoveTo(std::uint64_t new_offset);
 };
 
+// Every field that an event of a block has.
+using BlockFields = std::vector<ColumnBlock::Field>;
+
+// The table of a block that begins at `offset` of its file. It stays valid if the block is moved.
+Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset);
+// Errors: those of `read`, and DATA_LOSS for a malformed table.
+StatusOr<BlockFields> ReadFields(const ColumnBlock& block, const ReadPart& read);
+
 // What a query's field is in a block.
 struct FieldPlace {
   enum class Kind : std::uint8_t {
@@ -66,7 +77,7 @@ struct FieldPlace {
   Kind kind = Kind::kUnsure;
   std::size_t field = 0;
 };
-FieldPlace Find(const ColumnBlock& block, const FieldPath& path);
+FieldPlace Find(const BlockFields& fields, const FieldPath& path);
 
 struct ColumnFile {
   std::string bucket;
@@ -76,14 +87,15 @@ struct ColumnFile {
   std::vector<ColumnBlock> blocks;
 };
 
-// The file's end, after `offset` bytes of blocks.
+// The file's end, after its blocks. Requires: no block has a held_table.
 inline constexpr std::size_t kColumnTrailerBytes = 16;
 Bytes EncodeColumnDirectory(const ColumnFile& file);
 
 // Where the directory stands, by the last kColumnTrailerBytes of a file of `file_bytes`.
 // DATA_LOSS: it is no column file, one of another version, or cut off.
 StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_bytes);
-// DATA_LOSS: malformed, or a part lies outside of the file.
-StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, std::uint64_t file_bytes);
+// `trailer` names the version. DATA_LOSS: malformed, or a part lies outside of the file.
+StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, ByteSpan trailer,
+                                           std::uint64_t file_bytes);
 
 }  // namespace carillon::sql

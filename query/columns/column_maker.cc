@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 
+#include "base/checksum.h"
 #include "base/hash.h"
 #include "base/time/event_time.h"
 #include "query/columns/field_column.h"
@@ -295,13 +296,18 @@ ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
   block.times = append(EncodeIntegers(state_->times));
   const std::size_t limit = state_->stored_bytes * kCostPercent / 100;
   const std::size_t taken = block.size + state_->chunks.size() * kChunkBytes;
+  BlockFields fields;
   for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken))) {
-    block.fields.push_back({.path = one.member->path,
-                            .form = one.column.form,
-                            .has_objects = one.member->has_objects,
-                            .has_lists = one.member->has_lists,
-                            .part = append(one.column)});
+    fields.push_back({.path = one.member->path,
+                      .form = one.column.form,
+                      .has_objects = one.member->has_objects,
+                      .has_lists = one.member->has_lists,
+                      .part = append(one.column)});
   }
+  const Bytes table = EncodeFieldTable(fields, offset);
+  block.table = {.offset = offset + block.size, .size = table.size(), .crc = Crc32c(table)};
+  file->append(table);
+  block.size += table.size();
   block.chunks = std::move(state_->chunks);
   block.names = std::move(state_->names);
   state_->Clear();

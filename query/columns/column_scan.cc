@@ -44,11 +44,12 @@ RowClasses ClassesOfKeys(std::span<const ValueVector> keys, std::size_t rows) {
 // The scan of one block.
 class BlockScan {
  public:
-  BlockScan(const Query* query, Partial* partial, const ColumnBlock* block, const ReadPart* read)
+  BlockScan(const Query* query, Partial* partial, const ColumnBlock* block,
+            const BlockFields* fields, const ReadPart* read)
       : query_(*query),
         partial_(partial),
         block_(*block),
-        columns_(query, block, read),
+        columns_(query, block, fields, read),
         evaluator_(&columns_, partial) {}
 
   // As ColumnScan::Add. Adds the events that it answers for to `*events`.
@@ -257,7 +258,8 @@ ColumnScan::ColumnScan(const Query* query, Partial* partial, ReadPart read)
 
 StatusOr<std::vector<std::uint32_t>> ColumnScan::Add(const ColumnBlock& block,
                                                      std::span<const std::uint32_t> chunks) {
-  return BlockScan(query_, partial_, &block, &read_).Run(chunks, &events_);
+  ASSIGN_OR_RETURN(const BlockFields fields, ReadFields(block, read_));
+  return BlockScan(query_, partial_, &block, &fields, &read_).Run(chunks, &events_);
 }
 
 }  // namespace carillon::sql

@@ -80,9 +80,10 @@ void MakeColumns(ByteSpan lines, std::uint32_t value_bytes) {
   Bytes file;
   const ColumnBlock block = maker.Finish(0, &file);
   const ReadPart read = ReaderOf(file);
-  for (const ColumnBlock::Field& field : block.fields) {
+  const BlockFields fields = *ReadFields(block, read);
+  for (const ColumnBlock::Field& field : fields) {
     const FieldPath path{.parts = field.path, .folds = false, .is_exact = true};
-    if (Find(block, path).kind == FieldPlace::Kind::kUnsure) continue;
+    if (Find(fields, path).kind == FieldPlace::Kind::kUnsure) continue;
     auto values = ColumnValues::Open(&read, field.form, field.part, block.events());
     CHECK(values.ok());
     CompareColumn(&*values, path, lines);
@@ -99,7 +100,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0]) {
     case 'd':
-      (void)DecodeColumnDirectory(rest, 1 << 20);
+      for (const char* magic : {"CRLNCOL2", "CRLNCOL3"}) {
+        (void)DecodeColumnDirectory(rest, magic, 1 << 20);
+      }
+      (void)ReadFields({.held_table = rest, .size = 1 << 20}, ReaderOf(rest));
       break;
     case 'w':
       ReadColumn(ColumnValues::Form::kWords, rest);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/checksum.h"
 #include "base/hash.h"
 #include "query/columns/column_maker.h"
 #include "ring/changes/bucket_change.h"
@@ -41,13 +42,17 @@ class ColumnBuilder::Output {
     content_.hour = hour.hour;
   }
 
-  Status Copy(const OpenColumnFile& file) {
-    for (const sql::ColumnBlock& block : file.content().blocks) {
-      ASSIGN_OR_RETURN(const Bytes bytes, file.ReadBlock(block));
-      content_.blocks.emplace_back(block).MoveTo(writer_->size());
-      RETURN_IF_ERROR(writer_->Append(bytes));
+  Status Copy(const OpenColumnFile& file, sql::ColumnBlock block) {
+    ASSIGN_OR_RETURN(Bytes bytes, file.ReadBlock(block));
+    block.MoveTo(writer_->size());
+    if (const Bytes table = std::exchange(block.held_table, {}); !table.empty()) {
+      block.table = {
+          .offset = block.offset + block.size, .size = table.size(), .crc = Crc32c(table)};
+      block.size += table.size();
+      bytes += table;
     }
-    return OkStatus();
+    content_.blocks.push_back(std::move(block));
+    return writer_->Append(bytes);
   }
   Status EndBlock(sql::ColumnMaker* maker) {
     Bytes bytes;
@@ -207,11 +212,11 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
     if (*stopping_) return Cancelled("the node is shutting down");
     if (plan->uses[i] == ColumnPlan::Use::kStays) continue;
     replaced.insert(files[i]->number());
-    if (plan->uses[i] == ColumnPlan::Use::kCopied) {
-      RETURN_IF_ERROR(output.Copy(*files[i]));
-      continue;
-    }
     for (const sql::ColumnBlock& block : files[i]->content().blocks) {
+      if (plan->uses[i] == ColumnPlan::Use::kCopied) {
+        RETURN_IF_ERROR(output.Copy(*files[i], block));
+        continue;
+      }
       for (const auto& chunk : block.chunks) survey->missing.push_back(block.InfoOf(chunk));
     }
   }

@@ -30,7 +30,7 @@ StatusOr<std::shared_ptr<const OpenColumnFile>> OpenColumnFile::Open(FileSystem*
                                                                      const std::string& path,
                                                                      std::uint32_t number) {
   constexpr std::size_t kIndexBytes = 24;  // of a chunk in HourColumns
-  constexpr std::size_t kNameBytes = 200;  // of a field, or of a name of chunks
+  constexpr std::size_t kNameBytes = 200;  // of a name of chunks
   // A file counts as so much at least, which limits the descriptors that stay open.
   constexpr std::size_t kLeastMemory = 128 << 10;
   std::shared_ptr<OpenColumnFile> opened(new OpenColumnFile);
@@ -42,13 +42,14 @@ StatusOr<std::shared_ptr<const OpenColumnFile>> OpenColumnFile::Open(FileSystem*
   ASSIGN_OR_RETURN(const Bytes trailer, opened->ReadAt(size - trailer_bytes, trailer_bytes));
   ASSIGN_OR_RETURN(const sql::FilePart part, sql::FindColumnDirectory(trailer, size));
   ASSIGN_OR_RETURN(const Bytes directory, opened->Read(part));
-  ASSIGN_OR_RETURN(opened->content_, sql::DecodeColumnDirectory(directory, size));
+  ASSIGN_OR_RETURN(opened->content_, sql::DecodeColumnDirectory(directory, trailer, size));
   for (const sql::ColumnBlock& block : opened->content_.blocks) {
     opened->blocks_.push_back(SumUp(opened.get(), block));
     opened->chunks_ += block.chunks.size();
     opened->events_ += block.events();
     opened->memory_ += block.chunks.size() * (sizeof(sql::ColumnBlock::Chunk) + kIndexBytes) +
-                       (block.fields.size() + block.names.size()) * kNameBytes;
+                       block.names.size() * kNameBytes + block.held_table.size() + sizeof block +
+                       sizeof(Block);
   }
   opened->memory_ = std::max(opened->memory_, kLeastMemory);
   return opened;

@@ -20,7 +20,7 @@ StatusOr<ColumnFile> DirectoryOfFile(ByteSpan file) {
       FindColumnDirectory(file.substr(file.size() - kColumnTrailerBytes), file.size()));
   const ByteSpan directory = file.substr(part.offset, part.size);
   EXPECT_EQ(Crc32c(directory), part.crc);
-  return DecodeColumnDirectory(directory, file.size());
+  return DecodeColumnDirectory(directory, file, file.size());
 }
 
 Bytes GoldenFile(std::string_view name) {
@@ -82,7 +82,7 @@ TEST(ColumnDirectoryTest, FollowsABlockThatIsCopied) {
   MadeBlock made(events);
   made.file.insert(0, 1234, 'x');
   made.block.MoveTo(1234);
-  ExpectColumnsOf(events, made);
+  ExpectColumnsOf(events, MadeBlock(made.block, made.file));
 }
 
 // DATA_LOSS is what makes a node remove a file and build it again.
@@ -105,7 +105,7 @@ TEST(ColumnDirectoryTest, KeepsTheMeaningOfTheGoldenFile) {
   const StatusOr<ColumnFile> read = DirectoryOfFile(file);
   ASSERT_TRUE(read.ok()) << ToString(read.status());
   const MadeBlock golden(read->blocks.at(0), file);
-  EXPECT_EQ(golden.block.fields.size(), 10U);
+  EXPECT_EQ(golden.fields.size(), 10U);
   ExpectColumnsOf(events, golden);
   for (const auto& [field, condition] :
        {std::pair("id", "= '9e3779b1'"), std::pair("text", "ILIKE 'ROW 1 OF%'")}) {
@@ -121,7 +121,7 @@ TEST(ColumnDirectoryTest, KnowsWhereAFieldSurelyIs) {
   const MadeBlock made(
       R"({"page":1,"userId":2,"a":{"b":3,"c_d":4},"a_b":5,"l":[6],"Two":7,"two":8})");
   const auto kind_of = [&](std::vector<std::string> path, bool folds) {
-    return Find(made.block, {.parts = std::move(path), .folds = folds}).kind;
+    return Find(made.fields, {.parts = std::move(path), .folds = folds}).kind;
   };
   EXPECT_EQ(kind_of({"page"}, true), kKept);
   EXPECT_EQ(kind_of({"userid"}, false), kNowhere);
@@ -143,7 +143,7 @@ TEST(ColumnMakerTest, LeavesOutTheLargestFieldsUntilTheBlockFits) {
   const std::string events = GoldenEvents();
   for (const std::uint32_t value_bytes : {100U, 3'000U, 10'000U, 20'000U}) {
     const MadeBlock made(events, value_bytes);
-    EXPECT_LT(made.file.size(), value_bytes * 45 / 100 + 50);
+    EXPECT_LT(made.file.size() - made.block.table.size, value_bytes * 45 / 100 + 50);
     ExpectColumnsOf(events, made);
     EXPECT_EQ(made.Open("text")->form(), ColumnValues::Form::kLeftOut);
     EXPECT_EQ(made.Open("page")->form() == ColumnValues::Form::kWords, value_bytes > 100);

@@ -71,7 +71,7 @@ struct Asked {
   std::string answer;
   std::size_t by_events = 0;     // chunks whose events were read
   std::string warnings = {};     // as AnswerWithWarnings ends
-  std::uint64_t bytes_read = 0;  // of the column file
+  std::uint64_t bytes_read = 0;  // of the columns, without the tables of fields
 };
 
 // As a node does: what the columns lack, or do not tell, is read from the events.
@@ -88,7 +88,8 @@ Asked AskColumns(std::string_view sql, const std::vector<TestChunk>& chunks,
   };
   std::vector<bool> is_known(chunks.size());
   ColumnScan by_columns(&source, &partial, [&](const FilePart& part) -> StatusOr<Bytes> {
-    asked.bytes_read += part.size;
+    const auto is_table = [&](const ColumnBlock& one) { return one.table.offset == part.offset; };
+    if (std::ranges::none_of(columns.file.blocks, is_table)) asked.bytes_read += part.size;
     Bytes bytes = columns.bytes.substr(part.offset, part.size);
     return Crc32c(bytes) == part.crc ? StatusOr<Bytes>(std::move(bytes)) : DataLoss("crc");
   });

@@ -75,7 +75,7 @@ TEST(ColumnValuesTest, HasExactlyTheValuesOfTheEvents) {
     const std::string events = EventsOfAllForms(count, &random);
     const MadeBlock made(events);
     ExpectColumnsOf(events, made);
-    for (const ColumnBlock::Field& field : made.block.fields) {
+    for (const ColumnBlock::Field& field : made.fields) {
       EXPECT_EQ(field.form == Form::kLeftOut, field.has_objects) << field.path.back();
     }
     if (count < 1000) continue;
@@ -231,7 +231,7 @@ TEST(ColumnValuesTest, NoticesDamageAnywhere) {
   MadeBlock made(EventsOfAllForms(600, &random));
   const auto load_all = [&] {
     Status status;
-    for (const ColumnBlock::Field& field : made.block.fields) {
+    for (const ColumnBlock::Field& field : made.fields) {
       StatusOr<ColumnValues> values = made.Open(field.path.back());
       const Status loaded = values.ok() ? values->Load() : values.status();
       if (!loaded.ok()) status = loaded;

@@ -15,10 +15,15 @@ MadeBlock::MadeBlock(std::string_view events, std::uint32_t value_bytes) {
       {.key = *ParseChunkKey("1700000000:1:0:web:click:chunk0"), .value_bytes = value_bytes},
       events));
   block = maker.Finish(0, &file);
+  fields = *ReadFields(block, read_);
+  bytes_read = 0;
 }
 
 MadeBlock::MadeBlock(ColumnBlock of_block, Bytes of_file)
-    : block(std::move(of_block)), file(std::move(of_file)) {}
+    : block(std::move(of_block)), file(std::move(of_file)) {
+  fields = *ReadFields(block, read_);
+  bytes_read = 0;
+}
 
 StatusOr<Bytes> MadeBlock::Read(const FilePart& part) {
   CHECK(part.offset + part.size <= file.size());
@@ -30,13 +35,13 @@ StatusOr<Bytes> MadeBlock::Read(const FilePart& part) {
 
 StatusOr<ColumnValues> MadeBlock::Open(std::string_view name) const {
   const auto field = std::ranges::find_if(
-      block.fields, [&](const ColumnBlock::Field& one) { return one.path.back() == name; });
-  CHECK(field != block.fields.end());
+      fields, [&](const ColumnBlock::Field& one) { return one.path.back() == name; });
+  CHECK(field != fields.end());
   return ColumnValues::Open(&read_, field->form, field->part, block.events());
 }
 
 void ExpectColumnsOf(std::string_view events, const MadeBlock& made) {
-  for (const ColumnBlock::Field& field : made.block.fields) {
+  for (const ColumnBlock::Field& field : made.fields) {
     if (field.form == ColumnValues::Form::kLeftOut) continue;
     StatusOr<ColumnValues> values = made.Open(field.path.back());
     ASSERT_TRUE(values.ok() && values->Load().ok()) << field.path.back();

@@ -20,6 +20,7 @@ class MadeBlock {
   StatusOr<ColumnValues> Open(std::string_view name) const;
 
   ColumnBlock block;
+  BlockFields fields;
   Bytes file;
   bool checks_crc = true;
   std::uint64_t bytes_read = 0;
