@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <queue>
 
 #include "base/checksum.h"
 #include "base/hash.h"
@@ -15,7 +16,6 @@
 namespace carillon::sql {
 namespace {
 
-constexpr std::size_t kMostFields = 2000;  // of a block, objects included
 constexpr int kMaxDepth = 32;
 constexpr std::size_t kFlushRows = 1024;  // their words fit the processor's cache
 constexpr std::size_t kCostPercent = 45;  // of what the chunks take
@@ -28,6 +28,7 @@ struct Member {
   std::string written;                       // as it stands in events, with quotes and colon
   std::size_t told = std::size(kTimeNames);  // place in kTimeNames, if it tells the time
   std::vector<std::string> path;
+  Member* outer = nullptr;
   std::vector<Member*> inside;  // members of the objects that stand there
   std::size_t next = 0;         // of `inside`: events of one writer name them in one order
   std::uint64_t met_in = 0;     // the last event that has it
@@ -46,6 +47,7 @@ struct Stored {
 
 struct ColumnMaker::State {
   std::deque<Member> members{1};  // the first is the event itself
+  std::size_t old_members = 1;    // before the chunk at hand
   std::uint64_t event = 0;        // counts all that were begun
   std::size_t rows = 0;
   std::size_t flushed_rows = 0;
@@ -69,6 +71,7 @@ struct ColumnMaker::State {
   std::uint32_t IndexOfName(ChunkKey key);
   std::vector<Stored> EncodeFields(std::size_t room) const;
   void Flush();
+  void DropChunk(std::size_t first_row);
   void Clear();
 };
 
@@ -101,10 +104,11 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
     outer->next = at + 1;
     return inside[at];
   }
-  if (members.size() > kMostFields) return nullptr;
+  if (members.size() - old_members >= kBlockPaths) return nullptr;
   Member& member = members.emplace_back();
   inside.push_back(&member);
   outer->next = inside.size();
+  member.outer = outer;
   member.name = name;
   member.written = fmt::format("\"{}\":", written);
   member.path = outer->path;
@@ -202,17 +206,23 @@ void ColumnMaker::State::Flush() {
   flushed_rows = rows;
 }
 
+void ColumnMaker::State::DropChunk(std::size_t first_row) {
+  for (; members.size() > old_members; members.pop_back()) members.back().outer->inside.pop_back();
+  for (Member& member : members) member.column.CutTo(first_row);
+  times.resize(first_row);
+  rows = first_row;
+}
+
 bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
   if (ndjson.size() > kMaxRawBytes) return false;
   const std::size_t raw_bytes = ndjson.size();
   const std::size_t before = state_->rows;
+  state_->old_members = state_->members.size();
   const auto second = static_cast<std::int64_t>(chunk.key.epoch.value()) * kSecondUs;
   while (!ndjson.empty()) {
     const std::string_view line = ndjson.substr(0, ndjson.find('\n'));
     if (!line.empty() && !state_->ReadEvent(line, ndjson.size(), second)) {
-      for (Member& member : state_->members) member.column.CutTo(before);
-      state_->times.resize(before);
-      state_->rows = before;
+      state_->DropChunk(before);
       return false;
     }
     ndjson.remove_prefix(std::min(ndjson.size(), line.size() + 1));
@@ -235,8 +245,13 @@ bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
 
 bool ColumnMaker::IsFull() const {
   return state_->rows >= kBlockEvents || state_->chunks.size() >= kMaxBlockChunks ||
-         state_->raw_bytes >= kBlockRawBytes;
+         state_->raw_bytes >= kBlockRawBytes || state_->members.size() > kBlockPaths;
 }
+
+bool ColumnMaker::HasManyPaths() const {
+  return state_->members.size() > kManyPaths;
+}
+
 bool ColumnMaker::empty() const {
   return state_->chunks.empty();
 }
@@ -249,19 +264,22 @@ std::size_t ColumnMaker::events() const {
 std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room) const {
   std::vector<Stored> all;
   std::size_t bytes = 0;
+  std::priority_queue<std::pair<std::size_t, std::size_t>> by_size;  // bytes, and index in `all`
   for (const Member& member : members) {
     if (!member.is_met) continue;
     all.push_back({&member, member.has_objects ? EncodedColumn() : member.column.Encode(rows)});
     bytes += all.back().column.bytes.size();
+    by_size.emplace(all.back().column.bytes.size(), all.size() - 1);
   }
   while (bytes > room) {
-    Stored& largest = *std::ranges::max_element(
-        all, {}, [](const Stored& one) { return one.column.bytes.size(); });
-    const std::size_t before = largest.column.bytes.size();
+    const auto [before, index] = by_size.top();
+    by_size.pop();
+    Stored& largest = all[index];
     const bool was_kept = largest.column.form != ColumnValues::Form::kLeftOut;
     largest.column = was_kept ? largest.member->column.EncodeFilters(rows) : EncodedColumn();
     if (largest.column.bytes.size() >= before) largest.column = EncodedColumn();
     bytes -= before - largest.column.bytes.size();
+    by_size.emplace(largest.column.bytes.size(), index);
   }
   return all;
 }
@@ -275,7 +293,7 @@ void ColumnMaker::State::Clear() {
   names.clear();
   name_indexes.clear();
   times.clear();
-  if (members.size() > kMostFields / 2) {
+  if (members.size() > kManyPaths / 2) {
     members.clear();
     members.emplace_back();
   }

@@ -21,6 +21,10 @@ class ColumnMaker {
   // A block ends with the chunk that makes it so large.
   static constexpr std::size_t kBlockEvents = 65'536;
   static constexpr std::size_t kBlockRawBytes = std::size_t{64} << 20;
+  static constexpr std::size_t kBlockPaths = 8000;  // of fields and objects
+  // With more paths, a block should get no further types of events: each field has a code for each
+  // row, and a query reads the names of all fields.
+  static constexpr std::size_t kManyPaths = 2000;
   // Larger chunks are not taken, so that the memory is bounded.
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
@@ -30,10 +34,11 @@ class ColumnMaker {
 
   // Adds a chunk: all its events, or none. Requires: the block is not full. False: it is too
   // large, has a line that is no JSON object or names something twice, has a number beyond the
-  // range of a double, or has more fields than are kept count of; queries read such a chunk itself.
+  // range of a double, or adds more than kBlockPaths paths; queries read such a chunk itself.
   bool Add(const ChunkInfo& chunk, ByteSpan ndjson);
 
   bool IsFull() const;
+  bool HasManyPaths() const;
   bool empty() const;
   std::size_t events() const;  // of the block at hand
 

@@ -1,6 +1,7 @@
 #include "server/query/columns/column_builder.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/checksum.h"
@@ -232,12 +233,28 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
 
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
-  std::vector<ChunkInfo> chunks = std::exchange(survey->missing, {});
-  std::ranges::sort(chunks, {}, &ChunkInfo::key);
+  std::ranges::sort(survey->missing, {}, &ChunkInfo::key);
+  while (!survey->missing.empty()) RETURN_IF_ERROR(AddSomeTypes(plan, survey, output));
+  return OkStatus();
+}
+
+// Takes the missing chunks in the order of their keys. Once a block has many paths, the chunks of
+// all types and subtypes that it has not met stay missing.
+Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, Survey* survey, Output* output) {
+  const std::vector<ChunkInfo> chunks = std::exchange(survey->missing, {});
   const std::string& bucket = survey->hour.bucket;
   sql::ColumnMaker maker;
+  std::set<std::pair<std::string_view, std::string_view>> types;
+  bool takes_new_types = true;
   for (const ChunkInfo& chunk : chunks) {
     if (*stopping_) return Cancelled("the node is shutting down");
+    takes_new_types = takes_new_types && !maker.HasManyPaths();
+    if (takes_new_types) {
+      types.emplace(chunk.key.type, chunk.key.subtype);
+    } else if (!types.contains({chunk.key.type, chunk.key.subtype})) {
+      survey->missing.push_back(chunk);
+      continue;
+    }
     const StatusOr<StoredChunk> stored =
         store_->ReadChunk({.partition = {}, .bucket = bucket, .key = chunk.key});
     const bool is_here = stored.ok() && stored->value_crc == chunk.value_crc;

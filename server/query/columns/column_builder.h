@@ -41,6 +41,7 @@ class ColumnBuilder {
   Status Sort(const ChunkInfo& chunk, Survey* survey);
   Status Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey);
   Status AddChunks(const ColumnPlan& plan, Survey* survey, Output* output);
+  Status AddSomeTypes(const ColumnPlan& plan, Survey* survey, Output* output);
 
   LocalStore* const buckets_;
   const Store* const store_;
