@@ -43,6 +43,14 @@ struct Stored {
   EncodedColumn column;
 };
 
+ColumnBlock::Field FieldOf(const Stored& stored, const FilePart& head) {
+  return {.path = stored.member->path,
+          .form = stored.column.form,
+          .has_objects = stored.member->has_objects,
+          .has_lists = stored.member->has_lists,
+          .part = head};
+}
+
 }  // namespace
 
 struct ColumnMaker::State {
@@ -69,7 +77,7 @@ struct ColumnMaker::State {
   bool ReadEvent(std::string_view line, std::size_t readable, std::int64_t second);
   std::int64_t Time(std::int64_t second);
   std::uint32_t IndexOfName(ChunkKey key);
-  std::vector<Stored> EncodeFields(std::size_t room) const;
+  std::vector<Stored> EncodeFields(std::size_t room, std::span<const FieldPath> used) const;
   void Flush();
   void DropChunk(std::size_t first_row);
   void Clear();
@@ -260,16 +268,27 @@ std::size_t ColumnMaker::events() const {
   return state_->rows;
 }
 
-// One for each member that was met; together they take at most `room` bytes.
-std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room) const {
+// One for each member that was met; those that are not in use take at most `room` bytes.
+std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room,
+                                                     std::span<const FieldPath> used) const {
   std::vector<Stored> all;
-  std::size_t bytes = 0;
-  std::priority_queue<std::pair<std::size_t, std::size_t>> by_size;  // bytes, and index in `all`
+  BlockFields fields;
   for (const Member& member : members) {
     if (!member.is_met) continue;
     all.push_back({&member, member.has_objects ? EncodedColumn() : member.column.Encode(rows)});
-    bytes += all.back().column.bytes.size();
-    by_size.emplace(all.back().column.bytes.size(), all.size() - 1);
+    fields.push_back(FieldOf(all.back(), {}));
+  }
+  std::vector<bool> is_used(all.size());
+  for (const FieldPath& path : used) {
+    const FieldPlace place = Find(fields, path);
+    if (place.kind == FieldPlace::Kind::kKept) is_used[place.field] = true;
+  }
+  std::size_t bytes = 0;
+  std::priority_queue<std::pair<std::size_t, std::size_t>> by_size;  // bytes, and index in `all`
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (is_used[i]) continue;
+    bytes += all[i].column.bytes.size();
+    by_size.emplace(all[i].column.bytes.size(), i);
   }
   while (bytes > room) {
     const auto [before, index] = by_size.top();
@@ -303,7 +322,8 @@ void ColumnMaker::State::Clear() {
   }
 }
 
-ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
+ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file,
+                                std::span<const FieldPath> used) {
   state_->Flush();
   ColumnBlock block{.offset = offset};
   const auto append = [&](const EncodedColumn& column) {
@@ -315,12 +335,8 @@ ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file) {
   const std::size_t limit = state_->stored_bytes * kCostPercent / 100;
   const std::size_t taken = block.size + state_->chunks.size() * kChunkBytes;
   BlockFields fields;
-  for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken))) {
-    fields.push_back({.path = one.member->path,
-                      .form = one.column.form,
-                      .has_objects = one.member->has_objects,
-                      .has_lists = one.member->has_lists,
-                      .part = append(one.column)});
+  for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken), used)) {
+    fields.push_back(FieldOf(one, append(one.column)));
   }
   const Bytes table = EncodeFieldTable(fields, offset);
   block.table = {.offset = offset + block.size, .size = table.size(), .crc = Crc32c(table)};

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "base/model/chunk_info.h"
 #include "query/columns/column_file.h"
@@ -11,9 +12,9 @@ namespace carillon::sql {
 
 // Makes blocks of a column file of the events of chunks. One caller at a time.
 //
-// Every field is kept, as long as a block takes at most 0.45 of what its chunks take on disk.
-// Beyond that the largest columns are replaced by their filters, and then the largest filters are
-// dropped.
+// Fields in use are always kept. The other fields are kept as long as they take at most 0.45 of
+// what the block's chunks take on disk. Beyond that the largest columns are replaced by their
+// filters, and then the largest filters are dropped.
 //
 // Memory: the different values of a block, and 8 bytes for each value that is not null.
 class ColumnMaker {
@@ -43,8 +44,8 @@ class ColumnMaker {
   std::size_t events() const;  // of the block at hand
 
   // The block of all that was added since the last call. Its bytes are appended to `file`, whose
-  // end is at `offset` of the column file.
-  ColumnBlock Finish(std::uint64_t offset, Bytes* file);
+  // end is at `offset` of the column file. Find reports none of `used` as kLeftOut.
+  ColumnBlock Finish(std::uint64_t offset, Bytes* file, std::span<const FieldPath> used = {});
 
  private:
   struct State;

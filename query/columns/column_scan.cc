@@ -258,8 +258,17 @@ ColumnScan::ColumnScan(const Query* query, Partial* partial, ReadPart read)
 
 StatusOr<std::vector<std::uint32_t>> ColumnScan::Add(const ColumnBlock& block,
                                                      std::span<const std::uint32_t> chunks) {
+  lacking_.clear();
   ASSIGN_OR_RETURN(const BlockFields fields, ReadFields(block, read_));
-  return BlockScan(query_, partial_, &block, &fields, &read_).Run(chunks, &events_);
+  ASSIGN_OR_RETURN(std::vector<std::uint32_t> left,
+                   BlockScan(query_, partial_, &block, &fields, &read_).Run(chunks, &events_));
+  for (std::uint32_t slot = 0; !left.empty() && slot < query_->columns.size(); ++slot) {
+    if (query_->columns[slot].source != Column::Source::kField) continue;
+    const FieldPlace::Kind kind = Find(fields, query_->columns[slot].path).kind;
+    if (kind == FieldPlace::Kind::kKept || kind == FieldPlace::Kind::kNowhere) continue;
+    lacking_.push_back({.slot = slot, .is_left_out = kind == FieldPlace::Kind::kLeftOut});
+  }
+  return left;
 }
 
 }  // namespace carillon::sql

@@ -16,6 +16,7 @@ struct ColumnBuilder::Survey {
   HourName hour;
   ColumnGoal goal = ColumnGoal::kCheck;
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
+  std::vector<sql::FieldPath> used;
   std::map<const OpenColumnFile*, std::uint64_t> found = {};  // how many of its chunks are ours
   std::vector<ChunkInfo> missing = {};
   Digest ours = {};            // all chunks that this node computes
@@ -55,9 +56,9 @@ class ColumnBuilder::Output {
     content_.blocks.push_back(std::move(block));
     return writer_->Append(bytes);
   }
-  Status EndBlock(sql::ColumnMaker* maker) {
+  Status EndBlock(sql::ColumnMaker* maker, std::span<const sql::FieldPath> used) {
     Bytes bytes;
-    content_.blocks.push_back(maker->Finish(writer_->size(), &bytes));
+    content_.blocks.push_back(maker->Finish(writer_->size(), &bytes, used));
     return writer_->Append(bytes);
   }
   bool empty() const { return content_.blocks.empty(); }
@@ -74,7 +75,8 @@ class ColumnBuilder::Output {
 };
 
 StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnGoal goal,
-                                                   const Digest& stored) {
+                                                   const Digest& stored,
+                                                   std::vector<sql::FieldPath> used) {
   using Looked = ColumnUpkeep::Looked;
   const ChunkOwners owners = buckets_->Owners();
   const BucketProperties* const bucket = owners.FindBucket(hour.bucket);
@@ -82,7 +84,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnG
   // Its first chunks would expire while it grows, and each look would rebuild its files.
   const bool is_brief = bucket->ttl_seconds != 0 && bucket->ttl_seconds < 2 * kHourSeconds;
   if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
-  Survey survey{.hour = hour, .goal = goal, .columns = files_->Find(hour)};
+  Survey survey{.hour = hour, .goal = goal, .columns = files_->Find(hour), .used = std::move(used)};
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
@@ -192,7 +194,11 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   if (stamp && stamp->listed) stamp->listed->chunks = survey->ours;
   const bool is_stamped = columns != nullptr && stamp && columns->stamp() == stamp;
   const bool may_merge = goal == ColumnGoal::kClose && files.size() > 1;
-  if (is_stamped && survey->missing.empty() && !may_merge) return OkStatus();
+  const auto lacks_fields = [&](const std::shared_ptr<const OpenColumnFile>& file) {
+    return !files_->LackingBlocks(survey->hour, file->number()).empty();
+  };
+  const bool adds_fields = goal != ColumnGoal::kCheck && std::ranges::any_of(files, lacks_fields);
+  if (is_stamped && survey->missing.empty() && !may_merge && !adds_fields) return OkStatus();
 
   std::vector<ColumnAmount> amounts;
   for (const auto& file : files) {
@@ -203,6 +209,8 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
     missing.events += chunk.events;
     missing.bytes += chunk.value_bytes;
   }
+  // A block that lacks a field does not wait for enough new chunks.
+  if (adds_fields) goal = std::max(goal, ColumnGoal::kComplete);
   const auto plan = PlanColumnFile(amounts, missing, goal, !buckets_->IsUpgraded());
   if (!plan) return OkStatus();
 
@@ -211,15 +219,10 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   ColumnFiles::Numbers replaced;
   for (std::size_t i = 0; i < files.size(); ++i) {
     if (*stopping_) return Cancelled("the node is shutting down");
-    if (plan->uses[i] == ColumnPlan::Use::kStays) continue;
+    if (plan->uses[i] == ColumnPlan::Use::kStays && !lacks_fields(files[i])) continue;
     replaced.insert(files[i]->number());
-    for (const sql::ColumnBlock& block : files[i]->content().blocks) {
-      if (plan->uses[i] == ColumnPlan::Use::kCopied) {
-        RETURN_IF_ERROR(output.Copy(*files[i], block));
-        continue;
-      }
-      for (const auto& chunk : block.chunks) survey->missing.push_back(block.InfoOf(chunk));
-    }
+    RETURN_IF_ERROR(
+        TakeOver(*files[i], plan->uses[i] == ColumnPlan::Use::kRebuilt, survey, &output));
   }
   RETURN_IF_ERROR(AddChunks(*plan, survey, &output));
   if (stamp && survey->left_out > 0) stamp->listed.reset();
@@ -229,6 +232,20 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
     return OkStatus();
   }
   return output.Finish(stamp, survey->left_out, replaced);
+}
+
+// Copies the blocks of a file that is replaced, or adds their chunks to the missing ones.
+Status ColumnBuilder::TakeOver(const OpenColumnFile& file, bool is_rebuilt, Survey* survey,
+                               Output* output) {
+  const std::set<std::uint64_t> lacking = files_->LackingBlocks(survey->hour, file.number());
+  for (const sql::ColumnBlock& block : file.content().blocks) {
+    if (is_rebuilt || lacking.contains(block.offset)) {
+      for (const auto& chunk : block.chunks) survey->missing.push_back(block.InfoOf(chunk));
+    } else {
+      RETURN_IF_ERROR(output->Copy(file, block));
+    }
+  }
+  return OkStatus();
 }
 
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
@@ -267,10 +284,10 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, Survey* survey, Outpu
       }
     }
     if (maker.IsFull() || maker.events() >= plan.block_events) {
-      RETURN_IF_ERROR(output->EndBlock(&maker));
+      RETURN_IF_ERROR(output->EndBlock(&maker, survey->used));
     }
   }
-  return maker.empty() ? OkStatus() : output->EndBlock(&maker);
+  return maker.empty() ? OkStatus() : output->EndBlock(&maker, survey->used);
 }
 
 }  // namespace carillon

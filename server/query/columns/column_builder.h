@@ -17,8 +17,9 @@
 namespace carillon {
 
 // Brings the column files of an hour in line with its list: removes those that hold chunks which
-// this node does not compute any more, and writes what PlanColumnFile decides. One caller at a
-// time. Memory: the entries of kMaxMissing chunks, and what ColumnMaker takes.
+// this node does not compute any more, and writes what PlanColumnFile decides. It also rebuilds the
+// blocks that queries reported as lacking a field. One caller at a time. Memory: the entries of
+// kMaxMissing chunks, and what ColumnMaker takes.
 class ColumnBuilder {
  public:
   // All outlive it. Once `stopping` is set, calls end soon with CANCELLED.
@@ -26,8 +27,10 @@ class ColumnBuilder {
                 const std::atomic<bool>* stopping)
       : buckets_(buckets), store_(store), files_(files), stopping_(stopping), opener_(buckets) {}
 
-  // `stored`: what the node stored of the hour before this call. Errors: of the list and the disks.
-  StatusOr<ColumnUpkeep::Look> LookAt(const HourName& hour, ColumnGoal goal, const Digest& stored);
+  // `stored`: what the node stored of the hour before this call. `used`: the fields that new blocks
+  // must keep. Errors: of the list and the disks.
+  StatusOr<ColumnUpkeep::Look> LookAt(const HourName& hour, ColumnGoal goal, const Digest& stored,
+                                      std::vector<sql::FieldPath> used);
 
  private:
   static constexpr std::size_t kMaxMissing = 100'000;  // so many chunks become a file at once
@@ -40,6 +43,7 @@ class ColumnBuilder {
   Status List(const ChunkOwners& owners, Survey* survey);
   Status Sort(const ChunkInfo& chunk, Survey* survey);
   Status Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey);
+  Status TakeOver(const OpenColumnFile& file, bool is_rebuilt, Survey* survey, Output* output);
   Status AddChunks(const ColumnPlan& plan, Survey* survey, Output* output);
   Status AddSomeTypes(const ColumnPlan& plan, Survey* survey, Output* output);
 

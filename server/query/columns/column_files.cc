@@ -149,6 +149,25 @@ void ColumnFiles::ReportOutdated(const HourName& hour) {
   if (known_.contains(hour)) outdated_.insert(hour);
 }
 
+void ColumnFiles::ReportLacking(const HourName& hour, const OpenColumnFile::Block& block) {
+  const std::lock_guard lock(mutex_);
+  const auto known = known_.find(hour);
+  if (known == known_.end()) return;
+  for (auto& [number, file] : known->second) {
+    // Not by its number, which the file that replaces it may get.
+    if (file.open.lock().get() != block.file) continue;
+    if (file.lacking_blocks.insert(block.content->offset).second) outdated_.insert(hour);
+  }
+}
+
+std::set<std::uint64_t> ColumnFiles::LackingBlocks(const HourName& hour,
+                                                   std::uint32_t number) const {
+  const std::lock_guard lock(mutex_);
+  const auto known = known_.find(hour);
+  if (known == known_.end() || !known->second.contains(number)) return {};
+  return known->second.at(number).lacking_blocks;
+}
+
 std::set<HourName> ColumnFiles::TakeOutdated() {
   const std::lock_guard lock(mutex_);
   return std::exchange(outdated_, {});

@@ -11,6 +11,7 @@
 
 #include "server/node/protocol/input.h"
 #include "server/query/columns/hour_columns.h"
+#include "server/query/columns/used_fields.h"
 #include "storage/file_system.h"
 
 namespace carillon {
@@ -37,8 +38,14 @@ class ColumnFiles {
 
   // Notes that a query had to list an hour because its stamp is outdated.
   void ReportOutdated(const HourName& hour);
-  // The hours that were reported since the last call.
+  // Notes that a query had to read the events of a block, which has left out a field in use.
+  void ReportLacking(const HourName& hour, const OpenColumnFile::Block& block);
+  // The offsets of the reported blocks of a file.
+  std::set<std::uint64_t> LackingBlocks(const HourName& hour, std::uint32_t number) const;
+  // The hours that were reported in either way since the last call.
   std::set<HourName> TakeOutdated();
+
+  UsedFields* used_fields() { return &used_fields_; }
 
   // The bytes of each hour's files.
   std::map<HourName, std::uint64_t> List() const;
@@ -76,6 +83,7 @@ class ColumnFiles {
     std::string path;
     std::uint64_t size = 0;
     std::weak_ptr<const OpenColumnFile> open = {};
+    std::set<std::uint64_t> lacking_blocks = {};
   };
   using Files = std::map<std::uint32_t, File>;  // by number; never empty
   struct Entry {
@@ -92,6 +100,7 @@ class ColumnFiles {
 
   FileSystem* const files_;
   const std::vector<std::string> directories_;
+  UsedFields used_fields_;
   mutable std::mutex mutex_;
   std::map<HourName, Files> known_;
   std::list<Entry> open_;  // the last used first

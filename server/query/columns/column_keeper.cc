@@ -106,7 +106,8 @@ bool ColumnKeeper::KeepNext() {
     return true;
   }
   const Digest state = upkeep_.StateOf(step->hour);
-  const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(step->hour, step->goal, state);
+  const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(
+      step->hour, step->goal, state, files_->used_fields()->Of(step->hour.bucket, Now()));
   if (!looked.ok() && !tasks_.stopping()) {
     if (step->may_have_removed) files_->Remove(step->hour);
     if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {

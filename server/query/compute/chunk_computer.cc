@@ -88,6 +88,30 @@ class ChunkComputer::Job {
       hours_.events += CutHour(columns, source_.times, &pieces_);
     }
     is_repeated_ = NoteQuery();
+    if (computer_->columns_ != nullptr) NoteFields();
+  }
+
+  void NoteFields() {
+    std::vector<sql::FieldPath> paths;
+    for (const sql::Column& column : source_.columns) {
+      if (column.source == sql::Column::Source::kField) paths.push_back(column.path);
+    }
+    computer_->columns_->used_fields()->Note(task_.bucket, paths,
+                                             WallSeconds(SystemClock().WallNow()));
+    are_fields_noted_ = paths.size() <= UsedFields::kMaxFields;
+  }
+
+  // Asks for a block to be rebuilt with the query's fields, unless its filters were good enough:
+  // they left only `left` of the `asked` chunks to be read as events.
+  void ReportLacking(const ComputePiece& piece, const sql::ColumnScan& scan, std::size_t asked,
+                     std::size_t left) const {
+    constexpr std::size_t kFewOneIn = 10;
+    if (!are_fields_noted_ || left * kFewOneIn < asked ||
+        std::ranges::none_of(scan.lacking(), &sql::ColumnScan::Lacking::is_left_out)) {
+      return;
+    }
+    computer_->columns_->ReportLacking(
+        {.bucket = task_.bucket, .hour = piece.block->file->content().hour}, *piece.block);
   }
 
   bool Matches(const AskedHour& asked, const HourColumns& columns) const {
@@ -240,6 +264,7 @@ class ChunkComputer::Job {
       computer_->columns_->Remove(hour);
       return AddEventsOfBlock(piece, asked, into);
     }
+    ReportLacking(piece, columns, asked.size(), left->size());
     into->counts.chunks += asked.size() - left->size();
     into->counts.events += columns.events();
     return AddEventsOfBlock(piece, *left, into);
@@ -325,6 +350,7 @@ class ChunkComputer::Job {
   std::vector<ComputePiece> pieces_;
   ComputedHours hours_;
   bool is_repeated_ = false;
+  bool are_fields_noted_ = false;              // all of them, so that a rebuilt block has them
   std::atomic<bool> has_large_blocks_{false};  // the result of one was not worth caching
   std::atomic<std::size_t> next_{0};
   std::atomic<bool> has_failed_{false};  // status_ has the error

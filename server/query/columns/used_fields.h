@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "query/events/event_reader.h"
+
+namespace carillon {
+
+// The fields that recent queries have read on this node, by bucket. New blocks of column files keep
+// these fields whatever their size. Times are seconds since 1970. Threads: any, at once.
+class UsedFields {
+ public:
+  static constexpr std::size_t kMaxFields =
+      128;  // of a bucket; the least recently used are evicted
+  static constexpr std::uint64_t kKeepSeconds = std::uint64_t{8} * 24 * 3600;
+
+  void Note(const std::string& bucket, std::span<const sql::FieldPath> paths, std::uint64_t now);
+  // Also forgets the fields of all buckets that no query has used for kKeepSeconds.
+  std::vector<sql::FieldPath> Of(const std::string& bucket, std::uint64_t now);
+
+ private:
+  struct Use {
+    sql::FieldPath path;
+    std::uint64_t at = 0;
+  };
+
+  std::mutex mutex_;
+  std::map<std::string, std::vector<Use>> uses_;  // the most recent last
+};
+
+}  // namespace carillon
