@@ -234,6 +234,8 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
         .missing = std::move(computed->missing),
         .hours = std::move(computed->hours)};
     computed->partial.reset();
+    const SharedState now = parts_.node->state();
+    if (!now || now->level < kLevel4) result.counts.without_column.clear();
     // Not the query's own budget: its end takes a while, and would come on a thread that serves.
     StatusOr<SharedBytes> bytes = Charge(options_.limits.budget, SharedBytes(Encode(result)));
     if (!bytes.ok()) return done(bytes.status());

@@ -4,6 +4,8 @@
 #include <numeric>
 #include <span>
 
+#include <fmt/ranges.h>
+
 #include "base/coding.h"
 #include "base/process/log.h"
 #include "base/process/thread_priority.h"
@@ -146,6 +148,8 @@ class ChunkComputer::Job {
     if (kept == nullptr) return false;
     counts->kept += kept->counts.events + kept->counts.kept;
     counts->unreadable += kept->counts.unreadable;
+    counts->without_column.insert(kept->counts.without_column.begin(),
+                                  kept->counts.without_column.end());
     RETURN_IF_ERROR(partial->Merge(kept->partial));
     return true;
   }
@@ -263,6 +267,10 @@ class ChunkComputer::Job {
                  Message(left.status()));
       computer_->columns_->Remove(hour);
       return AddEventsOfBlock(piece, asked, into);
+    }
+    for (const sql::ColumnScan::Lacking& field : columns.lacking()) {
+      into->counts.without_column.insert(
+          fmt::format("{}", fmt::join(source_.columns[field.slot].path.parts, ".")));
     }
     ReportLacking(piece, columns, asked.size(), left->size());
     into->counts.chunks += asked.size() - left->size();

@@ -78,12 +78,16 @@ Bytes Encode(const ComputeReply& reply) {
   PutVarint(&out, reply.missing.size());
   for (const std::uint32_t place : reply.missing) PutVarint(&out, place);
   PutString(&out, reply.partial);
-  if (reply.hours.hours.empty()) return out;
+  const std::set<std::string>& fields = reply.counts.without_column;
+  if (reply.hours.hours.empty() && fields.empty()) return out;
   PutVarint(&out, reply.hours.hours.size());
   for (const std::uint64_t hour : reply.hours.hours) PutVarint(&out, hour);
   PutVarint(&out, reply.hours.events);
   PutVarint(&out, reply.hours.missing.size());
   for (const ChunkKey& key : reply.hours.missing) PutString(&out, ToString(key));
+  if (fields.empty()) return out;
+  PutVarint(&out, fields.size());
+  for (const std::string& field : fields) PutString(&out, field);
   return out;
 }
 
@@ -108,6 +112,11 @@ StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
       StatusOr<ChunkKey> key = ParseChunkKey(decoder.String());
       if (!key.ok()) return DataLoss("malformed compute response");
       reply.hours.missing.push_back(*std::move(key));
+    }
+  }
+  if (decoder.remaining() > 0) {
+    for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
+      reply.counts.without_column.emplace(decoder.String());
     }
   }
   if (!decoder.Done()) return DataLoss("malformed compute response");

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,8 +40,11 @@ struct ComputeCounts {
   std::uint64_t bytes = 0;       // of values
   std::uint64_t unreadable = 0;  // lines that are no JSON objects
   std::uint64_t kept = 0;        // events whose results were cached
+  // Fields that have no column in a block whose events were read instead. Sent from level 4.
+  std::set<std::string> without_column = {};
 
   void Add(const ComputeCounts& other) {
+    without_column.insert(other.without_column.begin(), other.without_column.end());
     kept += other.kept;
     chunks += other.chunks;
     events += other.events;

@@ -62,6 +62,10 @@ sql::Result Explanation::ToResult(const sql::Query& source) const {
                           share.read.events, share.read.kept);
     }
     lines.push_back(std::move(line));
+    if (!share.read.without_column.empty()) {
+      lines.push_back(
+          fmt::format("  fields without a column: {}", fmt::join(share.read.without_column, ", ")));
+    }
   }
   if (fetched > 0) lines.push_back(fmt::format("{} chunks are read from other nodes", fetched));
   if (!shares.empty()) lines.push_back("fields read: " + FieldListOf(source));
