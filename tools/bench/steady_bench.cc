@@ -16,9 +16,9 @@
 namespace carillon {
 namespace {
 
-// A node that has run for days has waited for its clock, and has made the column files of its past.
-constexpr char kSteadyConfig[] =
-    "clock_settle_seconds = 0\ncolumns_percent = 0\nmin_free_percent = 0\n";
+// The default configuration, but for two guards that would keep the run from starting: a node that
+// has run for days has waited for its clock, and the benchmark checks the free space itself.
+constexpr char kSteadyConfig[] = "clock_settle_seconds = 0\nmin_free_percent = 0\n";
 constexpr std::uint64_t kHistoryBytesPerChunk = 300;  // log and index
 
 void AddFigure(BenchFigures* figures, std::string key, std::string text, double value,
@@ -61,6 +61,8 @@ void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
             static_cast<double>(load.bytes_written) / 1e6 / load.seconds, 1);
   AddFigure(figures, "read_mb_per_second", "read, MB/s",
             static_cast<double>(load.bytes_read) / 1e6 / load.seconds, 1);
+  AddFigure(figures, "compression_ratio", "events / their compressed size", load.compression_ratio,
+            1);
   AddCount(figures, "puts", "puts", load.puts.took.count() + load.puts.failed);
   AddCalls(figures, "put", "put", load.puts);
   const LatencyHistogram& with = load.puts_with_expiry;
@@ -83,6 +85,7 @@ void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
   AddCount(figures, "late_seconds", "seconds read whole after more than 1 s", load.late_seconds);
   AddCalls(figures, "old_read", "older second", load.old_reads);
   AddCalls(figures, "dashboard", "dashboard's count", load.counts);
+  AddCalls(figures, "by_field", "dashboard's top users", load.top_users);
   AddCalls(figures, "view", "view query", load.view_queries);
   AddCalls(figures, "batch", "group's batch", load.batches);
   AddCount(figures, "chunks_consumed", "chunks that the group consumed", load.chunks_consumed);

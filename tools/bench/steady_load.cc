@@ -20,8 +20,46 @@ constexpr char kSteadyGroup[] = "steady";
 constexpr char kSteadyView[] = "steady_pages";
 constexpr char kFollowedType[] = "T0";
 constexpr std::uint64_t kDashboardEverySeconds = 2;
+constexpr std::uint64_t kTopUsersEverySeconds = 10;
 // A reader that is so far behind at the end gives up the rest.
 constexpr std::uint64_t kReaderPatienceSeconds = 30;
+
+// A request to a web service: about 1 KB, with 35 fields in objects up to three deep. The fields of
+// a user or a host repeat with it, and only the ids, the item, and the timings are new in each
+// event.
+void AppendSteadyEvent(Random* random, Bytes* lines) {
+  const std::uint64_t page = random->Below(20);
+  const std::uint64_t ms = random->Below(1000);
+  const std::uint64_t user = random->Below(random->Below(50'000) + 1);
+  const std::uint64_t item = random->Below(100'000);
+  const std::uint64_t host = random->Below(40);
+  *lines += fmt::format(
+      R"({{"page":"p{0}","ms":{1},"trace":"{2:016x}{3:016x}","request":{{"method":"GET",)"
+      R"("url":"https://shop.example.com/p{0}/items/{4}?source=search","protocol":"HTTP/2",)"
+      R"("headers":{{"accept":"text/html,application/xhtml+xml,application/xml;q=0.9",)"
+      R"("accept_encoding":"gzip, deflate, br","user_agent":"Mozilla/5.0 (X11; Linux x86_64) )"
+      R"(AppleWebKit/537.36 Chrome/{5}.0.0.0 Safari/537.36"}}}},)",
+      page, ms, random->Next(), random->Next(), item, 110 + (user % 8));
+  *lines +=
+      fmt::format(R"("customer":{{"id":{0},"login":"user{0}","is_admin":false,"plan":"plan{1}",)"
+                  R"("profile":{{"url":"https://shop.example.com/users/user{0}","locale":"en_US",)"
+                  R"("country":"C{2}"}}}},)",
+                  user, user % 3, user % 30);
+  *lines +=
+      fmt::format(R"("span":{{"id":"{:016x}","parent":"{:016x}","request":"{:016x}{:016x}"}},)",
+                  random->Next(), random->Next(), random->Next(), random->Next());
+  *lines += fmt::format(
+      R"("response":{{"status":{0},"bytes":{1},"content_type":"text/html; charset=utf-8",)"
+      R"("cache":{{"is_hit":{2},"control":"private, max-age=0, must-revalidate"}},)"
+      R"("timings":{{"database_ms":{3},"render_ms":{4}}}}},)",
+      ms < 990 ? 200 : 503, 2000 + (item % 50'000), ms < 300, ms / 2, ms / 4);
+  *lines += fmt::format(
+      R"("server":{{"host":"web{0}.example.com","zone":"zone{1}","environment":"production",)"
+      R"("service":{{"name":"storefront","version":"4.12.0","runtime":"python3.11"}},)"
+      R"("pod":{{"namespace":"shop","name":"storefront-{0}","image":"shop/storefront:4.12.0"}}}}}})"
+      "\n",
+      host, host % 3);
+}
 
 // Events that compress to about `bytes`.
 EncodedChunk SteadyChunk(std::uint64_t bytes) {
@@ -32,10 +70,7 @@ EncodedChunk SteadyChunk(std::uint64_t bytes) {
     // Each event compresses to less than this, so the size is approached from below.
     constexpr std::uint64_t kMostEventBytes = 150;
     for (std::uint64_t n = ((bytes - chunk.value.size()) / kMostEventBytes) + 1; n > 0; --n) {
-      lines +=
-          fmt::format(R"({{"page":"p{}","ms":{},"trace":")", random.Below(20), random.Below(1000));
-      for (int i = 0; i < 12; ++i) lines += fmt::format("{:016x}", random.Next());
-      lines += "\"}\n";
+      AppendSteadyEvent(&random, &lines);
       ++chunk.events;
     }
     chunk.value = EncodeChunkValue(lines);
@@ -66,6 +101,8 @@ class SteadyActors {
                          .value_bytes = static_cast<std::uint32_t>(chunk.value.size()),
                          .value_crc = Crc32c(chunk.value)};
     const SharedBytes value(std::move(chunk.value));
+    // No other thread uses this member.
+    load_.compression_ratio = static_cast<double>(like.raw_bytes) / like.value_bytes;
     for (std::uint64_t i = 0; i < options_.seconds; ++i) {
       Commit commit = SteadySecond(EpochOf(i), like);
       commit.seal = Seal{.writer = 1, .epoch = commit.epoch};
@@ -115,6 +152,20 @@ class SteadyActors {
       SleepUntil(due);
       Ask(client, count, &load_.counts);
       Ask(client, view, &load_.view_queries);
+    }
+  }
+
+  // Has a thread of its own, so that a slow answer does not delay the counts.
+  void WatchUsers(Client* client) {
+    const std::string top = fmt::format(
+        "SELECT customer.login, count(*) AS n FROM {} WHERE time > '-1m' GROUP BY 1 "
+        "ORDER BY n DESC LIMIT 10",
+        kSteadyBucket);
+    for (std::uint64_t i = 0; i < options_.seconds; i += kTopUsersEverySeconds) {
+      const WallTime due = EndOf(i) + std::chrono::milliseconds(800);
+      if (i > 0 && SystemClock().WallNow() > due) continue;  // the last refresh took too long
+      SleepUntil(due);
+      Ask(client, top, &load_.top_users);
     }
   }
 
@@ -271,7 +322,7 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const ClientOpt
                                    Epoch first) {
   RETURN_IF_ERROR(CreateSteadyFollowers(connection, first));
   ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(connection));
-  std::vector<std::unique_ptr<Client>> clients(3 + options.readers);
+  std::vector<std::unique_ptr<Client>> clients(4 + options.readers);
   for (auto& client : clients) {
     ASSIGN_OR_RETURN(client, Client::Connect(connection));
     RETURN_IF_ERROR(client->ListBuckets().status());  // connects
@@ -286,8 +337,9 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const ClientOpt
     threads.emplace_back([&] { actors.Log(clients[0].get()); });
     threads.emplace_back([&] { actors.Watch(clients[1].get()); });
     threads.emplace_back([&] { actors.Consume(clients[2].get()); });
+    threads.emplace_back([&] { actors.WatchUsers(clients[3].get()); });
     threads.emplace_back([&] { actors.Meter(meter.get()); });
-    for (std::size_t i = 3; i < clients.size(); ++i) {
+    for (std::size_t i = 4; i < clients.size(); ++i) {
       threads.emplace_back([&, i] { actors.Read(clients[i].get(), i); });
     }
   }

@@ -30,7 +30,8 @@ struct SteadyLoad {
   LatencyHistogram puts_without_expiry;
 
   SteadyCalls old_reads;
-  SteadyCalls counts;  // of the dashboard
+  SteadyCalls counts;     // of the dashboard
+  SteadyCalls top_users;  // of the dashboard: it groups by a nested field
   SteadyCalls view_queries;
   SteadyCalls batches;  // of the consumer group
   std::uint64_t events_written = 0;
@@ -38,6 +39,7 @@ struct SteadyLoad {
   std::uint64_t bytes_read = 0;    // by the readers
   std::uint64_t late_seconds = 0;  // that a reader had later than a second after their end
   std::uint64_t chunks_consumed = 0;
+  double compression_ratio = 0;  // of the events
   double seconds = 0;            // until the last reader was done
   std::vector<NodeUsage> nodes;  // what they used meanwhile
 };
@@ -46,6 +48,7 @@ struct SteadyLoad {
 //   * a logger that puts 200 chunks at the end of each second, whether or not the last are stored;
 //   * readers that read each new second, and half a second later a random earlier one;
 //   * a dashboard that counts the last 15 minutes, and queries a view, every two seconds;
+//   * a dashboard that asks for the top users of the last minute, every ten seconds;
 //   * a member of a consumer group that reads one type of twenty.
 // The first second is `first`, or the next one if that has begun. Requires: kSteadyBucket exists.
 StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const ClientOptions& connection,
