@@ -112,6 +112,59 @@ class ColumnsTest(support.NodeTest):
                                      f"AND n > -{count}")["read"]["value_bytes"]
             self.wait_until(reads_columns, "the new events are in columns", 200)
 
+    def load_events(self, events):
+        lines = "\n".join(json.dumps(event) for event in events)
+        self.assert_done(self.node.cli("load", "-", stdin=lines.encode()))
+
+    def fresh(self, sql):
+        """`sql` with a condition for {} that no cached result answers."""
+        self.asked += 1
+        return sql.format(f"epoch >= {self.first} AND n > -{self.asked}")
+
+    def plan(self, sql):
+        return "\n".join(row[0] for row in self.query("EXPLAIN ANALYZE " + self.fresh(sql))["rows"])
+
+    def test_types_with_fields_of_their_own_all_get_columns(self):
+        self.serve(10)
+        self.load_events({"timestamp": self.first + second, "type": f"T{kind}", "n": kind,
+                          "trace": f"{self.random.getrandbits(16000):x}",
+                          **{f"field_{kind}_{n}": second for n in range(100)}}
+                         for second in range(10) for kind in range(60))
+        sql = "SELECT count(*), sum(n), sum(field_0_0), sum(field_59_99) FROM events WHERE {}"
+        # An hour is listed if one of its chunks is in no block.
+        self.wait_until(lambda: "1 hours come from column files" in self.plan(sql),
+                        "all chunks have columns", 120)
+        answer = self.query(self.fresh(sql))
+        self.assertEqual(answer["rows"], [[600, 10 * sum(range(60)), 45, 45]])
+        # In blocks that mix all types, the names of the fields alone take more.
+        self.assertLess(answer["read"]["value_bytes"], 100_000)
+
+    def test_a_large_field_gets_a_column_when_queries_use_it(self):
+        urls = [f"{self.random.getrandbits(800):x}" for _ in range(5000)]
+        self.serve(10)
+        self.load_events({"timestamp": self.first + n % 50, "type": "A", "n": n,
+                          "request": {"url": url}}
+                         for n, url in enumerate(urls))
+        stamp = self.await_new_file()
+        sql = "SELECT min(request.url), sum(length(request.url)) FROM events WHERE {}"
+        rows = [[min(urls), sum(map(len, urls))]]
+        self.assertIn("fields without a column: request.url", self.plan(sql))
+        self.assertEqual(self.query(self.fresh(sql))["rows"], rows)
+        self.await_new_file(stamp)
+        self.serve(10)
+        self.assertNotIn("without a column", self.plan(sql))
+        self.assertEqual(self.query(self.fresh(sql))["rows"], rows)
+
+        # The first file of another hour has the column, too.
+        self.first += HOUR
+        self.path = f"{self.directory}/columns/events-{self.first // HOUR}.columns"
+        self.load_events({"timestamp": self.first + n % 50, "type": "A", "n": n,
+                          "request": {"url": url}}
+                         for n, url in enumerate(urls))
+        self.await_new_file()
+        self.assertNotIn("without a column", self.plan(sql))
+        self.assertEqual(self.query(self.fresh(sql))["rows"], rows)
+
     def test_lost_and_damaged_files_are_made_again(self):
         self.serve(10)
         self.load(range(20_000))

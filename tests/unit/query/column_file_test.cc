@@ -92,21 +92,28 @@ TEST(ColumnDirectoryTest, RefusesAFileOfVersionOne) {
   EXPECT_EQ(Message(status), "the column file has another format version");
 }
 
+class GoldenColumnsTest : public ::testing::TestWithParam<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Versions, GoldenColumnsTest,
+                         ::testing::Values("columns_v2", "columns_v3"));
+
 // A file of another version of the code that says it has the same format must mean the same.
-TEST(ColumnDirectoryTest, KeepsTheMeaningOfTheGoldenFile) {
+TEST_P(GoldenColumnsTest, KeepsItsMeaning) {
   const std::string events = GoldenEvents();
   if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) {
     const MadeBlock made(events);
-    std::ofstream(CARILLON_TEST_DATA "/golden/columns_v2")
+    std::ofstream(CARILLON_TEST_DATA "/golden/columns_v3")
         << made.file << EncodeColumnDirectory({.blocks = {made.block}});
   }
-  const Bytes file = GoldenFile("columns_v2");
+  const Bytes file = GoldenFile(GetParam());
   ASSERT_FALSE(file.empty());
   const StatusOr<ColumnFile> read = DirectoryOfFile(file);
   ASSERT_TRUE(read.ok()) << ToString(read.status());
   const MadeBlock golden(read->blocks.at(0), file);
   EXPECT_EQ(golden.fields.size(), 10U);
   ExpectColumnsOf(events, golden);
+  ColumnBlock moved = golden.block;
+  moved.MoveTo(5);
+  ExpectColumnsOf(events, MadeBlock(moved, "moved" + file));
   for (const auto& [field, condition] :
        {std::pair("id", "= '9e3779b1'"), std::pair("text", "ILIKE 'ROW 1 OF%'")}) {
     const auto query =
@@ -148,6 +155,62 @@ TEST(ColumnMakerTest, LeavesOutTheLargestFieldsUntilTheBlockFits) {
     EXPECT_EQ(made.Open("text")->form(), ColumnValues::Form::kLeftOut);
     EXPECT_EQ(made.Open("page")->form() == ColumnValues::Form::kWords, value_bytes > 100);
   }
+}
+
+TEST(ColumnMakerTest, KeepsAFieldInUseWhateverItsSize) {
+  const std::string events = GoldenEvents();
+  ColumnMaker maker;
+  ASSERT_TRUE(maker.Add({.key = *ParseChunkKey("1:1:0:t::chunk0"), .value_bytes = 3'000}, events));
+  Bytes file;
+  const std::vector<FieldPath> used = {{.parts = {"TEXT"}}, {.parts = {"missing"}}};
+  const ColumnBlock block = maker.Finish(0, &file, used);
+  const MadeBlock made(block, file);
+  EXPECT_EQ(made.Open("text")->form(), ColumnValues::Form::kWords);
+  EXPECT_EQ(made.Open("page")->form(), ColumnValues::Form::kWords) << "it loses no room";
+  EXPECT_EQ(made.Open("id")->form(), ColumnValues::Form::kLeftOut);
+  ExpectColumnsOf(events, made);
+}
+
+std::string EventWithFields(std::string_view prefix, std::size_t fields) {
+  std::string event = "{";
+  for (std::size_t i = 0; i < fields; ++i) event += fmt::format("\"{}{}\":{},", prefix, i, i);
+  event.back() = '}';
+  return event + '\n';
+}
+
+TEST(ColumnMakerTest, EndsABlockWithTooManyPaths) {
+  const ChunkInfo chunk{.key = *ParseChunkKey("1:1:0:t::chunk0"), .value_bytes = 1 << 30};
+  ColumnMaker maker;
+  EXPECT_FALSE(maker.Add(chunk, EventWithFields("a", ColumnMaker::kBlockPaths + 1)));
+  EXPECT_FALSE(maker.HasManyPaths()) << "a refused chunk leaves no paths";
+  ASSERT_TRUE(maker.Add(chunk, EventWithFields("b", ColumnMaker::kManyPaths + 1)));
+  EXPECT_TRUE(maker.HasManyPaths());
+  EXPECT_FALSE(maker.IsFull());
+  ASSERT_TRUE(maker.Add(chunk, EventWithFields("c", ColumnMaker::kBlockPaths)));
+  EXPECT_TRUE(maker.IsFull());
+  Bytes file;
+  const ColumnBlock block = maker.Finish(0, &file);
+  EXPECT_EQ(MadeBlock(block, file).fields.size(),
+            ColumnMaker::kManyPaths + 1 + ColumnMaker::kBlockPaths);
+  EXPECT_FALSE(maker.HasManyPaths());
+}
+
+// A node holds the directories of open files in memory.
+TEST(ColumnDirectoryTest, DoesNotGrowWithTheFields) {
+  const auto directory_bytes = [](std::size_t fields) {
+    const MadeBlock made(EventWithFields("field", fields));
+    const Bytes end = EncodeColumnDirectory({.blocks = {made.block}});
+    EXPECT_EQ(DirectoryOfFile(made.file + end)->blocks.at(0).held_table, "");
+    return end.size();
+  };
+  EXPECT_LT(directory_bytes(1900), directory_bytes(1) + 32);
+}
+
+TEST(ColumnDirectoryTest, RefusesAFieldOutsideOfItsBlock) {
+  MadeBlock made("{\"a\":1}\n");
+  made.fields.at(0).part.offset = made.block.size;
+  made.block.held_table = EncodeFieldTable(made.fields, 0);
+  EXPECT_EQ(ReadFields(made.block, {}).status().code(), StatusCode::kDataLoss);
 }
 
 TEST(ColumnMakerTest, RefusesLinesThatTheReaderWouldReadDifferently) {

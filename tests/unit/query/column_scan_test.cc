@@ -32,15 +32,17 @@ ChunkInfo InfoOf(const TestChunk& chunk) {
           .value_crc = Crc32c(chunk.events)};
 }
 
-// With a `compression` of the chunks above 1, there may be no room for all columns.
+// With a `compression` of the chunks above 1, there may be no room for all columns. Every second
+// block keeps the fields `used`.
 Columns MakeColumns(const std::vector<TestChunk>& chunks, std::size_t chunks_a_block = 1000,
-                    std::uint32_t compression = 1) {
+                    std::uint32_t compression = 1, std::span<const FieldPath> used = {}) {
   Columns columns;
   ColumnMaker maker;
   std::size_t taken = 0;
   const auto end_block = [&] {
     if (!maker.empty()) {
-      columns.file.blocks.push_back(maker.Finish(columns.bytes.size(), &columns.bytes));
+      const auto kept = used.first(columns.file.blocks.size() % 2 == 0 ? used.size() : 0);
+      columns.file.blocks.push_back(maker.Finish(columns.bytes.size(), &columns.bytes, kept));
     }
   };
   for (const TestChunk& chunk : chunks) {
@@ -375,6 +377,30 @@ TEST(ColumnScanTest, AnswersAsEventsDo) {
     }
   }
   EXPECT_GT(answered, kSeeds * kQueries / 3);  // by columns
+}
+
+TEST(ColumnScanTest, AnswersAsEventsDoWhileFieldsGainColumns) {
+  std::size_t read_without = 0;
+  std::size_t read_with = 0;
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    Random random(seed);
+    const std::vector<TestChunk> chunks = SomeChunks(&random);
+    const std::string sql = seed % 3 > 0 ? SomeQueryOfGroups(&random) : SomeQueryOfRows(&random);
+    const auto query = ParseSql(sql, {});
+    if (!query.ok()) continue;
+    std::vector<FieldPath> used;
+    for (const Column& column : SourceOf(**query).columns) {
+      if (column.source == Column::Source::kField) used.push_back(column.path);
+    }
+    const Asked without = AskColumns(sql, chunks, MakeColumns(chunks, 3, 1000));
+    const Asked with = AskColumns(sql, chunks, MakeColumns(chunks, 3, 1000, used));
+    const std::string wanted = AskColumns(sql, chunks, {}).answer;
+    ASSERT_EQ(without.answer, wanted) << "seed " << seed << ": " << sql;
+    ASSERT_EQ(with.answer, wanted) << "seed " << seed << ": " << sql;
+    read_without += without.by_events;
+    read_with += with.by_events;
+  }
+  EXPECT_LT(read_with, read_without);
 }
 
 constexpr std::string_view kWeb = "1700000000:1:0:web:click:chunk0";

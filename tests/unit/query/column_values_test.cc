@@ -230,7 +230,7 @@ TEST(ColumnValuesTest, NoticesDamageAnywhere) {
   Random random(5);
   MadeBlock made(EventsOfAllForms(600, &random));
   const auto load_all = [&] {
-    Status status;
+    Status status = made.CheckTable();
     for (const ColumnBlock::Field& field : made.fields) {
       StatusOr<ColumnValues> values = made.Open(field.path.back());
       const Status loaded = values.ok() ? values->Load() : values.status();

@@ -19,6 +19,9 @@ class MadeBlock {
   // Requires: the block has a field of this name.
   StatusOr<ColumnValues> Open(std::string_view name) const;
 
+  // Reads the table of fields from `file` again.
+  Status CheckTable() const { return ReadFields(block, read_).status(); }
+
   ColumnBlock block;
   BlockFields fields;
   Bytes file;

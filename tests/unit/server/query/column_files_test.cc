@@ -209,5 +209,34 @@ TEST_F(ColumnFilesTest, LeaveRoomForNewData) {
   EXPECT_LT(Open({"/a", "/b"}).RoomFor(99, 0.05), files.List()[Hour(7)]);
 }
 
+TEST_F(ColumnFilesTest, RememberALackingBlockUntilItsFileIsReplaced) {
+  ColumnFiles files = Open();
+  ASSERT_TRUE(Write(&files, Hour(7)).ok());
+  const auto old = files.Find(Hour(7));
+  files.ReportLacking(Hour(7), *old->blocks().at(0));
+  EXPECT_THAT(files.LackingBlocks(Hour(7), 0), ElementsAre(0));
+  EXPECT_EQ(files.TakeOutdated().size(), 1U);
+  ASSERT_TRUE(Write(&files, Hour(7), "new").ok());
+  EXPECT_EQ(Read(&files), "new");
+  files.ReportLacking(Hour(7), *old->blocks().at(0));  // by a query that began earlier
+  EXPECT_THAT(files.LackingBlocks(Hour(7), 0), IsEmpty());
+  EXPECT_THAT(files.TakeOutdated(), IsEmpty());
+}
+
+TEST(UsedFieldsTest, KeepsTheMostRecentFieldsOfEachBucket) {
+  std::vector<sql::FieldPath> paths;
+  for (std::size_t i = 0; i <= UsedFields::kMaxFields; ++i) {
+    paths.push_back({.parts = {std::to_string(i)}});
+  }
+  UsedFields used;
+  used.Note("a", std::span(paths).first(UsedFields::kMaxFields), 100);
+  used.Note("a", std::vector{paths.front(), paths.back()}, 200);
+  EXPECT_THAT(used.Of("b", 200), IsEmpty());
+  EXPECT_EQ(used.Of("a", 200).size(), UsedFields::kMaxFields);
+  EXPECT_EQ(used.Of("a", 200).front(), paths[2]);
+  EXPECT_THAT(used.Of("a", 101 + UsedFields::kKeepSeconds),
+              ElementsAre(paths.front(), paths.back()));
+}
+
 }  // namespace
 }  // namespace carillon

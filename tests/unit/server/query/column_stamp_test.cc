@@ -66,5 +66,14 @@ TEST(ComputeMessagesTest, ReplyNamesItsHoursAndTheirMissingChunks) {
   }
 }
 
+TEST(ComputeReplyTest, NamesTheFieldsWithoutAColumn) {
+  ComputeReply reply;
+  reply.counts.without_column = {"url", "user.name"};
+  const auto decoded = DecodeComputeReply(Encode(reply));
+  ASSERT_TRUE(decoded.ok());
+  EXPECT_EQ(decoded->counts.without_column, reply.counts.without_column);
+  EXPECT_EQ(decoded->hours, ComputedHours());
+}
+
 }  // namespace
 }  // namespace carillon
