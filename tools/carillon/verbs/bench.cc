@@ -179,7 +179,8 @@ const VerbText kBenchSteadyText = {
         "A logger then writes 200 chunks at the end of each second, while old segments expire.\n"
         "Each reader reads every new second and an older one. A dashboard, a view, and a consumer\n"
         "group run beside them. Times of puts, commits, and new seconds count from the second's\n"
-        "end. The disk needs room for --rate times --seconds on each node.",
+        "end. The nodes build column files of the events, which are nested and compress about ten\n"
+        "times. The disk needs room for --rate times --seconds on each node.",
 };
 
 Status CheckSteadyOptions(const SteadyOptions& options) {
