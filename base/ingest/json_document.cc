@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/ingest/json_scanner.h"
 #include "base/ingest/json_text.h"
+#include "base/text/json_escapes.h"
 
 namespace carillon {
 namespace {

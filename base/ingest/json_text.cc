@@ -16,40 +16,6 @@ std::uint32_t SurrogateAt(std::string_view text) {
   return 0xd000u | (byte(1) & 0x3fu) << 6 | (byte(2) & 0x3fu);
 }
 
-// Appends the character of the \u escape at the start of `text`; returns how long that is.
-std::size_t AppendUnicodeEscape(std::string_view text, std::string* out) {
-  const std::uint32_t unit = HexOf(text.substr(2, 4));
-  if (unit < 0xd800 || unit > 0xdfff) {
-    AppendUtf8(unit, out);
-    return 6;
-  }
-  const bool pair = unit < 0xdc00 && text.substr(6, 2) == "\\u" && text.size() >= 12;
-  const std::uint32_t low = pair ? HexOf(text.substr(8, 4)) : 0;
-  if (low < 0xdc00 || low > 0xdfff) {
-    out->append(kReplacementCharacter);
-    return 6;
-  }
-  AppendUtf8(0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00), out);
-  return 12;
-}
-
-char Unescaped(char c) {
-  switch (c) {
-    case 'b':
-      return '\b';
-    case 'f':
-      return '\f';
-    case 'n':
-      return '\n';
-    case 'r':
-      return '\r';
-    case 't':
-      return '\t';
-    default:
-      return c;
-  }
-}
-
 template <typename Number>
 void AppendShortest(Number value, std::string* out) {
   if (!std::isfinite(value)) {
@@ -103,21 +69,6 @@ std::uint32_t HexOf(std::string_view four) {
     value = value << 4 | digit;
   }
   return four.size() == 4 ? value : kNoHex;
-}
-
-void AppendUnescaped(std::string_view inside, std::string* out) {
-  for (std::size_t at = 0; at < inside.size();) {
-    const std::size_t slash = std::min(inside.find('\\', at), inside.size());
-    out->append(inside.substr(at, slash - at));
-    at = slash;
-    if (at + 1 >= inside.size()) return;
-    if (inside[at + 1] == 'u') {
-      at += AppendUnicodeEscape(inside.substr(at), out);
-    } else {
-      out->push_back(Unescaped(inside[at + 1]));
-      at += 2;
-    }
-  }
 }
 
 void AppendJsonNumber(double value, std::string* out) {

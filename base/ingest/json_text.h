@@ -12,10 +12,6 @@
 // Pieces of JSON, written.
 namespace carillon {
 
-// Appends what stands between the quotes of a valid JSON string, unescaped. A lone surrogate
-// becomes U+FFFD.
-void AppendUnescaped(std::string_view inside, std::string* out);
-
 // UTF-8 of a text whose characters beyond U+FFFF are two surrogates of three bytes each (CESU-8),
 // as libraries of browsers write them before base64. Half of a pair becomes U+FFFD.
 std::string JoinSurrogates(std::string text);

@@ -8,6 +8,7 @@
 
 #include "base/checksum.h"
 #include "base/hash.h"
+#include "base/text/json_escapes.h"
 #include "base/time/event_time.h"
 #include "query/columns/field_column.h"
 #include "query/events/scan.h"

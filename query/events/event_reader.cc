@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text/ascii.h"
+#include "base/text/json_escapes.h"
 #include "query/values/dotted_name.h"
 #include "query/values/json_number.h"
 #include "query/values/json_scanner.h"

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "base/text/ascii.h"
+#include "base/text/json_escapes.h"
 #include "base/time/event_time.h"
 #include "query/values/json_scanner.h"
 
@@ -71,7 +72,7 @@ void NoteValue(std::string_view json, FieldSurvey::Field* field) {
   field->kinds.emplace(kind);
   if (kind == "text") {
     std::string text;
-    sql::AppendUnescaped(json.substr(1, json.size() - 2), &text);
+    AppendUnescaped(json.substr(1, json.size() - 2), &text);
     NoteText(text, field);
   } else if (kind == "number" && json.find_first_of(".eE") != std::string_view::npos) {
     field->has_fraction = true;
@@ -96,7 +97,7 @@ bool NoteMembers(const std::string& prefix, std::string_view text, int depth,
     if (!json.Skip()) break;
     const std::string_view value(begin, json.at());
     std::string name;
-    sql::AppendUnescaped(written, &name);
+    AppendUnescaped(written, &name);
     const std::string path = prefix + NameInSql(name);
     if (!names.insert(std::move(name)).second) continue;
     if (NoteMembers(path + ".", value, depth + 1, fields)) continue;

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/ascii.h"
+#include "base/text/json_escapes.h"
 #include "query/values/json_scanner.h"
 #include "query/values/member_finder.h"
 #include "query/values/substring.h"

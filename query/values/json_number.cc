@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/ascii.h"
+#include "base/text/json_escapes.h"
 #include "query/values/dotted_name.h"
 #include "query/values/json_scanner.h"
 

@@ -142,7 +142,4 @@ class JsonScanner {
   const char* fast_end_;  // before it, 16 bytes may be read
 };
 
-// Appends what the inside of a string with escapes says, as UTF-8. What is no escape stays.
-void AppendUnescaped(std::string_view inside, std::string* out);
-
 }  // namespace carillon::sql

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstring>
 
+#include "base/text/json_escapes.h"
 #include "base/text/json_writer.h"
 #include "query/values/json_scanner.h"
 #include "query/values/member_finder.h"

@@ -19,9 +19,9 @@ if(NOT POSTGRES_HEADERS)
 endif()
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 # libpg_query has functions of PostgreSQL's names, so of query/ only what does not need it.
-set(shared base/coding.cc base/hash.cc base/loopback.cc base/text/json_writer.cc base/text/utf8.cc
-  base/time/event_time.cc query/aggregates/sketches.cc query/events/field_survey.cc
-  query/values/hash_set.cc query/values/json_scanner.cc query/values/value.cc)
+set(shared base/coding.cc base/hash.cc base/loopback.cc base/text/json_escapes.cc
+  base/text/json_writer.cc base/text/utf8.cc base/time/event_time.cc query/aggregates/sketches.cc
+  query/events/field_survey.cc query/values/hash_set.cc query/values/value.cc)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(carillon_fdw MODULE EXCLUDE_FROM_ALL ${sources} ${shared})
 target_include_directories(carillon_fdw SYSTEM PRIVATE ${POSTGRES_HEADERS})

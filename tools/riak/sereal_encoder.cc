@@ -4,6 +4,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
+#include "base/text/json_escapes.h"
 #include "query/values/json_scanner.h"
 #include "query/values/value.h"
 #include "tools/riak/sereal.h"
@@ -35,7 +36,7 @@ bool TranscodeString(sql::JsonScanner* json, Bytes* out) {
   bool has_escapes = false;
   if (!json->TakeString(&inside, &has_escapes)) return false;
   std::string text;
-  if (has_escapes) sql::AppendUnescaped(inside, &text);
+  if (has_escapes) AppendUnescaped(inside, &text);
   PutSerealString(has_escapes ? std::string_view(text) : inside, out);
   return true;
 }

@@ -7,6 +7,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/json_document.h"
 #include "base/text/base64.h"
+#include "base/text/json_escapes.h"
 #include "base/text/json_writer.h"
 #include "base/text/utf8.h"
 #include "query/values/json_scanner.h"
@@ -55,7 +56,7 @@ std::optional<std::string> TextOfJsonString(std::string_view json) {
     return std::nullopt;
   }
   std::string text;
-  sql::AppendUnescaped(inside, &text);
+  AppendUnescaped(inside, &text);
   return text;
 }
 
@@ -124,7 +125,7 @@ std::optional<Content> Unwrap(ByteSpan lines) {
     std::string_view inside;
     bool has_escapes = false;
     if (!scanner.Take(name) || !scanner.TakeString(&inside, &has_escapes)) return false;
-    sql::AppendUnescaped(inside, text);
+    AppendUnescaped(inside, text);
     return true;
   };
   Content content;

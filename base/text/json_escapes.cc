@@ -1,10 +1,11 @@
-#include "query/values/json_scanner.h"
+#include "base/text/json_escapes.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/text/utf8.h"
 
-namespace carillon::sql {
+namespace carillon {
 namespace {
 
 constexpr std::uint32_t kReplacement = 0xfffd;
@@ -49,4 +50,4 @@ void AppendUnescaped(std::string_view inside, std::string* out) {
   }
 }
 
-}  // namespace carillon::sql
+}  // namespace carillon
