@@ -9,6 +9,7 @@
 #include <zstd.h>
 
 #include "base/check.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -166,9 +167,7 @@ StatusOr<Bytes> DecodeChunkValue(ByteSpan value, const Dictionary* dictionary) {
 std::size_t ForEachEvent(ByteSpan ndjson, const std::function<bool(std::string_view)>& visit) {
   std::size_t visited = 0;
   while (!ndjson.empty()) {
-    const std::size_t newline = ndjson.find('\n');
-    const std::string_view line = ndjson.substr(0, newline);
-    ndjson.remove_prefix(newline == ByteSpan::npos ? ndjson.size() : newline + 1);
+    const std::string_view line = TakeLine(&ndjson);
     if (line.empty()) continue;
     ++visited;
     if (!visit(line)) break;

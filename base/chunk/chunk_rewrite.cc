@@ -11,6 +11,7 @@
 #include "base/model/event_origin.h"
 #include "base/model/removed_chunk.h"
 #include "base/model/restore_mark.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -377,11 +378,7 @@ bool HasOnlyLinesOf(ByteSpan part, ByteSpan all) {
   bool found = true;
   ForEachEvent(part, [&](std::string_view wanted) {
     found = false;
-    while (!found && !all.empty()) {
-      const std::size_t size = std::min(all.find('\n'), all.size());
-      found = all.substr(0, size) == wanted;
-      all.remove_prefix(std::min(size + 1, all.size()));
-    }
+    while (!found && !all.empty()) found = TakeLine(&all) == wanted;
     return found;
   });
   return found;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text/split.h"
+
 namespace carillon {
 namespace {
 
@@ -27,8 +29,7 @@ std::string_view BulkActionName(BulkAction action) {
 // The next line that is not blank.
 bool BulkReader::NextLine(std::string_view* line) {
   while (!rest_.empty()) {
-    *line = rest_.substr(0, rest_.find('\n'));
-    rest_.remove_prefix(std::min(rest_.size(), line->size() + 1));
+    *line = TakeLine(&rest_);
     ++line_;
     if (line->ends_with('\r')) line->remove_suffix(1);
     if (line->find_first_not_of(" \t") != std::string_view::npos) return true;

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/ingest/json_text.h"
 #include "base/text/base64.h"
+#include "base/text/split.h"
 
 namespace carillon {
 
@@ -28,8 +29,7 @@ std::string FormDecoded(std::string_view text) {
 
 std::optional<std::string> FormField(std::string_view text, std::string_view name) {
   while (!text.empty()) {
-    const std::string_view pair = text.substr(0, text.find('&'));
-    text.remove_prefix(std::min(text.size(), pair.size() + 1));
+    const std::string_view pair = TakeUntil(&text, '&');
     if (!pair.starts_with(name)) continue;
     if (pair.size() == name.size()) return std::string();
     if (pair[name.size()] == '=') return FormDecoded(pair.substr(name.size() + 1));
@@ -39,8 +39,7 @@ std::optional<std::string> FormField(std::string_view text, std::string_view nam
 
 bool FormReader::Next() {
   while (!rest_.empty()) {
-    const std::string_view pair = rest_.substr(0, rest_.find('&'));
-    rest_.remove_prefix(std::min(rest_.size(), pair.size() + 1));
+    const std::string_view pair = TakeUntil(&rest_, '&');
     if (pair.empty()) continue;
     const std::size_t equals = std::min(pair.find('='), pair.size());
     name_ = FormDecoded(pair.substr(0, equals));

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text/split.h"
 #include "collector/dialects/forward_handshake.h"
 #include "collector/dialects/gzip_members.h"
 #include "collector/dialects/msgpack.h"
@@ -102,9 +103,7 @@ StatusOr<std::optional<ForwardMessage>> ForwardWriter::Next() {
   entries_.clear();
   std::size_t events = 0;
   while (!rest_.empty() && entries_.size() < kForwardEntriesBytes) {
-    const std::size_t end = std::min(rest_.find('\n'), rest_.size());
-    const std::string_view line = rest_.substr(0, end);
-    rest_.remove_prefix(std::min(end + 1, rest_.size()));
+    const std::string_view line = TakeLine(&rest_);
     if (line.empty()) continue;
     if (const Status status = AppendEntry(line); !status.ok()) {
       return InvalidArgument("message {}, event {}: {}", messages_, events, Message(status));

@@ -5,6 +5,7 @@
 #include "base/ingest/body_events.h"
 #include "base/ingest/json_document.h"
 #include "base/ingest/json_text.h"
+#include "base/text/split.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/shown_key.h"
@@ -19,10 +20,7 @@ constexpr std::string_view kEventsInBody = "events";
 constexpr std::size_t kMaxBeaconBytes = 64 * 1024;
 
 std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  const std::size_t begin = text.find_first_not_of(kSpace);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kSpace) + 1 - begin);
+  return TrimAny(text, " \t\r\n");
 }
 
 // A document that grew with the largest body so far.

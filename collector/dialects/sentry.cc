@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text/split.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/device_clock.h"
 #include "collector/dialects/event_writer.h"
@@ -39,12 +40,6 @@ std::optional<Target> TargetOf(const EdgeRequest& request) {
   if (kind != kEnvelope && kind != kStore && !is_report) return std::nullopt;
   return Target{
       .project = path.substr(0, slash), .envelope = kind == kEnvelope, .reports = is_report};
-}
-
-std::string_view TakeLine(std::string_view* rest) {
-  const std::string_view line = rest->substr(0, rest->find('\n'));
-  rest->remove_prefix(std::min(rest->size(), line.size() + 1));
-  return line;
 }
 
 // The payload behind an item's header: of its length, or a line.

@@ -1,5 +1,6 @@
 #include "collector/dialects/splunk_hec.h"
 
+#include "base/text/split.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/shown_key.h"
@@ -222,8 +223,7 @@ class SplunkRawDialect final : public Dialect {
     SetStream(metadata[3], metadata[2], &stream);
     EventWriter writer("lines", events);
     for (std::string_view rest = request.body; !rest.empty();) {
-      std::string_view line = rest.substr(0, rest.find('\n'));
-      rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+      std::string_view line = TakeLine(&rest);
       if (line.ends_with('\r')) line.remove_suffix(1);
       if (line.empty()) continue;
       JsonObjectWriter out = writer.Begin();

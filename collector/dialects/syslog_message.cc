@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/text/split.h"
 #include "collector/dialects/syslog_header.h"
 #include "collector/dialects/time_values.h"
 
@@ -31,12 +32,6 @@ std::optional<unsigned> TakePriority(std::string_view* text) {
   if (!good) return std::nullopt;
   text->remove_prefix(at + 1);
   return value;
-}
-
-std::string_view TakeWord(std::string_view* text) {
-  const std::string_view word = text->substr(0, text->find(' '));
-  text->remove_prefix(std::min(text->size(), word.size() + 1));
-  return word;
 }
 
 void AddPriority(unsigned priority, JsonObjectWriter* out) {
@@ -125,11 +120,11 @@ bool TakeStructuredData(std::string_view* text, std::string_view* taken) {
 // Behind "<PRI>1 ". nullopt: not of RFC 5424.
 std::optional<Parts> ReadNew(std::string_view text) {
   Parts parts;
-  const std::string_view time = TakeWord(&text);
+  const std::string_view time = TakeUntil(&text, ' ');
   parts.time_us = TimeOfText(time);
   if (time != "-" && !parts.time_us) return std::nullopt;
   for (std::string_view* part : {&parts.hostname, &parts.app_name, &parts.proc_id, &parts.msg_id}) {
-    *part = TakeWord(&text);
+    *part = TakeUntil(&text, ' ');
     if (part->empty()) return std::nullopt;
     if (*part == "-") *part = {};
   }

@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/text/split.h"
 #include "collector/dialects/shown_key.h"
 #include "collector/dialects/time_values.h"
 
@@ -47,8 +48,7 @@ Status CheckName(std::string_view what, std::string_view name) {
 std::string CookieOf(const EdgeRequest& request, std::string_view name) {
   std::string_view cookies = request.Header("Cookie");
   while (!cookies.empty()) {
-    std::string_view cookie = cookies.substr(0, cookies.find(';'));
-    cookies.remove_prefix(std::min(cookies.size(), cookie.size() + 1));
+    std::string_view cookie = TakeUntil(&cookies, ';');
     while (cookie.starts_with(' ')) cookie.remove_prefix(1);
     if (cookie.starts_with(name) && cookie.substr(name.size()).starts_with('=')) {
       return std::string(cookie.substr(name.size() + 1));

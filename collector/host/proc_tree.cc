@@ -9,6 +9,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/text/split.h"
+
 namespace carillon {
 namespace {
 
@@ -56,11 +58,7 @@ StatusOr<std::vector<std::uint32_t>> ProcTree::Processes() const {
 
 std::vector<std::string_view> SplitLines(std::string_view text) {
   std::vector<std::string_view> lines;
-  while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    lines.push_back(text.substr(0, end));
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
-  }
+  while (!text.empty()) lines.push_back(TakeLine(&text));
   return lines;
 }
 

@@ -3,23 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text/split.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {
 namespace {
 
-// Up to the next space, which goes, too.
-std::string_view TakeWord(std::string_view* text) {
-  const std::size_t size = std::min(text->find(' '), text->size());
-  const std::string_view word = text->substr(0, size);
-  text->remove_prefix(std::min(size + 1, text->size()));
-  return word;
-}
-
 bool ReadCri(std::string_view text, ContainerLine* line) {
-  const std::string_view time = TakeWord(&text);
-  const std::string_view stream = TakeWord(&text);
-  const std::string_view tags = TakeWord(&text);
+  const std::string_view time = TakeUntil(&text, ' ');
+  const std::string_view stream = TakeUntil(&text, ' ');
+  const std::string_view tags = TakeUntil(&text, ' ');
   const bool is_piece = tags == "P" || tags.starts_with("P:");
   const bool is_known = (stream == "stdout" || stream == "stderr") &&
                         (is_piece || tags == "F" || tags.starts_with("F:")) &&

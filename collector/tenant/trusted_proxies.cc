@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/model/chunk_key.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -28,9 +29,7 @@ std::optional<Address> ParseAddress(std::string_view text, bool* is_v4) {
 }
 
 std::string_view Trim(std::string_view text) {
-  const std::size_t begin = text.find_first_not_of(" \t");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t") + 1 - begin);
+  return TrimAny(text, " \t");
 }
 
 // Of "1.2.3.4:55" and "[::1]:55", as some proxies write them, the address.

@@ -11,6 +11,8 @@
 #include <re2/set.h>
 #include <yaml-cpp/yaml.h>
 
+#include "base/text/split.h"
+
 namespace carillon {
 namespace {
 
@@ -28,9 +30,7 @@ RE2::Options OptionsOf(std::int64_t bytes) {
 }
 
 std::string_view Trim(std::string_view text) {
-  const std::size_t begin = std::min(text.find_first_not_of(' '), text.size());
-  text.remove_prefix(begin);
-  return text.substr(0, text.find_last_not_of(' ') + 1);
+  return TrimAny(text, " ");
 }
 
 // "$1 by $2" with the groups put in.

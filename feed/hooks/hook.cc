@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "feed/hooks/allowed_hosts.h"
 
 namespace carillon {
@@ -12,9 +13,7 @@ namespace carillon {
 bool Hook::Wants(std::string_view type) const {
   std::string_view left = types;
   while (!left.empty()) {
-    const std::string_view one = left.substr(0, left.find(','));
-    if (one == type) return true;
-    left.remove_prefix(std::min(one.size() + 1, left.size()));
+    if (TakeUntil(&left, ',') == type) return true;
   }
   return types.empty();
 }
@@ -87,8 +86,7 @@ StatusOr<std::string> EventsOfAnswer(std::string_view answer) {
   simdjson::dom::parser parser;
   std::string events;
   for (std::size_t number = 1; !answer.empty(); ++number) {
-    std::string_view line = answer.substr(0, answer.find('\n'));
-    answer.remove_prefix(std::min(line.size() + 1, answer.size()));
+    std::string_view line = TakeLine(&answer);
     line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) continue;
     if (parser.parse(line).get_object().error() != simdjson::SUCCESS) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/model/chunk_key.h"
 #include "base/text/base64.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -46,14 +47,6 @@ std::string StoredKey(std::string_view salted) {
   return hash;
 }
 
-// Up to the next `end`, which is taken off, too; all that is left for '\0'.
-std::string_view TakeUntil(char end, std::string_view* text) {
-  const std::size_t found = end == '\0' ? text->size() : std::min(text->find(end), text->size());
-  const std::string_view taken = text->substr(0, found);
-  text->remove_prefix(std::min(found + 1, text->size()));
-  return taken;
-}
-
 }  // namespace
 
 StoredPassword StorePassword(std::string_view password, std::string_view salt) {
@@ -74,10 +67,10 @@ StatusOr<StoredPassword> ParseStoredPassword(std::string_view text) {
       InvalidArgument("invalid password hash: expected SCRAM-SHA-256$N:SALT$STORED:SERVER");
   if (!text.starts_with(kScheme)) return malformed;
   text.remove_prefix(kScheme.size());
-  const auto iterations = ParseDecimal("iterations", TakeUntil(':', &text), kMaxPasswordIterations);
-  const auto salt = FromBase64(TakeUntil('$', &text));
-  const auto stored = FromBase64(TakeUntil(':', &text));
-  const auto server = FromBase64(TakeUntil('\0', &text));
+  const auto iterations = ParseDecimal("iterations", TakeUntil(&text, ':'), kMaxPasswordIterations);
+  const auto salt = FromBase64(TakeUntil(&text, '$'));
+  const auto stored = FromBase64(TakeUntil(&text, ':'));
+  const auto server = FromBase64(text);
   if (!iterations.ok() || *iterations == 0 || !salt || salt->empty() || !stored || !server ||
       stored->size() != kKeyBytes || server->size() != kKeyBytes) {
     return malformed;

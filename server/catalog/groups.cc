@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/text/split.h"
 #include "feed/follower.h"
 #include "feed/groups/group_message.h"
 
@@ -104,9 +105,7 @@ void AddGroupStatuses(const CatalogCall& call, const std::vector<v1::Group*>& gr
 bool ShareTypes(std::string_view types, std::string_view others) {
   if (types.empty() || others.empty()) return true;
   while (!types.empty()) {
-    const std::string_view one = types.substr(0, types.find(','));
-    if (IsInNameList(one, others)) return true;
-    types.remove_prefix(std::min(one.size() + 1, types.size()));
+    if (IsInNameList(TakeUntil(&types, ','), others)) return true;
   }
   return false;
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <string>
 
+#include "base/text/split.h"
 #include "net/http/incoming_request.h"
 
 namespace carillon {
@@ -11,10 +12,7 @@ namespace {
 
 // Removes the first item of a list, and returns it without the white space around it.
 std::string_view TakeListItem(std::string_view* list, char separator) {
-  std::string_view item = list->substr(0, list->find(separator));
-  list->remove_prefix(std::min(list->size(), item.size() + 1));
-  item.remove_prefix(std::min(item.find_first_not_of(" \t"), item.size()));
-  return item.substr(0, item.find_last_not_of(" \t") + 1);
+  return TrimAny(TakeUntil(list, separator), " \t");
 }
 
 }  // namespace

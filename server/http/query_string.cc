@@ -4,6 +4,8 @@
 
 #include <fmt/ranges.h>
 
+#include "base/text/split.h"
+
 namespace carillon {
 namespace {
 
@@ -37,8 +39,7 @@ StatusOr<std::string> PercentDecode(std::string_view text, bool plus_is_space) {
 
 std::optional<std::string> FirstValueOf(std::string_view text, std::string_view name) {
   while (!text.empty()) {
-    const std::string_view pair = text.substr(0, text.find('&'));
-    text.remove_prefix(std::min(text.size(), pair.size() + 1));
+    const std::string_view pair = TakeUntil(&text, '&');
     const std::size_t equals = std::min(pair.find('='), pair.size());
     const auto decoded = PercentDecode(pair.substr(0, equals), true);
     if (!decoded.ok() || *decoded != name) continue;
@@ -52,8 +53,7 @@ StatusOr<QueryString> QueryString::Parse(std::string_view text,
                                          std::initializer_list<std::string_view> known) {
   QueryString query;
   while (!text.empty()) {
-    const std::string_view pair = text.substr(0, text.find('&'));
-    text.remove_prefix(std::min(text.size(), pair.size() + 1));
+    const std::string_view pair = TakeUntil(&text, '&');
     if (pair.empty()) continue;
     const std::size_t equals = std::min(pair.find('='), pair.size());
     ASSIGN_OR_RETURN(std::string name, PercentDecode(pair.substr(0, equals), true));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -109,8 +110,7 @@ std::string CollectorsJson(const std::vector<StatusOr<std::string>>& members) {
     if (!member.ok()) continue;
     std::string_view lines = *member;
     while (!lines.empty()) {
-      const std::string_view line = lines.substr(0, lines.find('\n'));
-      lines.remove_prefix(std::min(lines.size(), line.size() + 1));
+      const std::string_view line = TakeLine(&lines);
       std::uint64_t age_ms = 0;
       const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), age_ms);
       if (error != std::errc()) continue;

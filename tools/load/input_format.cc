@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/split.h"
 #include "collector/formats/line_pattern.h"
 #include "tools/load/table.h"
 
@@ -106,8 +107,7 @@ std::optional<InputFormat> DetectFormat(std::string_view beginning, bool whole,
 std::vector<std::string_view> SampleLines(std::string_view text) {
   std::vector<std::string_view> lines;
   while (!text.empty() && lines.size() < kSampleLines) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string_view line = TakeLine(&text);
     const std::size_t last = line.find_last_not_of(kSpace);
     if (last != line.npos) lines.push_back(line.substr(0, last + 1));
   }

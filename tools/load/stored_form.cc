@@ -5,6 +5,7 @@
 
 #include "base/ingest/json_document.h"
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "tools/load/table_number.h"
 
 namespace carillon {
@@ -69,9 +70,7 @@ std::size_t CountStoredForms(std::string_view source, std::string_view event,
   if (IsSameRow(stored.front(), event)) return 1;
   std::size_t lines = 0;
   for (; !source.empty(); ++lines) {
-    const std::string_view line = source.substr(0, source.find('\n'));
-    if (lines == stored.size() || !IsMessageOfLine(stored[lines], line)) return 0;
-    source.remove_prefix(std::min(line.size() + 1, source.size()));
+    if (lines == stored.size() || !IsMessageOfLine(stored[lines], TakeLine(&source))) return 0;
   }
   return lines;
 }

@@ -11,6 +11,7 @@
 #include "base/model/bucket.h"
 #include "base/text/base64.h"
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "base/time/http_date.h"
 #include "tools/riak/json_forms.h"
 #include "tools/riak/properties.h"
@@ -34,9 +35,8 @@ std::string Unescaped(std::string_view text) {
 std::vector<std::string> UnescapedParts(std::string_view text, char separator) {
   std::vector<std::string> parts;
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find(separator), text.size());
-    if (end > 0) parts.push_back(Unescaped(text.substr(0, end)));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const std::string_view part = TakeUntil(&text, separator);
+    if (!part.empty()) parts.push_back(Unescaped(part));
   }
   return parts;
 }

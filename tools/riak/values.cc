@@ -9,6 +9,7 @@
 #include "base/text/base64.h"
 #include "base/text/json_escapes.h"
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "base/text/utf8.h"
 #include "query/values/json_scanner.h"
 #include "tools/riak/json_forms.h"
@@ -215,9 +216,7 @@ StatusOr<std::vector<ChunkKey>> ParseKeyList(std::string_view value, const Chunk
   const std::optional<std::string> quoted = TextOfJsonString(Trimmed(value));
   std::vector<ChunkKey> keys;
   for (std::string_view rest = quoted ? std::string_view(*quoted) : value; !rest.empty();) {
-    const std::size_t end = std::min(rest.find('|'), rest.size());
-    const std::string_view text = Trimmed(rest.substr(0, end));
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+    const std::string_view text = Trimmed(TakeUntil(&rest, '|'));
     if (text.empty()) continue;
     StatusOr<ChunkKey> key = ParseChunkKey(text);
     if (!key.ok()) {

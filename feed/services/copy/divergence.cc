@@ -9,6 +9,7 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/event_origin.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
@@ -29,10 +30,7 @@ StatusOr<std::optional<Bytes>> ReadEventLines(CopySide* side, const ChunkInfo& c
 
 std::vector<std::string_view> SortedEventLines(std::string_view lines) {
   std::vector<std::string_view> sorted;
-  while (!lines.empty()) {
-    sorted.push_back(lines.substr(0, lines.find('\n')));
-    lines.remove_prefix(std::min(lines.size(), sorted.back().size() + 1));
-  }
+  while (!lines.empty()) sorted.push_back(TakeLine(&lines));
   std::ranges::sort(sorted);
   return sorted;
 }

@@ -6,15 +6,13 @@
 #include <fmt/format.h>
 
 #include "base/text/ascii.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
 
 std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r";
-  const std::size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return "";
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
+  return TrimAny(text, " \t\r");
 }
 
 std::string LowerCase(std::string_view text) {
