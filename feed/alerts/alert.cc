@@ -4,8 +4,8 @@
 
 #include "base/model/chunk_key.h"
 #include "base/text/json_writer.h"
-#include "feed/alerts/json_fields.h"
 #include "feed/hooks/allowed_hosts.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 

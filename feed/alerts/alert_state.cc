@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "feed/alerts/json_fields.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 namespace {

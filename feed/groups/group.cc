@@ -4,6 +4,7 @@
 
 #include "base/model/chunk_key.h"
 #include "base/text/json_writer.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 
@@ -36,22 +37,17 @@ std::string EncodeGroup(const Group& group) {
 
 StatusOr<Group> DecodeGroup(std::string_view line) {
   simdjson::dom::parser parser;
-  const auto object = parser.parse(line);
-  Group group;
-  const auto text = [&](const char* name, std::string* to) {
-    std::string_view value;
-    const bool is_there = object[name].get(value) == simdjson::SUCCESS;
-    if (is_there) *to = value;
-    return is_there;
-  };
-  const bool is_group = text("name", &group.name) && text("bucket", &group.bucket) &&
-                        text("types", &group.types) && text("purpose", &group.purpose) &&
-                        object["generation"].get(group.generation) == simdjson::SUCCESS &&
-                        object["since"].get(group.since) == simdjson::SUCCESS &&
-                        object["window"].get(group.window) == simdjson::SUCCESS &&
-                        object["batch_bytes"].get(group.batch_bytes) == simdjson::SUCCESS &&
-                        object["files"].get(group.files) == simdjson::SUCCESS;
-  if (!is_group) return DataLoss("malformed group definition: {}", line.substr(0, 100));
+  JsonFields fields(parser.parse(line));
+  Group group{.name = fields.Text("name"),
+              .bucket = fields.Text("bucket"),
+              .types = fields.Text("types"),
+              .generation = fields.Number("generation"),
+              .since = fields.Number("since"),
+              .window = fields.Number("window"),
+              .batch_bytes = fields.Number("batch_bytes"),
+              .files = fields.Get<bool>("files"),
+              .purpose = fields.Text("purpose")};
+  if (!fields.ok()) return DataLoss("malformed group definition: {}", line.substr(0, 100));
   return group;
 }
 
@@ -61,14 +57,11 @@ std::string EncodeGroupRange(const EpochRange& range) {
 
 StatusOr<EpochRange> DecodeGroupRange(std::string_view line) {
   simdjson::dom::parser parser;
-  const auto object = parser.parse(line);
-  std::uint64_t first = 0;
-  std::uint64_t limit = 0;
-  if (object["from"].get(first) != simdjson::SUCCESS ||
-      object["to"].get(limit) != simdjson::SUCCESS) {
-    return DataLoss("malformed group range: {}", line.substr(0, 100));
-  }
-  return EpochRange{.first = Epoch(first), .limit = Epoch(limit)};
+  JsonFields fields(parser.parse(line));
+  const EpochRange range{.first = Epoch(fields.Number("from")),
+                         .limit = Epoch(fields.Number("to"))};
+  if (!fields.ok()) return DataLoss("malformed group range: {}", line.substr(0, 100));
+  return range;
 }
 
 }  // namespace carillon

@@ -11,6 +11,8 @@
 #include "base/model/event_origin.h"
 #include "base/model/restore_mark.h"
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 namespace {
@@ -29,34 +31,17 @@ std::string EncodeBatch(const GroupBatch& batch) {
   return json.EndArray().EndObject().Take();
 }
 
-bool TakeTexts(simdjson::simdjson_result<simdjson::dom::element> from,
-               std::vector<std::string>* to) {
-  simdjson::dom::array texts;
-  if (from.get(texts) != simdjson::SUCCESS) return false;
-  for (const simdjson::dom::element one : texts) {
-    std::string_view text;
-    if (one.get(text) != simdjson::SUCCESS) return false;
-    to->emplace_back(text);
-  }
-  return true;
-}
-
 bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
-  std::uint64_t number = 0;
-  std::uint64_t revision = 0;
-  std::string_view result;
-  const bool is_batch = object["number"].get(number) == simdjson::SUCCESS &&
-                        object["revision"].get(revision) == simdjson::SUCCESS &&
-                        object["bytes"].get(batch->bytes) == simdjson::SUCCESS &&
-                        object["late"].get(batch->late) == simdjson::SUCCESS &&
-                        object["done"].get(batch->done) == simdjson::SUCCESS &&
-                        object["result"].get(result) == simdjson::SUCCESS &&
-                        TakeTexts(object["chunks"], &batch->chunks) &&
-                        TakeTexts(object["removed"], &batch->removed);
-  batch->number = static_cast<std::uint32_t>(number);
-  batch->revision = static_cast<std::uint32_t>(revision);
-  batch->result = result;
-  return is_batch;
+  JsonFields fields(object);
+  batch->number = static_cast<std::uint32_t>(fields.Number("number"));
+  batch->revision = static_cast<std::uint32_t>(fields.Number("revision"));
+  batch->bytes = fields.Number("bytes");
+  batch->late = fields.Get<bool>("late");
+  batch->done = fields.Get<bool>("done");
+  batch->result = fields.Text("result");
+  batch->chunks = fields.Texts("chunks");
+  batch->removed = fields.Texts("removed");
+  return fields.ok();
 }
 
 // Takes the chunks out of `fresh` that succeed one of `gone`, but are more than its remainder.
@@ -296,29 +281,23 @@ StatusOr<GroupWindow> GroupWindow::Decode(std::string_view lines) {
     return DataLoss("malformed group window: {}", lines.substr(0, 100));
   };
   simdjson::dom::parser parser;
-  const std::size_t first_end = std::min(lines.find('\n'), lines.size());
-  const auto header = parser.parse(lines.substr(0, first_end));
+  std::string_view rest = lines;
+  JsonFields header(parser.parse(TakeLine(&rest)));
   GroupWindow window(0);
-  std::string_view reported;
-  simdjson::dom::array done;
-  if (header["window"].get(window.start_) != simdjson::SUCCESS ||
-      header["end"].get(window.end_) != simdjson::SUCCESS ||
-      header["reported"].get(reported) != simdjson::SUCCESS ||
-      header["done"].get(done) != simdjson::SUCCESS) {
-    return malformed();
-  }
-  window.reported_ = reported;
+  window.start_ = header.Number("window");
+  window.end_ = header.Number("end");
+  window.reported_ = header.Text("reported");
+  const std::vector<simdjson::dom::element> done = header.Elements("done");
+  if (!header.ok()) return malformed();
   for (const simdjson::dom::element one : done) {
     if (!DecodeBatch(one, &window.batches_.emplace_back())) return malformed();
   }
-  for (std::size_t at = first_end + 1; at < lines.size();) {
-    const std::size_t end = std::min(lines.find('\n', at), lines.size());
+  while (!rest.empty()) {
     simdjson::dom::element one;
-    if (parser.parse(lines.substr(at, end - at)).get(one) != simdjson::SUCCESS ||
+    if (parser.parse(TakeLine(&rest)).get(one) != simdjson::SUCCESS ||
         !DecodeBatch(one, &window.batches_.emplace_back())) {
       return malformed();
     }
-    at = end + 1;
   }
   std::sort(window.batches_.begin(), window.batches_.end(),
             [](const GroupBatch& a, const GroupBatch& b) { return a.number < b.number; });

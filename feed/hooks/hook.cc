@@ -7,6 +7,7 @@
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
 #include "feed/hooks/allowed_hosts.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 
@@ -61,22 +62,17 @@ std::string EncodeHook(const Hook& hook) {
 
 StatusOr<Hook> DecodeHook(std::string_view line) {
   simdjson::dom::parser parser;
-  const auto object = parser.parse(line);
-  Hook hook;
-  const auto text = [&](const char* name, std::string* to) {
-    std::string_view value;
-    const bool is_there = object[name].get(value) == simdjson::SUCCESS;
-    if (is_there) *to = value;
-    return is_there;
-  };
-  const bool is_hook = text("name", &hook.name) && text("url", &hook.url) &&
-                       text("bucket", &hook.bucket) && text("types", &hook.types) &&
-                       text("store", &hook.store) &&
-                       object["events"].get(hook.events) == simdjson::SUCCESS &&
-                       object["since"].get(hook.since) == simdjson::SUCCESS;
-  if (!is_hook) return DataLoss("malformed hook definition: {}", line.substr(0, 100));
-  if (object["id"].get(hook.id) != simdjson::SUCCESS) hook.id = 0;
-  if (object["delay"].get(hook.delay) != simdjson::SUCCESS) hook.delay = kMinHookDelay;
+  JsonFields fields(parser.parse(line));
+  Hook hook{.name = fields.Text("name"),
+            .url = fields.Text("url"),
+            .bucket = fields.Text("bucket"),
+            .types = fields.Text("types"),
+            .events = fields.Get<bool>("events"),
+            .store = fields.Text("store"),
+            .since = fields.Number("since"),
+            .id = fields.GetOr<std::uint64_t>("id", 0),
+            .delay = fields.GetOr("delay", kMinHookDelay)};
+  if (!fields.ok()) return DataLoss("malformed hook definition: {}", line.substr(0, 100));
   return hook;
 }
 
@@ -103,12 +99,9 @@ std::string EncodeReplay(const Replay& replay) {
 
 StatusOr<Replay> DecodeReplay(std::string_view line) {
   simdjson::dom::parser parser;
-  const auto object = parser.parse(line);
-  Replay replay;
-  if (object["from"].get(replay.first) != simdjson::SUCCESS ||
-      object["to"].get(replay.limit) != simdjson::SUCCESS) {
-    return DataLoss("malformed replay record: {}", line.substr(0, 100));
-  }
+  JsonFields fields(parser.parse(line));
+  const Replay replay{.first = fields.Number("from"), .limit = fields.Number("to")};
+  if (!fields.ok()) return DataLoss("malformed replay record: {}", line.substr(0, 100));
   return replay;
 }
 

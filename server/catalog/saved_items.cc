@@ -4,7 +4,7 @@
 
 #include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
-#include "feed/alerts/json_fields.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 namespace {

@@ -6,6 +6,7 @@
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "feed/json_fields.h"
 #include "feed/services/exports/parquet_writer.h"
 
 namespace carillon {
@@ -29,21 +30,13 @@ std::string EncodeExportOwner(const ExportOwner& owner) {
 
 StatusOr<ExportOwner> DecodeExportOwner(std::string_view text) {
   simdjson::dom::parser parser;
-  const auto object = parser.parse(text);
-  std::string_view cluster;
-  std::string_view group;
-  std::string_view destination;
-  if (object["cluster"].get(cluster) != simdjson::SUCCESS ||
-      object["group"].get(group) != simdjson::SUCCESS ||
-      object["destination"].get(destination) != simdjson::SUCCESS) {
-    return DataLoss("malformed owner file");
-  }
-  std::string_view schema;
-  if (object["schema"].get(schema) != simdjson::SUCCESS) schema = {};
-  return ExportOwner{.cluster = std::string(cluster),
-                     .group = std::string(group),
-                     .destination = std::string(destination),
-                     .schema = std::string(schema)};
+  JsonFields fields(parser.parse(text));
+  ExportOwner owner{.cluster = fields.Text("cluster"),
+                    .group = fields.Text("group"),
+                    .destination = fields.Text("destination"),
+                    .schema = std::string(fields.GetOr<std::string_view>("schema", ""))};
+  if (!fields.ok()) return DataLoss("malformed owner file");
+  return owner;
 }
 
 // Without the right to list a bucket, S3 denies the read of an object that is not there.

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/text/json_writer.h"
+#include "feed/json_fields.h"
 
 namespace carillon {
 namespace {
@@ -41,21 +42,17 @@ void AppendFile(const ExportedFile& file, JsonWriter* json) {
 
 std::optional<ExportedFile> ExportedFileOf(
     const simdjson::simdjson_result<simdjson::dom::element>& object) {
+  JsonFields fields(object);
   ExportedFile file;
-  std::string_view name;
-  std::string_view sha256;
-  if (object["name"].get(name) != simdjson::SUCCESS ||
-      object["events"].get(file.events) != simdjson::SUCCESS ||
-      object["bytes"].get(file.bytes) != simdjson::SUCCESS ||
-      object["raw_bytes"].get(file.raw_bytes) != simdjson::SUCCESS ||
-      object["sha256"].get(sha256) != simdjson::SUCCESS ||
-      object["late"].get(file.late) != simdjson::SUCCESS) {
-    return std::nullopt;
-  }
-  if (object["damaged_chunks"].get(file.damaged) != simdjson::SUCCESS) file.damaged = 0;
-  if (object["unfit_values"].get(file.unfit) != simdjson::SUCCESS) file.unfit = 0;
-  file.name = name;
-  file.sha256 = sha256;
+  file.name = fields.Text("name");
+  file.events = fields.Number("events");
+  file.bytes = fields.Number("bytes");
+  file.raw_bytes = fields.Number("raw_bytes");
+  file.sha256 = fields.Text("sha256");
+  file.late = fields.Get<bool>("late");
+  file.damaged = fields.GetOr<std::uint64_t>("damaged_chunks", 0);
+  file.unfit = fields.GetOr<std::uint64_t>("unfit_values", 0);
+  if (!fields.ok()) return std::nullopt;
   return file;
 }
 

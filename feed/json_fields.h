@@ -28,6 +28,13 @@ class JsonFields {
   bool Has(const char* name) const { return object_[name].error() == simdjson::SUCCESS; }
   std::uint64_t NumberOrZero(const char* name) { return Has(name) ? Number(name) : 0; }
 
+  // For a member that records may lack. One of another type counts as missing.
+  template <typename T>
+  T GetOr(const char* name, T otherwise) const {
+    T value{};
+    return object_[name].get(value) == simdjson::SUCCESS ? value : otherwise;
+  }
+
   std::vector<simdjson::dom::element> Elements(const char* name) {
     std::vector<simdjson::dom::element> elements;
     const auto array = Get<simdjson::dom::array>(name);
