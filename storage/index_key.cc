@@ -48,13 +48,6 @@ Bytes EpochPrefix(PartitionId partition, std::string_view bucket, Epoch epoch) {
   return key;
 }
 
-Bytes SecondPrefix(PartitionId partition, std::string_view bucket, Epoch epoch,
-                   std::string_view dc) {
-  Bytes key = EpochPrefix(partition, bucket, epoch);
-  PutName(&key, dc);
-  return key;
-}
-
 Bytes ChunkIndexKey(PartitionId partition, std::string_view bucket, const ChunkKey& key) {
   Bytes bytes;
   bytes.reserve(2 + bucket.size() + key.dc.size() + key.cell.size() + key.type.size() +

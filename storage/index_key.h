@@ -32,8 +32,6 @@ Bytes ChunkIndexKey(PartitionId partition, std::string_view bucket, const ChunkK
 // The prefixes of such keys, to scan from and to.
 Bytes PartitionPrefix(PartitionId partition);
 Bytes EpochPrefix(PartitionId partition, std::string_view bucket, Epoch epoch);
-Bytes SecondPrefix(PartitionId partition, std::string_view bucket, Epoch epoch,
-                   std::string_view dc);
 Bytes DigestKey(PartitionId partition, std::string_view bucket, std::uint64_t hour);
 
 struct ParsedIndexKey {

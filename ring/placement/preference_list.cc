@@ -173,8 +173,4 @@ std::vector<MemberIndex> FallbacksOf(const ClusterState& state, PartitionId part
   return order;
 }
 
-std::uint32_t AcksWantedOf(const BucketProperties& bucket, std::size_t homes) {
-  return std::min(bucket.AcksWanted(), static_cast<std::uint32_t>(homes));
-}
-
 }  // namespace carillon

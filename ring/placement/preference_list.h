@@ -101,7 +101,4 @@ struct ClaimHomes {
 };
 ClaimHomes ClaimHomesOf(const PartitionHomes& partition, const BucketRules& rules);
 
-// How many acknowledgements make a write durable in a set of `homes` homes: w, or all of them.
-std::uint32_t AcksWantedOf(const BucketProperties& bucket, std::size_t homes);
-
 }  // namespace carillon

@@ -55,10 +55,8 @@ RC_GTEST_PROP(IndexKeyTest, ParsesWhatItMakes, ()) {
 RC_GTEST_PROP(IndexKeyTest, LiesInsideEachOfItsPrefixes, ()) {
   const Place place = AnyPlace();
   const Bytes key = place.Encoded();
-  for (const Bytes& prefix :
-       {PartitionPrefix(place.partition),
-        EpochPrefix(place.partition, place.bucket, place.key.epoch),
-        SecondPrefix(place.partition, place.bucket, place.key.epoch, place.key.dc)}) {
+  for (const Bytes& prefix : {PartitionPrefix(place.partition),
+                              EpochPrefix(place.partition, place.bucket, place.key.epoch)}) {
     RC_ASSERT(key.starts_with(prefix));
     RC_ASSERT(key >= prefix && key < PrefixLimit(prefix));
   }
