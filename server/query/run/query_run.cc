@@ -159,7 +159,7 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     ASSIGN_OR_RETURN(state_->answer.result,
                      sql::Finish(*query_, *state_->partial, state_->limits, finished));
   }
-  AddQueryWarnings(state_.get());
+  AddQueryWarnings(*query_, state_.get());
   return std::move(state_->answer);
 }
 

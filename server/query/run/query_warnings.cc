@@ -59,8 +59,28 @@ bool ReadSample(QueryState* state, bool has_unread, sql::FieldCheck* check) {
   return !page->next_from && !page->partial && sample.size() == chunks.size();
 }
 
+// The SELECT that reads events. A view computes all its aggregates, but those that the query does
+// not read are left without arguments here.
+sql::Query UsedSourceOf(const sql::Query& query) {
+  const sql::Query* reader = &query;
+  while (reader->inner != nullptr && reader->inner->inner != nullptr) reader = reader->inner.get();
+  sql::Query source = sql::SourceOf(query);
+  if (source.view.empty() || reader->inner == nullptr) return source;
+  std::vector<bool> is_read(source.keys.size() + source.aggregates.size());
+  const auto read = [&](std::uint32_t slot) { is_read[slot] = true; };
+  for (const sql::Column& column : reader->columns) {
+    if (column.source != sql::Column::Source::kResult) continue;
+    sql::ForEachSlot(source.outputs[column.number].value, read);
+  }
+  for (const sql::Expression& condition : source.having) sql::ForEachSlot(condition, read);
+  for (std::size_t i = 0; i < source.aggregates.size(); ++i) {
+    if (!is_read[source.keys.size() + i]) source.aggregates[i] = {};
+  }
+  return source;
+}
+
 // The scans have noted the fields that they never met. A query without such fields reads no more.
-void WarnOfUnknownFields(QueryState* state) {
+void WarnOfUnknownFields(const sql::Query& query, QueryState* state) {
   const auto& ids = state->answer.result.warnings.missing_fields();
   if (!ids || ids->empty() || state->answer.partial) return;
   std::vector<sql::FieldPath> missing = sql::FieldsOf(*state->source);
@@ -69,7 +89,8 @@ void WarnOfUnknownFields(QueryState* state) {
         !state->request->checked_fields || Contains(*state->request->checked_fields, path);
     return !is_checked || !Contains(*ids, sql::FieldIdOf(path));
   });
-  sql::FieldCheck check(state->source, std::move(missing));
+  const sql::Query source = UsedSourceOf(query);
+  sql::FieldCheck check(&source, std::move(missing));
   if (check.is_done()) return;
   const bool has_stopped =
       state->HasEnough() && (state->WantsNewest() || state->source->order.empty());
@@ -95,8 +116,8 @@ void WarnOfExpiredRange(QueryState* state) {
 
 }  // namespace
 
-void AddQueryWarnings(QueryState* state) {
-  WarnOfUnknownFields(state);
+void AddQueryWarnings(const sql::Query& query, QueryState* state) {
+  WarnOfUnknownFields(query, state);
   WarnOfExpiredRange(state);
   if (state->undecodable > 0) {
     state->answer.warnings.push_back(fmt::format(

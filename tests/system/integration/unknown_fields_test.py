@@ -76,6 +76,7 @@ class UnknownFieldsTest(support.NodeTest):
                     lambda: client.get(f"/v1/views/{view}", status=1).json()["kept"]["hours"],
                     "the hour is stored")
             self.assertEqual(self.warnings(f"SELECT n FROM {view} WHERE t > '-30d'"), wanted)
+        self.assertEqual(self.warnings("SELECT t FROM bad WHERE t > '-30d'"), [])
 
     def test_a_range_that_is_larger_than_the_sample(self):
         self.fill(self.start(config=support.SMALL_SEGMENTS + "columns_percent = 0\n"), seconds=400)
