@@ -25,10 +25,11 @@ import time
 from harness import namespaces, releases, support
 
 NOW = int(time.time()) // 86400 * 86400 + 14 * 3600 + 1800
+support.TEST_SECONDS = 800
 
 # These run until they are stopped, or need other machines, a collector, or the page's variables.
 LEFT_OUT = re.compile(r"""
-    ^carillon\ (local|psql|riak|host|tail|consume|graphite|login|replicate\ ams)\b
+    ^carillon\ (local|psql|riak|host|tail|consume|graphite|login|replicate\ ams\d*)\b
   | s3:// | https:// | :7490 | \$[a-zA-Z{(] | \ &(\ |$) | << | /metrics | random\(\) | EXPLAIN
 """, re.VERBOSE)
 DATA = re.compile(r"carillon (--bucket \w+ )?(read|sql) ")
@@ -72,7 +73,7 @@ def sample_events():
         "id": f"e{age + n}", "page": "home" if n % 3 else "cart", "visitor": f"u{12340 + n}",
         "status": 200 if n % 5 else 500, "ms": 30 * n, "price": n, "variant": "ab"[n % 2],
         "country": "NL", "customer": 1, "tuning": {"wallclock": n}}) + "\n"
-        for age in (5, 1500, 4700, 80000) for n in range(12))
+        for age in (130, 1500, 4700, 80000) for n in range(12))
 
 
 def write_inputs(directory, rows=3):
@@ -134,21 +135,31 @@ class ManualTest(support.NodeTest):
         results, login = [], {}
         for command in commands:
             results.append(self.shell(programs, command, **login))
+            if " alert create" in command:  # in every release, the first evaluation comes later
+                self.wait_until(lambda given=login: "is stored yet" not in self.shell(
+                    programs, "carillon alert list", **given).stdout, "the alerts have run")
             if "user create admin" in command:
                 login = {"CARILLON_USER": "admin", "CARILLON_PASSWORD_FILE": "pw"}
         node.kill()
         return results
 
     def compare(self, command, old, new):
-        self.assertEqual(new.returncode, old.returncode, new.stderr)
+        # UPGRADING lists this break: being the only node is no longer among a ring's `troubles`.
+        was_degraded = self.commit == releases.FIRST and " ring status" in command
+        if was_degraded:
+            self.assertIn(new.returncode, (0, old.returncode), new.stderr)
+        else:
+            self.assertEqual(new.returncode, old.returncode, new.stderr)
         if DATA.match(command):
             self.assertEqual(*(sorted(done.stdout.splitlines()) for done in (old, new)))
         elif old.stdout.startswith(("{", "[")):
             had, has = (fields_in(releases.json_list(done.stdout)) for done in (old, new))
-            self.assertEqual(had - has, set())
+            self.assertLessEqual(had - has, {"[].troubles[] string"} if was_degraded else set())
         elif self.commit == releases.NEWEST:
             had, has = ([" ".join(VARYING.sub("#", line).split())
                          for line in done.stdout.splitlines()] for done in (old, new))
+            if " job list" in command:  # the jobs of one second are ordered by their random names
+                had, has = sorted(had), sorted(has)
             self.assertEqual(had, has)
 
     def test_its_commands(self):

@@ -104,6 +104,10 @@ def more_answers(start, directory):
 
 
 def json_list(printed):
-    """Some `list` commands print one JSON array, and others one object per line."""
-    values = [json.loads(line) for line in printed.splitlines()]
+    """Some commands print one JSON array, and others a sequence of objects."""
+    values, text = [], printed.decode() if isinstance(printed, bytes) else printed
+    while text := text.lstrip():
+        value, end = json.JSONDecoder().raw_decode(text)
+        values.append(value)
+        text = text[end:]
     return values[0] if len(values) == 1 and isinstance(values[0], list) else values
