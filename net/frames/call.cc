@@ -24,6 +24,8 @@ std::string_view ToString(CallMethod method) {
       return "HoursChanged";
     case CallMethod::kCancelCompute:
       return "CancelCompute";
+    case CallMethod::kFetchCounts:
+      return "FetchCounts";
   }
   return "";
 }
@@ -37,7 +39,7 @@ Rope EncodeCall(CallMethod method, const Rope& message) {
 StatusOr<Call> DecodeCall(const SharedBytes& body) {
   if (body.size() == 0) return InvalidArgument("a call without a method");
   const auto method = static_cast<std::uint8_t>(body.view().front());
-  if (method == 0 || method > static_cast<std::uint8_t>(CallMethod::kCancelCompute)) {
+  if (method == 0 || method > static_cast<std::uint8_t>(CallMethod::kFetchCounts)) {
     return Unimplemented("no method {}", method);
   }
   return Call{.method = static_cast<CallMethod>(method), .message = body.Slice(1, body.size() - 1)};

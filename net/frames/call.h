@@ -33,6 +33,8 @@ enum class CallMethod : std::uint8_t {
   kHoursChanged = 8,
   // Of nodes, from level 3: the result of a kComputeChunks is not wanted any more.
   kCancelCompute = 9,
+  // Of nodes, from level 4: the stored counts of a day (server/query/counts/count_keeper.h).
+  kFetchCounts = 10,
 };
 
 // "PutChunk", as the RPC of that name; those of nodes have names of their own.

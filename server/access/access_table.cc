@@ -33,6 +33,7 @@ constexpr AccessRule kCalls[] = {
     // Frames between nodes
     {"ComputeChunks", Need::kMember},
     {"CancelCompute", Need::kMember},
+    {"FetchCounts", Need::kMember},
     {"DescribeMember", Need::kMember},
     {"ShareBatches", Need::kMember},
     {"HoursChanged", Need::kMember},

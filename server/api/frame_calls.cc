@@ -8,6 +8,7 @@
 #include "server/api/codec.h"
 #include "server/api/put_batch.h"
 #include "server/api/request_access.h"
+#include "server/query/counts/count_keeper.h"
 
 namespace carillon {
 namespace {
@@ -112,6 +113,7 @@ void FrameCalls::HandleCall(SharedBytes call, const FrameCaller& caller, Done do
     case CallMethod::kTakeBatches:
     case CallMethod::kHoursChanged:
     case CallMethod::kCancelCompute:
+    case CallMethod::kFetchCounts:
       return AnswerNode(decoded->method, message, caller, shown, std::move(done));
     case CallMethod::kNone:
       break;  // DecodeCall refuses it
@@ -132,6 +134,11 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
   if (method == CallMethod::kCancelCompute && queries_ != nullptr) {
     queries_->CancelCompute(message.view());
     return pending.Answer(Rope());
+  }
+  if (method == CallMethod::kFetchCounts && queries_ != nullptr) {
+    StatusOr<Bytes> counts = queries_->counts()->AnswerFetch(message.view());
+    if (!counts.ok()) return pending.Answer(counts.status());
+    return pending.Answer(Rope(*std::move(counts)));
   }
   if (method == CallMethod::kHoursChanged) return pending.Answer(Rope());
   if (method == CallMethod::kDescribeMember && members_ != nullptr) {

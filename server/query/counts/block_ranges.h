@@ -53,6 +53,10 @@ inline EpochRange SecondsOfBlock(std::uint64_t first, std::uint64_t step) {
   return EpochsFrom(first, first + step * kBlockSteps);
 }
 
+inline EpochRange EpochsOfDay(std::uint64_t day) {
+  return EpochsFrom(day * kDaySeconds, (day + 1) * kDaySeconds);
+}
+
 // The first second that is sure not to expire during a query.
 inline std::uint64_t FirstUnexpired(std::uint64_t ttl, std::uint64_t now) {
   constexpr std::uint64_t kMargin = 2;

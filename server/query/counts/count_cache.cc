@@ -166,6 +166,20 @@ CountCache::Entries::iterator CountCache::EraseHour(Bucket* bucket, Entries::ite
   return bucket->hours.erase(hour);
 }
 
+CountCache::Hours CountCache::CurrentHours(const std::string& bucket, std::uint64_t day) {
+  const std::lock_guard lock(mutex_);
+  Hours hours;
+  const auto known = buckets_.find(bucket);
+  if (known == buckets_.end()) return hours;
+  const Entries& all = known->second.hours;
+  for (auto hour = all.lower_bound(day * kDaySeconds);
+       hour != all.end() && hour->first < (day + 1) * kDaySeconds; ++hour) {
+    if (!hour->second.outdated.empty()) continue;
+    hours[hour->first / kHourSeconds] = static_cast<const Hour&>(hour->second);
+  }
+  return hours;
+}
+
 void CountCache::Restore(const std::string& bucket, Hours hours) {
   const std::lock_guard lock(mutex_);
   Bucket& known = buckets_[bucket];

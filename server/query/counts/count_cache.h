@@ -65,6 +65,9 @@ class CountCache {
   // An hour of `made` inherits a shorter ttl from the block that it replaces.
   void Add(const std::string& bucket, std::uint64_t step, const ChangeWatch& watch, Entries* made);
 
+  // The hours of a day for which the feed has reported no change since they were made.
+  Hours CurrentHours(const std::string& bucket, std::uint64_t day);
+
   // Hours that an earlier process has made. They count once their tokens are compared.
   void Restore(const std::string& bucket, Hours hours);
   // The days whose hours have changed since the last call, with the hours that they have now.

@@ -176,21 +176,59 @@ StatusOr<CountIndex::Entries> CountIndex::Make(const Call& call, std::uint64_t s
   return made;
 }
 
-bool CountIndex::MakeSome(const std::string& bucket, const Check& check) {
+ChunkKey CountIndex::OwnerKeyOf(std::uint64_t day) {
+  return {Epoch(day * kDaySeconds), "1", "counts", "day", "", 0};
+}
+
+// Takes the owner's blocks of the `missing` hours of a day. A block is right if its hour still has
+// the token that the owner read before its list. False: no such block was fetched.
+bool CountIndex::Adopt(const Call& call, const Fetch& fetch, const EpochSet& missing,
+                       std::uint64_t day) {
+  CountCache::Hours fetched = fetch(call.bucket, day).value_or(CountCache::Hours());
+  std::erase_if(fetched,
+                [&](const auto& hour) { return !missing.Overlaps(EpochsOfHour(hour.first)); });
+  if (fetched.empty()) return false;
+  const std::shared_ptr<const ChangeWatch> watch = cache_.StartWatch(call.bucket);
+  const StatusOr<HoursAnswer> hours = tokens_->Refresh(call.bucket, EpochsOfDay(day));
+  if (!hours.ok() || hours->partial) return false;
+  Entries adopted;
+  for (auto& [number, hour] : fetched) {
+    const auto token = hours->tokens.find(number);
+    if (token == hours->tokens.end() || token->second != hour.token) continue;
+    CountCache::Entry& entry = adopted[number * kHourSeconds];
+    static_cast<CountCache::Hour&>(entry) = std::move(hour);
+    entry.made_at = store_->clock().Now();
+  }
+  cache_.Add(call.bucket, kStepOfHours, *watch, &adopted);
+  return !adopted.empty();
+}
+
+CountIndex::Progress CountIndex::AddSome(const std::string& bucket, const Fetch& fetch,
+                                         const Check& check) {
   const Duration max_age = cache_.HasNews(bucket) ? kMaxTokenAge / 2 : kMaxQuietTokenAge;
   const std::optional<Call> call = Begin(bucket, max_age, check);
-  if (!call) return false;
+  if (!call) return Progress::kComplete;
   EpochSet missing;
   for (const EpochRange& one : RangesWithin(call->occupied, call->Over(kStepOfHours))) {
     missing.Add(WholeHoursOf(one));
   }
   cache_.EraseCached(bucket, store_->clock().Now(), &missing);
-  const std::optional<EpochRange> last = Bridged(missing, call->occupied).LastIn(kEveryEpoch);
-  if (!last) return false;
-  const Epoch day((last->limit.value() - 1) / kDaySeconds * kDaySeconds);
-  const StatusOr<Entries> made =
-      Make(*call, kStepOfHours, {.first = std::max(last->first, day), .limit = last->limit});
-  return made.ok() && !made->empty();
+  Progress progress = Progress::kComplete;
+  while (const std::optional<EpochRange> last = missing.LastIn(kEveryEpoch)) {
+    const std::uint64_t day = (last->limit.value() - 1) / kDaySeconds;
+    if (!fetch || store_->Ownership()(bucket, OwnerKeyOf(day))) {
+      const EpochRange hours = *Bridged(missing, call->occupied).LastIn(EpochsOfDay(day));
+      const StatusOr<Entries> made = Make(*call, kStepOfHours, hours);
+      if (!made.ok()) break;
+      if (!made->empty()) return Progress::kAdded;
+    } else {
+      if (Adopt(*call, fetch, missing, day)) return Progress::kAdded;
+      progress = Progress::kWaiting;
+    }
+    if (!check().ok()) break;
+    missing.Erase(EpochsOfDay(day));
+  }
+  return progress;
 }
 
 }  // namespace carillon

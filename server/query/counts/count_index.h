@@ -30,9 +30,20 @@ class CountIndex {
   StatusOr<EpochSet> Read(const std::string& bucket, const EpochRange& range, BlockReader* reader,
                           const Check& check);
 
-  // Makes the newest blocks that a bucket lacks as of the feed's last Poll, of one day at most.
-  // False: it has made none. A bucket without news costs one request for its tokens each hour.
-  bool MakeSome(const std::string& bucket, const Check& check);
+  // The first live replica of this key in a bucket counts the bucket's day for all nodes.
+  static ChunkKey OwnerKeyOf(std::uint64_t day);
+  // Returns CountCache::CurrentHours of the node that counts a day.
+  using Fetch =
+      std::function<StatusOr<CountCache::Hours>(const std::string& bucket, std::uint64_t day)>;
+  enum class Progress : std::uint8_t {
+    kComplete,  // nothing more can be done now
+    kWaiting,   // for blocks that another node has not made yet
+    kAdded,     // blocks, and more may be missing
+  };
+  // Adds blocks that a bucket lacks as of the feed's last Poll: those of the newest day that it can
+  // count or fetch. Without `fetch`, this node counts every day. A bucket without news costs one
+  // request for its tokens each hour.
+  Progress AddSome(const std::string& bucket, const Fetch& fetch, const Check& check);
 
   CountCache* cache() { return &cache_; }
 
@@ -44,6 +55,7 @@ class CountIndex {
   Status ReadLevel(const Call& call, std::uint64_t step, const EpochSet& wanted,
                    BlockReader* reader, EpochSet* left);
   StatusOr<Entries> Make(const Call& call, std::uint64_t step, const EpochRange& range);
+  bool Adopt(const Call& call, const Fetch& fetch, const EpochSet& missing, std::uint64_t day);
 
   BucketStore* const store_;
   SharedFeed* const feed_;

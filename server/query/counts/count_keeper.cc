@@ -1,11 +1,15 @@
 #include "server/query/counts/count_keeper.h"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
-#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/process/log.h"
+#include "net/frames/call.h"
+#include "ring/state/ring_level.h"
+#include "server/query/counts/count_file.h"
+#include "server/query/run/query_run.h"
 #include "storage/file_system.h"
 
 namespace carillon {
@@ -17,43 +21,7 @@ constexpr auto kLongestRest = std::chrono::seconds(5);
 constexpr auto kCountEvery = std::chrono::seconds(20);
 constexpr auto kCountIdleEvery = std::chrono::minutes(5);  // if the node stores nothing new
 constexpr auto kSizesWithin = std::chrono::seconds(5);
-constexpr std::string_view kCountMagic = "CRLNCNT1";
-
-Bytes EncodeCountFile(const std::string& bucket, const CountCache::Hours& hours) {
-  Bytes out(kCountMagic);
-  PutString(&out, bucket);
-  for (const auto& [number, hour] : hours) {
-    PutVarint(&out, number);
-    PutFixed(&out, hour.token.low);
-    PutFixed(&out, hour.token.high);
-    PutVarint(&out, hour.ttl);
-    PutString(&out, *hour.block);
-  }
-  PutFixed(&out, Crc32c(out));
-  return out;
-}
-
-// The bucket, and its hours. DATA_LOSS: something else.
-StatusOr<std::pair<std::string, CountCache::Hours>> DecodeCountFile(ByteSpan bytes) {
-  const ByteSpan content =
-      bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(std::uint32_t)));
-  if (!content.starts_with(kCountMagic) ||
-      Decoder(bytes.substr(content.size())).Fixed<std::uint32_t>() != Crc32c(content)) {
-    return DataLoss("the file is damaged, or of another version");
-  }
-  Decoder decoder(content.substr(kCountMagic.size()));
-  const std::string bucket(decoder.String());
-  CountCache::Hours hours;
-  while (decoder.remaining() > 0) {
-    CountCache::Hour& hour = hours[decoder.Varint()];
-    hour.token.low = decoder.Fixed<std::uint64_t>();
-    hour.token.high = decoder.Fixed<std::uint64_t>();
-    hour.ttl = decoder.Varint();
-    hour.block = std::make_shared<const Bytes>(decoder.String());
-    RETURN_IF_ERROR(CountBlock::Decode(*hour.block).status());
-  }
-  return std::pair(bucket, std::move(hours));
-}
+constexpr auto kFetchWithin = std::chrono::seconds(3);
 
 class BlockTotals final : public BlockReader {
  public:
@@ -109,8 +77,35 @@ void CountKeeper::AskSizes(SizesDone done) {
 }
 
 Duration CountKeeper::Step() {
-  if (has_more_ || IsDue()) has_more_ = KeepAll();
-  return has_more_ ? Duration::zero() : kCountEvery;
+  if (progress_ != CountIndex::Progress::kComplete || IsDue()) progress_ = KeepAll();
+  return progress_ == CountIndex::Progress::kAdded ? Duration::zero() : kCountEvery;
+}
+
+StatusOr<Bytes> CountKeeper::AnswerFetch(ByteSpan request) const {
+  Decoder decoder(request);
+  const std::string bucket(decoder.String());
+  const std::uint64_t day = decoder.Varint();
+  if (!decoder.Done() || day > kMaxEpoch / kDaySeconds) {
+    return InvalidArgument("malformed request for counts");
+  }
+  return EncodeCountFile(bucket, parts_.counts->cache()->CurrentHours(bucket, day));
+}
+
+StatusOr<CountCache::Hours> CountKeeper::Fetch(const std::string& bucket, std::uint64_t day) const {
+  const std::optional<Member> owner = FirstReplicaOf(parts_, bucket, CountIndex::OwnerKeyOf(day));
+  if (!owner) return Unavailable("all replicas are down");
+  Bytes request;
+  PutString(&request, bucket);
+  PutVarint(&request, day);
+  const auto reply = std::make_shared<std::promise<StatusOr<SharedBytes>>>();
+  parts_.links->Ask(
+      owner->address, 1, FrameKind::kCall,
+      EncodeCall(CallMethod::kFetchCounts, Rope(std::move(request))), kFetchWithin,
+      [reply](StatusOr<SharedBytes> body) { reply->set_value(std::move(body)); },
+      MarkOf(owner->node));
+  ASSIGN_OR_RETURN(const SharedBytes body, reply->get_future().get());
+  ASSIGN_OR_RETURN(auto decoded, DecodeCountFile(body.view()));
+  return std::move(decoded.second);
 }
 
 // One count serves all requests that wait.
@@ -151,8 +146,8 @@ bool CountKeeper::IsDue() {
   return true;
 }
 
-// One poll of the feed, and one step for each bucket. False: nothing is left to do.
-bool CountKeeper::KeepAll() {
+// One poll of the feed, and one step for each bucket.
+CountIndex::Progress CountKeeper::KeepAll() {
   Instant resumed = parts_.clock->Now();
   const CountIndex::Check check = [&] {
     const Duration worked = parts_.clock->Now() - resumed;
@@ -163,19 +158,21 @@ bool CountKeeper::KeepAll() {
   const SharedState state = parts_.node->state();
   for (const auto& [name, properties] : state->buckets) buckets_.insert(name);
   const bool is_polled = parts_.store->IsUpgraded() && parts_.feed->Poll().ok();
-  bool has_made = false;
+  CountIndex::Fetch fetch;
+  if (state->level >= kLevel4) fetch = std::bind_front(&CountKeeper::Fetch, this);
+  auto progress = CountIndex::Progress::kComplete;
   for (auto bucket = buckets_.begin(); bucket != buckets_.end() && !tasks_.stopping();) {
     const bool exists = state->buckets.contains(*bucket);
     if (!exists) {
       parts_.counts->cache()->Forget(*bucket);
       parts_.tokens->Forget(*bucket);
-    } else if (is_polled && parts_.counts->MakeSome(*bucket, check)) {
-      has_made = true;
+    } else if (is_polled) {
+      progress = std::max(progress, parts_.counts->AddSome(*bucket, fetch, check));
     }
     Save(*bucket);
     bucket = exists ? std::next(bucket) : buckets_.erase(bucket);
   }
-  return has_made;
+  return progress;
 }
 
 void CountKeeper::Save(const std::string& bucket) {

@@ -19,9 +19,9 @@ struct BucketSizes {
   bool partial = false;  // too few nodes respond, or not all hours are counted yet
 };
 
-// Makes the blocks of a CountIndex before a query needs them, and saves them, one file for each
-// bucket and day. The files are derived: one that is lost or damaged costs the lists of its day.
-// Threads: any, at once. It works at low priority, and pauses between the pages of a list.
+// Makes or fetches the blocks of a CountIndex before a query needs them, and saves them, one file
+// for each bucket and day. The files are derived: one that is lost or damaged costs the lists of
+// its day. Threads: any, at once. It works at low priority, and pauses between the pages of a list.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;
@@ -36,6 +36,8 @@ class CountKeeper {
   void Start();
   // Sums up the committed chunks of each bucket. `done` is called once, and must not block.
   void AskSizes(SizesDone done);
+  // Answers another node's CallMethod::kFetchCounts from memory. INVALID_ARGUMENT: malformed.
+  StatusOr<Bytes> AnswerFetch(ByteSpan request) const;
   void Stop();
 
  private:
@@ -44,7 +46,8 @@ class CountKeeper {
   void LoadOnce();
   void Load();
   bool IsDue();
-  bool KeepAll();
+  CountIndex::Progress KeepAll();
+  StatusOr<CountCache::Hours> Fetch(const std::string& bucket, std::uint64_t day) const;
   void Save(const std::string& bucket);
   BucketSizes CountSizes();
 
@@ -54,7 +57,7 @@ class CountKeeper {
   std::set<std::string> buckets_;  // that have had blocks
   std::optional<std::uint64_t> written_;
   Instant kept_at_;
-  bool has_more_ = false;
+  CountIndex::Progress progress_ = CountIndex::Progress::kComplete;
   std::once_flag loaded_;
   Mailbox<SizesDone> size_requests_;
   TaskGroup::TaskId sizes_task_;

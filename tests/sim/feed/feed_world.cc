@@ -250,6 +250,18 @@ StatusOr<FeedWorld::Rows> FeedWorld::AskCounts(Life* life, const EpochRange& ran
   return FinishSimQuery(*query, run.state);
 }
 
+// As a node's background work does. Any node may pass for the owner, as during a change of the
+// ring.
+void FeedWorld::KeepCounts(Life* life) {
+  const auto fetch = [this](const std::string& bucket,
+                            std::uint64_t day) -> StatusOr<CountCache::Hours> {
+    Life* const owner = AnyLife();
+    if (owner == nullptr) return Unavailable("the owner is down");
+    return owner->counts.cache()->CurrentHours(bucket, day);
+  };
+  if (life->feed.Poll().ok()) life->counts.AddSome(kSimBucketOfFeed, fetch, OkStatus);
+}
+
 // Blocks are also made while the hour changes.
 void FeedWorld::WatchCounts() {
   const std::vector<std::uint64_t> hours = FeedLedger::OldHours();
@@ -258,6 +270,7 @@ void FeedWorld::WatchCounts() {
     const std::uint64_t stamp = ledger_.StampOf(hour);
     Life* const life = AnyLife();
     if (life == nullptr) continue;
+    if (shared_->random.Below(2) == 0) KeepCounts(life);
     const auto of_blocks = AskCounts(life, EpochsOfHour(hour));
     if (!of_blocks.ok() || stamp % 2 == 1) continue;
     const auto of_events = AskEvents(kSimCountSql, EpochsOfHour(hour));

@@ -58,6 +58,7 @@ class FeedWorld {
   StatusOr<Rows> AskEvents(const std::string& select, const EpochRange& range);
   void WatchView();
   static StatusOr<Rows> AskCounts(Life* life, const EpochRange& range);
+  void KeepCounts(Life* life);
   void WatchCounts();
   StatusOr<std::string> CheckStoredView();
   StatusOr<std::string> CheckFollowers();

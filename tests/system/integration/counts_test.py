@@ -87,6 +87,24 @@ class CountsTest(support.NodeTest):
         self.node = self.start()
         self.assert_counts()
 
+    def test_members_fetch_the_counts_that_one_of_them_has_made(self):
+        nodes = [self.node]
+        self.add_member(nodes)
+        self.add_member(nodes)
+        node.commit_ring(nodes)
+        day = self.now // 86400 - 2
+        self.load(day * 86400 + self.random.randrange(86400) for _ in range(300))
+        paths = [pathlib.Path(one.directory, "counts", f"shop-{day}.counts") for one in nodes]
+        self.wait_until(lambda: all(path.exists() for path in paths)
+                        and len({path.read_bytes() for path in paths}) == 1,
+                        "all members have the same counts", 120)
+        with_fetches = []
+        for self.node in nodes:
+            with self.node.client() as client:
+                with_fetches.append(b'"FetchCounts"' in client.get("/metrics").body)
+            self.assert_counts()
+        self.assertEqual(sum(with_fetches), 1)
+
     def test_a_killed_member_does_not_trust_counts_that_are_outdated_or_torn(self):
         nodes = [self.node]
         self.add_member(nodes)
