@@ -152,6 +152,7 @@ Scheduler::Scheduler() {
   add(TaskLane::kJobSlices, {.min = 64, .max = 64});
   add(TaskLane::kCounts, {.min = 1, .max = 1}, /*nice=*/10);
   add(TaskLane::kColumns, {.min = 1, .max = 1}, /*nice=*/19);
+  add(TaskLane::kBlocks, {.min = 16, .max = 16}, /*nice=*/19);
 }
 
 Scheduler::~Scheduler() = default;
@@ -201,6 +202,21 @@ void TaskGroup::Release(const TaskId& task) {
   const std::lock_guard lock(mutex_);
   tasks_.erase(task);
   if (tasks_.empty()) changed_.notify_all();
+}
+
+void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
+                   const std::function<void(std::size_t)>& task) {
+  std::atomic<std::size_t> next{0};
+  const auto work = [&] {
+    for (std::size_t i = next++; i < count; i = next++) task(i);
+    return kTaskDone;
+  };
+  TaskGroup parts(scheduler);
+  for (std::size_t i = 1; i < count; ++i) {
+    parts.Add({.name = "part of a step", .lane = lane, .step = work});
+  }
+  work();
+  parts.Stop();
 }
 
 }  // namespace carillon

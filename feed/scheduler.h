@@ -25,6 +25,7 @@ enum class TaskLane {
   kJobSlices,  // the parallel parts of those steps
   kCounts,     // one thread of low priority
   kColumns,    // one thread of the lowest priority
+  kBlocks,     // the parallel parts of its steps, at the same priority
 };
 
 // The threads for all background work above the core. A lane has threads only while it has work or
@@ -46,7 +47,8 @@ inline constexpr Duration kTaskDone = Duration::min();
 // The tasks of one owner, which stop together. Declare it after the members that they use.
 //
 // Threads: any, at once. No step runs on the caller's stack. Add, Run, and Wake may start a thread,
-// which inherits the caller's priority, so a thread of low priority must not call them.
+// which inherits the caller's priority, so a thread of low priority calls them only for a lane of
+// that priority.
 class TaskGroup {
  public:
   struct Task {
@@ -89,5 +91,10 @@ class TaskGroup {
   std::set<TaskId> tasks_;
   std::atomic<bool> stopping_{false};
 };
+
+// Calls `task` for 0 to `count` - 1, in parallel on `lane`, and returns when all calls have ended.
+// The caller works too, so the calls advance while the lane is full.
+void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
+                   const std::function<void(std::size_t)>& task);
 
 }  // namespace carillon

@@ -103,6 +103,7 @@ QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions&
           .security = std::move(security),
           .column_directories = core.directories,
           .column_percent = config.columns_percent,
+          .column_threads = core.memory.column_threads,
           .min_free = core.store.min_free};
 }
 
@@ -118,7 +119,11 @@ std::shared_ptr<Metrics> MakeMetrics() {
   return metrics;
 }
 
-void Register(const QueryService& queries, Metrics* metrics) {
+void Register(const QueryService& queries, ServerCore* core) {
+  core->AddProblemSource(std::bind_front(&QueryService::ColumnProblems, &queries));
+  Metrics* const metrics = core->metrics();
+  metrics->AddGauge("column_lag_seconds", "How long stored events have waited for their columns.",
+                    [&queries] { return static_cast<double>(queries.ColumnLagSeconds()); });
   metrics->AddGauge("column_bytes", "Bytes of column files.",
                     [&queries] { return static_cast<double>(queries.column_bytes()); });
 }
@@ -372,7 +377,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   NodeRuntime runtime(core->node(), &core->clock());
   QueryService queries(core->node(), &core->store(), &runtime, core->self(),
                        QueryOptionsOf(config, core_options, core->budgets(), SecurityOf(door)));
-  Register(queries, metrics.get());
+  Register(queries, core.get());
   FollowerService followers(queries.parts(), FollowerOptionsOf(config, core.get(), &queries));
   GroupService groups(queries.parts(), &followers);
   DictionaryKeeper dictionaries(core->node(), runtime.parts());

@@ -33,18 +33,7 @@ std::uint64_t JobRunner::StateVersion() const {
 }
 
 void JobRunner::RunAll(std::size_t count, const std::function<void(std::size_t)>& task) {
-  std::atomic<std::size_t> next{0};
-  const auto work = [&] {
-    for (std::size_t i = next++; i < count; i = next++) task(i);
-    return kTaskDone;
-  };
-  // The caller works too, so a job advances while other jobs fill the lane.
-  TaskGroup slices(scheduler_);
-  for (std::size_t i = 1; i < count; ++i) {
-    slices.Add({.name = "slice of a job", .lane = TaskLane::kJobSlices, .step = work});
-  }
-  work();
-  slices.Stop();
+  RunInParallel(scheduler_, TaskLane::kJobSlices, count, task);
 }
 
 // False: jobs cannot be stored.

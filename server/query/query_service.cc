@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/units.h"
 #include "base/time/event_time.h"
 #include "feed/documents.h"
 #include "query/plan/source_codec.h"
@@ -109,7 +110,6 @@ Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Part
 QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runtime,
                            const NodeId& self, const QueryOptions& options)
     : options_(options),
-      store_(store),
       columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories)),
       computer_(&runtime->store, store, options.column_percent == 0 ? nullptr : columns_.get(),
                 ThreadsOf(options), options.cache_bytes / 3 * 2),
@@ -133,6 +133,11 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
               .self = self,
               .clock = &runtime->store.clock(),
               .limits = options.limits}),
+      column_keeper_(std::make_unique<ColumnKeeper>(
+          parts_, store, columns_.get(),
+          ColumnKeeper::Options{.percent = options.column_percent,
+                                .min_free = options.min_free,
+                                .threads = std::min(options.column_threads, ThreadsOf(options))})),
       count_keeper_(std::make_unique<CountKeeper>(
           parts_, store,
           options.column_directories.empty() ? "" : options.column_directories.front())) {}
@@ -263,9 +268,24 @@ void QueryService::StartBackgroundWork() {
     for (const auto& [hour, size] : columns_->List()) columns_->Remove(hour);
     return;
   }
-  column_keeper_ = std::make_unique<ColumnKeeper>(
-      parts_, store_, columns_.get(),
-      ColumnKeeper::Options{.percent = options_.column_percent, .min_free = options_.min_free});
+  column_keeper_->Start();
+}
+
+std::uint64_t QueryService::ColumnLagSeconds() const {
+  return column_keeper_->LagSeconds();
+}
+
+ClusterProblems QueryService::ColumnProblems(const std::string& node) const {
+  constexpr std::uint64_t kMaxLagSeconds = kHourSeconds;
+  const std::uint64_t lag = ColumnLagSeconds();
+  if (lag <= kMaxLagSeconds) return {};
+  // Only queries are slower, so `ring status` keeps its exit code.
+  return {{.kind = "columns_behind",
+           .severity = Severity::kInfo,
+           .node = node,
+           .text = fmt::format("the column files of {} are {} behind, so queries are slower", node,
+                               FormatSeconds(static_cast<double>(lag))),
+           .next = "carillon top"}};
 }
 
 std::uint64_t QueryService::column_bytes() const {
@@ -275,7 +295,7 @@ std::uint64_t QueryService::column_bytes() const {
 }
 
 void QueryService::Stop() {
-  if (column_keeper_) column_keeper_->Stop();
+  column_keeper_->Stop();
   count_keeper_->Stop();
   std::deque<Waiting> left;
   std::vector<std::thread> threads;

@@ -15,6 +15,7 @@
 #include "base/time/clock.h"
 #include "net/frames/frame_links.h"
 #include "query/parser/sql.h"
+#include "ring/report/problem.h"
 #include "server/local/local_store.h"
 #include "server/query/compute/chunk_computer.h"
 
@@ -92,7 +93,8 @@ struct QueryOptions {
   // Column files: where, and how many percent of the disks they may take.
   std::vector<std::string> column_directories = {};  // none: there are no such files
   std::uint64_t column_percent = 0;
-  double min_free = 0;  // of a disk: below it new data is refused
+  std::size_t column_threads = 1;  // at most; there is also at most one for each scan thread
+  double min_free = 0;             // of a disk: below it new data is refused
 };
 
 // The parts of a node that a query uses. All outlive the query.
@@ -157,6 +159,10 @@ class QueryService {
   const NodeContext& parts() const { return parts_; }
   CountKeeper* counts() const { return count_keeper_.get(); }
   std::uint64_t column_bytes() const;  // of all column files
+  // How long the oldest stored change has waited for its columns.
+  std::uint64_t ColumnLagSeconds() const;
+  // The problem of the member `node` if that is too long.
+  ClusterProblems ColumnProblems(const std::string& node) const;
 
  private:
   struct Waiting {
@@ -169,7 +175,6 @@ class QueryService {
   StatusOr<QueryAnswer> Answer(const Waiting& query) const;
 
   const QueryOptions options_;
-  const Store* const store_;
   const std::unique_ptr<ColumnFiles> columns_;
   ChunkComputer computer_;
   FrameLinks links_;
@@ -179,7 +184,7 @@ class QueryService {
   const std::unique_ptr<CountIndex> counts_;
   PartialCache days_;
   const NodeContext parts_;
-  std::unique_ptr<ColumnKeeper> column_keeper_;
+  const std::unique_ptr<ColumnKeeper> column_keeper_;
   const std::unique_ptr<CountKeeper> count_keeper_;
 
   std::mutex mutex_;

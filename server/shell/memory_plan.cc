@@ -28,7 +28,8 @@ MemoryPlan MemoryPlan::For(std::uint64_t memory) {
           .responses = share(8, 32, 512),
           .puts = share(8, 32, 512),
           .request_bodies = share(16, 16, 256),
-          .query_caches = share(32, 8, 96)};
+          .query_caches = share(32, 8, 96),
+          .column_threads = std::clamp<std::uint64_t>(memory >> 30, 1, 16)};
 }
 
 // The reserve of the queries has room for all that a node coordinates at once.

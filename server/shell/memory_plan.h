@@ -21,6 +21,7 @@ struct MemoryPlan {
   std::size_t puts = 0;            // in progress
   std::size_t request_bodies = 0;  // of HTTP
   std::size_t query_caches = 0;    // partial results that are kept for later queries
+  std::size_t column_threads = 1;  // that the rest has room for
 };
 
 // The budgets that all threads and protocols of a node share. Both refuse with RESOURCE_EXHAUSTED

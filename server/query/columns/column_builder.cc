@@ -1,6 +1,7 @@
 #include "server/query/columns/column_builder.h"
 
 #include <algorithm>
+#include <mutex>
 #include <set>
 #include <utility>
 
@@ -35,7 +36,15 @@ struct ColumnBuilder::Survey {
   }
 };
 
-// A column file that is being written.
+// The missing chunks that one thread makes into blocks.
+struct ColumnBuilder::Slice {
+  std::vector<ChunkInfo> missing;
+  std::uint64_t left_out = 0;               // as in Survey
+  std::vector<std::uint64_t> refused = {};  // key hashes
+  Status status = {};
+};
+
+// A column file that is being written. Several threads may call EndBlock at once.
 class ColumnBuilder::Output {
  public:
   Output(std::unique_ptr<ColumnFiles::Writer> writer, const HourName& hour)
@@ -58,7 +67,10 @@ class ColumnBuilder::Output {
   }
   Status EndBlock(sql::ColumnMaker* maker, std::span<const sql::FieldPath> used) {
     Bytes bytes;
-    content_.blocks.push_back(maker->Finish(writer_->size(), &bytes, used));
+    sql::ColumnBlock block = maker->Finish(0, &bytes, used);
+    const std::lock_guard lock(mutex_);
+    block.MoveTo(writer_->size());
+    content_.blocks.push_back(std::move(block));
     return writer_->Append(bytes);
   }
   bool empty() const { return content_.blocks.empty(); }
@@ -70,6 +82,7 @@ class ColumnBuilder::Output {
   }
 
  private:
+  std::mutex mutex_;
   const std::unique_ptr<ColumnFiles::Writer> writer_;
   sql::ColumnFile content_;
 };
@@ -134,7 +147,7 @@ StatusOr<std::uint64_t> ColumnBuilder::FirstExpiry(const HourName& hour) const {
   for (const PartitionId partition : partitions) {
     Bytes after;
     do {
-      if (*stopping_) return Cancelled("the node is shutting down");
+      if (*threads_.stopping) return Cancelled("the node is shutting down");
       ASSIGN_OR_RETURN(EntryPage page,
                        store_->ListEntries(partition, hour.bucket, hour.hour, after, kPageEntries));
       for (const SyncEntry& entry : page.entries) {
@@ -151,7 +164,7 @@ StatusOr<std::uint64_t> ColumnBuilder::FirstExpiry(const HourName& hour) const {
 Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
   const std::string& bucket = survey->hour.bucket;
   const auto visit = [&](SecondsAnswer& page) -> Status {
-    if (*stopping_) return Cancelled("the node is shutting down");
+    if (*threads_.stopping) return Cancelled("the node is shutting down");
     survey->is_certain = survey->is_certain && !page.partial && page.unconfirmed.empty();
     for (const Second& second : page.seconds) {
       survey->listed += second.chunks.size();
@@ -218,7 +231,7 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   Output output(std::move(writer), survey->hour);
   ColumnFiles::Numbers replaced;
   for (std::size_t i = 0; i < files.size(); ++i) {
-    if (*stopping_) return Cancelled("the node is shutting down");
+    if (*threads_.stopping) return Cancelled("the node is shutting down");
     if (plan->uses[i] == ColumnPlan::Use::kStays && !lacks_fields(files[i])) continue;
     replaced.insert(files[i]->number());
     RETURN_IF_ERROR(
@@ -251,25 +264,41 @@ Status ColumnBuilder::TakeOver(const OpenColumnFile& file, bool is_rebuilt, Surv
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
   std::ranges::sort(survey->missing, {}, &ChunkInfo::key);
-  while (!survey->missing.empty()) RETURN_IF_ERROR(AddSomeTypes(plan, survey, output));
+  std::vector<Slice> slices;
+  for (auto& chunks : SliceByBlocks(std::exchange(survey->missing, {}), plan, threads_.count)) {
+    slices.push_back({.missing = std::move(chunks)});
+  }
+  RunInParallel(threads_.scheduler, TaskLane::kBlocks, slices.size(), [&](std::size_t i) {
+    Slice& slice = slices[i];
+    while (slice.status.ok() && !slice.missing.empty()) {
+      slice.status = AddSomeTypes(plan, *survey, &slice, output);
+    }
+  });
+  for (const Slice& slice : slices) {
+    RETURN_IF_ERROR(slice.status);
+    survey->left_out += slice.left_out;
+    if (survey->goal != ColumnGoal::kExtend) continue;
+    for (const std::uint64_t key_hash : slice.refused) refused_[survey->hour].insert(key_hash);
+  }
   return OkStatus();
 }
 
 // Takes the missing chunks in the order of their keys. Once a block has many paths, the chunks of
 // all types and subtypes that it has not met stay missing.
-Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, Survey* survey, Output* output) {
-  const std::vector<ChunkInfo> chunks = std::exchange(survey->missing, {});
-  const std::string& bucket = survey->hour.bucket;
+Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey, Slice* slice,
+                                   Output* output) {
+  const std::vector<ChunkInfo> chunks = std::exchange(slice->missing, {});
+  const std::string& bucket = survey.hour.bucket;
   sql::ColumnMaker maker;
   std::set<std::pair<std::string_view, std::string_view>> types;
   bool takes_new_types = true;
   for (const ChunkInfo& chunk : chunks) {
-    if (*stopping_) return Cancelled("the node is shutting down");
+    if (*threads_.stopping) return Cancelled("the node is shutting down");
     takes_new_types = takes_new_types && !maker.HasManyPaths();
     if (takes_new_types) {
       types.emplace(chunk.key.type, chunk.key.subtype);
     } else if (!types.contains({chunk.key.type, chunk.key.subtype})) {
-      survey->missing.push_back(chunk);
+      slice->missing.push_back(chunk);
       continue;
     }
     const StatusOr<StoredChunk> stored =
@@ -278,16 +307,14 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, Survey* survey, Outpu
     const StatusOr<Bytes> events =
         is_here ? opener_.Open(bucket, chunk.key, stored->value.view()) : NotFound("not here");
     if (!events.ok() || !maker.Add(chunk, *events)) {
-      survey->left_out += std::max<std::uint64_t>(chunk.value_bytes, 1);
-      if (is_here && survey->goal == ColumnGoal::kExtend) {
-        refused_[survey->hour].insert(Hash64(ToString(chunk.key)));
-      }
+      slice->left_out += std::max<std::uint64_t>(chunk.value_bytes, 1);
+      if (is_here) slice->refused.push_back(Hash64(ToString(chunk.key)));
     }
     if (maker.IsFull() || maker.events() >= plan.block_events) {
-      RETURN_IF_ERROR(output->EndBlock(&maker, survey->used));
+      RETURN_IF_ERROR(output->EndBlock(&maker, survey.used));
     }
   }
-  return maker.empty() ? OkStatus() : output->EndBlock(&maker, survey->used);
+  return maker.empty() ? OkStatus() : output->EndBlock(&maker, survey.used);
 }
 
 }  // namespace carillon

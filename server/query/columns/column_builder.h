@@ -9,6 +9,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include "feed/scheduler.h"
 #include "server/local/local_store.h"
 #include "server/query/columns/column_files.h"
 #include "server/query/columns/column_upkeep.h"
@@ -19,13 +20,18 @@ namespace carillon {
 // Brings the column files of an hour in line with its list: removes those that hold chunks which
 // this node does not compute any more, and writes what PlanColumnFile decides. It also rebuilds the
 // blocks that queries reported as lacking a field. One caller at a time. Memory: the entries of
-// kMaxMissing chunks, and what ColumnMaker takes.
+// kMaxMissing chunks, and what a ColumnMaker takes for each thread.
 class ColumnBuilder {
  public:
-  // All outlive it. Once `stopping` is set, calls end soon with CANCELLED.
-  ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files,
-                const std::atomic<bool>* stopping)
-      : buckets_(buckets), store_(store), files_(files), stopping_(stopping), opener_(buckets) {}
+  struct Threads {
+    Scheduler* scheduler = nullptr;
+    std::size_t count = 1;                        // that make blocks at once
+    const std::atomic<bool>* stopping = nullptr;  // once it is set, calls end soon with CANCELLED
+  };
+
+  // All outlive it.
+  ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files, const Threads& threads)
+      : buckets_(buckets), store_(store), files_(files), threads_(threads), opener_(buckets) {}
 
   // `stored`: what the node stored of the hour before this call. `used`: the fields that new blocks
   // must keep. Errors: of the list and the disks.
@@ -35,6 +41,7 @@ class ColumnBuilder {
  private:
   static constexpr std::size_t kMaxMissing = 100'000;  // so many chunks become a file at once
   struct Survey;
+  struct Slice;
   class Output;
 
   StatusOr<std::optional<ColumnStamp::Listed>> BeginStamp(const HourName& hour,
@@ -45,12 +52,12 @@ class ColumnBuilder {
   Status Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey);
   Status TakeOver(const OpenColumnFile& file, bool is_rebuilt, Survey* survey, Output* output);
   Status AddChunks(const ColumnPlan& plan, Survey* survey, Output* output);
-  Status AddSomeTypes(const ColumnPlan& plan, Survey* survey, Output* output);
+  Status AddSomeTypes(const ColumnPlan& plan, const Survey& survey, Slice* slice, Output* output);
 
   LocalStore* const buckets_;
   const Store* const store_;
   ColumnFiles* const files_;
-  const std::atomic<bool>* const stopping_;
+  const Threads threads_;
   ChunkOpener opener_;
   // Of hours that grow: the key hashes of chunks that ColumnMaker has refused.
   std::map<HourName, absl::flat_hash_set<std::uint64_t>> refused_;

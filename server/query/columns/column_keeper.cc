@@ -33,11 +33,21 @@ ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnF
       files_(files),
       options_(options),
       tasks_(parts.scheduler),
-      builder_(parts.store, store, files, &tasks_.stopping()) {
+      builder_(parts.store, store, files,
+               {.scheduler = parts.scheduler,
+                .count = options.threads,
+                .stopping = &tasks_.stopping()}) {}
+
+void ColumnKeeper::Start() {
   tasks_.Add({.name = "column files",
               .lane = TaskLane::kColumns,
               .first_pause = kLookEvery,
               .step = [this] { return Step(); }});
+}
+
+std::uint64_t ColumnKeeper::LagSeconds() const {
+  const std::uint64_t since = waiting_since_;
+  return since == 0 ? 0 : std::max(Now(), since) - since;
 }
 
 Duration ColumnKeeper::Step() {
@@ -100,6 +110,8 @@ bool ColumnKeeper::KeepNext() {
   for (const HourName& hour : files_->TakeOutdated()) upkeep_.HandleOutdated(hour);
   const std::uint64_t room = files_->RoomFor(options_.percent, options_.min_free);
   const auto step = upkeep_.Next(files_->List(), room, Now());
+  const std::uint64_t began = Now();
+  waiting_since_ = upkeep_.WaitingSince(began).value_or(0);
   if (!step) return false;
   if (step->removes) {
     files_->Remove(step->hour);
@@ -116,7 +128,7 @@ bool ColumnKeeper::KeepNext() {
     }
   }
   const ColumnUpkeep::Look failed{.result = ColumnUpkeep::Looked::kFailed};
-  upkeep_.HandleLooked(*step, state, looked.value_or(failed), Now());
+  upkeep_.HandleLooked(*step, state, looked.value_or(failed), began);
   return true;
 }
 

@@ -15,13 +15,19 @@ class ColumnKeeper {
   struct Options {
     std::uint64_t percent = 0;  // of the disks
     double min_free = 0;        // of a disk: below it new data is refused
+    std::size_t threads = 1;
   };
 
   // All of `parts`, `store`, and `files` outlive it.
   ColumnKeeper(const NodeContext& parts, const Store* store, ColumnFiles* files,
                const Options& options);
   ~ColumnKeeper() { Stop(); }
+  // Requires: the node has started.
+  void Start();
   void Stop() { tasks_.Stop(); }
+
+  // How long the oldest stored change has waited for its columns. Any thread may call it.
+  std::uint64_t LagSeconds() const;
 
  private:
   Duration Step();
@@ -43,6 +49,7 @@ class ColumnKeeper {
   // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
+  std::atomic<std::uint64_t> waiting_since_{0};  // 0: nothing waits
   TaskGroup tasks_;
   ColumnBuilder builder_;
 };

@@ -61,4 +61,27 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
   return plan;
 }
 
+std::vector<std::vector<ChunkInfo>> SliceByBlocks(std::vector<ChunkInfo> chunks,
+                                                  const ColumnPlan& plan, std::size_t count) {
+  std::vector<std::size_t> block_of;
+  std::size_t block = 0;
+  std::uint64_t events = 0;
+  std::uint64_t raw_bytes = 0;
+  for (const ChunkInfo& chunk : chunks) {
+    if (events >= plan.block_events || raw_bytes >= sql::ColumnMaker::kBlockRawBytes) {
+      ++block;
+      events = raw_bytes = 0;
+    }
+    block_of.push_back(block);
+    events += chunk.events;
+    raw_bytes += chunk.raw_bytes;
+  }
+  const std::size_t blocks = block + 1;
+  std::vector<std::vector<ChunkInfo>> slices(std::min(count, blocks));
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    slices[block_of[i] * slices.size() / blocks].push_back(std::move(chunks[i]));
+  }
+  return slices;
+}
+
 }  // namespace carillon

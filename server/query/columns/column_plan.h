@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "base/model/chunk_info.h"
+
 // What goes into the next column file of an hour. Pure. Design: docs/design/0016-questions.md.
 //
 // A file with too few events for a good block is *small*. Small files keep the newest events out of
@@ -47,5 +49,10 @@ struct ColumnPlan {
 std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
                                          const ColumnAmount& lacking, ColumnGoal goal,
                                          bool one_file);
+
+// Cuts `chunks` into at most `count` runs that fill about equally many of the plan's blocks. Only
+// the last run ends with a block that is not full. Requires: count > 0.
+std::vector<std::vector<ChunkInfo>> SliceByBlocks(std::vector<ChunkInfo> chunks,
+                                                  const ColumnPlan& plan, std::size_t count);
 
 }  // namespace carillon

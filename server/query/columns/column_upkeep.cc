@@ -5,6 +5,13 @@
 #include "base/model/epoch_set.h"
 
 namespace carillon {
+namespace {
+
+bool IsOver(const HourName& hour, std::uint64_t now) {
+  return (hour.hour + 1) * kHourSeconds + ColumnUpkeep::kDelay <= now;
+}
+
+}  // namespace
 
 void ColumnUpkeep::HandleHours(const Hours& hours, std::uint64_t now, bool may_grow) {
   may_grow_ = may_grow;
@@ -40,7 +47,7 @@ void ColumnUpkeep::HandleOutdated(const HourName& hour) {
 
 std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known& known,
                                                bool has_files, std::uint64_t now) const {
-  const bool is_over = (hour.hour + 1) * kHourSeconds + kDelay <= now;
+  const bool is_over = IsOver(hour, now);
   if (!is_over && !may_grow_) return std::nullopt;
   const bool is_quiet =
       is_over ? known.changed_at + kQuiet <= now || known.waits_since + kLongRest <= now
@@ -70,7 +77,8 @@ std::optional<ColumnUpkeep::Step> ColumnUpkeep::Next(const std::map<HourName, st
     return Step{.hour = *oldest, .removes = true};
   }
   if (used < room / 4 * 3) first_ = 0;
-  if (room == 0) return std::nullopt;
+  has_room_ = room > 0;
+  if (!has_room_) return std::nullopt;
   std::optional<Step> newest;
   for (const auto& [hour, known] : hours_) {
     if (hour.hour < first_ || (newest && hour.hour <= newest->hour.hour)) continue;
@@ -81,19 +89,30 @@ std::optional<ColumnUpkeep::Step> ColumnUpkeep::Next(const std::map<HourName, st
   return newest;
 }
 
+std::optional<std::uint64_t> ColumnUpkeep::WaitingSince(std::uint64_t now) const {
+  std::optional<std::uint64_t> since;
+  for (const auto& [hour, known] : hours_) {
+    const bool gets_files = has_room_ && hour.hour >= first_ && (may_grow_ || IsOver(hour, now));
+    if (!gets_files || known.looked_at == known.state) continue;
+    const std::uint64_t due = may_grow_ ? 0 : (hour.hour + 1) * kHourSeconds;
+    since = std::min(since.value_or(now), std::max(known.waits_since, due));
+  }
+  return since;
+}
+
 void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Look& look,
-                                std::uint64_t now) {
+                                std::uint64_t began) {
   const auto found = hours_.find(step.hour);
   if (found == hours_.end()) return;
   Known& known = found->second;
-  known.waits_since = now;
+  known.waits_since = began;
   known.needs_none = look.result == Looked::kNeedsNone;
   if (look.result == Looked::kFailed) {
-    known.rests_until = now + kLongRest;
+    known.rests_until = began + kLongRest;
     known.looked_at.reset();
     return;
   }
-  known.rests_until = now + std::max(kRest, look.listed_chunks / kChunksPerRestSecond);
+  known.rests_until = began + std::max(kRest, look.listed_chunks / kChunksPerRestSecond);
   known.looked_at = state;
   known.reached = look.result == Looked::kRemoved ? ColumnGoal::kCheck : step.goal;
   known.may_have_removed = false;

@@ -61,8 +61,13 @@ class ColumnUpkeep {
     Looked result = Looked::kKept;
     std::uint64_t listed_chunks = 0;
   };
-  // The hour was as `state` when the step began.
-  void HandleLooked(const Step& step, const Digest& state, const Look& look, std::uint64_t now);
+  // The hour was as `state` when the step began. The rest counts from `began`, so there is none
+  // after a long step.
+  void HandleLooked(const Step& step, const Digest& state, const Look& look, std::uint64_t began);
+
+  // The second since which the oldest change has waited for a look. nullopt: no change waits, or
+  // only in hours that get no files.
+  std::optional<std::uint64_t> WaitingSince(std::uint64_t now) const;
 
   // Requires: it was among the hours.
   const Digest& StateOf(const HourName& hour) const { return hours_.at(hour).state; }
@@ -84,6 +89,7 @@ class ColumnUpkeep {
 
   std::map<HourName, Known> hours_;
   bool may_grow_ = false;
+  bool has_room_ = true;
   std::uint64_t first_ = 0;  // for older hours there is no room
 };
 

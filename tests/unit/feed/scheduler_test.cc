@@ -32,9 +32,9 @@ class SchedulerTest : public testing::Test {
 };
 
 TEST_F(SchedulerTest, ALaneRunsWhileAllOthersAreFull) {
-  const auto lanes = {TaskLane::kUpkeep, TaskLane::kCalls,     TaskLane::kFollowers,
-                      TaskLane::kJobs,   TaskLane::kJobSlices, TaskLane::kCounts,
-                      TaskLane::kColumns};
+  const auto lanes = {TaskLane::kUpkeep,  TaskLane::kCalls,     TaskLane::kFollowers,
+                      TaskLane::kJobs,    TaskLane::kJobSlices, TaskLane::kCounts,
+                      TaskLane::kColumns, TaskLane::kBlocks};
   int count = 0;
   for (const TaskLane open : lanes) {
     TaskGroup hanging(&scheduler_);
@@ -42,12 +42,20 @@ TEST_F(SchedulerTest, ALaneRunsWhileAllOthersAreFull) {
       for (int i = 0; i < 70 && lane != open; ++i) hanging.Run(lane, [&] { hanging.Pause(1h); });
     }
     tasks_.Run(open, [this, open] {
-      EXPECT_EQ(HasLowThreadPriority(), open == TaskLane::kCounts || open == TaskLane::kColumns);
+      EXPECT_EQ(HasLowThreadPriority(), open >= TaskLane::kCounts);
       Count();
     });
     ASSERT_TRUE(AwaitCount(++count));
     hanging.Stop();
   }
+}
+
+TEST_F(SchedulerTest, TheCallsOfRunInParallelOverlap) {
+  RunInParallel(&scheduler_, TaskLane::kBlocks, 4, [this](std::size_t /*part*/) {
+    Count();
+    EXPECT_TRUE(AwaitCount(4));
+  });
+  EXPECT_EQ(count_, 4);
 }
 
 TEST_F(SchedulerTest, FollowersThatHangHoldUpNoOther) {

@@ -50,6 +50,23 @@ TEST(ColumnPlanTest, CopiesNoLargeFileForAFewLateEvents) {
   EXPECT_EQ(UsesOf({1'000'000}, 10, ColumnGoal::kClose, /*one_file=*/true), "c");
 }
 
+TEST(ColumnPlanTest, SlicesEndWithFullBlocks) {
+  const auto sizes = [](std::size_t chunks, std::size_t count) {
+    ChunkInfo chunk;
+    chunk.events = 10;
+    std::vector<std::size_t> found;
+    const ColumnPlan plan{.uses = {}, .block_events = 25};
+    for (const auto& slice : SliceByBlocks(std::vector(chunks, chunk), plan, count)) {
+      found.push_back(slice.size());
+    }
+    return found;
+  };
+  EXPECT_EQ(sizes(3, 4), (std::vector<std::size_t>{3}));
+  EXPECT_EQ(sizes(4, 4), (std::vector<std::size_t>{3, 1}));
+  EXPECT_EQ(sizes(14, 2), (std::vector<std::size_t>{9, 5}));
+  EXPECT_EQ(sizes(14, 1), (std::vector<std::size_t>{14}));
+}
+
 TEST(ColumnPlanTest, MakesBlocksOfEqualSize) {
   const auto plan = PlanColumnFile({}, AmountOf(70'000), ColumnGoal::kExtend, false);
   EXPECT_EQ(plan.value_or(ColumnPlan()).block_events, 35'000u);

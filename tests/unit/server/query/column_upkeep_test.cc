@@ -63,6 +63,24 @@ TEST_F(ColumnUpkeepTest, ExtendsAnHourWhileItGrowsAndCompletesItWhenItPausesAndE
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
 }
 
+TEST_F(ColumnUpkeepTest, ReportsSinceWhenTheOldestChangeWaits) {
+  upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
+  upkeep_.HandleHours({{NameOfHour(5), State(2)}, {NameOfHour(6), State(1)}}, kNow + 10);
+  EXPECT_EQ(Do(kNow + 100), "make 6");
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + 100), kNow);
+  EXPECT_EQ(Do(kNow + 101), "make 5");
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + 101), std::nullopt);
+}
+
+TEST_F(ColumnUpkeepTest, NothingWaitsThatGetsNoFiles) {
+  upkeep_.HandleHours({{NameOfHour(1000), State(1)}}, kNow, /*may_grow=*/false);
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + 100), std::nullopt);
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + kHourSeconds + 100), kNow + kHourSeconds);
+  room_ = 0;
+  EXPECT_EQ(Do(kNow + kHourSeconds + 100), "nothing");
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + kHourSeconds + 100), std::nullopt);
+}
+
 TEST_F(ColumnUpkeepTest, LooksAgainWhenAQueryFindsTheStampOutdated) {
   upkeep_.HandleHours({{NameOfHour(5), State(1)}}, kNow);
   EXPECT_EQ(Do(kNow + 100), "make 5");
