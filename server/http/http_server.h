@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-// What clients may do; every limit has an answer of its own (docs/using/READING.md).
+// What clients may do; every limit has an answer of its own (docs/reference/HTTP.md).
 struct HttpLimits {
   std::size_t max_connections = 1024;
   std::size_t max_streams = 64;                                     // bodies of events at once

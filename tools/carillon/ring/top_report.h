@@ -13,7 +13,7 @@
 // What `carillon top` shows: who is busy, with what, for whom, and what is slow. Pure.
 namespace carillon {
 
-// What a member says of itself (docs/using/READING.md, /v1/activity). Totals only grow.
+// What a member says of itself (docs/reference/HTTP.md, /v1/activity). Totals only grow.
 struct MemberActivity {
   struct Use {
     std::uint64_t requests = 0;

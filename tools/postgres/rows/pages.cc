@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t kFirstRows = 2'000;  // little, as LIMIT is not always known
 constexpr std::uint64_t kMaxRows = 128'000;
 constexpr std::uint64_t kGrowth = 8;
-constexpr std::uint64_t kMaxRowsOfNode = 1'000'000;  // docs/using/QUERIES.md, "rows of an answer"
+constexpr std::uint64_t kMaxRowsOfNode = 1'000'000;  // docs/reference/SQL.md, "Limits"
 
 }  // namespace
 
