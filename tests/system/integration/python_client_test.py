@@ -2,18 +2,13 @@
 
 import concurrent.futures
 import contextlib
-import inspect
 import io
 import itertools
 import json
 import logging
 import os
-import random
 import re
-import string
-import subprocess
 import time
-import tomllib
 import unittest
 import unittest.mock
 import uuid
@@ -23,33 +18,14 @@ from decimal import Decimal
 from harness import debian_python, support  # noqa: F401
 
 import carillon
-import crc32c
 import grpc
-import hpack
 import numpy
 import pandas
 import xxhash
 import zstandard
-from carillon import (_channel, _checksum, _hpack, _keys, _messages, _outbox, _prefetch, _sender,
-                      _times, _where)
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
-
-
-def read_text(*path):
-    with open(os.path.join(support.REPOSITORY, *path), encoding="utf-8") as file:
-        return file.read()
-
-
-def whole_protos():
-    """A descriptor pool of the .proto files."""
-    folder = os.path.join(support.REPOSITORY, "proto")
-    names = [f"carillon/v1/{name}" for name in os.listdir(f"{folder}/carillon/v1")]
-    compiled = subprocess.run(["protoc", "--include_imports", "-o", "/dev/stdout", *names],
-                              cwd=folder, check=True, capture_output=True).stdout
-    pool = descriptor_pool.DescriptorPool()
-    for file in descriptor_pb2.FileDescriptorSet.FromString(compiled).file:
-        pool.Add(file)
-    return pool
+from carillon import _keys, _outbox, _prefetch, _sender, _where
+from google.protobuf import message_factory
+from integration.python_parts_test import read_text, whole_protos
 
 
 def unless_failed(call):
@@ -59,110 +35,6 @@ def unless_failed(call):
 
 def numbers(events):
     return sorted(event["n"] for event in events)
-
-
-class WithoutNodesTest(unittest.TestCase):
-    def test_its_messages_are_parts_of_the_protos(self):
-        def form(field):
-            kind = field.TYPE_INT32 if field.type == field.TYPE_ENUM else field.type
-            return (field.number, field.label, kind, field.message_type and field.message_type.name,
-                    field.containing_oneof is not None)
-
-        pool = whole_protos()
-        for name, message in _messages.CLASSES.items():
-            whole = pool.FindMessageTypeByName(f"carillon.v1.{name}")
-            for field in message.DESCRIPTOR.fields:
-                self.assertEqual(form(field), form(whole.fields_by_name[field.name]), name)
-        for method, service in _messages.SERVICE_OF.items():
-            self.assertIn(method, pool.FindServiceByName(f"carillon.v1.{service}").methods_by_name)
-        for enum, name in (("Phase", "PHASE_READ_NEW"), ("Reading", "READING_EVENTS")):
-            values = pool.FindEnumTypeByName(f"carillon.v1.{enum}").values_by_name
-            self.assertEqual(getattr(_messages, name), values[name].number)
-
-    def test_it_has_the_version_of_the_project(self):
-        version = tomllib.loads(read_text("client/python/pyproject.toml"))["project"]["version"]
-        self.assertIn(f"project(carillon VERSION {version} ", read_text("CMakeLists.txt"))
-
-    def test_the_fast_checksum_is_the_portable_one(self):
-        self.assertEqual(_checksum.crc_of_value(b"123456789"), 0xE3069283)
-        for size in (0, 1, 7, 8, 300, 100_001):
-            value = bytes(n * n % 251 for n in range(size))
-            self.assertEqual(_checksum.crc_of_value(value), crc32c.crc32c(value))
-
-    def test_the_names_and_parameters_of_release_0_3_remain(self):
-        released = read_text("tests/data/python_api_0.3.txt").splitlines()
-        for name, *parameters in (line.split(" ") for line in released):
-            owner, _, member = name.partition(".")
-            self.assertIn(owner, carillon.__all__)
-            found = getattr(carillon, owner)
-            found = getattr(found, member) if member else found
-            if parameters:
-                current = ["*" * (one.kind == one.KEYWORD_ONLY)
-                           + str(one.replace(annotation=one.empty))
-                           for one in inspect.signature(found).parameters.values()]
-                self.assertEqual(current[:len(parameters)], parameters, name)
-                self.assertTrue(all("=" in added for added in current[len(parameters):]), name)
-
-    def test_its_headers_are_those_of_another_implementation(self):
-        draw = random.Random(support.SEED)
-        values = ["".join(draw.choices(string.printable[:95], k=size))
-                  for size in (*range(40), 126, 127, 128, 254, 255, 256, 3000)]
-        encoder, decoder = hpack.Encoder(), _hpack.HeaderDecoder()
-        for _ in range(300):
-            headers = {":status": draw.choice(["200", "404", "502"]),
-                       f"x-{draw.randrange(3)}": draw.choice(values)}
-            if draw.random() < 0.02:
-                encoder.header_table_size = draw.randrange(4097)
-            self.assertEqual(decoder.decode(encoder.encode(headers, draw.random() < 0.7)), headers)
-            self.assertEqual(dict(hpack.Decoder().decode(_hpack.encode_headers(headers.items()))),
-                             headers)
-
-    def test_a_channel_keeps_the_limits_of_a_server_and_its_deadline(self):
-        def echo(request, context):
-            if request == b"refuse":
-                context.abort(grpc.StatusCode.NOT_FOUND, "no caf\u00e9, 100%")
-            if request == b"hang":
-                released.result()
-            yield from [request] * 2
-
-        released = concurrent.futures.Future()
-        server = grpc.server(
-            self.enterContext(concurrent.futures.ThreadPoolExecutor(4)),
-            [grpc.method_handlers_generic_handler(
-                "test", {"Echo": grpc.unary_stream_rpc_method_handler(echo)})],
-            options=[("grpc.max_concurrent_streams", 2), ("grpc.http2.bdp_probe", 0)])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(lambda: server.stop(0).wait())
-        self.addCleanup(released.set_result, None)
-        self.enterContext(unittest.mock.patch.object(_channel, "_RECEIVE_WINDOW", 70_000))
-        channel = _channel.Channel(f"127.0.0.1:{port}", None, 60)
-        self.addCleanup(channel.close)
-        requests = [b"refuse", *(os.urandom(size) for size in (0, 1, 16_379, 65_531, 3 << 20) * 2)]
-        refused, *calls = [channel.start("/test/Echo", one, [], 60) for one in requests]
-        channel.wait()
-        self.assertTrue([one.responses() for one in calls] == [[one] * 2 for one in requests[1:]])
-        self.assertRaisesRegex(carillon.Error, "^NOT_FOUND: no caf\u00e9, 100%$", refused.responses)
-        self.assertTrue(channel.is_usable())
-        self.enterContext(unittest.mock.patch.object(_channel, "_SILENT_SECONDS", 0.05))
-        with self.assertRaises((TimeoutError, carillon.Error)):
-            call = channel.start("/test/Echo", b"hang", [], 0.1)
-            channel.wait()
-            call.responses()
-
-    def test_times(self):
-        noon = datetime(2026, 1, 2, 12, tzinfo=timezone.utc)
-        now = noon.timestamp()
-        for given, offset in (("now", 0), ("-1h30m", -5400), ("now+1.5s", 1.5), (noon, 0), (now, 0),
-                              (timedelta(days=-1), -86400), ("2026-01-02 12:01", 60)):
-            self.assertEqual(_times.seconds_of(given, now), now + offset, given)
-        for given in ("5m", "-5", now * 1000, float("nan")):
-            self.assertRaises(ValueError, _times.seconds_of, given, now)
-        self.assertRaisesRegex(TypeError, "not a time", _times.seconds_of, noon.date(), now)
-
-    def test_a_secret_goes_to_another_machine_only_with_tls(self):
-        with self.assertRaisesRegex(ValueError, "needs TLS"):
-            carillon.Client("node.invalid:1", token="t")  # a client connects only at its first call
 
 
 class ClientTest(support.NodeTest):
