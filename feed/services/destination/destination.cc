@@ -261,7 +261,11 @@ class Folder final : public Destination {
                bool replaces) {
     const std::filesystem::path path = std::filesystem::path(path_) / name;
     RETURN_IF_ERROR(MakeFolders(path.parent_path()));
-    const std::string temporary = path.parent_path() / TemporaryName(path.filename());
+    // polars refuses a table whose partitions have a file of another type, even a hidden one.
+    const bool is_of_table = name.find("/date=") != std::string::npos;
+    const std::string temporary =
+        (is_of_table ? std::filesystem::path(path_) : path.parent_path()) /
+        TemporaryName(path.filename());
     Status status = WriteAndSync(temporary, content.bytes());
     if (status.ok() && !is_wanted()) status = Aborted("the write of {} was cancelled", name);
     if (status.ok()) status = MoveInto(temporary, path, replaces);

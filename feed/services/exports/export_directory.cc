@@ -35,6 +35,9 @@ StatusOr<ExportDirectory> ReadExportDirectory(const std::string& path) {
       at.disable_recursion_pending();
     } else if (name.ends_with(".ndjson.zst") || name.ends_with(".ndjson.gz")) {
       found.files.push_back(at->path());
+    } else if (name.starts_with("date=") &&
+               at->path().parent_path().filename().native().starts_with('_')) {
+      at.disable_recursion_pending();  // the manifests of a table
     } else if (name.ends_with(".manifest.json")) {
       CheckListedFiles(at->path(), &found.missing);
     }

@@ -213,7 +213,7 @@ Status ExportFiles::PutFile(const WindowFiles& window, Version version, const Fi
 StatusOr<std::vector<std::string>> ExportFiles::UnknownFiles(const WindowFiles& window,
                                                              const std::set<std::string>& known) {
   std::vector<std::string> unknown;
-  if (window.ending == kParquetEnding) {
+  if (window.ending == kParquetEnding && !window.is_table) {
     // NDJSON has a manifest of another name, and readers of Parquet would fail on its files.
     WindowFiles lines = window;
     lines.ending = "zst";

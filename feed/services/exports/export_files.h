@@ -56,6 +56,8 @@ class ExportFiles {
   // Writes nothing. False: the owner file is not there, or cannot be read. Warns when it has gone.
   // Writes rely on the last check that found it.
   StatusOr<bool> CheckOwner();
+  // Makes this export the owner. The writes below call it.
+  Status Claim();
 
   struct Version {
     std::uint32_t number = 0;    // of the file in its window
@@ -80,7 +82,6 @@ class ExportFiles {
   enum class Ownership : std::uint8_t { kOurs, kNobodys, kAbandoned, kUnreadable };
 
   StatusOr<Ownership> ReadOwner();
-  Status Claim();
   StatusOr<std::optional<Bytes>> Read(const std::string& path);
   StatusOr<bool> IsMissing(const std::string& path, const ExportedFile& file);
   StatusOr<bool> AdoptFile(const std::string& path, const FileContent& content,

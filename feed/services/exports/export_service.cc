@@ -34,6 +34,10 @@ ExportService::ExportService(const ExportSettings& settings, Options options, Ex
 
 Status ExportService::Run() {
   RETURN_IF_ERROR(Retry([this] { return exporter_.CheckStart(options_.range); }));
+  if (settings_.is_table) {
+    RETURN_IF_ERROR(
+        Retry([this] { return exporter_.OpenTable(options_.environment->NowSeconds()); }));
+  }
   if (is_stopped_) return OkStatus();
   return options_.range ? RunRange(*options_.range) : RunService();
 }

@@ -8,6 +8,7 @@
 #include "base/model/epoch_set.h"
 #include "base/text/units.h"
 #include "feed/groups/window.h"
+#include "feed/services/copy/time_text.h"
 #include "feed/services/exports/export_directory.h"
 #include "feed/services/exports/key_fields.h"
 #include "feed/services/exports/store_events.h"
@@ -21,6 +22,7 @@ constexpr std::size_t kMaxMissingPaths = 100'000;
 
 std::string SchemaTextOf(const ExportSettings& settings) {
   if (!settings.parquet) return "";
+  if (settings.is_table) return "table";
   std::string text(kParquetEnding);
   for (const ExportColumn& column : *settings.parquet) text += " " + column.Text();
   return text;
@@ -43,7 +45,8 @@ Exporter::Exporter(ExportSettings settings, ExportMember* source, Destination* d
               .is_new = settings_.is_new,
               .overwrite = settings_.overwrite,
               .has_group = [source](const std::string& name) { return source->HasGroup(name); },
-              .warn = warn_}) {}
+              .warn = warn_}),
+      table_(destination, NamesOf(0).Subject()) {}
 
 StatusOr<bool> Exporter::ExpectsFiles(const std::optional<EpochRange>& range) {
   const Group& group = settings_.group;
@@ -77,6 +80,27 @@ Status Exporter::CheckStart(const std::optional<EpochRange>& range) {
     ASSIGN_OR_RETURN(expects_files_, ExpectsFiles(range));
   }
   return CheckOwner();
+}
+
+Status Exporter::OpenTable(std::uint64_t now) {
+  ASSIGN_OR_RETURN(const TableVersion before, table_.Read());
+  std::vector<ExportColumn> wanted = *settings_.parquet;
+  if (before.number == 0 && wanted.empty()) {
+    ASSIGN_OR_RETURN(wanted, settings_.propose());
+  }
+  RETURN_IF_ERROR(files_.Claim());
+  ASSIGN_OR_RETURN(const TableVersion after, table_.Add(wanted, now));
+  if (after.number == before.number) return OkStatus();
+  std::string added;
+  for (const DatedColumn& one : std::span(after.columns).subspan(before.columns.size())) {
+    added += " " + one.column.Text();
+  }
+  warn_(before.number == 0
+            ? "created a table with the columns" + added
+            : fmt::format("added the columns{} to the files from {} on; --schema-for prints the "
+                          "new view, which has them for all days",
+                          added, TimeText(after.columns.back().since)));
+  return OkStatus();
 }
 
 Status Exporter::CheckOwner() {
@@ -119,7 +143,8 @@ WindowFiles Exporter::NamesOf(std::uint64_t window) const {
           .window = EpochsFrom(window, window + settings_.group.window),
           .ending = std::string(settings_.parquet ? kParquetEnding : EndingOf(settings_.packing)),
           .source = {},
-          .with_key = settings_.with_key};
+          .with_key = settings_.with_key,
+          .is_table = settings_.is_table};
 }
 
 void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
@@ -151,8 +176,13 @@ StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* fil
 }
 
 StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
-                                        std::vector<ColumnCounts>* columns) {
-  ParquetEvents events(*settings_.parquet);
+                                        CountsByColumn* counts) {
+  std::vector<ExportColumn> columns = *settings_.parquet;
+  if (settings_.is_table) {  // another process may have added some
+    ASSIGN_OR_RETURN(const TableVersion version, table_.Read());
+    columns = version.ColumnsAt(batch.window.first.value());
+  }
+  ParquetEvents events(columns, /*has_dictionaries=*/settings_.is_table);
   RETURN_IF_ERROR(source_->reader()(
       batch,
       [&events](const ChunkKey& key, const Bytes& lines) {
@@ -162,42 +192,43 @@ StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* f
       &file->damaged));
   file->events = events.events();
   file->raw_bytes = events.raw_bytes();
-  if (events.unreadable() > 0 && !settings_.parquet->empty()) {
+  if (events.unreadable() > 0 && !columns.empty()) {
     const std::lock_guard lock(mutex_);
     warn_(
         fmt::format("warning: the window at second {} has {} with null columns: not a JSON object",
                     batch.window.first.value(), Counted(events.unreadable(), "line")));
   }
-  *columns = events.counts();
-  for (const ColumnCounts& column : *columns) file->unfit += column.unfit;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    (*counts)[columns[i].Text()] = events.counts()[i];
+    file->unfit += events.counts()[i].unfit;
+  }
   return events.Take();
 }
 
 // A service has no end at which to report, so the first unfit value of a column is reported now.
-void Exporter::CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path) {
+void Exporter::CountColumns(const CountsByColumn& counts, const std::string& path) {
   const std::lock_guard lock(mutex_);
-  column_counts_.resize(columns.size());
-  for (std::size_t i = 0; i < columns.size(); ++i) {
-    if (columns[i].unfit > 0 && column_counts_[i].unfit == 0) {
+  for (const auto& [column, added] : counts) {
+    ColumnCounts& sum = column_counts_[column];
+    if (added.unfit > 0 && sum.unfit == 0) {
       warn_(fmt::format("warning: {} is the first file with values that do not fit the column {}",
-                        path, (*settings_.parquet)[i].Text()));
+                        path, column));
     }
-    column_counts_[i].written += columns[i].written;
-    column_counts_[i].unfit += columns[i].unfit;
+    sum.written += added.written;
+    sum.unfit += added.unfit;
   }
 }
 
 std::vector<std::string> Exporter::ColumnWarnings() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> warnings;
-  for (std::size_t i = 0; i < column_counts_.size(); ++i) {
-    const std::string column = (*settings_.parquet)[i].Text();
-    if (column_counts_[i].unfit > 0) {
+  for (const auto& [column, sum] : column_counts_) {
+    if (sum.unfit > 0) {
       warnings.push_back(
           fmt::format("{} of another type became null in the column {}; the column "
                       "event has the originals",
-                      Counted(column_counts_[i].unfit, "value"), column));
-    } else if (column_counts_[i].written == 0) {
+                      Counted(sum.unfit, "value"), column));
+    } else if (sum.written == 0) {
       warnings.push_back(fmt::format(
           "the column {} is null in every new row; carillon types lists the fields", column));
     }
@@ -208,7 +239,7 @@ std::vector<std::string> Exporter::ColumnWarnings() const {
 StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
   ExportedFile counted{.late = batch.late};
-  std::vector<ColumnCounts> columns;
+  CountsByColumn columns;
   ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
                                                   : ReadAsLines(batch, &counted));
   const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };

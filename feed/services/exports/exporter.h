@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -14,7 +15,7 @@
 #include "feed/services/exports/event_file.h"
 #include "feed/services/exports/export_files.h"
 #include "feed/services/exports/export_member.h"
-#include "feed/services/exports/parquet_events.h"
+#include "feed/services/exports/table_columns.h"
 
 namespace carillon {
 
@@ -24,6 +25,10 @@ struct ExportSettings {
   EventFile::Compression packing = EventFile::Compression::kZstd;
   // The files are Parquet with these further columns; `packing` and `with_key` do not count then.
   std::optional<std::vector<ExportColumn>> parquet = {};
+  // The files are a table, which gets those of the `parquet` columns that it lacks. A new table
+  // without any gets the columns that `propose` returns.
+  bool is_table = false;
+  std::function<StatusOr<std::vector<ExportColumn>>()> propose = {};
   bool with_key = false;   // as EventLines
   bool is_new = false;     // as ExportFiles::Options
   bool overwrite = false;  // likewise
@@ -51,6 +56,8 @@ class Exporter {
   // Call it first. Refuses a blank directory (IsBlankDirectory) to which the group has written,
   // unless `range` asks for written windows again and the export has never been a service.
   Status CheckStart(const std::optional<EpochRange>& range);
+  // Call it next, if the files are a table: creates that, or adds columns, and reports them.
+  Status OpenTable(std::uint64_t now);
   // As ExportFiles::CheckOwner. Like each write, it refuses a directory that has become blank.
   Status CheckOwner();
   // Waits a moment for a batch, and makes its file. False: there was none.
@@ -72,6 +79,8 @@ class Exporter {
   std::vector<std::string> ColumnWarnings() const;
 
  private:
+  using CountsByColumn = std::map<std::string, ColumnCounts>;  // by ExportColumn::Text
+
   StatusOr<bool> ExpectsFiles(const std::optional<EpochRange>& range);
   Status CheckDirectory();
   // The part from `since` on of the last window with events that a service has written.
@@ -81,8 +90,8 @@ class Exporter {
   // These two count in `file`, and return its bytes.
   StatusOr<Bytes> ReadAsLines(const TakenBatch& batch, ExportedFile* file);
   StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
-                                std::vector<ColumnCounts>* columns);
-  void CountColumns(const std::vector<ColumnCounts>& columns, const std::string& path);
+                                CountsByColumn* counts);
+  void CountColumns(const CountsByColumn& counts, const std::string& path);
   StatusOr<std::string> MakeManifest(const TakenBatch& batch);
   void CheckKeyParts(const ChunkKey& key, ByteSpan events);
   void NoteMissing(const std::vector<std::string>& paths);
@@ -92,13 +101,14 @@ class Exporter {
   Destination* const destination_;
   const Warn warn_;
   ExportFiles files_;
+  TableColumns table_;
   ExportCounts counts_;
   std::atomic<bool> told_of_keys_{false};
   std::atomic<bool> told_of_versions_{false};
   std::atomic<bool> expects_files_{false};  // a blank directory is an error
   mutable std::mutex mutex_;                // guards what follows
   std::set<std::string> missing_;
-  std::vector<ColumnCounts> column_counts_;  // of settings_.parquet; empty before the first file
+  CountsByColumn column_counts_;
 };
 
 }  // namespace carillon

@@ -25,13 +25,6 @@ constexpr std::pair<std::string_view, ParquetType> kTypeNames[] = {
     {"boolean", ParquetType::kBoolean},
     {"timestamp", ParquetType::kTimestamp}};
 
-std::vector<ParquetColumn> SchemaOf(const std::vector<ExportColumn>& columns) {
-  std::vector<ParquetColumn> schema = {{"time", ParquetType::kTimestamp}};
-  for (const char* name : {"dc", "cell", "type", "subtype", "event"}) schema.push_back({name});
-  for (const ExportColumn& column : columns) schema.push_back({column.Name(), column.type});
-  return schema;
-}
-
 // Takes the name that `field` begins with, and removes its quotes. Empty: it is malformed.
 std::string TakeFieldPart(std::string_view* field) {
   std::string name;
@@ -116,6 +109,10 @@ StatusOr<ExportColumn> ParseExportColumn(const std::string& text) {
 
 }  // namespace
 
+std::vector<std::string> ExportColumn::Parts() const {
+  return PartsOfField(field);
+}
+
 std::string ExportColumn::Name() const {
   std::string name = fmt::format("{}", fmt::join(PartsOfField(field), "_"));
   std::ranges::replace(name, '.', '_');
@@ -128,6 +125,18 @@ std::string ExportColumn::Text() const {
   return fmt::format("{}:{}", field, named->first);
 }
 
+std::vector<ParquetColumn> SchemaOfEvents(const std::vector<ExportColumn>& columns,
+                                          bool has_dictionaries) {
+  std::vector<ParquetColumn> schema = {{"time", ParquetType::kTimestamp}};
+  for (const char* name : {"dc", "cell", "type", "subtype", "event"}) schema.push_back({name});
+  for (const ExportColumn& column : columns) schema.push_back({column.Name(), column.type});
+  for (ParquetColumn& one : schema) {
+    one.has_dictionary =
+        has_dictionaries && one.type == ParquetType::kString && one.name != "event";
+  }
+  return schema;
+}
+
 StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::string>& texts) {
   if (texts.size() > kMaxExportColumns) {
     return InvalidArgument("{} columns; the limit is {}", texts.size(), kMaxExportColumns);
@@ -135,7 +144,7 @@ StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::st
   std::vector<ExportColumn> columns;
   for (const std::string& text : texts) {
     ASSIGN_OR_RETURN(ExportColumn column, ParseExportColumn(text));
-    for (const ParquetColumn& other : SchemaOf(columns)) {
+    for (const ParquetColumn& other : SchemaOfEvents(columns)) {
       if (!sql::EqualFolded(other.name, column.Name())) continue;
       return InvalidArgument("invalid column '{}': the files have a column {} already", text,
                              other.name);
@@ -145,9 +154,9 @@ StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::st
   return columns;
 }
 
-ParquetEvents::ParquetEvents(const std::vector<ExportColumn>& columns)
+ParquetEvents::ParquetEvents(const std::vector<ExportColumn>& columns, bool has_dictionaries)
     : columns_(columns),
-      writer_(SchemaOf(columns)),
+      writer_(SchemaOfEvents(columns, has_dictionaries)),
       paths_(FieldPathsOf(columns)),
       reader_(paths_),
       counts_(columns.size()) {}

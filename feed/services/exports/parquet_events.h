@@ -19,6 +19,8 @@ struct ExportColumn {
   std::string field;
   ParquetType type = ParquetType::kString;
 
+  // The names in `field`, without quotes.
+  std::vector<std::string> Parts() const;
   // Without quotes, and with '_' for each '.', which Spark would take for a struct.
   std::string Name() const;
   // "tuning.ms:double"
@@ -28,6 +30,10 @@ inline constexpr std::size_t kMaxExportColumns = 256;
 // Of texts as Text() returns them. INVALID_ARGUMENT: one is malformed, two columns would have the
 // same name, or there are too many.
 StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::string>& texts);
+
+// The columns of a ParquetEvents. `has_dictionaries`: for all strings but the event.
+std::vector<ParquetColumn> SchemaOfEvents(const std::vector<ExportColumn>& columns,
+                                          bool has_dictionaries = false);
 
 // The values that the events had for one ExportColumn.
 struct ColumnCounts {
@@ -40,7 +46,7 @@ struct ColumnCounts {
 // schema. Pure. One caller at a time.
 class ParquetEvents {
  public:
-  explicit ParquetEvents(const std::vector<ExportColumn>& columns);
+  explicit ParquetEvents(const std::vector<ExportColumn>& columns, bool has_dictionaries = false);
 
   // `lines`: the events of the chunk.
   void Add(const ChunkKey& key, ByteSpan lines);

@@ -6,49 +6,42 @@
 #include <optional>
 #include <utility>
 
+#include <absl/container/flat_hash_map.h>
 #include <simdjson.h>
 #include <zstd.h>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/text/utf8.h"
+#include "feed/services/exports/parquet_format.h"
 #include "feed/services/exports/thrift_struct.h"
 
-// The numbers of fields and constants are those of parquet.thrift in Apache's parquet-format.
 namespace carillon {
 namespace {
 
-constexpr std::string_view kParquetMagic = "PAR1";
 constexpr std::size_t kMaxPageRows = 1 << 16;
 constexpr std::size_t kMaxBoundBytes = 256;
 constexpr int kPageLevel = 1;
+// An index has one byte or two, which zstd compresses better than packed bits.
+constexpr std::size_t kMaxDictionaryEntries = 1 << 16;
 
-enum PhysicalType : std::uint8_t { kBit = 0, kInt32 = 1, kInt64 = 2, kFloat64 = 5, kByteArray = 6 };
-constexpr unsigned kOptional = 1;
-constexpr unsigned kPlainEncoding = 0;
-constexpr unsigned kRleEncoding = 3;
-constexpr unsigned kZstdCodec = 6;
-constexpr unsigned kDataPage = 0;
-constexpr unsigned kConvertedUtf8 = 0;
-constexpr unsigned kConvertedMicros = 10;
-
-PhysicalType PhysicalTypeOf(ParquetType type) {
-  if (type == ParquetType::kBoolean) return kBit;
-  if (type == ParquetType::kNull) return kInt32;
-  if (type == ParquetType::kDouble) return kFloat64;
-  return type == ParquetType::kString ? kByteArray : kInt64;
+parquet::PhysicalType PhysicalTypeOf(ParquetType type) {
+  if (type == ParquetType::kBoolean) return parquet::kBit;
+  if (type == ParquetType::kNull) return parquet::kInt32;
+  if (type == ParquetType::kDouble) return parquet::kFloat64;
+  return type == ParquetType::kString ? parquet::kByteArray : parquet::kInt64;
 }
 
 Bytes SchemaElementOf(const ParquetColumn& column) {
   ThriftStruct element;
-  element.Int32(1, PhysicalTypeOf(column.type)).Int32(3, kOptional).Binary(4, column.name);
+  element.Int32(1, PhysicalTypeOf(column.type)).Int32(3, parquet::kOptional).Binary(4, column.name);
   // Older readers know only field 6, and newer ones prefer the logical type in field 10.
   if (column.type == ParquetType::kString) {
-    element.Int32(6, kConvertedUtf8).Struct(10, ThriftStruct().Struct(1, {}));
+    element.Int32(6, parquet::kConvertedUtf8).Struct(10, ThriftStruct().Struct(1, {}));
   } else if (column.type == ParquetType::kTimestamp) {
     const ThriftStruct utc_micros =
         ThriftStruct().Bool(1, true).Struct(2, ThriftStruct().Struct(2, {}));
-    element.Int32(6, kConvertedMicros).Struct(10, ThriftStruct().Struct(8, utc_micros));
+    element.Int32(6, parquet::kConvertedMicros).Struct(10, ThriftStruct().Struct(8, utc_micros));
   } else if (column.type == ParquetType::kNull) {
     element.Struct(10, ThriftStruct().Struct(11, {}));
   }
@@ -110,8 +103,8 @@ bool Fits(const sql::Value& value, ParquetType type) {
 }
 
 ByteSpan ParquetPagesOf(ByteSpan file) {
-  constexpr std::size_t kTail = sizeof(std::uint32_t) + kParquetMagic.size();
-  if (file.size() < kTail || !file.ends_with(kParquetMagic)) return file;
+  constexpr std::size_t kTail = sizeof(std::uint32_t) + parquet::kMagic.size();
+  if (file.size() < kTail || !file.ends_with(parquet::kMagic)) return file;
   const std::size_t footer =
       Decoder(file.substr(file.size() - kTail)).Fixed<std::uint32_t>() + kTail;
   return footer < file.size() ? file.substr(0, file.size() - footer) : file;
@@ -127,21 +120,36 @@ class ParquetWriter::Column {
   // Returns about how many bytes the value takes.
   std::size_t Add(const sql::Value& value) {
     CHECK(Fits(value, column_.type));
-    const std::size_t before = page_.values.size();
+    const std::size_t before = page_.values.size() + chunk_.dictionary.size();
     AppendBit(!value.is_null(), page_.rows++, &page_.is_present);
     if (value.is_null()) {
       ++chunk_.nulls;
     } else {
       AppendValue(value);
     }
-    const std::size_t added = page_.values.size() - before + 1;
-    if (page_.values.size() >= kPageBytes || page_.rows == kMaxPageRows) EndPage();
+    const std::size_t added = page_.values.size() + chunk_.dictionary.size() - before + 1;
+    const bool fills_dictionary =
+        UsesDictionary() &&
+        (chunk_.indexes.size() == kMaxDictionaryEntries || chunk_.dictionary.size() >= kPageBytes);
+    if (page_.values.size() >= kPageBytes || page_.rows == kMaxPageRows || fills_dictionary) {
+      EndPage();
+    }
+    if (fills_dictionary) chunk_.is_dictionary_full = true;
     return added;
   }
 
   // Appends the pages to `file`, and returns their ColumnChunk.
   Bytes EndChunk(std::uint64_t rows, Bytes* file, std::uint64_t* raw_bytes) {
     if (page_.rows > 0) EndPage();
+    std::vector<Bytes> encodings = {ThriftStruct::Number(parquet::kPlainEncoding),
+                                    ThriftStruct::Number(parquet::kRleEncoding)};
+    Bytes dictionary;
+    if (column_.has_dictionary) {
+      encodings.push_back(ThriftStruct::Number(parquet::kDictionaryEncoding));
+      dictionary = MakePage(
+          parquet::kDictionaryPage, chunk_.dictionary,
+          ThriftStruct().Int32(1, chunk_.indexes.size()).Int32(2, parquet::kPlainEncoding));
+    }
     const Chunk chunk = std::exchange(chunk_, {});
     ThriftStruct statistics;
     statistics.Int64(3, chunk.nulls);
@@ -150,12 +158,14 @@ class ParquetWriter::Column {
     }
     ThriftStruct meta;
     meta.Int32(1, PhysicalTypeOf(column_.type));
-    meta.List(2, ThriftStruct::kInt32,
-              {ThriftStruct::Number(kPlainEncoding), ThriftStruct::Number(kRleEncoding)});
+    meta.List(2, ThriftStruct::kInt32, encodings);
     meta.List(3, ThriftStruct::kBinary, {ThriftStruct::Sized(column_.name)});
-    meta.Int32(4, kZstdCodec).Int64(5, rows).Int64(6, chunk.raw_bytes).Int64(7, chunk.pages.size());
-    meta.Int64(9, file->size()).Struct(12, statistics);
-    *file += chunk.pages;
+    meta.Int32(4, parquet::kZstdCodec).Int64(5, rows).Int64(6, chunk.raw_bytes);
+    meta.Int64(7, dictionary.size() + chunk.pages.size());
+    meta.Int64(9, file->size() + dictionary.size());
+    if (column_.has_dictionary) meta.Int64(11, file->size());
+    meta.Struct(12, statistics);
+    file->append(dictionary).append(chunk.pages);
     *raw_bytes += chunk.raw_bytes;
     return ThriftStruct().Int64(2, 0).Struct(3, meta).End();
   }
@@ -165,7 +175,7 @@ class ParquetWriter::Column {
     std::size_t rows = 0;
     Bytes is_present;  // a bit for each row
     std::size_t booleans = 0;
-    Bytes values;
+    Bytes values;  // or their indexes in the dictionary, in two bytes each
   };
   struct Chunk {
     Bytes pages;
@@ -175,6 +185,9 @@ class ParquetWriter::Column {
     Bounds<double> doubles;
     Bounds<std::string> strings;  // cut off one byte after kMaxBoundBytes
     bool has_nan = false;         // readers disagree on its order
+    Bytes dictionary;
+    absl::flat_hash_map<std::string, std::uint16_t> indexes;  // in the dictionary
+    bool is_dictionary_full = false;                          // the further pages have plain values
 
     Bounds<Bytes> EncodeBounds() const {
       if (integers) return std::pair(FixedBytes(integers->first), FixedBytes(integers->second));
@@ -188,6 +201,8 @@ class ParquetWriter::Column {
       return is_exact ? strings : std::nullopt;
     }
   };
+
+  bool UsesDictionary() const { return column_.has_dictionary && !chunk_.is_dictionary_full; }
 
   void AppendValue(const sql::Value& value) {
     switch (column_.type) {
@@ -226,9 +241,40 @@ class ParquetWriter::Column {
     } else if (!simdjson::validate_utf8(text)) {
       text = made = RepairUtf8(text);
     }
-    PutFixed(&page_.values, static_cast<std::uint32_t>(text.size()));
-    page_.values += text;
+    Bytes* plain = &page_.values;
+    if (UsesDictionary()) {
+      const auto [entry, is_new] =
+          chunk_.indexes.try_emplace(absl::string_view(text.data(), text.size()),
+                                     static_cast<std::uint16_t>(chunk_.indexes.size()));
+      PutFixed(&page_.values, entry->second);
+      if (!is_new) return;
+      plain = &chunk_.dictionary;
+    }
+    PutFixed(plain, static_cast<std::uint32_t>(text.size()));
+    *plain += text;
     WidenBounds(text.substr(0, kMaxBoundBytes + 1), &chunk_.strings);
+  }
+
+  // The width of an index in bits, and one bit-packed run of groups of eight.
+  Bytes EncodeIndexes(ByteSpan wide) const {
+    const std::size_t width = chunk_.indexes.size() > 256 ? 2 : 1;
+    const std::size_t groups = (wide.size() / 2 + 7) / 8;
+    Bytes run(1, static_cast<char>(8 * width));
+    if (groups > 0) PutVarint(&run, groups << 1 | 1);
+    const std::size_t size = run.size() + groups * 8 * width;
+    for (std::size_t at = 0; at < wide.size(); at += 2) run += wide.substr(at, width);
+    run.resize(size);
+    return run;
+  }
+
+  // `details`: the part of the header that depends on the type.
+  Bytes MakePage(unsigned type, ByteSpan raw, const ThriftStruct& details) {
+    const Bytes packed = CompressPage(raw);
+    ThriftStruct header;
+    header.Int32(1, type).Int32(2, raw.size()).Int32(3, packed.size());
+    const Bytes head = header.Struct(type == parquet::kDataPage ? 5 : 7, details).End();
+    chunk_.raw_bytes += head.size() + raw.size();
+    return head + packed;
   }
 
   // The definition levels are one bit-packed run, behind their length.
@@ -239,15 +285,13 @@ class ParquetWriter::Column {
     levels += page.is_present;
     Bytes raw;
     PutFixed(&raw, static_cast<std::uint32_t>(levels.size()));
-    raw.append(levels).append(page.values);
-    const Bytes packed = CompressPage(raw);
+    raw += levels;
+    raw += UsesDictionary() ? ByteSpan(EncodeIndexes(page.values)) : ByteSpan(page.values);
     ThriftStruct data;
-    data.Int32(1, page.rows).Int32(2, kPlainEncoding).Int32(3, kRleEncoding).Int32(4, kRleEncoding);
-    ThriftStruct header;
-    header.Int32(1, kDataPage).Int32(2, raw.size()).Int32(3, packed.size()).Struct(5, data);
-    const Bytes head = header.End();
-    chunk_.pages.append(head).append(packed);
-    chunk_.raw_bytes += head.size() + raw.size();
+    data.Int32(1, page.rows);
+    data.Int32(2, UsesDictionary() ? parquet::kDictionaryEncoding : parquet::kPlainEncoding);
+    data.Int32(3, parquet::kRleEncoding).Int32(4, parquet::kRleEncoding);
+    chunk_.pages += MakePage(parquet::kDataPage, raw, data);
   }
 
   ParquetColumn column_;
@@ -256,7 +300,7 @@ class ParquetWriter::Column {
 };
 
 ParquetWriter::ParquetWriter(const std::vector<ParquetColumn>& columns, std::size_t row_group_bytes)
-    : row_group_bytes_(row_group_bytes), file_(kParquetMagic) {
+    : row_group_bytes_(row_group_bytes), file_(parquet::kMagic) {
   for (const ParquetColumn& column : columns) columns_.emplace_back(column);
 }
 
@@ -289,12 +333,11 @@ Bytes ParquetWriter::Take() {
   const std::vector<Bytes> orders(columns_.size(), ThriftStruct().Struct(1, {}).End());
   ThriftStruct footer;
   footer.Int32(1, 1).List(2, ThriftStruct::kStruct, schema).Int64(3, rows_);
-  // It names the writer's version and not the program's, so that an upgrade changes no file.
-  footer.List(4, ThriftStruct::kStruct, row_groups_).Binary(6, "carillon version 1.0.0 (build 1)");
+  footer.List(4, ThriftStruct::kStruct, row_groups_).Binary(6, parquet::kCreator);
   const Bytes bytes = footer.List(7, ThriftStruct::kStruct, orders).End();
   file_ += bytes;
   PutFixed(&file_, static_cast<std::uint32_t>(bytes.size()));
-  file_ += kParquetMagic;
+  file_ += parquet::kMagic;
   return std::move(file_);
 }
 

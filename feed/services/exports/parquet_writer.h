@@ -17,6 +17,8 @@ enum class ParquetType : std::uint8_t { kBoolean, kInteger, kDouble, kTimestamp,
 struct ParquetColumn {
   std::string name;
   ParquetType type = ParquetType::kString;
+  // Only of strings: each row group has a dictionary, of up to 65,536 values and about a page.
+  bool has_dictionary = false;
 };
 
 // Whether a column of `type` can hold `value`. Every column holds null, a double holds integers, an
@@ -26,7 +28,7 @@ bool Fits(const sql::Value& value, ParquetType type);
 // A Parquet file without its footer. Any other file is returned unchanged.
 ByteSpan ParquetPagesOf(ByteSpan file);
 
-// Makes a Parquet file in memory: flat optional columns, PLAIN pages compressed with zstd, and the
+// Makes a Parquet file in memory: flat optional columns, pages compressed with zstd, and the
 // least and greatest value of each column of times, numbers, or strings, unless it is NaN or longer
 // than 256 bytes. The same rows make the same bytes. Pure. One caller at a time.
 class ParquetWriter {

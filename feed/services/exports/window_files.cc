@@ -69,7 +69,10 @@ std::string WindowFiles::Subject() const {
 
 std::string WindowFiles::Stem() const {
   const auto time = fmt::gmtime(TimeOf(window.first));
-  return fmt::format("{0:%Y/%m/%d/%H}/{1}-{0:%Y%m%dT%H%M%SZ}-{2}{3}{4}", time, Subject(),
+  const std::string directory =
+      is_table ? fmt::format("{0}/date={1:%Y-%m-%d}/hour={1:%H}", Subject(), time)
+               : fmt::format("{:%Y/%m/%d/%H}", time);
+  return fmt::format("{}/{}-{:%Y%m%dT%H%M%SZ}-{}{}{}", directory, Subject(), time,
                      LengthText(window.limit.value() - window.first.value()),
                      source.empty() ? "" : "-", source);
 }
@@ -81,6 +84,7 @@ std::string WindowFiles::FileName(std::uint32_t number) const {
 
 std::string WindowFiles::ManifestName() const {
   std::string path = Stem() + ".manifest.json";
+  if (is_table) return "_" + path;
   if (ending == kParquetEnding) path.insert(path.rfind('/') + 1, "_");
   return path;
 }

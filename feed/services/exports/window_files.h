@@ -20,6 +20,8 @@ struct WindowFiles {
   std::string ending;  // "zst", "gz", or kParquetEnding
   std::string source;  // whose events they are, if not the ring's: "web1.1f2e3d4c" of a collector
   bool with_key = false;  // the lines have the form of EventLines::with_key
+  // Files are in "events/date=2026-12-24/hour=10/", and manifests in "_events/date=...".
+  bool is_table = false;
 
   // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst"; with types "events~WEB~API-...", with
   // a source "...-10m-web1.1f2e3d4c-3.ndjson.zst"; of Parquet "...-10m-3.parquet".
@@ -32,8 +34,10 @@ struct WindowFiles {
   // its like skip names with '_', and scripts that skip manifests skip this one too.
   std::string OwnerName() const;
 
- private:
+  // The bucket with the types: "events", "events~WEB~API".
   std::string Subject() const;
+
+ private:
   std::string Stem() const;
 };
 

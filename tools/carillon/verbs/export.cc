@@ -8,13 +8,16 @@
 #include <fmt/ranges.h>
 
 #include "base/hash.h"
+#include "base/model/epoch_set.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "feed/groups/group_message.h"
 #include "feed/services/exports/export_service.h"
+#include "feed/services/exports/table_sql.h"
 #include "tools/carillon/batch_reader.h"
 #include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/export_table.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_argument.h"
@@ -35,6 +38,10 @@ const VerbText kExportText = {
         "Files are compressed NDJSON, named by their time, with a manifest for each window.\n"
         "With --packing parquet they have the columns time, dc, cell, type, subtype, and event,\n"
         "and one more for each --column.\n"
+        "With --table they are Parquet in directories by date and hour, for DuckDB, Spark,\n"
+        "ClickHouse, or Trino. Without --column, a new table gets columns for the frequent "
+        "fields.\n"
+        "A further --column is added to the table. --schema-for prints an engine's view of it.\n"
         "Late events go into separate files. Export a range again to add late events and to\n"
         "remove deleted events; nothing else changes.\n\n"
         "An export does not overwrite the files of another cluster, and reports when its own\n"
@@ -45,7 +52,9 @@ const VerbText kExportText = {
         "For the role of an EC2 instance, set CARILLON_AWS_INSTANCE_ROLE=true.\n\n"
         "  carillon export /data/events --from yesterday --to today\n"
         "  carillon export s3://warehouse/logs --type web,api --every 10m\n"
-        "  carillon export /data/lake --from -1d --packing parquet --column ms:double",
+        "  carillon export /data/lake --from -1d --packing parquet --column ms:double\n"
+        "  carillon export s3://lake/shop --table --from -1d --every 1h\n"
+        "  carillon export s3://lake/shop --schema-for duckdb",
 };
 
 struct ExportOptions {
@@ -54,11 +63,14 @@ struct ExportOptions {
   std::string from;
   std::string to;
   std::string every;
-  std::string packing = "zstd";
+  std::string packing;  // empty: zstd, or Parquet for a table
   std::vector<std::string> columns;
   std::uint64_t parallel = 2;
   bool with_key = false;
   bool overwrite = false;
+  bool table = false;
+  bool propose_columns = false;
+  std::string schema_for;
 };
 
 struct Plan {
@@ -71,15 +83,19 @@ struct Plan {
 
 Status ChoosePacking(const ExportOptions& options, Plan* plan) {
   if (options.packing == "gzip") plan->packing = EventFile::Compression::kGzip;
-  if (options.packing != "parquet") {
+  if (options.table && !options.packing.empty() && options.packing != "parquet") {
+    return InvalidArgument("--table writes Parquet, not --packing {}", options.packing);
+  }
+  if (options.packing != "parquet" && !options.table) {
     return options.columns.empty() ? OkStatus()
-                                   : InvalidArgument("--column needs --packing parquet");
+                                   : InvalidArgument("--column needs --packing parquet or --table");
   }
   if (options.with_key) {
     return InvalidArgument(
         "--with-key is for NDJSON; Parquet files have the key's parts as columns");
   }
-  ASSIGN_OR_RETURN(plan->parquet, ParseExportColumns(options.columns));
+  ASSIGN_OR_RETURN(plan->parquet,
+                   (options.table ? ParseTableColumns : ParseExportColumns)(options.columns));
   return OkStatus();
 }
 
@@ -91,6 +107,19 @@ std::set<std::string> NamesIn(std::string_view types) {
     types.remove_prefix(std::min(end + 1, types.size()));
   }
   return names;
+}
+
+// In order, and each once: the same types are the same export.
+std::string TypesOfExport(const ExportOptions& options) {
+  return fmt::format("{}", fmt::join(NamesIn(options.types), ","));
+}
+
+Status CheckTablePlan(const Group& group) {
+  if (kHourSeconds % group.window != 0) {
+    return InvalidArgument("a table has a directory for each hour, so --every must divide 1h");
+  }
+  if (!group.bucket.starts_with('.') && !group.bucket.starts_with('_')) return OkStatus();
+  return InvalidArgument("engines would skip a table with the name {}", group.bucket);
 }
 
 StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& options,
@@ -117,11 +146,13 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
   ASSIGN_OR_RETURN(const double window,
                    ParseSecondsArgument("--every", options.every.empty() ? kUsual : options.every));
   RETURN_IF_ERROR(ChoosePacking(options, &plan));
-  // In order, and each once: the same types are the same export.
-  const std::string types = fmt::format("{}", fmt::join(NamesIn(options.types), ","));
+  const std::string types = TypesOfExport(options);
+  const std::string packing = options.packing.empty() ? "zstd" : options.packing;
   std::string all = fmt::format("{} {} {} {} {}{}", place, session.options.bucket, types, window,
-                                options.packing, options.with_key ? " key" : "");
-  for (const std::string& column : options.columns) all += "\n" + column;
+                                options.table ? "table" : packing, options.with_key ? " key" : "");
+  if (!options.table) {  // a table stays the same export when it gets more columns
+    for (const std::string& column : options.columns) all += "\n" + column;
+  }
   plan.group = {.name = fmt::format("export-{:016x}", Hash64(all)),
                 .bucket = session.options.bucket,
                 .types = types,
@@ -132,6 +163,7 @@ StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& optio
                 .files = true,
                 .purpose = place};
   RETURN_IF_ERROR(Validate(plan.group));
+  if (options.table) RETURN_IF_ERROR(CheckTablePlan(plan.group));
   if (options.overwrite) {  // a part of a window must not replace all of it
     plan.range.first = Epoch(plan.group.WindowOf(first.value()));
     plan.range.limit =
@@ -238,6 +270,9 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
                                 .cluster = ToString(cluster),
                                 .packing = plan.packing,
                                 .parquet = plan.parquet,
+                                .is_table = options.table,
+                                .propose = std::bind_front(ProposeColumnsOfBucket, client,
+                                                           plan.group.bucket, plan.group.types),
                                 .with_key = options.with_key,
                                 .is_new = opened->created(),
                                 .overwrite = options.overwrite};
@@ -257,6 +292,10 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
 
 Outcome RunExport(Session* session, const ExportOptions& options) {
   ASSIGN_OR_USAGE(const auto destination, Destination::Open(options.destination));
+  if (options.propose_columns) return PrintProposedColumns(session, TypesOfExport(options));
+  if (!options.schema_for.empty()) {
+    return PrintTableSql(session, destination.get(), TypesOfExport(options), options.schema_for);
+  }
   ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place()));
   session->BePatient();
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
@@ -294,6 +333,12 @@ void AddExport(CommandParser* parser, Session* session) {
   verb.Values("--column", &options->columns,
               "a Parquet column for a field, as FIELD:TYPE; integer, double, string, boolean, or "
               "timestamp");
+  verb.Flag("--table", &options->table,
+            "write Parquet as a table that engines read by date and hour");
+  verb.Flag("--propose-columns", &options->propose_columns,
+            "only print the columns that a new table would get");
+  verb.Choice("--schema-for", &options->schema_for, TableEngines(),
+              "only print the SQL that defines the table in this engine");
   verb.Value("--parallel", &options->parallel, "number of files to write in parallel (2)");
   verb.Flag("--with-key", &options->with_key, "add the second and the chunk's key to each event");
   verb.Flag("--overwrite", &options->overwrite,

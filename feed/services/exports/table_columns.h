@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "feed/services/destination/destination.h"
+#include "feed/services/exports/parquet_events.h"
+#include "query/events/field_survey.h"
+
+// A table is a Parquet export in Hive's layout, whose columns are stored in the destination.
+// Format: docs/FORMATS.md, "Tables".
+namespace carillon {
+
+struct DatedColumn {
+  ExportColumn column;
+  // The first second of a day in UTC. The files of earlier days never have the column, and all
+  // others have it, whenever they are written.
+  std::uint64_t since = 0;
+};
+
+struct TableVersion {
+  std::uint64_t number = 0;  // 0: there is no table
+  std::vector<DatedColumn> columns = {};
+
+  // The columns of the files whose windows begin at `second`.
+  std::vector<ExportColumn> ColumnsAt(std::uint64_t second) const;
+};
+
+// As ParseExportColumns. It also refuses the names that a table has itself, and characters that
+// engines would take for syntax.
+StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::string>& texts);
+
+// Columns for the 100 most frequent fields that at least `min_events` events have, by name. Arrays,
+// and fields that ParseTableColumns refuses, get none. Pure.
+std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events);
+
+// The path of a Parquet file without rows that has all columns of a version.
+std::string SchemaFileOf(const std::string& table, std::uint64_t version);
+
+// The columns of one table. Each change creates a file with the next number, so processes that
+// change the columns at once agree. Errors are the Destination's; DATA_LOSS names a malformed file.
+// Threads: any, at once.
+class TableColumns {
+ public:
+  // `destination` outlives it. `table`: WindowFiles::Subject.
+  TableColumns(Destination* destination, std::string table)
+      : destination_(destination), table_(std::move(table)) {}
+
+  // The newest version. Cost: a request, and one for each version since the last call.
+  StatusOr<TableVersion> Read();
+  // Creates the table, or adds the columns that it lacks from the first day that begins at least an
+  // hour after `now`. No writer can have reached that day. FAILED_PRECONDITION: a column would
+  // change, or the table has files and has lost its columns.
+  StatusOr<TableVersion> Add(const std::vector<ExportColumn>& columns, std::uint64_t now);
+
+ private:
+  std::string PathOf(std::uint64_t version) const;
+  Status CheckHasNoFiles();
+
+  Destination* const destination_;
+  const std::string table_;
+  std::mutex mutex_;
+  TableVersion newest_;
+};
+
+}  // namespace carillon

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "feed/services/exports/table_columns.h"
+#include "tools/carillon/outcome.h"
+#include "tools/carillon/session.h"
+
+// What `carillon export` does only for tables. `types`: "web,api"; empty: all.
+namespace carillon {
+
+// From the newest events of each frequent type. FAILED_PRECONDITION: there are no events.
+StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
+                                                           const std::string& bucket,
+                                                           const std::string& types);
+// --propose-columns
+Outcome PrintProposedColumns(Session* session, const std::string& types);
+// --schema-for. It needs no cluster.
+Outcome PrintTableSql(Session* session, Destination* destination, const std::string& types,
+                      const std::string& engine);
+
+}  // namespace carillon
