@@ -49,6 +49,13 @@ void RegisterStatus(const StatusParts& parts) {
     return ProblemsOfFollowers(node, parts.followers->Statuses());
   });
   parts.core->AddProblemSource([parts](const std::string& node) {
+    const SharedState state = parts.core->node()->state();
+    return ProblemsOfExports(node, parts.followers->Statuses(), [&](const std::string& name) {
+      const BucketProperties* const bucket = state->FindBucket(name);
+      return bucket == nullptr ? 0 : bucket->ttl_seconds;
+    });
+  });
+  parts.core->AddProblemSource([parts](const std::string& node) {
     return ProblemsOfSolitude(*parts.core->node()->state(), node,
                               {.ignored_join = parts.join,
                                .hears_strangers = parts.network->hears_strangers(),

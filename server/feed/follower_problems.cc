@@ -1,5 +1,6 @@
 #include "server/feed/follower_problems.h"
 
+#include "base/model/bucket.h"
 #include "base/text/units.h"
 
 namespace carillon {
@@ -35,6 +36,30 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                         .next = named.kind == "hook"
                                     ? "carillon hook status"
                                     : fmt::format("carillon {} show {}", named.kind, named.name)});
+  }
+  return problems;
+}
+
+ClusterProblems ProblemsOfExports(const std::string& node,
+                                  const std::vector<FollowerStatus>& followers,
+                                  const std::function<std::uint64_t(const std::string&)>& ttl_of) {
+  ClusterProblems problems;
+  for (const FollowerStatus& follower : followers) {
+    // `carillon export` gives its groups such names.
+    if (!follower.name.starts_with("group export-")) continue;
+    const std::uint64_t ttl = ttl_of(follower.bucket);
+    if (ttl == 0 || follower.lag_seconds < ttl / 2 || follower.lagging_for < kFollowerLagsFor)
+      continue;
+    problems.push_back(
+        {.kind = "export_near_ttl",
+         .severity = Severity::kCritical,
+         .node = node,
+         .buckets = {follower.bucket},
+         .text = fmt::format(
+             "{}, which {} runs, is {} behind, and misses the events that reach the ttl of {}",
+             follower.name, node, FormatSeconds(static_cast<double>(follower.lag_seconds)),
+             FormatTtl(ttl)),
+         .next = "carillon group show " + SplitFollowerName(follower.name).name});
   }
   return problems;
 }

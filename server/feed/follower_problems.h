@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,12 @@ inline constexpr Duration kFollowerLagsFor = std::chrono::minutes(5);
 // The views, hooks, consumer groups, and alerts that fail or lag, of those that `node` runs. Pure.
 ClusterProblems ProblemsOfFollowers(const std::string& node,
                                     const std::vector<FollowerStatus>& followers);
+
+// The exports that have lagged for kFollowerLagsFor, and are now behind by half the ttl of their
+// bucket. Expiry does not wait for them. `ttl_of` returns seconds; 0: forever. Pure.
+ClusterProblems ProblemsOfExports(const std::string& node,
+                                  const std::vector<FollowerStatus>& followers,
+                                  const std::function<std::uint64_t(const std::string&)>& ttl_of);
 
 // Of the name "hook alarms": "hook", and "alarms".
 struct FollowerName {

@@ -111,7 +111,10 @@ void WarnOfExpiredRange(QueryState* state) {
     warning = ExpiredRangeWarning(*name, *bucket, state->SecondsToRead(), state->now);
     if (warning.empty()) return;
   }
-  if (!warning.empty()) state->answer.warnings.push_back(std::move(warning));
+  if (warning.empty()) return;
+  state->answer.warnings.push_back(warning +
+                                   "; for older events, query a table (carillon export --table) or "
+                                   "a backup (carillon sql --backup)");
 }
 
 }  // namespace

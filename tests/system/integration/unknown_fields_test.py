@@ -11,6 +11,8 @@ FROM = "FROM events WHERE time > '-1d'"
 UNKNOWN = "no event in the range has the field "
 TYPO = UNKNOWN + "stauts; did you mean status?"
 EXPIRED = "the range begins before the ttl of events, which keeps only the last 8d"
+OLDER = ("; for older events, query a table (carillon export --table) or a backup "
+         "(carillon sql --backup)")
 
 
 class UnknownFieldsTest(support.NodeTest):
@@ -102,7 +104,7 @@ class UnknownFieldsTest(support.NodeTest):
     def test_a_range_before_the_ttl(self):
         self.fill(self.start())
         count = "SELECT count(*) FROM events"
-        self.assertEqual(self.warnings(f"{count} WHERE time > '-9d'"), [EXPIRED])
+        self.assertEqual(self.warnings(f"{count} WHERE time > '-9d'"), [EXPIRED + OLDER])
         self.assertEqual(self.warnings(f"{count} WHERE time > '-8d'"), [])
         self.assertEqual(self.warnings(count, all=True), [])
         self.assertIn(EXPIRED, self.stderr("read", "--from", "-9d"))

@@ -18,6 +18,22 @@ TEST(FollowerProblemsTest, ALagIsAProblemOnceItLasts) {
             "carillon group show orders\n");
 }
 
+TEST(FollowerProblemsTest, AnExportThatStaysBehindByHalfTheTtlIsCritical) {
+  const auto lines = [](const FollowerStatus& follower, std::uint64_t ttl) {
+    return ProblemLines(ProblemsOfExports("n1", {follower}, [ttl](const auto&) { return ttl; }));
+  };
+  FollowerStatus group{.name = "group export-1f", .bucket = "shop", .lag_seconds = 7200};
+  EXPECT_EQ(lines(group, 14'400), "");
+  group.lagging_for = kFollowerLagsFor;
+  EXPECT_EQ(lines(group, 14'400),
+            "critical: group export-1f, which n1 runs, is 2 h 00 min behind, and misses the events "
+            "that reach the ttl of 4h (bucket shop); next: carillon group show export-1f\n");
+  EXPECT_EQ(lines(group, 14'402), "");
+  EXPECT_EQ(lines(group, 0), "");
+  group.name = "group orders";
+  EXPECT_EQ(lines(group, 14'400), "");
+}
+
 TEST(FollowerProblemsTest, AFailureIsAProblemOnceItLasts) {
   FollowerStatus hook{.name = "hook alarms", .bucket = "shop", .trouble = "HTTP 500"};
   EXPECT_EQ(LinesOfFollower(hook), "");
