@@ -3,8 +3,8 @@
 add_subdirectory(output)
 carillon_library(tools_load tools_riak tools_carillon_output client collector_host collector_tenant
   feed feed_groups feed_hooks feed_jobs feed_services_backup feed_services_copy
-  feed_services_exports feed_services_graphite feed_services_replication net_http storage
-  CLI11::CLI11 PkgConfig::edit
+  feed_services_exports feed_services_graphite feed_services_history feed_services_replication
+  net_http storage CLI11::CLI11 PkgConfig::edit
   FOLDERS collectors ring verbs)
 carillon_tell_version(tools_carillon)
 carillon_compile_quickly(tools_carillon)

@@ -23,7 +23,9 @@ std::uint32_t EarlierTime(std::uint32_t a, std::uint32_t b) {
 Line Unite(const Line& a, const Line& b) {
   const auto rank = [](const Line& line) {
     const bool is_pruned = line.saved_at != 0 && !line.has_value();
-    return std::tuple(is_pruned, line.has_value(), line.pack, line.offset, line.events,
+    // Only an erasure lowers the events of a key. A prune beside it must not bring them back.
+    const std::uint64_t fewness = line.has_value() ? ~line.events : 0;
+    return std::tuple(is_pruned, line.has_value(), fewness, line.pack, line.offset, line.events,
                       line.raw_bytes);
   };
   Line line = rank(a) < rank(b) ? b : a;

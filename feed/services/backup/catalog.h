@@ -92,7 +92,8 @@ struct Catalog {
 //
 // Of several lines with one key, the result has the first time of saving, the first time of
 // removal, and the value in the newest pack. So all readers choose the same copy of a value, and a
-// prune never removes the copy that another prune relies on. A pruned value stays pruned.
+// prune never removes the copy that another prune relies on. A pruned value stays pruned, and
+// a value with fewer events, which an erasure has made, wins over newer packs.
 // Threads: one caller at a time. Memory: 64 bytes a line.
 class CatalogBuilder {
  public:

@@ -29,6 +29,43 @@ class Pruner {
                                         std::min(rules().now, rules().keep_unfinished));
   }
 
+  // Damage is given up only when a second read confirms it: a proxy may garble one answer.
+  Status PruneHour(const BucketHour& which, bool is_second_read = false) {
+    ASSIGN_OR_RETURN(LoadedHour hour, repository_->LoadHour(which));
+    Catalog& catalog = hour.catalog;
+    ASSIGN_OR_RETURN(const CheckedLines checked,
+                     CheckLines(repository_, catalog, LinesWithValues(catalog),
+                                options_.drops_damage, options_.progress));
+    std::ranges::copy(checked.damage, std::back_inserter(hour.damage));
+    const bool is_damaged = !hour.damage.empty();
+    if (is_damaged && options_.drops_damage && !is_second_read) {
+      hour = {};
+      return PruneHour(which, /*is_second_read=*/true);
+    }
+    std::ranges::copy(hour.damage, std::back_inserter(pruned_.damage));
+    if (is_damaged && !options_.drops_damage) return OkStatus();
+
+    const DroppedValues dropped = DropValues(rules(), checked.lost, &catalog);
+    std::set<std::uint32_t> wasteful = PacksWithWaste(catalog);
+    for (std::uint32_t pack = 0; pack < catalog.packs.size(); ++pack) {
+      const std::string name = PackName(which, catalog.packs[pack].id);
+      if (std::ranges::count(checked.damage, name, &Damage::file) > 0) wasteful.insert(pack);
+    }
+    if (is_damaged || dropped.has_changed || !wasteful.empty() ||
+        hour.named_packs.size() > catalog.packs.size() ||
+        IsWorthMerging(which.hour, hour.files.files, rules())) {
+      const Status status = Rewrite(&hour, wasteful, is_damaged ? Bytes() : hour.files.Token());
+      if (status.code() == StatusCode::kDataLoss) return OkStatus();  // it is in `damage`
+      RETURN_IF_ERROR(status);
+      pruned_.dropped.deleted_chunks += dropped.deleted_chunks;
+      pruned_.dropped.deleted_events += dropped.deleted_events;
+      pruned_.dropped.lost_chunks += dropped.lost_chunks;
+      pruned_.dropped.lost_events += dropped.lost_events;
+      return OkStatus();
+    }
+    return RemoveUnneededPacks(hour);
+  }
+
   const Pruned& pruned() const { return pruned_; }
 
  private:
@@ -122,7 +159,17 @@ class Pruner {
     return std::move(builder).Finish();
   }
 
+  Status RemoveUnneededPacks(const LoadedHour& hour) {
+    const BucketHour& which = hour.catalog.hour;
+    ASSIGN_OR_RETURN(const auto stored, repository_->ListPacks(which));
+    for (const FileId& id : UnneededPacks(hour.catalog, hour.named_packs, stored, rules())) {
+      RETURN_IF_ERROR(Remove(PackName(which, id), stored.at(id)));
+    }
+    return OkStatus();
+  }
+
   // Replaces the hour's catalogs by one. Afterwards `hour->catalog` names none of `wasteful`.
+  // The old packs go before the old catalogs: without those, they would pass for a running pass's.
   Status Rewrite(LoadedHour* hour, const std::set<std::uint32_t>& wasteful, ByteSpan token) {
     Catalog& catalog = hour->catalog;
     const FileSet& files = hour->files;
@@ -138,51 +185,12 @@ class Pruner {
         RETURN_IF_ERROR(repository_->WriteCatalog(id, catalog, token));
       }
     }
+    RETURN_IF_ERROR(RemoveUnneededPacks(*hour));
     for (const auto& [id, old_token] : files.receipts) {
       RETURN_IF_ERROR(Remove(ReceiptName(CatalogName(catalog.hour, id), old_token)));
     }
     for (const FileId& id : files.files) RETURN_IF_ERROR(Remove(CatalogName(catalog.hour, id)));
     pruned_.rewritten_hours += 1;
-    return OkStatus();
-  }
-
-  // Damage is given up only when a second read confirms it: a proxy may garble one answer.
-  Status PruneHour(const BucketHour& which, bool is_second_read = false) {
-    ASSIGN_OR_RETURN(LoadedHour hour, repository_->LoadHour(which));
-    Catalog& catalog = hour.catalog;
-    ASSIGN_OR_RETURN(const CheckedLines checked,
-                     CheckLines(repository_, catalog, LinesWithValues(catalog),
-                                options_.drops_damage, options_.progress));
-    std::ranges::copy(checked.damage, std::back_inserter(hour.damage));
-    const bool is_damaged = !hour.damage.empty();
-    if (is_damaged && options_.drops_damage && !is_second_read) {
-      hour = {};
-      return PruneHour(which, /*is_second_read=*/true);
-    }
-    std::ranges::copy(hour.damage, std::back_inserter(pruned_.damage));
-    if (is_damaged && !options_.drops_damage) return OkStatus();
-
-    const DroppedValues dropped = DropValues(rules(), checked.lost, &catalog);
-    std::set<std::uint32_t> wasteful = PacksWithWaste(catalog);
-    for (std::uint32_t pack = 0; pack < catalog.packs.size(); ++pack) {
-      const std::string name = PackName(which, catalog.packs[pack].id);
-      if (std::ranges::count(checked.damage, name, &Damage::file) > 0) wasteful.insert(pack);
-    }
-    if (is_damaged || dropped.has_changed || !wasteful.empty() ||
-        hour.named_packs.size() > catalog.packs.size() ||
-        IsWorthMerging(which.hour, hour.files.files, rules())) {
-      const Status status = Rewrite(&hour, wasteful, is_damaged ? Bytes() : hour.files.Token());
-      if (status.code() == StatusCode::kDataLoss) return OkStatus();  // it is in `damage`
-      RETURN_IF_ERROR(status);
-      pruned_.dropped.deleted_chunks += dropped.deleted_chunks;
-      pruned_.dropped.deleted_events += dropped.deleted_events;
-      pruned_.dropped.lost_chunks += dropped.lost_chunks;
-      pruned_.dropped.lost_events += dropped.lost_events;
-    }
-    ASSIGN_OR_RETURN(const auto stored, repository_->ListPacks(which));
-    for (const FileId& id : UnneededPacks(catalog, hour.named_packs, stored, rules())) {
-      RETURN_IF_ERROR(Remove(PackName(which, id), stored.at(id)));
-    }
     return OkStatus();
   }
 
@@ -199,6 +207,14 @@ StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options) {
   const Status status = pruner.Run();
   if (status.ok() || !pruner.pruned().refusal.ok()) return pruner.pruned();
   return status;
+}
+
+StatusOr<Pruned> PruneOneHour(Repository* repository, const BucketHour& hour,
+                              const PruneRules& rules) {
+  const PruneOptions options{.rules = rules};
+  Pruner pruner(repository, options);
+  RETURN_IF_ERROR(pruner.PruneHour(hour));
+  return pruner.pruned();
 }
 
 }  // namespace carillon::backup

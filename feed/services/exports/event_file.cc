@@ -1,9 +1,12 @@
 #include "feed/services/exports/event_file.h"
 
+#define ZLIB_CONST
 #include <zlib.h>
 #include <zstd.h>
 
 #include "base/check.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/ingest/decompressor.h"
 
 namespace carillon {
 namespace {
@@ -11,6 +14,7 @@ namespace {
 constexpr std::size_t kPiece = 128 * 1024;
 constexpr int kZstdLevel = 1;  // of events, 3 takes longer and is no smaller
 constexpr int kGzipLevel = 4;  // 6 costs twice the time for 3 % less
+constexpr int kWithGzipHeader = 15 + 16;
 
 class ZstdFile final : public EventFile {
  public:
@@ -41,7 +45,6 @@ class ZstdFile final : public EventFile {
 class GzipFile final : public EventFile {
  public:
   GzipFile() {
-    constexpr int kWithGzipHeader = 15 + 16;
     CHECK(deflateInit2(&stream_, kGzipLevel, Z_DEFLATED, kWithGzipHeader, 8, Z_DEFAULT_STRATEGY) ==
           Z_OK);
   }
@@ -51,9 +54,8 @@ class GzipFile final : public EventFile {
 
  private:
   void Compress(ByteSpan bytes, bool is_last, Bytes* to) override {
-    std::string in(bytes);  // zlib wants bytes that it may write to
-    stream_.next_in = reinterpret_cast<Bytef*>(in.data());
-    stream_.avail_in = static_cast<uInt>(in.size());
+    stream_.next_in = reinterpret_cast<const Bytef*>(bytes.data());
+    stream_.avail_in = static_cast<uInt>(bytes.size());
     while (true) {
       const std::size_t before = to->size();
       to->resize(before + kPiece);
@@ -88,6 +90,26 @@ void EventFile::Add(ByteSpan lines) {
 Bytes EventFile::Take() {
   Compress({}, true, &bytes_);
   return std::move(bytes_);
+}
+
+Status ReadEventFile(ByteSpan file, EventFile::Compression packing,
+                     const std::function<Status(ByteSpan)>& take) {
+  const bool is_gzip = packing == EventFile::Compression::kGzip;
+  Decompressor stream(is_gzip ? StreamFormat::kGzip : StreamFormat::kZstd, kZstdFileWindowLog);
+  Bytes lines;
+  Bytes piece(kPiece, '\0');
+  while (true) {
+    const StatusOr<std::size_t> size = stream.Read(&file, piece.data(), piece.size());
+    if (!size.ok()) return DataLoss("damaged: {}", Message(size.status()));
+    if (*size == 0) break;
+    lines.append(piece, 0, *size);
+    const std::size_t end = lines.rfind('\n') + 1;
+    if (lines.size() - end > kMaxRawChunkBytes) return DataLoss("damaged: a line has no end");
+    RETURN_IF_ERROR(take({lines.data(), end}));
+    lines.erase(0, end);
+  }
+  if (!stream.is_complete() || !file.empty()) return DataLoss("damaged: cut off");
+  return take(lines);
 }
 
 std::string_view EndingOf(EventFile::Compression packing) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,11 @@ class EventFile {
   std::uint64_t raw_bytes_ = 0;
   std::uint64_t events_ = 0;
 };
+
+// Calls `take` with the lines of a file, some whole lines at a time, until it fails. DATA_LOSS: the
+// file is not one whole stream.
+Status ReadEventFile(ByteSpan file, EventFile::Compression packing,
+                     const std::function<Status(ByteSpan)>& take);
 
 // "zst" or "gz"
 std::string_view EndingOf(EventFile::Compression packing);

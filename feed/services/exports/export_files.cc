@@ -245,6 +245,22 @@ StatusOr<bool> ExportFiles::IsMissing(const std::string& path, const ExportedFil
   return *size != file.bytes;
 }
 
+// The group remembers a file as the export has written it. Only the stored manifest knows of an
+// erasure since then.
+Status ExportFiles::AdoptErasure(const WindowFiles& window, ExportedFile* file) {
+  const StatusOr<std::optional<Bytes>> text = Read(window.ManifestName());
+  if (IsUnreadable(text.status())) return OkStatus();
+  RETURN_IF_ERROR(text.status());
+  const auto stored = DecodeManifest(text->value_or(""));
+  if (!stored.ok()) return OkStatus();
+  for (const ExportedFile& one : *stored) {
+    if (one.name != file->name || one.erased_from != file->sha256) continue;
+    *file = one;
+    ASSIGN_OR_RETURN(file->is_missing, IsMissing(window.PathOf(file->name), *file));
+  }
+  return OkStatus();
+}
+
 StatusOr<std::vector<std::string>> ExportFiles::PutManifest(
     const WindowFiles& window, std::vector<ExportedFile> files,
     const Destination::IsWanted& is_wanted) {
@@ -261,6 +277,7 @@ StatusOr<std::vector<std::string>> ExportFiles::PutManifest(
   for (ExportedFile& file : files) {
     if (TakeWritten(window.PathOf(file.name)) || file.events == 0) continue;
     ASSIGN_OR_RETURN(file.is_missing, IsMissing(window.PathOf(file.name), file));
+    if (file.is_missing) RETURN_IF_ERROR(AdoptErasure(window, &file));
     if (file.is_missing) missing.push_back(window.PathOf(file.name));
   }
   RETURN_IF_ERROR(destination_->Put(window.ManifestName(),

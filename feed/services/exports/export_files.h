@@ -84,6 +84,7 @@ class ExportFiles {
   StatusOr<Ownership> ReadOwner();
   StatusOr<std::optional<Bytes>> Read(const std::string& path);
   StatusOr<bool> IsMissing(const std::string& path, const ExportedFile& file);
+  Status AdoptErasure(const WindowFiles& window, ExportedFile* file);
   StatusOr<bool> AdoptFile(const std::string& path, const FileContent& content,
                            const Destination::IsWanted& is_wanted);
   Status CreateFile(const std::string& path, const FileContent& content,

@@ -1,15 +1,18 @@
 #include "feed/services/exports/window_files.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <utility>
 
 #include <fmt/chrono.h>
+#include <re2/re2.h>
 #include <simdjson.h>
 
 #include "base/hash.h"
 #include "base/text/json_writer.h"
+#include "base/time/event_time.h"
 #include "feed/json_fields.h"
 
 namespace carillon {
@@ -37,6 +40,7 @@ void AppendFile(const ExportedFile& file, JsonWriter* json) {
   json->Field("sha256", file.sha256).Key("late").Bool(file.late);
   if (file.damaged > 0) json->Field("damaged_chunks", file.damaged);
   if (file.unfit > 0) json->Field("unfit_values", file.unfit);
+  if (!file.erased_from.empty()) json->Field("erased_from", file.erased_from);
   json->EndObject();
 }
 
@@ -52,6 +56,7 @@ std::optional<ExportedFile> ExportedFileOf(
   file.late = fields.Get<bool>("late");
   file.damaged = fields.GetOr<std::uint64_t>("damaged_chunks", 0);
   file.unfit = fields.GetOr<std::uint64_t>("unfit_values", 0);
+  file.erased_from = fields.GetOr<std::string_view>("erased_from", "");
   if (!fields.ok()) return std::nullopt;
   return file;
 }
@@ -98,6 +103,30 @@ std::string WindowFiles::OwnerName() const {
   return fmt::format("_{}.manifest", Subject());
 }
 
+std::optional<ExportedPath> ParseExportedPath(const std::string& path) {
+  static const RE2 pattern(
+      R"(((?:.*/)?([^/~]+)(?:~[^/]*)?-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-\d+[hms](?:-[^/]+)?))"
+      R"(-\d+\.(?:parquet|ndjson\.zst|ndjson\.gz))");
+  ExportedPath parsed;
+  std::array<unsigned, 6> time{};
+  if (!RE2::FullMatch(path, pattern, &parsed.stem, &parsed.bucket, time.data(), &time[1], &time[2],
+                      &time[3], &time[4], &time[5])) {
+    return std::nullopt;
+  }
+  const auto days = static_cast<std::uint64_t>(DaysSince1970(time[0], time[1], time[2]));
+  parsed.first = Epoch(((days * 24 + time[3]) * 60 + time[4]) * 60 + time[5]);
+  if (path.starts_with("date=") || path.starts_with("hour=")) return parsed;
+  parsed.manifest = parsed.stem + ".manifest.json";
+  if (path.ends_with(kParquetEnding)) {
+    // The '_' stands before the name of the table, or else before that of the file.
+    const std::size_t table_end = path.rfind("/date=");
+    const bool is_table =
+        table_end != std::string::npos && path.find("/hour=", table_end) != std::string::npos;
+    parsed.manifest.insert(path.rfind('/', is_table ? table_end - 1 : path.size()) + 1, "_");
+  }
+  return parsed;
+}
+
 std::string EncodeExportedFile(const ExportedFile& file) {
   JsonWriter json;
   AppendFile(file, &json);
@@ -132,6 +161,21 @@ StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text) {
   return files;
 }
 
+StatusOr<ExportManifest> DecodeWholeManifest(std::string_view text) {
+  ASSIGN_OR_RETURN(std::vector<ExportedFile> files, DecodeManifest(text));
+  simdjson::dom::parser parser;
+  JsonFields fields(parser.parse(text));
+  WindowFiles window{.bucket = fields.Text("bucket"),
+                     .types = fields.Text("types"),
+                     .source = std::string(fields.GetOr<std::string_view>("source", "")),
+                     .with_key = fields.GetOr("with_key", false)};
+  const std::optional<std::int64_t> from = TimeOfText(fields.Text("from"));
+  const std::optional<std::int64_t> to = TimeOfText(fields.Text("to"));
+  if (!fields.ok() || !from || !to) return DataLoss("malformed manifest");
+  window.window = {Epoch(*from / kSecondUs), Epoch(*to / kSecondUs)};
+  return ExportManifest{std::move(window), std::move(files)};
+}
+
 std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files) {
   std::uint64_t events = 0;
   std::uint64_t bytes = 0;
@@ -147,7 +191,7 @@ std::string EncodeManifest(const WindowFiles& window, const std::vector<Exported
   json.Field("from", IsoText(window.window.first)).Field("to", IsoText(window.window.limit));
   json.Field("events", events).Field("bytes", bytes).Key("files").BeginArray();
   for (const ExportedFile& file : files) {
-    if (file.events > 0 && !file.is_missing) AppendFile(file, &json);
+    if ((file.events > 0 || !file.erased_from.empty()) && !file.is_missing) AppendFile(file, &json);
   }
   if (std::ranges::any_of(files, &ExportedFile::is_missing)) {
     json.EndArray().Key("missing").BeginArray();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,16 @@ struct WindowFiles {
   std::string Stem() const;
 };
 
+// What the path of a file of events says.
+struct ExportedPath {
+  std::string bucket;
+  Epoch first;           // of its window
+  std::string stem;      // the paths of all files of the window begin with it
+  std::string manifest;  // its path; empty: it is outside the directory in which the path begins
+};
+// nullopt: no WindowFiles::FileName ends like `path`.
+std::optional<ExportedPath> ParseExportedPath(const std::string& path);
+
 // A file, as its manifest has it.
 struct ExportedFile {
   std::string name;  // without its folder
@@ -50,6 +61,7 @@ struct ExportedFile {
   std::uint64_t damaged = 0;    // chunks that could not be read, and are left out
   std::uint64_t unfit = 0;      // values that are null in a Parquet column because of their type
   std::string sha256;
+  std::string erased_from;  // the export's own sha256, if an erasure has rewritten the file
   bool late = false;        // what came after the other files were made
   bool is_missing = false;  // it was not in the destination when the manifest was written
 };
@@ -57,10 +69,16 @@ std::string EncodeExportedFile(const ExportedFile& file);
 // DATA_LOSS: not what EncodeExportedFile wrote.
 StatusOr<ExportedFile> DecodeExportedFile(std::string_view text);
 
-// One line of JSON: the window, its sums, and its files, but for those without events. Missing
-// files stand in a list of their own, and do not count.
+// One line of JSON: the window, its sums, and its files, but for those that were removed.
+// Missing files stand in a list of their own, and do not count.
 std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files);
 // The files of a manifest, the missing ones last. DATA_LOSS: no manifest.
 StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text);
+
+struct ExportManifest {
+  WindowFiles window;  // as far as EncodeManifest needs it
+  std::vector<ExportedFile> files;
+};
+StatusOr<ExportManifest> DecodeWholeManifest(std::string_view text);
 
 }  // namespace carillon

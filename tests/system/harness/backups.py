@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import time
+import urllib.parse
 
 from harness import peers, s3_proxy, support
 
@@ -50,7 +51,8 @@ class S3Prefix:
                       if name.startswith(self.prefix + prefix) and not name.endswith("/"))
 
     def ask(self, name, *arguments):
-        done = peers.SeaweedFs.ask(*arguments, f"{self.server.url}/logs/{self.prefix}{name}")
+        path = urllib.parse.quote(self.prefix + name)
+        done = peers.SeaweedFs.ask(*arguments, f"{self.server.url}/logs/{path}")
         done.check_returncode()
         return done.stdout
 

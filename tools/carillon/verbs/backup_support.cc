@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination) {
+StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination) {
   ASSIGN_OR_RETURN(const double seconds,
                    ParseSecondsArgument("--timeout", session.options.timeout));
   OpenedBackup opened;
@@ -20,8 +20,12 @@ StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& des
   opened.repository = std::make_unique<backup::Repository>(
       opened.destination.get(), SystemEnvironment(),
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds)));
-  ::umask(::umask(S_IRWXO) | S_IRWXO);
   return opened;
+}
+
+StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination) {
+  ::umask(::umask(S_IRWXO) | S_IRWXO);
+  return OpenRepository(session, destination);
 }
 
 StatusOr<ClusterCalls> ConnectCluster(Session* session) {

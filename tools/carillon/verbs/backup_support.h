@@ -21,8 +21,9 @@ struct OpenedBackup {
   std::unique_ptr<Destination> destination;
   std::unique_ptr<backup::Repository> repository;
 };
-// Makes no request. A request that fails is repeated for --timeout. From here on, the files that
-// the process creates are closed to other users. Errors: as Destination::Open.
+// Makes no request. A request that fails is repeated for --timeout. Errors: as Destination::Open.
+StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination);
+// The same. From here on, the files that the process creates are closed to other users.
 StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination);
 
 // The session's cluster. `session` outlives the result. Errors: as Session::client.

@@ -33,6 +33,7 @@ namespace carillon {
   VERB(AddCerts)             \
   VERB(AddBucket)            \
   VERB(AddDelete)            \
+  VERB(AddErase)             \
   VERB(AddJob)               \
   VERB(AddBackup)            \
   VERB(AddRestore)           \

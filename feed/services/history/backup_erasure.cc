@@ -1,0 +1,177 @@
+#include "feed/services/history/backup_erasure.h"
+
+#include <algorithm>
+
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "feed/services/backup/prune.h"
+#include "feed/services/backup/restore_source.h"
+
+namespace carillon {
+namespace {
+
+using backup::Line;
+
+// One run over one hour.
+class HourErasure {
+ public:
+  HourErasure(backup::Repository* repository, const BackupErasure& erasure,
+              const backup::SavedBucket& bucket, std::uint64_t hour, EventEraser* eraser,
+              bool erases)
+      : repository_(repository),
+        erasure_(erasure),
+        bucket_(bucket),
+        hour_{bucket.life, hour},
+        eraser_(eraser),
+        erases_(erases),
+        now_(repository->Now()),
+        source_(repository, bucket.life),
+        packs_(repository),
+        replaced_(hour_) {}
+
+  Status Run() {
+    ASSIGN_OR_RETURN(const backup::LoadedHour* const loaded, source_.Open(hour_.hour));
+    for (const backup::Damage& damage : loaded->damage) Fail(ToString(damage));
+    RETURN_IF_ERROR(ExamineChunks(*loaded));
+    RETURN_IF_ERROR(ExamineLeftovers(*loaded));
+    if (!erases_) return OkStatus();
+    if (replaced_.lines() > 0) {
+      ASSIGN_OR_RETURN(const std::vector<backup::Pack> packs, packs_.Finish());
+      for (const backup::Pack& pack : packs) replaced_.AddPack(pack);
+      RETURN_IF_ERROR(repository_->WriteCatalog(repository_->NewId(*loaded->files.files.rbegin()),
+                                                std::move(replaced_).Finish(), ""));
+    }
+    source_.Close();
+    packs_.FreeMemory();
+    ASSIGN_OR_RETURN(const backup::Pruned pruned, PruneOneHour(repository_, hour_, Rules()));
+    if (pruned.damage.empty()) return OkStatus();
+    return DataLoss("the old packs stay until carillon backup prune --damaged gives up {}",
+                    pruned.damage.front().file);
+  }
+
+ private:
+  // Deletions of other events can still be undone.
+  backup::PruneRules Rules() const { return {.now = now_, .keep_deleted = now_}; }
+
+  void Fail(const std::string& text) {
+    std::vector<std::string>& failures = eraser_->tally()->failures;
+    if (failures.empty() || failures.back() != text) failures.push_back(text);
+  }
+
+  Status ExamineChunks(const backup::LoadedHour& loaded) {
+    const backup::Catalog& catalog = loaded.catalog;
+    std::vector<const Line*> lines;
+    std::vector<ChunkInfo> chunks;
+    for (const Line& line : catalog.lines) {
+      if (!line.has_value() || backup::IsViewPiece(catalog.KeyOf(line))) continue;
+      lines.push_back(&line);
+      chunks.push_back(catalog.InfoOf(line));
+    }
+    packs_.Start(hour_,
+                 loaded.named_packs.empty() ? backup::FileId() : *loaded.named_packs.rbegin());
+    RETURN_IF_ERROR(source_.ReadEvents(chunks, [&](std::size_t i, const StatusOr<Bytes>& events) {
+      if (events.ok()) return ExamineChunk(chunks[i].key, *lines[i], *events);
+      Fail(fmt::format("cannot read events of {}: {}", DirectoryOf(backup::kPacksRoot, hour_),
+                       Message(events.status())));
+      return OkStatus();
+    }));
+    if (keeps_dictionary_) eraser_->tally()->hours_with_dictionaries += 1;
+    return OkStatus();
+  }
+
+  bool MayBeInCluster(const ChunkKey& key, const Line& line) const {
+    const std::uint64_t ttl = bucket_.properties.ttl_seconds;
+    return bucket_.removed_at == 0 && line.removed_at == 0 &&
+           (ttl == 0 || key.epoch.value() + ttl >= now_);
+  }
+
+  Status ExamineChunk(const ChunkKey& key, Line line, ByteSpan lines) {
+    std::vector<std::string_view> events;
+    ForEachEvent(lines, [&](std::string_view event) {
+      events.push_back(event);
+      return true;
+    });
+    ASSIGN_OR_RETURN(const std::vector<bool> is_match, eraser_->Match(key, events));
+    const auto matches =
+        static_cast<std::uint64_t>(std::count(is_match.begin(), is_match.end(), true));
+    if (matches == 0 && line.dictionary == 0) return OkStatus();
+    if (matches == 0 && (!erasure_.drops_dictionaries || MayBeInCluster(key, line))) {
+      keeps_dictionary_ = true;
+      return OkStatus();
+    }
+    eraser_->tally()->has_work = true;
+    if (!erases_) return OkStatus();
+    if (matches == events.size()) {
+      line.removed_at = line.saved_at;  // so that a restore as of no time looks for it
+      line.value_bytes = line.value_crc = 0;
+      replaced_.Add(key, line, std::nullopt);
+      return OkStatus();
+    }
+    Bytes kept;
+    for (std::size_t i = 0; i < events.size(); ++i) {
+      if (!is_match[i]) kept.append(events[i]).push_back('\n');
+    }
+    const Bytes value = EncodeChunkValue(kept);
+    ASSIGN_OR_RETURN(const backup::PackWriter::Position position, packs_.Append(value));
+    // raw_bytes stays, as that of a remainder does: a restore finds a chunk's successors by it.
+    line.events -= std::min(line.events, matches);
+    line.value_bytes = static_cast<std::uint32_t>(value.size());
+    line.value_crc = Crc32c(value);
+    line.dictionary = 0;
+    line.offset = position.offset;
+    replaced_.Add(key, line, position.pack);
+    return OkStatus();
+  }
+
+  // Bytes that no line names cannot be examined. A killed erasure, prune, or pass leaves them.
+  Status ExamineLeftovers(const backup::LoadedHour& loaded) {
+    ASSIGN_OR_RETURN(const auto stored, repository_->ListPacks(hour_));
+    backup::Catalog catalog = loaded.catalog;
+    const std::size_t unneeded = UnneededPacks(catalog, loaded.named_packs, stored, Rules()).size();
+    ErasureTally* const tally = eraser_->tally();
+    tally->has_work = tally->has_work || unneeded > 0 || !PacksWithWaste(catalog).empty() ||
+                      loaded.named_packs.size() > catalog.packs.size() ||
+                      DropValues(Rules(), {}, &catalog).has_changed;
+    tally->unfinished_packs +=
+        stored.size() - std::min(stored.size(), unneeded + catalog.packs.size());
+    return OkStatus();
+  }
+
+  backup::Repository* const repository_;
+  const BackupErasure& erasure_;
+  const backup::SavedBucket& bucket_;
+  const backup::BucketHour hour_;
+  EventEraser* const eraser_;
+  const bool erases_;
+  const std::uint64_t now_;
+  backup::RestoreSource source_;
+  backup::PackWriter packs_;
+  backup::CatalogBuilder replaced_;
+  bool keeps_dictionary_ = false;
+};
+
+}  // namespace
+
+StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
+                                                 const BackupErasure& erasure) {
+  ASSIGN_OR_RETURN(const auto found, repository->FindState());
+  const backup::SavedState state = found ? found->second : backup::SavedState();
+  ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(erasure.bucket));
+  std::vector<ErasurePart> parts;
+  for (const backup::SavedBucket& bucket : buckets) {
+    if (bucket.is_system()) return InvalidArgument("bucket {} holds no events", bucket.life.name);
+    ASSIGN_OR_RETURN(const auto hours, repository->ListHoursWithFiles(bucket.life));
+    for (const std::uint64_t hour : hours) {
+      const EpochRange seconds = EpochsOfHour(hour);
+      if (seconds.limit <= erasure.range.first || seconds.first >= erasure.range.limit) continue;
+      parts.push_back(
+          {DirectoryOf(backup::kPacksRoot, backup::BucketHour{bucket.life, hour}),
+           [=](EventEraser* eraser, bool erases) {
+             return HourErasure(repository, erasure, bucket, hour, eraser, erases).Run();
+           }});
+    }
+  }
+  return parts;
+}
+
+}  // namespace carillon

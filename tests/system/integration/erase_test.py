@@ -1,0 +1,172 @@
+"""`carillon erase` on backups and exports, in directories and in S3."""
+
+import hashlib
+import json
+import os
+import pathlib
+import subprocess
+import unittest
+
+from harness import backups, peers, support
+
+FIRST = backups.past_hour(30)
+BOB = ("--where", "event.user = 'bob'")
+FORMATS = {"zstd": (), "gzip": ("--packing", "gzip", "--with-key"), "table": ("--table",),
+           "parquet": ("--packing", "parquet", "--column", "n:integer")}
+
+
+def without_bob(lines):
+    return [line for line in lines if '"bob"' not in line]
+
+
+@unittest.skipUnless(peers.DUCKDB and peers.WEED,
+                     "no DuckDB or SeaweedFS: tests/system/install_peers")
+class EraseTest(backups.BackupTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.lines = self.load(self.node, backups.visits(FIRST, 40, step=100))
+        # A window in which nothing stays.
+        self.lines += self.load(self.node, [json.dumps(
+            {"timestamp": FIRST + 7300, "type": "WEB", "user": "bob", "n": -1})])
+
+    def export(self, destination, *options):
+        self.run_on(self.node, destination, "export", "--from", FIRST, "--to", FIRST + 10800,
+                    "--every", "1h", *options)
+
+    def erase(self, destination, *options, code=0):
+        return self.run_on(None, destination, "erase", *options, code=code)
+
+    def exported(self, destination, checks_manifests=True):
+        """The `n` of all events."""
+        numbers, listed, stored = [], {}, {}
+        for name in destination.names():
+            data = destination.read(name)
+            if name.endswith(".manifest.json"):
+                self.assertNotIn("missing", json.loads(data))
+                listed.update({one["name"]: (one["sha256"], one["events"])
+                               for one in json.loads(data)["files"]})
+                continue
+            if ".ndjson." in name:
+                some = [one.get("event", one)["n"] for one in peers.events_of(data, name)]
+            elif name.endswith(".parquet") and not name.startswith("_"):
+                copy = pathlib.Path(self.root, "copy.parquet")
+                copy.write_bytes(data)
+                some = list(map(int, peers.ask_duckdb(
+                    f"SELECT n FROM '{copy}' WHERE n = (event->>'n')::int").split()))
+            else:
+                continue
+            stored[os.path.basename(name)] = (hashlib.sha256(data).hexdigest(), len(some))
+            numbers += some
+        if checks_manifests:
+            self.assertEqual(listed, stored)
+        return sorted(numbers)
+
+    def numbers(self, lines):
+        return sorted(json.loads(line)["n"] for line in lines)
+
+    def test_each_format_loses_only_the_matches_and_its_export_goes_on(self):
+        lakes = {name: self.directory_destination(name) for name in FORMATS}
+        for name, lake in lakes.items():
+            self.export(lake, *FORMATS[name])
+            self.assertIn("41 of 161 events match", self.erase(lake, *BOB, "--dry-run"))
+            self.assertIn("add --yes", self.erase(lake, *BOB, code=1))
+            self.assertEqual(self.exported(lake), self.numbers(self.lines))
+            self.assertIn("erased 41 events", self.erase(lake, *BOB, "--yes"))
+            self.assertEqual(self.exported(lake), self.numbers(without_bob(self.lines)))
+            self.assertIn("0 of 120 events match; 0 windows", self.erase(lake, *BOB))
+        late = self.load(self.node, [json.dumps({"timestamp": FIRST + n, "type": "WEB", "n": n})
+                                     for n in (1001, 7301)])
+        for name, lake in lakes.items():
+            self.export(lake, *FORMATS[name])
+            self.assertEqual(self.exported(lake), self.numbers(without_bob(self.lines) + late))
+            said = self.erase(lake, "--where", f"type = 'API' AND epoch >= {FIRST + 3600}", "--yes",
+                              code=3 if name == "zstd" else 0)
+            self.assertIn("has no keys" if name == "zstd" else "erased 3 events", said)
+
+    def test_mistakes_and_damage_are_reported(self):
+        lake = self.directory_destination("lake")
+        self.erase(lake, *BOB, "--yes", code=1)
+        self.export(lake, "--table")
+        for options in ((), ("--where", "1 = 1"), ("--where", "random() < 0.5")):
+            self.erase(lake, *options, "--yes", code=2)
+        self.erase(lake, *BOB, "--bucket", "event", "--yes", code=1)
+        self.erase(backups.Directory(lake.text + "/events"), *BOB, "--yes", code=2)
+        name = lake.names("events/")[0]
+        lake.write(name, lake.read(name)[:-20])
+        said = self.erase(lake, *BOB, "--yes", code=3)
+        self.assertIn("not erased: " + name, said)
+        self.assertIn("erased 5 events", said)
+
+    def test_a_backup_loses_expired_and_deleted_matches_and_keeps_other_undos(self):
+        backup = self.directory_destination()
+        self.back_up(self.node, backup)
+        before = self.next_second()
+        self.delete(self.node, "--where", "event.user = 'cat'")
+        self.back_up(self.node, backup)
+        self.node.output("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.erase(backup, *BOB, "--yes")
+        self.assertIn("0 hours to rewrite", self.erase(backup, *BOB))
+        self.back_up(self.node, backup)
+        self.run_on(None, backup, "backup verify", "--read")
+        other = self.start_other("other")
+        restore = ("--bucket", "events", "--ttl", "forever", "--yes", "--into")
+        self.run_on(other, backup, "restore", *restore, "now")
+        kept = without_bob(self.lines)
+        self.assert_events(other, [line for line in kept if '"cat"' not in line], "now")
+        self.run_on(other, backup, "restore", "--as-of", before, *restore, "then")
+        self.assert_events(other, kept, "then")
+
+    def test_dictionaries_go_when_the_cluster_needs_them_no_more(self):
+        backup = self.directory_destination()
+        self.lines += self.load(self.node, backups.visits(FIRST + 10800, 3000), dictionaries="on")
+        self.back_up(self.node, backup)
+
+        def has_text():
+            return any(b"bob" in backup.read(name) for name in backup.names("catalogs/"))
+
+        self.assertTrue(has_text())
+        self.assertIn("add --dictionaries", self.erase(backup, *BOB, "--yes"))
+        self.assertIn("--recompress", self.erase(backup, *BOB, "--yes", "--dictionaries"))
+        self.node.output("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.back_up(self.node, backup)
+        self.assertNotIn("warning", self.erase(backup, *BOB, "--yes", "--dictionaries"))
+        self.assertFalse(has_text())
+        other = self.start_other("other")
+        self.run_on(other, backup, "restore", "--bucket", "events", "--ttl", "forever",
+                    "--into", "all")
+        self.assert_events(other, without_bob(self.lines), "all")
+
+    def test_in_s3_it_survives_kills_and_names_what_versioning_keeps(self):
+        server = peers.SeaweedFs(self)
+        lake, backup = (backups.S3Prefix(self, server, name) for name in ("lake", "backup"))
+        self.export(lake, "--table")
+        self.back_up(self.node, backup)
+        kept = self.numbers(without_bob(self.lines))
+        # The first run ends after the manifest of a file, and each later one after that file.
+        for writes in (1, 2, 2, 2):
+            left = [writes]
+
+            def kill(method, is_done, left=left):
+                left[0] -= method == "PUT" and is_done
+                if left[0] == 0:
+                    erase.kill()
+                return left[0] <= 0
+
+            lake.proxy.on_request = kill
+            erase = self.spawn(os.path.join(support.BINARIES, "carillon"), "erase", lake.text,
+                               *BOB, "--yes", "--parallel", "1",
+                               environment=lake.environment, stdout=subprocess.DEVNULL)
+            self.assertEqual(erase.wait(), -9)
+            self.assertLessEqual(set(kept), set(self.exported(lake, checks_manifests=False)))
+        lake.proxy.on_request = lambda method, is_done: False
+        self.assertEqual(self.exported(lake), kept)
+        server.enable_versioning()
+        said = self.erase(lake, backup.text, *BOB, "--yes")
+        self.assertIn("backup: erased 41 events", said)
+        self.assertEqual(said.count("old versions stay in s3://logs/backup/packs/events~1/"), 3)
+        self.run_on(None, backup, "backup verify", "--read")
+
+
+if __name__ == "__main__":
+    support.main()
