@@ -4,12 +4,15 @@
 #include <iostream>
 #include <iterator>
 #include <memory>
+#include <mutex>
+#include <thread>
 
 #include <fmt/ranges.h>
 
 #include "base/text/units.h"
 #include "client/sql.h"
 #include "feed/services/exports/parquet_rows.h"
+#include "feed/services/history/backup_query.h"
 #include "query/events/field_survey.h"
 #include "query/parser/sql.h"
 #include "query/result/render.h"
@@ -17,6 +20,7 @@
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/sql_prompt.h"
 #include "tools/carillon/stop_signal.h"
+#include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -25,6 +29,7 @@ namespace {
 struct SqlOptions {
   std::string sql;
   std::string as;
+  std::optional<std::string> backup;
   std::vector<std::string> parameters;
   bool all = false;
   bool partial = false;
@@ -39,12 +44,15 @@ const VerbText kSqlText = {
         "The columns of events are time, epoch, dc, cell, type, subtype, and event.\n"
         "Every other name is a field of the events, such as page or tuning.wallclock. The query\n"
         "runs on the nodes that store the events. Without SQL, the command opens a prompt, or\n"
-        "reads the query from standard input.\n\n"
+        "reads the query from standard input. With --backup it reads a backup on this machine's\n"
+        "cores instead, and needs no cluster.\n\n"
         "  carillon sql \"SELECT type, count(*) FROM events\n"
         "    WHERE time > now() - interval '10 min' GROUP BY type\"\n"
         "  carillon sql \"SELECT date_bin('10 s', time) t, percentile_cont(0.99) WITHIN GROUP\n"
         "    (ORDER BY ms) FROM events WHERE time > '-1h' GROUP BY t ORDER BY t\"\n"
-        "  carillon sql --as csv 'SELECT * FROM events WHERE id = $1' --all -p 42",
+        "  carillon sql --as csv 'SELECT * FROM events WHERE id = $1' --all -p 42\n"
+        "  carillon sql --backup s3://safe/cluster1 \"SELECT sum(ms) FROM events WHERE time > "
+        "'-90d'\"",
 };
 
 // Six digits are enough to read; --as csv has them all.
@@ -136,8 +144,44 @@ SqlValue ParameterOf(const std::string& text) {
   return {.kind = SqlValue::Kind::kText, .text = text};
 }
 
-std::string Summary(const SqlAnswer& answer, double seconds) {
-  return fmt::format("{}; {} in the range, {} read ({}), in {}", Counted(answer.rows.size(), "row"),
+// Its strings are those of `question`.
+sql::SqlOptions OptionsOfQuestion(const SqlQuestion& question) {
+  const auto now = SystemClock().WallNow().time_since_epoch();
+  sql::SqlOptions options{.now_us = std::chrono::floor<std::chrono::microseconds>(now).count()};
+  for (const SqlValue& one : question.parameters) {
+    const bool is_integer = one.kind == SqlValue::Kind::kInteger;
+    options.parameters.push_back(is_integer ? sql::Value::Integer(one.integer)
+                                            : sql::Value::Text(one.text));
+  }
+  return options;
+}
+
+// As Client::Query, but the rows are in `result`.
+StatusOr<SqlAnswer> AskBackup(const Session& session, const std::string& destination,
+                              const SqlQuestion& question, const SqlProgressCallback& report,
+                              sql::Result* result) {
+  ASSIGN_OR_RETURN(const OpenedBackup opened, OpenRepository(session, destination));
+  BackupQueryProgress progress;
+  const auto so_far = [&progress] {
+    return SqlProgress{.events = progress.events,
+                       .value_bytes = progress.value_bytes,
+                       .listed_events = progress.listed_events};
+  };
+  std::mutex reporting;
+  const BackupQuery query{.sql = question.sql,
+                          .options = OptionsOfQuestion(question),
+                          .threads = std::max(1U, std::thread::hardware_concurrency()),
+                          .poll = [&] {
+                            const std::lock_guard lock(reporting);
+                            return report(so_far()) ? OkStatus() : Cancelled("stopped");
+                          }};
+  ASSIGN_OR_RETURN(BackupAnswer answer, QueryBackup(opened.repository.get(), query, &progress));
+  *result = std::move(answer.result);
+  return SqlAnswer{.read = so_far(), .warnings = std::move(answer.warnings)};
+}
+
+std::string Summary(const SqlAnswer& answer, std::size_t rows, double seconds) {
+  return fmt::format("{}; {} in the range, {} read ({}), in {}", Counted(rows, "row"),
                      Counted(answer.read.listed_events, "event"), FormatCount(answer.read.events),
                      FormatBytes(answer.read.value_bytes), FormatSeconds(seconds));
 }
@@ -172,14 +216,7 @@ sql::Kind KindOfOutput(const sql::Query& query, const sql::Expression& value) {
 // query cannot be planned without a node, as a join cannot.
 std::vector<sql::Kind> KindsOfColumns(const SqlQuestion& question,
                                       const std::vector<std::string>& names) {
-  const auto now = SystemClock().WallNow().time_since_epoch();
-  sql::SqlOptions options{.now_us = std::chrono::floor<std::chrono::microseconds>(now).count()};
-  for (const SqlValue& one : question.parameters) {
-    const bool is_integer = one.kind == SqlValue::Kind::kInteger;
-    options.parameters.push_back(is_integer ? sql::Value::Integer(one.integer)
-                                            : sql::Value::Text(one.text));
-  }
-  const auto query = sql::ParseSql(question.sql, options);
+  const auto query = sql::ParseSql(question.sql, OptionsOfQuestion(question));
   if (!query.ok() || !std::ranges::equal((*query)->outputs, names, {}, &sql::Output::name)) {
     return {};
   }
@@ -198,7 +235,8 @@ std::string ParquetOf(const SqlQuestion& question, const sql::Result& result) {
 }
 
 Outcome RunSql(Session* session, const SqlOptions& options) {
-  ASSIGN_OR_RETURN(Client* const client, session->client());
+  ASSIGN_OR_RETURN(Client* const client,
+                   options.backup ? StatusOr<Client*>(nullptr) : session->client());
   SqlQuestion question{.sql = options.sql};
   question.all = options.all;
   question.allow_partial = options.partial;
@@ -212,18 +250,22 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   const auto elapsed = [&] {
     return std::chrono::duration<double>(SystemClock().Now() - began).count();
   };
-  const StatusOr<SqlAnswer> answer = client->Query(question, [&](const SqlProgress& progress) {
+  const auto report = [&](const SqlProgress& progress) {
     if (shows_progress && pacer.IsDue(SystemClock().Now())) {
       std::fprintf(stderr, "\r%s read, %s\x1b[K", Counted(progress.events, "event").c_str(),
                    FormatSeconds(elapsed()).c_str());
       has_drawn = true;
     }
     return !stop.IsRaised();
-  });
+  };
+  sql::Result result;
+  const StatusOr<SqlAnswer> answer =
+      options.backup ? AskBackup(*session, *options.backup, question, report, &result)
+                     : client->Query(question, report);
   if (has_drawn) std::fprintf(stderr, "\r\x1b[K");
   if (stop.IsRaised()) return Cancelled("stopped before the result was complete");
   RETURN_IF_ERROR(answer.status());
-  const sql::Result result = ResultOf(*answer);
+  if (!options.backup) result = ResultOf(*answer);
   const std::string empty = EmptyColumns(result);
   if (!result.rows.empty() && !empty.empty()) {
     PrintError(fmt::format("{} is null in every row; carillon types lists the fields", empty));
@@ -237,7 +279,7 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   RETURN_IF_ERROR(session->out().Write(text));
   RETURN_IF_ERROR(session->out().Flush());
   if (shows_progress && as == "table") {
-    std::fprintf(stderr, "%s\n", Summary(*answer, elapsed()).c_str());
+    std::fprintf(stderr, "%s\n", Summary(*answer, result.rows.size(), elapsed()).c_str());
   }
   if (answer->read.unreadable > 0 && answer->warnings.empty()) {  // a node of 0.2.0 has none
     PrintError(
@@ -270,9 +312,10 @@ std::vector<std::string> NamesOfEvents(Session* session) {
 }
 
 Outcome RunSqlPrompt(Session* session, SqlOptions options) {
-  RETURN_IF_ERROR(session->client().status());  // may ask for a password
+  if (!options.backup) RETURN_IF_ERROR(session->client().status());  // may ask for a password
   std::fputs("End a query with a semicolon. Tab completes names, and Ctrl-D quits.\n", stderr);
-  SqlPrompt prompt([session] { return NamesOfEvents(session); });
+  SqlPrompt prompt(
+      [&] { return options.backup ? std::vector<std::string>() : NamesOfEvents(session); });
   while (std::optional<std::string> sql = prompt.Read()) {
     options.sql = *std::move(sql);
     const Outcome outcome = RunSql(session, options);
@@ -301,6 +344,8 @@ void AddSql(CommandParser* parser, Session* session) {
   const std::vector<std::string> formats = {"table", "csv", "ndjson", "json", "parquet"};
   verb.Choice("--format", &options->as, formats, "how to print the rows (table by default)");
   verb.Choice("--as", &options->as, formats, "the same as --format");
+  verb.Value("--backup", &options->backup,
+             "query this backup instead of the cluster: s3://BUCKET/PREFIX, or a directory");
   verb.Flag("--all", &options->all, "read the whole bucket if the query has no start time");
   verb.Flag("--partial", &options->partial,
             "if too many nodes are down, return a result that may be incomplete");
