@@ -383,6 +383,34 @@ std::string_view ToString(LevelChange::Kind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
+std::optional<double> LevelOfStep(const StepTally& step, Measure measure,
+                                  std::uint64_t step_seconds) {
+  if (measure == Measure::kCount) return step.events / static_cast<double>(step_seconds);
+  const LevelSample sample = LevelSignal(measure, {&step, 1}).Sum({.first = 0, .limit = 1});
+  if (sample.weight <= 0) return std::nullopt;
+  return measure == Measure::kDuration ? std::exp(sample.level()) : sample.level();
+}
+
+UsualBand UsualBandOf(std::span<const StepTally> steps, std::uint64_t step_seconds,
+                      const LevelChange& change) {
+  constexpr std::size_t kLeastSteps = 6;
+  const std::size_t count = std::max<std::size_t>(kLongestUsual / step_seconds, kLeastSteps);
+  std::span<const StepTally> before = steps.first(change.first).last(std::min(count, change.first));
+  // The silence before the first events of a young series is not usual.
+  before = before.subspan(BeginningOf(before));
+  std::vector<double> levels;
+  for (const StepTally& step : before) {
+    if (const auto level = LevelOfStep(step, change.measure, step_seconds)) {
+      levels.push_back(*level);
+    }
+  }
+  if (levels.empty() || change.began_earlier) return {.low = change.usual, .high = change.usual};
+  std::ranges::sort(levels);
+  const std::size_t tenth = levels.size() / 10;
+  return {.low = std::min(change.usual, levels[tenth]),
+          .high = std::max(change.usual, levels[levels.size() - 1 - tenth])};
+}
+
 SeriesVerdict JudgeSeries(const SeriesHistory& history) {
   SeriesVerdict verdict;
   if (history.first >= history.steps.size()) {

@@ -39,6 +39,10 @@ inline constexpr std::array kMeasures = {Measure::kCount, Measure::kErrors, Meas
 // "count", "errors", "duration".
 std::string_view ToString(Measure measure);
 
+// The level of one step, in the unit of the measure. nullopt: it has no events or no durations.
+std::optional<double> LevelOfStep(const StepTally& step, Measure measure,
+                                  std::uint64_t step_seconds);
+
 struct LevelChange {
   // Only counts go down: fewer errors and shorter durations are not reported.
   enum class Kind : std::uint8_t { kUp, kDown, kSilent, kNew };
@@ -57,6 +61,15 @@ struct LevelChange {
 };
 // "up", "down", "silent", "new".
 std::string_view ToString(LevelChange::Kind kind);
+
+// The levels between which eight of ten steps lay in the 30 minutes before a change. It includes
+// `change.usual`, and is only that if the steps have no time before the change.
+struct UsualBand {
+  double low = 0;
+  double high = 0;
+};
+UsualBand UsualBandOf(std::span<const StepTally> steps, std::uint64_t step_seconds,
+                      const LevelChange& change);
 
 struct SeriesVerdict {
   std::vector<LevelChange> changes;  // those that reach beyond the step `first` of the history

@@ -190,8 +190,8 @@ std::vector<std::string> NamesByEvents(const std::vector<DayTallies>& days) {
 }
 
 // A named series is judged from the first of all events on: before them, its silence means nothing.
-SeriesVerdict JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindow& window,
-                         const std::optional<std::string>& name) {
+AnomalyReport::Series JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindow& window,
+                                 const std::optional<std::string>& name) {
   const std::span all = std::span(days.front().all).first((window.to - window.first) / window.step);
   const auto begun = std::ranges::find_if(all, [](const StepTally& one) { return one.events > 0; });
   const auto skipped =
@@ -200,19 +200,22 @@ SeriesVerdict JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindo
   const auto steps_of = [&](const DayTallies& day) {
     const auto found = name ? day.by_name.find(*name) : day.by_name.end();
     const auto& steps = !name ? day.all : found == day.by_name.end() ? silence : found->second;
-    return std::span(steps).subspan(skipped, all.size() - skipped);
+    return std::span(steps).first(all.size());
   };
   const std::size_t first = (window.from - window.first) / window.step;
+  const std::span today = steps_of(days.front());
   SeriesHistory history{.step_seconds = window.step,
-                        .steps = steps_of(days.front()),
+                        .steps = today.subspan(skipped),
                         .first = first - std::min(first, skipped)};
-  for (std::size_t i = 1; i < days.size(); ++i) history.earlier_days.push_back(steps_of(days[i]));
+  for (std::size_t i = 1; i < days.size(); ++i) {
+    history.earlier_days.push_back(steps_of(days[i]).subspan(skipped));
+  }
   SeriesVerdict verdict = JudgeSeries(history);
   for (LevelChange& change : verdict.changes) {
     change.first += skipped;
     change.limit += skipped;
   }
-  return verdict;
+  return {.name = name, .verdict = std::move(verdict), .steps = {today.begin(), today.end()}};
 }
 
 // When all events begin or end, that is not repeated for each series.
@@ -233,9 +236,9 @@ void JudgeAll(const std::vector<DayTallies>& days, AnomalyReport* report) {
     report->series_left_out = std::max(report->series_left_out, names.size() - kMaxAnomalySeries);
     names.resize(kMaxAnomalySeries);
   }
-  report->series.push_back({.name = {}, .verdict = JudgeNamed(days, report->window, {})});
+  report->series.push_back(JudgeNamed(days, report->window, {}));
   for (const std::string& name : names) {
-    report->series.push_back({.name = name, .verdict = JudgeNamed(days, report->window, name)});
+    report->series.push_back(JudgeNamed(days, report->window, name));
   }
   for (const AnomalyReport::Series& series : report->series) {
     for (const LevelChange& change : series.verdict.changes) {

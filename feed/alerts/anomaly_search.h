@@ -37,6 +37,7 @@ struct AnomalyReport {
   struct Series {
     std::optional<std::string> name;  // nullopt: all events together
     SeriesVerdict verdict;
+    std::vector<StepTally> steps;  // from `window.first` to `window.to`
   };
   struct Finding {
     std::optional<std::string> series;

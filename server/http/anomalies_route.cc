@@ -1,5 +1,6 @@
 #include "server/http/anomalies_route.h"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 
@@ -14,8 +15,14 @@
 namespace carillon {
 namespace {
 
-StatusOr<AnomalyRequest> ParseAnomalyRequest(ByteSpan body) {
+struct AnomalyCall {
   AnomalyRequest request;
+  bool wants_levels = false;
+};
+
+StatusOr<AnomalyCall> ParseAnomalyCall(ByteSpan body) {
+  AnomalyCall call;
+  AnomalyRequest& request = call.request;
   AnomalySource& source = request.source;
   const std::map<std::string_view, std::string*> texts = {{"bucket", &source.bucket},
                                                           {"where", &source.where},
@@ -29,6 +36,8 @@ StatusOr<AnomalyRequest> ParseAnomalyRequest(ByteSpan body) {
       ASSIGN_OR_RETURN(*text->second, JsonText(name, value));
     } else if (const auto number = numbers.find(name); number != numbers.end()) {
       ASSIGN_OR_RETURN(*number->second, JsonUnsigned(name, value, kEveryEpoch.limit.value()));
+    } else if (name == "levels") {
+      ASSIGN_OR_RETURN(call.wants_levels, JsonFlag(name, value));
     } else if (name == "parameters") {
       ASSIGN_OR_RETURN(const QueryRequest query, ParseQueryRequest(R"({"sql":"-","parameters":)" +
                                                                    simdjson::minify(value) + "}"));
@@ -38,7 +47,7 @@ StatusOr<AnomalyRequest> ParseAnomalyRequest(ByteSpan body) {
     }
     return OkStatus();
   }));
-  return request;
+  return call;
 }
 
 void WriteLevel(std::string_view key, std::optional<double> level, JsonWriter* json) {
@@ -63,14 +72,37 @@ void WriteFinding(const AnomalyReport& report, const AnomalyReport::Finding& fin
   WriteLevel("usual", change.usual, json);
   WriteLevel("level", change.level, json);
   WriteLevel("score", change.score, json);
+  const auto series =
+      std::ranges::find(report.series, finding.series, &AnomalyReport::Series::name);
+  const UsualBand band = UsualBandOf(series->steps, report.window.step, change);
+  WriteLevel("usual_low", band.low, json);
+  WriteLevel("usual_high", band.high, json);
   json->EndObject();
 }
 
+// For each step of the screen. A measure that no step has is left out.
+void WriteLevels(const AnomalyWindow& window, const AnomalyReport::Series& series,
+                 JsonWriter* json) {
+  const auto screen = std::span(series.steps).last((window.to - window.from) / window.step);
+  json->Key("levels").BeginObject();
+  for (const Measure measure : {Measure::kErrors, Measure::kDuration}) {
+    std::vector<std::optional<double>> levels;
+    for (const StepTally& step : screen) levels.push_back(LevelOfStep(step, measure, window.step));
+    if (std::ranges::count(levels, std::optional<double>()) == std::ssize(levels)) continue;
+    json->Key(ToString(measure)).BeginArray();
+    for (const std::optional<double>& level : levels) {
+      level ? json->Significant(*level) : json->Null();
+    }
+    json->EndArray();
+  }
+  json->EndObject();
+}
+
+// Its members, in an object that is open.
 void WriteVerdict(const AnomalyReport::Series& series, JsonWriter* json) {
   const auto why_not = [&](Measure measure) -> std::string_view {
     return series.verdict.not_judged[static_cast<std::size_t>(measure)];
   };
-  json->BeginObject();
   WriteSeriesName(series.name, json);
   json->Key("judged").BeginArray();
   for (const Measure measure : kMeasures) {
@@ -84,10 +116,9 @@ void WriteVerdict(const AnomalyReport::Series& series, JsonWriter* json) {
   }
   json->EndArray();
   WriteLevel("usual_rate", series.verdict.usual_rate, json);
-  json->EndObject();
 }
 
-std::string AnomalyReportJson(const AnomalyReport& report) {
+std::string AnomalyReportJson(const AnomalyReport& report, bool with_levels) {
   JsonWriter json;
   json.BeginObject().Field("from", report.window.from).Field("to", report.window.to);
   json.Field("step", report.window.step).Field("earlier_days", report.earlier_days);
@@ -97,7 +128,11 @@ std::string AnomalyReportJson(const AnomalyReport& report) {
   json.EndArray().Key("changes").BeginArray();
   for (const auto& finding : report.findings) WriteFinding(report, finding, &json);
   json.EndArray().Key("series").BeginArray();
-  for (const auto& series : report.series) WriteVerdict(series, &json);
+  for (const auto& series : report.series) {
+    WriteVerdict(series, &json.BeginObject());
+    if (with_levels) WriteLevels(report.window, series, &json);
+    json.EndObject();
+  }
   json.EndArray().Field("series_left_out", report.series_left_out);
   return json.EndObject().Take() + "\n";
 }
@@ -106,12 +141,13 @@ std::string AnomalyReportJson(const AnomalyReport& report) {
 
 void HandleAnomalies(const RouteContext& context, HttpRequest request, Reply reply) {
   if (context.catalog == nullptr) return reply(Problem(Unimplemented("this node has no catalog")));
-  StatusOr<AnomalyRequest> parsed = ParseAnomalyRequest(request.body);
+  StatusOr<AnomalyCall> parsed = ParseAnomalyCall(request.body);
   if (!parsed.ok()) return reply(Problem(parsed.status()));
   const auto has_gone = std::make_shared<std::atomic<bool>>(false);
   if (request.when_client_goes) request.when_client_goes([has_gone] { *has_gone = true; });
   const auto body = std::make_shared<std::string>();
-  const auto search = [wanted = *std::move(parsed), has_gone, body](const CatalogCall& call) {
+  const auto search = [wanted = std::move(parsed->request), with_levels = parsed->wants_levels,
+                       has_gone, body](const CatalogCall& call) {
     if (!call.run_query) return Unimplemented("SQL is not available on this node");
     RETURN_IF_ERROR(CheckName("bucket", wanted.source.bucket));
     RETURN_IF_ERROR(call.require(Right::kRead, wanted.source.bucket));
@@ -120,7 +156,7 @@ void HandleAnomalies(const RouteContext& context, HttpRequest request, Reply rep
     caller.is_cancelled = [&] { return *has_gone || call.is_cancelled(); };
     ASSIGN_OR_RETURN(const AnomalyReport report,
                      FindAnomalies(wanted, call.store()->NowSeconds(), call.run_query, caller));
-    *body = AnomalyReportJson(report);
+    *body = AnomalyReportJson(report, with_levels);
     return OkStatus();
   };
   context.catalog->Run(

@@ -98,6 +98,9 @@ StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body) {
       ASSIGN_OR_RETURN(order.all, JsonFlag(name, value));
     } else if (name == "partial") {
       ASSIGN_OR_RETURN(order.allow_partial, JsonFlag(name, value));
+    } else if (name == "as_of") {
+      ASSIGN_OR_RETURN(order.as_of, JsonUnsigned(name, value, kMaxEpoch));
+      if (order.as_of == 0U) return InvalidArgument("as_of must be above 0");
     } else if (name == "parameters") {
       simdjson::dom::array list;
       if (value.get(list) != simdjson::SUCCESS)
@@ -107,7 +110,8 @@ StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body) {
         order.parameters.push_back(parameter);
       }
     } else {
-      return InvalidArgument("unknown field '{}': expected sql, parameters, all, or partial", name);
+      return InvalidArgument("unknown field '{}': expected sql, parameters, all, partial, or as_of",
+                             name);
     }
     return OkStatus();
   }));

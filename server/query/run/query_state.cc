@@ -27,7 +27,7 @@ EpochRange QueryState::SecondsToRead() const {
   all.first = std::max(all.first, Epoch(request->since.value_or(0)));
   const bool is_open = source->times.has_first() && source->times.limit == sql::TimeRange().limit;
   if (request->as_of && is_open && source->view.empty() && all.first < Epoch(*request->as_of)) {
-    all.limit = Epoch(*request->as_of);
+    all.limit = std::min(all.limit, Epoch(*request->as_of));
   }
   return all;
 }

@@ -54,6 +54,21 @@ TEST_P(AnomaliesTest, ErrorsThatBeganBeforeTheScreenAreNotUsual) {
   ExpectOngoing(Measure::kErrors, Kind::kUp, 51, 2);
 }
 
+TEST_P(AnomaliesTest, TheUsualBandHoldsTheStepsBeforeAChangeAndNotThoseOfIt) {
+  Add(45, 0);
+  Add(20, 10);
+  Add(10, 10, 0.003, 240);
+  const std::vector<LevelChange> changes = Judge().changes;
+  const auto slower = std::ranges::find(changes, Measure::kDuration, &LevelChange::measure);
+  ASSERT_NE(slower, changes.end());
+  const UsualBand band = UsualBandOf(steps_, 15, *slower);
+  EXPECT_LT(band.low, slower->usual);
+  EXPECT_GT(band.high, slower->usual);
+  EXPECT_GT(LevelOfStep(steps_.back(), Measure::kDuration, 15), 2 * band.high);
+  EXPECT_EQ(LevelOfStep(steps_.front(), Measure::kDuration, 15), std::nullopt);
+  EXPECT_GT(UsualBandOf(steps_, 15, {.first = slower->first, .usual = 10}).low, 7);
+}
+
 TEST_P(AnomaliesTest, EventsThatWereAbsentAreNew) {
   Add(65, 0);
   Add(10, 0.5, 0);
