@@ -9,11 +9,22 @@
 #include "query/functions/warnings.h"
 
 namespace carillon {
+namespace {
+
+// The first range must have the events that were stored just before the alert was created. Without
+// them, an alert on silence would fire, and others would miss them for a whole interval.
+std::uint64_t WaitForFirstRound(const Alert& alert) {
+  constexpr std::uint64_t kLongestWait = 30;
+  return alert.delay_seconds == 0 ? 0 : std::min(alert.delay_seconds + 1, kLongestWait);
+}
+
+}  // namespace
 
 AlertSink::AlertSink(BucketStore* store, Alert alert, AlertServices services)
     : store_(store),
       alert_(std::move(alert)),
       services_(std::move(services)),
+      first_round_at_(store->NowSeconds() + WaitForFirstRound(alert_)),
       records_(store, kAlertStateBucket) {}
 
 FollowerSpec AlertSink::SpecOf(const Alert& alert) {
@@ -84,6 +95,11 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   constexpr Duration kWhileOthersRun = std::chrono::milliseconds(200);
   const Status read = is_current_ ? OkStatus() : ReadState();
   const std::uint64_t now = store_->NowSeconds();
+  if (state_.evaluated_at == 0 && now < first_round_at_ &&
+      first_round_at_ <= now + WaitForFirstRound(alert_)) {
+    is_current_ = false;  // another node may begin the alert meanwhile
+    return UntilSecond(first_round_at_, store_->clock());
+  }
   const std::uint64_t due_at = NextRoundAt(alert_, state_);
   // A state from a clock that was far ahead does not stop the alert.
   if (now < due_at && due_at <= now + 2 * alert_.every_seconds) {

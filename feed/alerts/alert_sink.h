@@ -58,6 +58,7 @@ class AlertSink final : public Sink {
   BucketStore* const store_;
   const Alert alert_;
   const AlertServices services_;
+  const std::uint64_t first_round_at_;  // if no round is stored
   VersionedDocument records_;
 
   AlertState state_;

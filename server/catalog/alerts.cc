@@ -7,7 +7,9 @@
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/alert_sink.h"
 #include "feed/alerts/evaluation.h"
+#include "query/compute.h"
 #include "query/functions/warnings.h"
+#include "query/parser/sql.h"
 
 namespace carillon {
 namespace {
@@ -22,11 +24,17 @@ StatusOr<DefinitionSummary> SummarizeAlert(std::string_view line) {
                            .more_buckets = alert.buckets};
 }
 
+// With a delay, a query such as `time > now()` would take the newest events for future ones.
+bool ReadsOnlyFuture(const std::string& text, std::uint64_t now) {
+  const std::int64_t now_us = std::chrono::microseconds(std::chrono::seconds(now)).count();
+  const auto query = sql::ParseSql(text, {.now_us = now_us});
+  return query.ok() && sql::SourceOf(**query).times.first >= now_us;
+}
+
 template <typename Request>
-StatusOr<Alert> AlertOfRequest(const Request& request) {
+StatusOr<Alert> AlertOfRequest(const Request& request, std::uint64_t now) {
   constexpr std::uint64_t kDelay = 6;  // events that are 5 s late, and the time to commit them
-  constexpr std::uint64_t kResolveAfter = 300;
-  constexpr std::uint64_t kRoundsToResolve = 3;
+  constexpr std::uint64_t kResolveAnomalyAfter = 300;
   Alert alert{.name = request.name(),
               .sql = request.sql(),
               .for_seconds = request.for_seconds(),
@@ -42,14 +50,16 @@ StatusOr<Alert> AlertOfRequest(const Request& request) {
                                     .by = source.by(),
                                     .errors = source.errors(),
                                     .duration = source.duration()};
+    alert.resolve_after_seconds = kResolveAnomalyAfter;
+  } else if (request.has_delay_seconds()) {  // the search for anomalies has its own delay
+    alert.delay_seconds = request.delay_seconds();
+  } else if (!ReadsOnlyFuture(alert.sql, now)) {
+    alert.delay_seconds = kDelay;
   }
-  // The search for anomalies has its own delay.
-  if (!alert.anomalies)
-    alert.delay_seconds = request.has_delay_seconds() ? request.delay_seconds() : kDelay;
-  alert.resolve_after_seconds =
-      request.has_resolve_after_seconds() ? request.resolve_after_seconds()
-      : alert.anomalies                   ? kResolveAfter
-                        : std::min(kResolveAfter, kRoundsToResolve * alert.every_seconds);
+  // A query has no default: its receiver may count on a message for each return of a row.
+  if (request.has_resolve_after_seconds()) {
+    alert.resolve_after_seconds = request.resolve_after_seconds();
+  }
   ASSIGN_OR_RETURN(alert.format, ParseAlertFormat(request.format(), alert.url));
   if (!alert.more_urls.empty() && alert.format != AlertFormat::kAlertmanager) {
     return InvalidArgument("only an alert for Alertmanager can have several URLs");
@@ -233,7 +243,7 @@ const DefinitionKind kAlertKind = {.type = kAlertType,
 
 Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& request,
                    v1::CreateAlertResponse* response) {
-  ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request));
+  ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request, call.store()->NowSeconds()));
   for (const std::string& url : alert.Urls()) {
     RETURN_IF_ERROR(RequireUrlRight(call));
     RETURN_IF_ERROR(call.allowed_hosts.Check(url));
@@ -302,7 +312,7 @@ Status TestAlert(const CatalogCall& call, const v1::TestAlertRequest& request,
                      FindDefinition(call, kAlertKind, all, request.name()));
     ASSIGN_OR_RETURN(alert, DecodeAlert(one->line));
   } else {
-    ASSIGN_OR_RETURN(alert, AlertOfRequest(request));
+    ASSIGN_OR_RETURN(alert, AlertOfRequest(request, call.store()->NowSeconds()));
   }
   ASSIGN_OR_RETURN(AlertEvaluation evaluation, TryAlert(call, /*is_new=*/false, &alert));
   response->set_trouble(std::exchange(evaluation.trouble, {}));

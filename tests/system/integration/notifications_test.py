@@ -22,9 +22,11 @@ class Webhook:
 
     def __init__(self, location=None):
         bodies = self.bodies = []
+        logins = self.logins = []
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self):  # noqa: N802 (named by http.server)
+                logins.append(self.headers["Authorization"])
                 bodies.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
                 self.send_response(307 if location else 200)
                 if location:
@@ -146,11 +148,37 @@ class AlertTest(backups.BackupTest):
             return len(sent) == 24
 
         self.wait_until(send_due_events, "all events are sent")
-        self.wait_until(lambda: status_of(node, "each")["state"] == "ok" and chat.bodies,
-                        "all rows have ended")
+        self.wait_until(lambda: status_of(node, "each")["evaluated_at"] > first + 16,
+                        "the last range is evaluated")
         seen = [one for body in chat.bodies for change in body["changes"]
                 if change["state"] == "firing" for one in change["labels"]["ids"].split()]
         self.assertCountEqual(seen, sent)
+
+    def test_each_alertmanager_gets_its_own_secret_and_hears_of_a_removal(self):
+        receivers = [self.webhook() for _ in range(3)]
+        entries = []
+        for receiver, secret in zip(receivers, ("Bearer s3cret", "ann:s3cret")):
+            path = os.path.join(self.root, f"secret{len(entries)}")
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(secret + "\n")
+            entries.append(receiver.url.removesuffix("/in") + "=" + path)
+        node = self.start(
+            config=support.SMALL_SEGMENTS + f"receiver_credentials = {json.dumps(entries)}\n")
+        node.output("alert", "create", "beat", "SELECT 1 AS up", "--every", "1h", "--delay", "0",
+                    "--as", "alertmanager", "--to", receivers[0].url,
+                    "--also-to", receivers[1].url, "--also-to", receivers[2].url)
+        self.wait_until(lambda: all(one.bodies for one in receivers), "all are notified")
+        self.assertEqual([one.logins[0] for one in receivers],
+                         ["Bearer s3cret", "Basic YW5uOnMzY3JldA==", None])
+        node.output("alert", "mute", "beat", "--for", "2h")
+        shown = node.output("alert", "show", "beat")
+        self.assertIn(b"muted      until", shown)
+        self.assertNotIn(b"s3cret", shown)
+
+        node.output("alert", "remove", "beat")
+        for receiver in receivers:
+            [first], [last] = receiver.bodies[0], receiver.bodies[-1]
+            self.assertLess(last["endsAt"], first["endsAt"])
 
     def test_other_hosts_must_be_allowed_and_redirects_are_not_followed(self):
         target = self.webhook()
@@ -228,6 +256,16 @@ class AlertTest(backups.BackupTest):
         self.assertEqual([one["judged"] for one in report["series"]],
                          [["count", "errors", "duration"]] * 3)
         self.assertEqual(report["warnings"], [])
+        self.assertEqual((first["usual_low"], first["usual_high"]), (0, 0))
+        self.assertNotIn("levels", report["series"][0])
+        report = self.http(node, 200, "POST", "/v1/anomalies", {**screen, "levels": True})
+        [errors] = [one["levels"]["errors"] for one in report["series"] if one["series"] == "BR"]
+        self.assertEqual(len(errors), (report["to"] - report["from"]) // 10)
+        self.assertEqual((max(errors[:29]), min(errors[32:])), (0, 0.4))
+
+        past = {"sql": "SELECT count(*) FROM events WHERE time > '-1m'", "as_of": now - 600}
+        self.assertEqual(self.http(node, 200, "POST", "/v1/query", past)["rows"], [[60]])
+        self.http(node, 400, "POST", "/v1/query", {**past, "as_of": 0})
 
         narrow = {**screen, "where": "country = $1", "parameters": ["DE"], "duration": "none"}
         report = self.http(node, 200, "POST", "/v1/anomalies", narrow)

@@ -264,7 +264,7 @@ void AddAlert(CommandParser* parser, Session* session) {
   create.Values("--also-to", &created->more_urls, "URL of a further Alertmanager");
   create.Value("--delay", &created->delay, "wait so long for late events; default: 6s");
   create.Value("--resolve-after", &created->resolve_after,
-               "a row ends when it has been gone for so long; default: 3 intervals, up to 5m");
+               "a row ends when it has been gone for so long; default: 0, for anomalies 5m");
   create.Flag("--replace", &created->replace, "change the alert if it exists");
   OnCreate(&create, [=] { return RunAlertCreate(session, *created); });
 

@@ -36,6 +36,7 @@ class CatalogAlertsTest : public testing::Test {
     for (const char* bucket : {"shop", "other", "web"}) {
       if (sql.find(bucket) != std::string::npos) RETURN_IF_ERROR(caller.may_read(bucket, ""));
     }
+    as_of_ = caller.as_of;
     RETURN_IF_ERROR(query_failure_);
     QueryRows rows;
     rows.result.names = {"k"};
@@ -128,6 +129,7 @@ class CatalogAlertsTest : public testing::Test {
   MemoryHost host_;
   const RunQuery run_ = std::bind_front(&CatalogAlertsTest::Query, this);
   std::set<std::string> rows_;
+  std::optional<std::uint64_t> as_of_;  // of the last query
   std::uint64_t processes_ = 0;
   Status query_failure_;
   Status post_failure_;
@@ -273,6 +275,34 @@ TEST_F(CatalogAlertsTest, RowsAreResolvedWhenTheQueryChangesOrTheAlertIsRemoved)
   Rounds(NewNode().get());
   ASSERT_TRUE(As("root", RemoveAlert).ok());
   EXPECT_THAT(received_, ElementsAre("x firing", "x resolved", "y firing", "y resolved"));
+}
+
+TEST_F(CatalogAlertsTest, ByDefaultEachReturnOfARowIsAMessage) {
+  ASSERT_EQ(Create("root", "shop", kUrl), StatusCode::kOk);
+  const auto node = NewNode();
+  for (const std::set<std::string>& rows : {std::set<std::string>{"x"}, {}, {"x"}}) {
+    rows_ = rows;
+    Rounds(node.get());
+  }
+  EXPECT_THAT(received_, ElementsAre("x firing", "x resolved", "x firing"));
+}
+
+TEST_F(CatalogAlertsTest, TheFirstRangeHasTheSecondInWhichTheAlertWasCreated) {
+  ASSERT_EQ(Create("root", "shop"), StatusCode::kOk);
+  const std::uint64_t created_at = host_.now;
+  const auto node = NewNode();
+  for (; Shown().state() == "unknown"; ++host_.now) ASSERT_TRUE(node->Follow({}).ok());
+  EXPECT_EQ(as_of_, created_at + 1);
+}
+
+TEST_F(CatalogAlertsTest, AQueryForFutureEventsHasNoDelayByDefault) {
+  for (const auto& [bound, delay] :
+       {std::pair("now()", 0U), {"now() + interval '5 s'", 0U}, {"'-1s'", 6U}}) {
+    ASSERT_EQ(Create("root", fmt::format("SELECT type FROM shop WHERE time >= {}", bound)),
+              StatusCode::kOk);
+    EXPECT_EQ(As("root", GetAlert)->alert().delay_seconds(), delay) << bound;
+    ASSERT_TRUE(As("root", RemoveAlert).ok());
+  }
 }
 
 TEST_F(CatalogAlertsTest, ARemovalWarnsIfTheReceiverIsDown) {
