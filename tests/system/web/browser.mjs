@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 
 /** `tests/system/web/install` puts them there. */
 export const require = createRequire(new URL('../../../build/web-tools/', import.meta.url));
@@ -11,11 +12,28 @@ export const require = createRequire(new URL('../../../build/web-tools/', import
 /** Without these flags it asks hosts of its makers. */
 const quiet = ['quic', 'background-networking', 'component-update', 'sync'].map((one) => `--disable-${one}`);
 
-export const launch = (...words) =>
-  require('playwright-core').chromium.launch({
+/** Answers the page's requests for the dashboard from server/web, so that a change needs no build. */
+async function serveSources(page) {
+  const isSource = ({ pathname }) => /(\/|\.js|\.css)$/.test(pathname) && !pathname.includes('/v1/');
+  await page.route(isSource, (route) => {
+    const name = new URL(route.request().url()).pathname.replace(/\/$/, '/index.html');
+    return route.fulfill({ path: fileURLToPath(new URL(`../../../server/web${name}`, import.meta.url)) });
+  });
+  return page;
+}
+
+/** With CARILLON_WEB_SOURCES=1, pages come from the sources, and not from the node. */
+export async function launch(...words) {
+  const browser = await require('playwright-core').chromium.launch({
     executablePath: process.env.CHROMIUM,
     args: [...quiet, '--no-first-run', ...words],
   });
+  if (process.env.CARILLON_WEB_SOURCES) {
+    const newPage = browser.newPage.bind(browser);
+    browser.newPage = async (options) => serveSources(await newPage(options));
+  }
+  return browser;
+}
 
 /** A busy machine is slow; what does not come by then does not come. */
 export const patienceMs = 60000;
