@@ -1,5 +1,6 @@
 // Makes an alert of what a page shows.
 
+import { noticeFields } from './alert-actions.js';
 import { alertLink, countAlert, hasParameter, queryAlert, rememberedHours } from './alert-sql.js';
 import { alertPath, instanceText } from './alerts.js';
 import { parametersOf } from './answer-view.js';
@@ -87,12 +88,7 @@ function openAlertDialog(offer) {
   );
   minutes.value = '5';
   const query = h('textarea', { rows: 5, spellcheck: 'false' });
-  const lasts = choice([
-    ['0', 'at once'],
-    ['120', 'after 2 minutes'],
-    ['600', 'after 10 minutes'],
-  ]);
-  const url = textInput('', { type: 'url', placeholder: 'http://alertmanager:9093/api/v2/alerts' });
+  const notice = noticeFields({ for_seconds: 0, resolve_after_seconds: 300, url: '' });
   const meaning = h('span', {});
   const rows = [
     labelled('Threshold', threshold, meaning),
@@ -118,8 +114,7 @@ function openAlertDialog(offer) {
   }
   const definition = () => ({
     ...(condition.value === 'unusual' ? { anomalies: offer.anomalies } : { sql: query.value }),
-    for_seconds: Number(lasts.value),
-    url: url.value.trim(),
+    ...notice.read(),
     link: alertLink(location.origin + location.pathname, name.value.trim(), offer.link),
   });
   async function test() {
@@ -155,12 +150,7 @@ function openAlertDialog(offer) {
     labelled('Name', name),
     labelled('Fire when', condition),
     ...rows,
-    labelled('Fire', lasts),
-    labelled(
-      'Send to',
-      url,
-      'Alertmanager or a webhook; this needs an admin. Without it, the alert shows only here.',
-    ),
+    ...notice.rows,
     tried,
   );
 }

@@ -13,7 +13,7 @@ const lagSeconds = 10;
 export const rememberedHours = 6;
 /** The node takes no longer link. */
 const maxLinkBytes = 4096;
-const stringsAndComments = /'(?:[^']|'')*'|"(?:[^"]|"")*"|--[^\n]*|\/\*.*?\*\//.source;
+export const stringsAndComments = /'(?:[^']|'')*'|"(?:[^"]|"")*"|--[^\n]*|\/\*.*?\*\//.source;
 const quotedName = (/** @type {string} */ one) => written(name(one));
 
 /**
@@ -131,7 +131,7 @@ function fieldOfLabel(sql, label) {
  * filter can express. `segment` has only the labels, or without any the filter's fixed values, to find what else
  * happens to the same country or host.
  * @param {any} alert @param {Record<string, string>} labels of one instance
- * @returns {{bucket: string, filter: string, segment: string}}
+ * @returns {{bucket: string, filter: string, segment: string, by: string}} `by`: the field that splits anomalies
  */
 export function leadOf(alert, labels) {
   const chart = chartOfLink(alert.link);
@@ -140,7 +140,7 @@ export function leadOf(alert, labels) {
   const by = (isChart && params.get('by')) || '';
   /** @type {[string, string | undefined][]} */
   const pairs = alert.anomalies
-    ? [[by || fieldOfLabel(`SELECT ${alert.anomalies.by} AS series FROM`, 'series'), labels.series]]
+    ? [[by || fieldOfLabel(`SELECT ${alert.anomalies.by ?? ''} AS series FROM`, 'series'), labels.series]]
     : Object.entries(labels).map(([label, value]) => [
         by && [by, by.replace(/\W/g, '_')].includes(label) ? by : fieldOfLabel(alert.sql, label),
         value,
@@ -170,5 +170,6 @@ export function leadOf(alert, labels) {
     bucket: alert.anomalies?.bucket ?? alert.buckets[0] ?? 'events',
     filter: narrowed(own, known),
     segment: segmentOf(known) || segmentOf(fixed),
+    by: alert.anomalies ? pairs[0][0] : '',
   };
 }

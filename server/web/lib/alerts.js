@@ -4,7 +4,7 @@ import { call } from './api.js';
 import { h } from './dom.js';
 import { isLargeInteger } from './json.js';
 import { told } from './news.js';
-import { digits, lasting } from './numbers.js';
+import { lasting, withUnit } from './numbers.js';
 import { head, number, table } from './table.js';
 import { now, when } from './time.js';
 import { address } from './view.js';
@@ -21,6 +21,11 @@ export const alertAddress = ({ name }) => address('alerts', null, { name });
 /** @param {any} alert @returns {string} */
 export const stateOf = (alert) => alert.status?.state ?? 'unknown';
 
+/** @param {any} alert */
+export const isMuted = (alert) => alert.muted_until > now();
+/** When a row entered its state. @param {Instance} instance */
+export const changedAt = (instance) => instance.resolved_at || instance.fired_at || instance.active_at;
+
 /** The most urgent first. @param {AbortSignal} signal @returns {Promise<any[]>} */
 export async function listAlerts(signal) {
   const { alerts } = await call('v1/alerts?status=1', { signal });
@@ -30,7 +35,7 @@ export async function listAlerts(signal) {
 }
 
 /** An alert that cannot be checked raises one more instance. @param {Instance['labels']} labels */
-const isOwnFailure = (labels) => 'alertname' in labels;
+export const isOwnFailure = (labels) => 'alertname' in labels;
 
 /** Those that fire or are about to, the oldest first. @param {any} alert @returns {Instance[]} */
 export const activeOf = (alert) =>
@@ -48,14 +53,14 @@ export function changeOf({ labels, values }) {
   return { series, measure, kind, start, end: null, usual, level };
 }
 
-/** "country BR, share 0.17" @param {Pick<Instance, 'labels' | 'values'>} instance */
+/** "country BR, share 17%" @param {Pick<Instance, 'labels' | 'values'>} instance */
 export function instanceText(instance) {
   if (isOwnFailure(instance.labels)) return `cannot be checked: ${instance.values.error}`;
   const change = changeOf(instance);
   if (change) return told(change, 1).join('').replace(/\.$/, '');
   const values = Object.entries(instance.values).map(([name, value]) => [
     name,
-    value && Number.isFinite(Number(value)) && !isLargeInteger(value) ? digits(Number(value), 4) : value,
+    value && Number.isFinite(Number(value)) && !isLargeInteger(value) ? withUnit(name, Number(value)) : value,
   ]);
   return [...Object.entries(instance.labels), ...values].map((pair) => pair.join(' ')).join(', ');
 }
@@ -82,8 +87,8 @@ export const alertsTable = (alerts) =>
         'tr',
         {},
         h('th', { scope: 'row' }, h('a', { href: alertAddress(alert) }, alert.name)),
-        h('td', { class: `state-${stateOf(alert)}` }, stateOf(alert)),
-        number(active.length ? when(active[0].active_at) : '–'),
+        h('td', { class: `state-${stateOf(alert)}` }, stateOf(alert), isMuted(alert) && ', muted'),
+        number(active.length ? when(changedAt(active[0])) : '–'),
         number(checked ? `${lasting(Math.round(Math.max(0, now() - checked)))} ago` : 'not yet'),
         h(
           'td',

@@ -5,6 +5,7 @@ import { h } from './dom.js';
 import { plotView } from './plot.js';
 import { seriesOf } from './series.js';
 import { stepFor } from './time.js';
+import { bucketOf, view } from './view.js';
 import { warningList } from './warnings.js';
 
 /** $1, $2, and $3. The first step is whole. @param {import('./view.js').Range} range */
@@ -17,7 +18,7 @@ export function parametersOf({ from, to, span }) {
 /** @param {string} label of the table @param {boolean} [brief] lines need no table */
 export function answerView(label, brief = false) {
   const warnings = warningList();
-  const plot = plotView();
+  const plot = plotView(bucketOf(view().params));
   plot.element.hidden = true;
   const table = h('div', { class: 'wide answer', tabindex: 0, role: 'region', 'aria-label': label });
 

@@ -3,7 +3,7 @@
 import { ask, every, messageOf, post } from './api.js';
 import { countsOf, rowName } from './counts.js';
 import { whereOf } from './filter-sql.js';
-import { withoutLateRows } from './news.js';
+import { startBeforeChanges, withoutLateRows } from './news.js';
 import { among, join, sql, written } from './sql.js';
 import { stepFor } from './time.js';
 
@@ -14,14 +14,24 @@ import { stepFor } from './time.js';
  * @property {number} whole how many steps are complete; later ones may still grow
  * @property {boolean} live @property {boolean} partial @property {string[]} warnings
  * @property {boolean} final no step can grow
+ * @property {boolean} [isExtended] it begins before the chosen range, as a change does
  * @property {Row[]} rows
  */
-/** @typedef {{bucket: string, where: import('./sql.js').Sql[], by: string, bars?: number}} Source `by`: a field; '' makes one row; `bars`: at most so many */
+/**
+ * @typedef {object} Source
+ * @property {string} bucket @property {import('./sql.js').Sql[]} where
+ * @property {string | import('./sql.js').Sql} by a field or an expression; '' makes one row
+ * @property {{errors?: string, duration?: string}} [measures] SQL in place of the node's defaults
+ * @property {number} [bars] at most so many
+ */
 /** @typedef {import('./news.js').Verdict} Verdict */
 
 /** Judging reads events, while counting mostly does not. It pauses this long, and so many times as long as it took. */
 const leastPauseMs = 5000;
 const pauseFactor = 5;
+/** A chart that begins earlier to show a change does so for at least this time, and at most so much earlier. */
+const reachMs = 300000;
+const longestReach = 6 * 3600;
 
 /** @param {import('./view.js').Range} range @param {Source} source */
 function stepsOf(range, { bars = 240 }) {
@@ -30,8 +40,9 @@ function stepsOf(range, { bars = 240 }) {
 }
 
 /** The source as `/v1/anomalies` and an alert take it. @param {Source} source */
-export const judgedEvents = ({ bucket, where, by }) => ({
+export const judgedEvents = ({ bucket, where, by, measures }) => ({
   bucket,
+  ...measures,
   ...(where.length ? { where: written(join(where, ' AND ')) } : {}),
   ...(by ? { by: written(rowName(by)) } : {}),
 });
@@ -55,6 +66,7 @@ export function counterOf(source) {
       step,
       whole,
       live: range.live,
+      isExtended: range.isExtended,
       final,
       partial,
       warnings,
@@ -67,7 +79,8 @@ export function counterOf(source) {
  * Of the fields that the node takes as a duration, only `duration` does not name milliseconds.
  * @param {Source} source @param {import('./view.js').Range} range @param {AbortSignal} signal
  */
-async function durationUnitOf({ bucket, where }, { from, to }, signal) {
+async function durationUnitOf({ bucket, where, measures }, { from, to }, signal) {
+  if (measures?.duration) return /(^|[_.])ms$/.test(measures.duration) ? 'ms' : '';
   const events = {
     bucket,
     from: Math.floor(from),
@@ -78,14 +91,35 @@ async function durationUnitOf({ bucket, where }, { from, to }, signal) {
   return rows.length || partial ? '' : 'ms';
 }
 
+/** A range that can begin earlier than the chosen one. @param {() => import('./view.js').Range} chosen */
+function reachingRange(chosen) {
+  let reach = { from: Infinity, until: 0 };
+  function range() {
+    const { from, to, ...rest } = chosen();
+    const start = Math.max(from - longestReach, reach.from);
+    return start < from && Date.now() < reach.until
+      ? { ...rest, from: start, to, span: to - start, isExtended: true }
+      : { ...rest, from, to };
+  }
+  /** Returns whether the range has grown by much. @param {Verdict} verdict */
+  function follow(verdict) {
+    const [before, from] = [range(), startBeforeChanges(verdict, chosen())];
+    if (from < chosen().from) reach = { from: Math.min(from, before.from), until: Date.now() + reachMs };
+    return before.from - range().from > before.span / 20;
+  }
+  return { range, follow };
+}
+
 /**
  * Counts and judges until it is ended. `draw` gets null for the verdict until the first one comes.
- * @param {Source & {range: () => import('./view.js').Range, seconds: number}} of `seconds`: between two counts
+ * @param {Source & {range: () => import('./view.js').Range, seconds: number, reachesBack: boolean}} of
+ *   `seconds`: between two counts; `reachesBack`: the chart begins earlier than the range if a change does
  * @param {(chart: Chart, verdict: Verdict | null, signal: AbortSignal) => Promise<void> | void} draw
  * @param {(error: Error | null) => void} failed
  * @returns {() => void} ends it
  */
-export function watchChart({ range, seconds, ...source }, draw, failed) {
+export function watchChart({ range: chosen, seconds, reachesBack, ...source }, draw, failed) {
+  const { range, follow } = reachingRange(chosen);
   const count = counterOf(source);
   /** @type {Chart | null} */
   let chart = null;
@@ -96,6 +130,19 @@ export function watchChart({ range, seconds, ...source }, draw, failed) {
   let unit;
   /** Counts that failed are not drawn again as if they were fresh. */
   let counting = true;
+
+  /** @param {AbortSignal} signal */
+  async function judge(signal) {
+    const request = { ...judgedEvents(source), ...stepsOf(range(), source), levels: true };
+    /** @type {Verdict} */
+    const next = await post('v1/anomalies', request, signal);
+    for (const change of next.changes) {
+      if (typeof source.by === 'string') change.by = source.by;
+      if (change.measure === 'duration')
+        change.unit = unit ??= await durationUnitOf(source, range(), signal).catch(() => undefined);
+    }
+    return next;
+  }
 
   const endCounting = every(
     seconds,
@@ -114,14 +161,9 @@ export function watchChart({ range, seconds, ...source }, draw, failed) {
       if (Date.now() < judgeAt) return;
       const [began, isLast] = [Date.now(), chart?.final];
       try {
-        /** @type {Verdict} */
-        const next = await post(
-          'v1/anomalies',
-          { ...judgedEvents(source), ...stepsOf(range(), source) },
-          signal,
-        );
-        for (const change of next.changes.filter(({ measure }) => measure === 'duration'))
-          change.unit = unit ??= await durationUnitOf(source, range(), signal).catch(() => undefined);
+        let next = await judge(signal);
+        if (reachesBack && follow(next))
+          [next, chart] = await Promise.all([judge(signal), count(range(), signal)]);
         verdict = next;
       } catch (error) {
         verdict = { trouble: messageOf(error), changes: [], series: [], partial: false, series_left_out: 0 };

@@ -18,14 +18,16 @@ export const others = '(others)';
 /** The name of the events that lack the field. */
 export const none = '(none)';
 
-/** The name of the row in which an event is counted. @param {string} by a field */
-export const rowName = (by) => sql`left(${text(by)}, ${longestName})`;
+/** The name of the row in which an event is counted. @param {string | import('./sql.js').Sql} by a field, or an expression */
+export const rowName = (by) =>
+  sql`left(${typeof by === 'string' ? text(by) : sql`${by}::text`}, ${longestName})`;
 
-/** @param {{bucket: string, by: string, where: import('./sql.js').Sql[]}} of `by`: '' makes one row */
+/** @param {import('./chart.js').Source} of */
 export function countsOf({ bucket, by, where }) {
   /** @type {Counts} */
   let kept = { names: new Map(), openFrom: 0, partial: false, warnings: [] };
   let step = 0;
+  let first = 0;
   let allAt = 0;
   /** The commonest values, when there are too many. @type {import('./sql.js').Sql | null} */
   let common = null;
@@ -33,7 +35,7 @@ export function countsOf({ bucket, by, where }) {
 
   /** @param {Steps} steps @param {AbortSignal} signal @returns {Promise<Counts>} */
   async function read(steps, signal) {
-    const all = step !== steps.step || Date.now() - allAt > againMs;
+    const all = step !== steps.step || steps.from < first || Date.now() - allAt > againMs;
     const from = all ? steps.from : Math.max(steps.from, Math.floor(kept.openFrom / step) * step);
     const range = { bucket, from, to: steps.to, where };
     const count = () =>
@@ -55,6 +57,7 @@ export function countsOf({ bucket, by, where }) {
     for (const counts of names.values())
       for (const start of counts.keys()) if (start < steps.from) counts.delete(start);
     if (all) [step, allAt] = [steps.step, Date.now()];
+    first = steps.from;
     // Counts that lack some events are not kept.
     if (answer.partial) allAt = 0;
     kept = {
@@ -78,5 +81,14 @@ export function countsOf({ bucket, by, where }) {
       ', ',
     )}) THEN ${value} END`;
   }
-  return { read };
+  /** @type {Promise<unknown>} */
+  let reading = Promise.resolve();
+  return {
+    /** Each read continues from what the one before has kept. @type {typeof read} */
+    read(steps, signal) {
+      const next = reading.then(() => read(steps, signal));
+      reading = next.catch(() => {}); // its caller reports it
+      return next;
+    },
+  };
 }

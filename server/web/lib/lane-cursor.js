@@ -1,16 +1,18 @@
 // The cursor over the rows of a chart. A pointer or the keys move it in time, and select a range.
 
 import { h } from './dom.js';
-import { rate } from './numbers.js';
 import { second } from './time.js';
 
 /** @typedef {import('./lanes.js').Lanes} Lanes */
+
+/** A screen reader hears of the first lanes, among which are those that changed. */
+const mostRead = 4;
 
 /** Steps by key. @type {Record<string, number>} */
 const moves = { ArrowLeft: -1, ArrowRight: 1, PageUp: -10, PageDown: 10, Home: -1e9, End: 1e9 };
 
 /** @param {Lanes | null} model */
-export const stepsIn = (model) => model?.lanes[0]?.counts.length ?? 0;
+export const stepsIn = (model) => model?.lanes[0]?.values.length ?? 0;
 
 /**
  * @param {Record<'zoom' | 'select', (from: number, to: number) => void>} act
@@ -122,11 +124,11 @@ function overlay() {
     const [first, last] = [Math.min(cursor, anchor ?? cursor), Math.max(cursor, anchor ?? cursor) + 1];
     band.style.left = `${(100 * first) / all}%`;
     band.style.width = `${(100 * (last - first)) / all}%`;
-    const loudest = [...lanes].sort((a, b) => b.counts[cursor] - a.counts[cursor]).slice(0, 3);
-    over.setAttribute(
-      'aria-valuetext',
-      `${second(from + cursor * step)}: ${loudest.map((lane) => `${lane.name} ${rate(lane.counts[cursor] / step)}`).join(', ')}`,
-    );
+    const read = lanes.slice(0, mostRead).map(({ name, measure, values, textOf }) => {
+      const level = values[cursor];
+      return `${name} ${measure === 'count' ? 'rate' : measure} ${level === null ? 'unknown' : textOf(level)}`;
+    });
+    over.setAttribute('aria-valuetext', `${second(from + cursor * step)}: ${read.join(', ')}`);
     over.setAttribute('aria-valuenow', String(from + cursor * step));
   }
 

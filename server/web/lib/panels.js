@@ -16,57 +16,68 @@ import { warningList } from './warnings.js';
 /** @typedef {{element: HTMLElement, close: () => void}} PanelView */
 
 const latestEvents = 10;
-const bars = 90;
+const bars = 120;
 
 /** A longer range costs more and changes less. @param {URLSearchParams} params */
 export const refreshSecondsOf = (params) =>
   Math.min(300, Math.max(5, Math.round(rangeOf(params).span / 360)));
 
-/** @param {string} page @param {string} title @param {URLSearchParams} params */
-function frameOf(page, title, params) {
+/** @param {string} kind @param {import('./dom.js').Child} title */
+export function panelFrame(kind, title) {
   const says = h('p', { class: 'says' }, 'Reading…');
-  const element = h(
-    'section',
-    { class: `panel of-${page}` },
-    h('h2', {}, h('a', { href: address(page, params) }, title)),
-    says,
-  );
+  const element = h('section', { class: `panel of-${kind}` }, h('h2', {}, title), says);
   /** @param {Error | null} error */
   const failed = (error) => {
     element.classList.toggle('stale', Boolean(error));
     says.classList.toggle('wrong', Boolean(error));
     if (error) patch(says, messageOf(error));
   };
+  return { element, says, failed };
+}
+
+/** @param {string} page @param {string} title @param {URLSearchParams} params */
+function frameOf(page, title, params) {
+  const { element, says, failed } = panelFrame(page, h('a', { href: address(page, params) }, title));
   const wrong = errorOf(params.get('q') ?? '');
   if (wrong) failed(new Error(`The filter is not understood. ${wrong.message}`));
   return { element, says, failed, isValid: !wrong };
 }
 
-/** @param {string} title @param {URLSearchParams} params of Now @returns {PanelView} */
-export function chartPanel(title, params) {
+/**
+ * @param {string} title @param {URLSearchParams} params of Now
+ * @param {{source?: import('./chart.js').Source, moments?: () => import('./moments.js').Moment[], leastRows?: number}} [ofAlert]
+ *   `source`: the events, of which `params` only come near; `leastRows`: with fewer the panel is hidden
+ * @returns {PanelView}
+ */
+export function chartPanel(title, params, { source, moments, leastRows = 0 } = {}) {
   const { element, says, failed, isValid } = frameOf('now', title, params);
   if (!isValid) return { element, close: () => {} };
-  const [filter, by] = [params.get('q') ?? '', splitOf(params)];
+  const filter = params.get('q') ?? '';
+  const by = source ? (params.get('by') ?? '') : splitOf(params);
   const open = (/** @type {import('./view.js').Changes} */ changes) =>
     (location.hash = address('now', params, changes));
   const chart = chartView(
-    { filter, by, hrefOf: (q) => address('now', params, { q, by: null }) },
+    { bucket: bucketOf(params), filter, by, hrefOf: (q) => address('now', params, { q, by: null }) },
     { zoom: (from, to) => open({ from, to }), select: (from, to) => open({ select: `${from}-${to}` }) },
   );
   chart.lanes.hidden = true;
+  element.hidden = leastRows > 0;
   element.append(chart.more, chart.lanes);
   const close = watchChart(
     {
       bucket: bucketOf(params),
       where: whereOf(filter),
       by,
+      ...source,
       bars,
       range: () => rangeOf(params),
       seconds: refreshSecondsOf(params),
+      reachesBack: !params.has('from'),
     },
     (counted, verdict) => {
+      element.hidden = counted.rows.length < leastRows;
       patch(says, chart.sentence(counted, verdict));
-      chart.show(counted, verdict);
+      chart.show(counted, verdict, { moments: moments?.() });
     },
     failed,
   );

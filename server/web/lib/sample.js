@@ -3,6 +3,7 @@
 /** @typedef {{name: string, count: number, distinct: number, number: boolean, top: string[], values: Map<string, number>}} Field */
 
 const mostValues = 4;
+const mostRisen = 12;
 const mostElements = 20;
 /** Longer values are nothing to count: each is its own. */
 const longest = 200;
@@ -69,7 +70,8 @@ export function unique(field) {
 export const apart = (a, b) => 2 * Math.abs(Math.asin(Math.sqrt(a)) - Math.asin(Math.sqrt(b)));
 
 /**
- * The fields of two samples, each with the values whose shares differ most. A value that vanished is among them.
+ * The fields of two samples, each with the values whose shares differ most, and with all that may have risen.
+ * A value that vanished is among them.
  * @param {any[]} events @param {any[]} others @returns {Field[]} those that differ most come first
  */
 export function contrasted(events, others) {
@@ -77,6 +79,7 @@ export function contrasted(events, others) {
     size: some.length || 1,
     fields: new Map(fieldsOf(some).map((one) => [one.name, one.values])),
   }));
+  const error = Math.sqrt(1 / sides[0].size + 1 / sides[1].size);
   return fieldsOf([...events, ...others])
     .map((field) => {
       const [a, b] = sides.map(
@@ -86,12 +89,26 @@ export function contrasted(events, others) {
       );
       const values = [...field.values.keys()].filter((value) => value.length <= longest);
       const ranked = values
-        .map((value) => ({ value, far: apart(a(value), b(value)) }))
+        .map((value) => ({ value, far: apart(a(value), b(value)), rose: a(value) > b(value) }))
         .sort((x, y) => y.far - x.far);
-      const top = ranked.slice(0, mostValues).map(({ value }) => value);
+      const risen = ranked.filter(({ rose, far }) => rose && far > error).slice(0, mostRisen);
+      const top = [...new Set([...ranked.slice(0, mostValues), ...risen])].map(({ value }) => value);
       // The node compares the percentiles of measures.
       return { field: { ...field, top }, far: measured(field) ? 1 : (ranked[0]?.far ?? 0) };
     })
     .sort((x, y) => y.far - x.far)
     .map(({ field }) => field);
+}
+
+/** @typedef {{value: string, share: number, before: number}} Share */
+
+/**
+ * The values whose shares differ by more than `least`: all that rose by their gain, and then all that fell by their loss.
+ * @param {Share[]} shares @param {number} least in the unit of `apart`
+ */
+export function differing(shares, least) {
+  const gain = (/** @type {Share} */ { share, before }) => share - before;
+  return shares
+    .filter(({ share, before }) => apart(share, before) > least)
+    .sort((a, b) => Math.sign(gain(b)) - Math.sign(gain(a)) || Math.abs(gain(b)) - Math.abs(gain(a)));
 }

@@ -11,12 +11,15 @@ import { address, bucketOf, view } from './view.js';
 /** No name in the catalog has a space. */
 const [alone, newBoard] = [' alone', ' new'];
 
-/** The buckets that a query names. Only their readers see it once it is saved. @param {string} sql */
-async function bucketsIn(sql) {
+/** The buckets that a panel reads. Only their readers see it once it is saved. @param {Omit<Panel, 'buckets'>} panel */
+export async function bucketsOfPanel(panel) {
+  const params = new URLSearchParams(panel.params);
+  const sql = panel.kind === 'query' ? (params.get('sql') ?? '') : '';
   const words = new Set(sql.match(/[\w.-]+/g)?.flatMap((word) => [word, word.toLowerCase()]));
-  return (await readBuckets()).buckets
+  const named = (sql ? (await readBuckets()).buckets : [])
     .map(({ name }) => name)
     .filter((name) => words.has(name) && isSource(sql, name));
+  return named.length ? named : [bucketOf(params)];
 }
 
 /** @param {string} sql @param {string} name */
@@ -47,8 +50,8 @@ export function openSaveDialog(panel, isSaved = false) {
 
   async function submit() {
     const params = new URLSearchParams(panel.params);
-    const named = panel.buckets ?? (panel.kind === 'query' ? await bucketsIn(params.get('sql') ?? '') : []);
-    const whole = { ...panel, title: title.value.trim(), buckets: named.length ? named : [bucketOf(params)] };
+    const buckets = panel.buckets?.length ? panel.buckets : await bucketsOfPanel(panel);
+    const whole = { ...panel, title: title.value.trim(), buckets };
     if (place.value === alone) {
       await savePanel(whole);
       location.hash = address('boards', null);

@@ -11,6 +11,7 @@ import { among, anyElement, field as fieldIn, sql, text } from './sql.js';
 const maxSeconds = 3600;
 const sampled = 400;
 const maxValues = 8;
+const maxTypes = 30;
 const longestValue = 200;
 /** The elements of arrays come from so many of the commonest arrays, each with at most so many characters. */
 const maxArrays = 50;
@@ -43,6 +44,15 @@ export function vocabularyOf(bucket, range) {
         known = null;
         return [];
       })),
+
+    /** The types of events, the rarest first. None if the node does not answer. @returns {Promise<string[]>} */
+    rareTypes: () =>
+      ask(
+        sql`SELECT type ${among({ bucket, ...range() })} GROUP BY 1 ORDER BY count(*) LIMIT ${maxTypes}`,
+      ).then(
+        ({ rows }) => rows.flat(),
+        () => [],
+      ),
 
     /** The commonest values that contain `part`. @param {string} field @param {string} part @param {AbortSignal} signal @returns {Promise<string[]>} */
     async values(field, part, signal) {

@@ -1,25 +1,30 @@
 // Which alerts fire, and for one of them the way to its cause: its events, and what else changed at that time.
 
+import { alertActions } from '../lib/alert-actions.js';
 import { chartOfLink, leadOf } from '../lib/alert-sql.js';
+import { valuePanel } from '../lib/alert-value.js';
 import {
   activeOf,
   alertAddress,
   alertPath,
   alertsTable,
+  changedAt,
   changeOf,
   instanceText,
+  isMuted,
+  isOwnFailure,
   listAlerts,
   stateOf,
   troubleOf,
   warningsOf,
 } from '../lib/alerts.js';
-import { call, every, messageOf, reach } from '../lib/api.js';
-import { confirmRemoval } from '../lib/dialog.js';
+import { call, every, messageOf } from '../lib/api.js';
 import { h, patch } from '../lib/dom.js';
 import { lasting, of } from '../lib/numbers.js';
-import { chartPanel } from '../lib/panels.js';
+import { chartPanel, panelFrame } from '../lib/panels.js';
+import { expression } from '../lib/sql.js';
 import { head, instead, table } from '../lib/table.js';
-import { now, when } from '../lib/time.js';
+import { minute, now, when } from '../lib/time.js';
 import { address } from '../lib/view.js';
 import { warningList } from '../lib/warnings.js';
 
@@ -29,14 +34,8 @@ const refreshSeconds = 3;
 const mostInstances = 20;
 /** How much time on each side of an earlier change its link shows. */
 const aroundSeconds = 900;
-/** The ranges of the charts, of which the first is taken that shows some time before the alert. */
-const spans = /** @type {const} */ ([
-  ['-15m', 900],
-  ['-1h', 3600],
-  ['-6h', 21600],
-  ['-1d', 86400],
-  ['-7d', 604800],
-]);
+/** The ranges of the charts in minutes, of which the first is taken that shows some time before the alert. */
+const spans = [30, 60, 120, 180, 360, 720, 1440, 2880, 10080];
 
 /** @typedef {import('../lib/alerts.js').Instance} Instance */
 
@@ -86,16 +85,19 @@ function summaryOf(alerts) {
   const named = (/** @type {any} */ one) => h('mark', {}, h('a', { href: alertAddress(one) }, one.name));
   if (firing.length)
     return [
+      'The alert ',
       named(firing[0]),
-      ' fires.',
-      firing.length > 1 &&
-        h('small', {}, ` So ${firing.length > 2 ? 'do' : 'does'} ${of(firing.length - 1, 'other')}.`),
+      firing.length > 1 ? ` and ${of(firing.length - 1, 'other')} are firing.` : ' is firing.',
     ];
   const blind = alerts.find((one) => stateOf(one) === 'failing' || stateOf(one) === 'unknown');
   if (blind)
-    return [named(blind), stateOf(blind) === 'failing' ? ' cannot be checked.' : ' has no known state.'];
+    return [
+      'The alert ',
+      named(blind),
+      stateOf(blind) === 'failing' ? ' cannot be checked.' : ' has no known state.',
+    ];
   const warned = alerts.find((one) => warningsOf(one).length > 0);
-  return warned ? ['No alert fires, but ', named(warned), ' has a warning.'] : 'No alert fires.';
+  return warned ? ['No alert is firing, but ', named(warned), ' has a warning.'] : 'No alert is firing.';
 }
 
 /** @param {Instance} instance */
@@ -110,15 +112,18 @@ function alertView(main, headline, params, name) {
   let ends = [];
   /** @type {string | null} */
   let chartsFor = null;
+  /** As it was last read. @type {any} */
+  let alert = null;
   /** @type {{name: string, bucket: string}[] | null} */
   let views = null;
   const close = () => ends.forEach((end) => end());
 
   /** @param {AbortSignal} signal */
   async function read(signal) {
-    const alert = await call(`${alertPath(name)}?status=1`, { signal });
-    // A view has no events: the charts show those of its bucket.
     views ??= (await call('v1/views', { signal }).catch(() => ({ views: [] }))).views;
+    alert = await call(`${alertPath(name)}?status=1`, { signal });
+    // A view has no events: the charts show those of its bucket.
+    alert.readsView = views?.some((view) => alert.buckets.includes(view.name));
     alert.buckets = alert.buckets.map(
       (/** @type {string} */ one) => views?.find((view) => view.name === one)?.bucket ?? one,
     );
@@ -130,16 +135,21 @@ function alertView(main, headline, params, name) {
       top,
       h('p', {}, alert.summary),
       h('p', { class: 'wrong' }, troubleOf(alert)),
-
-      lookLink(alert.link),
+      h(
+        'p',
+        { class: 'actions' },
+        linksOf(alert, chosen),
+        h('span', { class: 'actions' }, alertActions(alert)),
+      ),
     );
-    // When the alert ends, its charts stay.
-    if (chartsFor === null || (chosen && keyOf(chosen) !== chartsFor)) {
+    // When the alert ends, its charts stay, unless somebody has changed its query.
+    const shows = `${alert.id} ${chosen ? keyOf(chosen) : ''}`;
+    if (!chartsFor?.startsWith(shows)) {
       close();
-      const panels = causePanels(alert, chosen);
+      const panels = [ownPanel(() => alert, chosen), ...causePanels(() => alert, chosen)];
       charts.replaceChildren(...panels.map(({ element }) => element));
       ends = panels.map((panel) => panel.close);
-      chartsFor = chosen ? keyOf(chosen) : '';
+      chartsFor = shows;
     }
     patch(
       bottom,
@@ -153,15 +163,40 @@ function alertView(main, headline, params, name) {
 
 /** @param {any} alert @param {Instance | undefined} instance */
 function stateSentence(alert, instance) {
+  const muted = isMuted(alert) && h('small', {}, ` It is muted until ${when(alert.muted_until, minute)}.`);
   if (!instance) {
     const rest =
-      { ok: 'does not fire', failing: 'cannot be checked' }[stateOf(alert)] ?? 'has no known state';
-    return `${alert.name} ${rest}.`;
+      { ok: 'is not firing', failing: 'cannot be checked' }[stateOf(alert)] ?? 'has no known state';
+    return [`The alert ${alert.name} ${rest}.`, muted];
   }
-  const state = instance.state === 'firing' ? 'fires' : 'is pending';
-  const since = changeOf(instance) ? '' : ` since ${when(instance.active_at)}`;
+  // The sentence of a change has its own time.
+  const state = changeOf(instance)
+    ? `is ${instance.state}`
+    : `has been ${instance.state} since ${when(changedAt(instance))}`;
   const text = instanceText(instance);
-  return [h('mark', {}, alert.name), ` ${state}${since}${text && ': '}`, h('bdi', {}, text), '.'];
+  const others = activeOf(alert).length - 1;
+  const more = others > 0 && h('small', {}, ` It has ${of(others, 'more row')}.`);
+  return [
+    'The alert ',
+    h('mark', {}, alert.name),
+    ` ${state}${text && ': '}`,
+    h('bdi', {}, text),
+    '.',
+    more,
+    muted,
+  ];
+}
+
+/** @param {any} alert @param {Instance | undefined} instance */
+function linksOf(alert, instance) {
+  // Several rows are compared together, so that what they share shows.
+  const { bucket, filter } = leadOf(alert, instance && activeOf(alert).length === 1 ? instance.labels : {});
+  const href = address('now', paramsOf(bucket, minutesOf(alert), filter));
+  return [
+    instance && filter && h('a', { href }, 'What differs'),
+    !alert.anomalies && h('a', { href: address('query', null, { sql: alert.sql }) }, 'Open in Query'),
+    lookLink(alert.link),
+  ].filter(Boolean);
 }
 
 /** Whoever creates an alert chooses its link. @param {string} link */
@@ -172,16 +207,83 @@ function lookLink(link) {
   return /^https?:\/\//.test(link) ? h('a', { href: link, rel: 'noreferrer' }, link) : null;
 }
 
-/** @param {any} alert @param {Instance | undefined} instance */
-function causePanels(alert, instance) {
-  const { bucket, filter, segment } = leadOf(alert, instance?.labels ?? {});
-  const age = instance ? now() - (changeOf(instance)?.start ?? instance.active_at) : 0;
-  const [from] = spans.find(([, seconds]) => seconds > 1.5 * age + 120) ?? spans[spans.length - 1];
-  const panel = (/** @type {string} */ text, /** @type {string} */ q) =>
-    chartPanel(text, new URLSearchParams({ ...(bucket === 'events' ? {} : { bucket }), from, q }));
-  const own = filter === segment ? [] : [panel(`Events with ${filter}`, filter)];
-  if (!instance) return own;
-  return [...own, panel(segment ? `What changed for ${segment}` : 'What changed in all events', segment)];
+/** The rows that are firing, and those that have been within the last day. @param {any} alert @returns {Instance[]} */
+const firedOf = (alert) =>
+  [
+    ...activeOf(alert),
+    .../** @type {Instance[]} */ (alert.status?.changes ?? []).filter(
+      (one) => one.resolved_at > now() - 86400,
+    ),
+  ].filter((one) => one.fired_at && !isOwnFailure(one.labels));
+
+/** The range of the charts. @param {any} alert */
+function minutesOf(alert) {
+  const rows = activeOf(alert).length ? activeOf(alert) : firedOf(alert).slice(-1);
+  const age = now() - Math.min(now(), ...rows.map((one) => changeOf(one)?.start ?? one.active_at));
+  return spans.find((minutes) => minutes * 60 > 1.5 * age + 120) ?? spans[spans.length - 1];
+}
+
+/** The times in which some row was firing. @param {any} alert */
+function firingTimes(alert) {
+  /** @type {{time: number, until: number, text: string}[]} */
+  const times = [];
+  for (const { fired_at: time, resolved_at: end } of firedOf(alert).sort((a, b) => a.fired_at - b.fired_at)) {
+    const [last, until] = [times.at(-1), end || now()];
+    if (last && time <= last.until) last.until = Math.max(last.until, until);
+    else times.push({ time, until, text: `fired ${minute(time)}` });
+  }
+  return times;
+}
+
+/** @param {string} bucket @param {number} minutes @param {string} q @param {string} [by] */
+const paramsOf = (bucket, minutes, q, by) =>
+  new URLSearchParams({
+    ...(bucket === 'events' ? {} : { bucket }),
+    from: `-${minutes}m`,
+    q,
+    ...(by && { by }),
+  });
+
+/** What the alert itself watches. @param {() => any} latest the alert @param {Instance | undefined} instance */
+function ownPanel(latest, instance) {
+  const alert = latest();
+  const moments = () => firingTimes(latest());
+  if (alert.anomalies) {
+    const { bucket, where, by, errors, duration } = alert.anomalies;
+    const lead = leadOf(alert, {});
+    const source = {
+      bucket,
+      where: where ? [expression(where)] : [],
+      by: by && expression(by),
+      measures: { errors, duration },
+    };
+    return chartPanel('The events of the alert', paramsOf(bucket, minutesOf(alert), lead.filter, lead.by), {
+      source,
+      moments,
+    });
+  }
+  if (alert.readsView) {
+    const { element, says } = panelFrame('value', 'The value of the alert');
+    patch(says, 'It is not drawn, because a view cannot be read as of an earlier time.');
+    return { element, close: () => {} };
+  }
+  return valuePanel(alert, () => ({
+    span: minutesOf(latest()) * 60,
+    labels: [...(instance ? [instance] : []), ...activeOf(latest()), ...firedOf(latest())].map(
+      ({ labels }) => labels,
+    ),
+    moments: moments(),
+  }));
+}
+
+/** All events with the labels of a row. @param {() => any} latest the alert @param {Instance | undefined} instance */
+function causePanels(latest, instance) {
+  if (!instance) return [];
+  const { bucket, segment } = leadOf(latest(), instance.labels);
+  const title = segment ? `What changed for ${segment}` : 'What changed in all events';
+  // A single row would only repeat the chart of an alert on anomalies.
+  const options = { moments: () => firingTimes(latest()), leastRows: latest().anomalies ? 2 : 0 };
+  return [chartPanel(title, paramsOf(bucket, minutesOf(latest()), segment), options)];
 }
 
 /** @param {any} alert @param {Instance[]} active @param {Instance} chosen */
@@ -200,7 +302,7 @@ const instancesOf = (alert, active, chosen) =>
           h('a', { href, 'aria-current': one === chosen && 'true' }, instanceText(one) || 'the row'),
         ),
         h('td', { class: `state-${one.state}` }, one.state),
-        h('td', {}, when(one.active_at)),
+        h('td', {}, when(changedAt(one))),
       );
     }),
     active.length > mostInstances
@@ -211,10 +313,6 @@ const instancesOf = (alert, active, chosen) =>
 /** @param {any} alert */
 function definitionOf(alert) {
   const { anomalies } = alert;
-  const remove = async () => {
-    await reach(alertPath(alert.name), { method: 'DELETE' });
-    location.hash = address('alerts', null);
-  };
   const watched = anomalies && [
     `Anomalies in ${anomalies.bucket}`,
     anomalies.where && `where ${anomalies.where}`,
@@ -229,17 +327,8 @@ function definitionOf(alert) {
       'p',
       {},
       `It is checked every ${lasting(alert.every_seconds)}, fires ${alert.for_seconds ? `after ${lasting(alert.for_seconds)}` : 'at once'}, `,
-      alert.url ? `and is sent to ${alert.url}.` : 'and is sent nowhere.',
-    ),
-    h(
-      'p',
-      { class: 'actions' },
-      !anomalies && h('a', { href: address('query', null, { sql: alert.sql }) }, 'Open in Query'),
-      h(
-        'button',
-        { class: 'small', onclick: () => confirmRemoval(`the alert ${alert.name}`, remove) },
-        'Remove',
-      ),
+      `resolves ${alert.resolve_after_seconds ? `after ${lasting(alert.resolve_after_seconds)}` : 'at once'}, `,
+      `and is sent ${alert.url ? `to ${[alert.url, ...alert.more_urls].join(', ')}` : 'nowhere'}.`,
     ),
   );
 }
@@ -250,7 +339,7 @@ function historyOf(alert) {
   if (changes.length === 0) return instead('History', 'No change of its state is known.');
   /** @param {Instance} change */
   const rowOf = (change) => {
-    const time = change.resolved_at || change.fired_at || change.active_at;
+    const time = changedAt(change);
     const { bucket, filter, segment } = leadOf(alert, change.labels);
     const href = address('now', null, {
       bucket,

@@ -4,6 +4,7 @@ import { every, messageOf } from '../lib/api.js';
 import { confirmRemoval } from '../lib/dialog.js';
 import { h, patch } from '../lib/dom.js';
 import { lasting, of } from '../lib/numbers.js';
+import { openPanelDialog } from '../lib/panel-dialog.js';
 import { panelViews, refreshSecondsOf } from '../lib/panels.js';
 import { openSaveDialog } from '../lib/save-dialog.js';
 import { addressOf, listSaved, panelsOf, readSaved, removeSaved, setPanels } from '../lib/saved.js';
@@ -22,7 +23,8 @@ const rereadSeconds = 15;
 export function open(main, params) {
   const headline = h('h1', { class: 'headline' }, 'Reading…');
   const body = h('div', {});
-  main.replaceChildren(headline, body);
+  const tools = h('div', { class: 'actions' });
+  main.replaceChildren(h('div', { class: 'lead' }, headline, tools), body);
   const name = params.get('name');
   /** @type {import('../lib/panels.js').PanelView[]} */
   let panels = [];
@@ -42,7 +44,9 @@ export function open(main, params) {
     version = board.version;
     closePanels();
     panels = panelsOf(board).map((panel, at) => panelOf(board, panel, at, params));
+    patch(tools, board.editable && board.kind === 'board' && addButton(board));
     body.className = 'panels';
+    body.style.setProperty('--panels', String(panels.length || 1));
     body.replaceChildren(
       ...panels.map(({ element }) => element),
       panels.length ? '' : h('p', { class: 'none' }, advice),
@@ -57,6 +61,13 @@ export function open(main, params) {
 
 const advice = 'Choose Save on Now, Search, or Query to keep what it shows, or to put it on a board.';
 
+/** @param {Saved} board */
+function addButton(board) {
+  const add = (/** @type {Panel} */ panel) => setPanels(board, [...panelsOf(board), panel]).then(refresh);
+  const onclick = () => openPanelDialog('New panel', { kind: 'chart', title: '', params: '' }, add);
+  return h('button', { onclick }, 'Add a panel');
+}
+
 /** @param {Saved} board @param {Panel} panel @param {number} at @param {URLSearchParams} params of the board */
 function panelOf(board, panel, at, params) {
   const own = new URLSearchParams(panel.params);
@@ -67,10 +78,14 @@ function panelOf(board, panel, at, params) {
 
   const others = panelsOf(board).toSpliced(at, 1);
   const wrong = h('span', { class: 'wrong', role: 'status' });
-  const moveUp = () =>
-    setPanels(board, others.toSpliced(at - 1, 0, panel)).then(refresh, (error) =>
-      patch(wrong, messageOf(error)),
-    );
+  /** @param {number} place @param {Panel} changed */
+  const put = (place, changed) => setPanels(board, others.toSpliced(place, 0, changed)).then(refresh);
+  const move = (/** @type {number} */ place) =>
+    put(place, panel).catch((error) => patch(wrong, messageOf(error)));
+  const edit = () => openPanelDialog('Edit the panel', panel, (changed) => put(at, changed));
+  /** @param {string} text @param {() => void} onclick */
+  const button = (text, onclick) =>
+    h('button', { class: 'quiet small', 'aria-label': `${text}: ${panel.title}`, onclick }, text);
   const remove = () =>
     confirmRemoval(`the panel ${panel.title}`, () => setPanels(board, others).then(refresh));
   view.element.firstElementChild?.after(
@@ -78,13 +93,10 @@ function panelOf(board, panel, at, params) {
       'div',
       { class: 'actions' },
       wrong,
-      at > 0 &&
-        h(
-          'button',
-          { class: 'quiet small', 'aria-label': `Move up: ${panel.title}`, onclick: moveUp },
-          'Move up',
-        ),
-      h('button', { class: 'quiet small', 'aria-label': `Remove ${panel.title}`, onclick: remove }, 'Remove'),
+      button('Edit', edit),
+      at > 0 && button('Move up', () => move(at - 1)),
+      at < others.length && button('Move down', () => move(at + 1)),
+      button('Remove', remove),
     ),
   );
   return view;

@@ -2,14 +2,17 @@
 
 import { alertButton } from '../lib/alert-dialog.js';
 import { messageOf } from '../lib/api.js';
+import { rateLane } from '../lib/chart-lanes.js';
 import { counterOf } from '../lib/chart.js';
 import { h, patch } from '../lib/dom.js';
+import { fieldsView } from '../lib/fields.js';
 import { filterBar, refuseFilter } from '../lib/filter-bar.js';
 import { notUnderstood } from '../lib/filter-form.js';
 import { whereOf } from '../lib/filter-sql.js';
 import { having } from '../lib/filter.js';
 import { lanesView } from '../lib/lanes.js';
 import { markerOf } from '../lib/marks.js';
+import { messagesView } from '../lib/messages.js';
 import { of } from '../lib/numbers.js';
 import { resultsView } from '../lib/results.js';
 import { fieldsOf } from '../lib/sample.js';
@@ -38,34 +41,24 @@ export function open(main, params) {
   const bucket = bucketOf(params);
   const range = rangeOf(params);
   const around = aroundOf(params);
-  const oldestFirst = params.get('order') === 'oldest';
-  const results = resultsView(
-    { range: { bucket, from: range.from, to: range.to, where: whereOf(filter) }, oldestFirst, around },
-    {
-      filter: (field, value) => link('search', { q: having(filter, field, value) }),
-      marks: markerOf(filter),
-      columns: columnsOf(params),
-      dated: range.span > 43200,
-    },
-    end.signal,
-  );
+  const events = { bucket, from: range.from, to: range.to, where: whereOf(filter) };
+  const list = params.has('group')
+    ? groupedList(events, filter, end.signal)
+    : eventList(events, params, end.signal);
+  const fieldsPlace = h('section', { class: 'fields', 'aria-label': 'Fields' });
+  const body = around ? list.element : h('div', { class: 'beside' }, fieldsPlace, list.element);
   const headline = h('h1', { class: 'headline' }, 'Reading…');
   const warnings = warningList();
   const zoom = (/** @type {number} */ from, /** @type {number} */ to) => go('search', { from, to });
-  const lanes = lanesView({ zoom, select: zoom });
+  const lanes = lanesView(bucket, { zoom, select: zoom });
   lanes.element.classList.add('plain');
   bar.tools.append(
-    columnsChooser(params, results),
-    h(
-      'button',
-      { onclick: () => go('search', { order: oldestFirst ? null : 'oldest' }) },
-      oldestFirst ? 'Newest first' : 'Oldest first',
-    ),
+    ...list.tools,
     range.live ? h('button', { onclick: refresh }, 'Refresh') : '',
     saveButton('search'),
     alertButton(),
   );
-  main.replaceChildren(headline, bar.element, warnings.element, around ? '' : lanes.element, results.element);
+  main.replaceChildren(headline, bar.element, warnings.element, around ? '' : lanes.element, body);
 
   async function count() {
     if (around) return patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
@@ -75,27 +68,69 @@ export function open(main, params) {
       ...whereOf(filter),
     ];
     const chart = await counterOf({ bucket, where, by: '' })(range, end.signal);
-    const events = chart.rows[0]?.sum ?? 0;
+    const found = chart.rows[0]?.sum ?? 0;
     patch(
       headline,
-      filter ? `${of(events, 'event matches', 'events match')}.` : `${of(events, 'event')}.`,
+      filter ? `${of(found, 'event matches', 'events match')}.` : `${of(found, 'event')}.`,
       chart.partial ? h('small', {}, ' Some events cannot be read now, so there may be more.') : '',
     );
     warnings.show(bar.otherWarnings(chart.warnings));
-    lanes.element.hidden = events === 0;
+    lanes.element.hidden = found === 0;
     const href = link('now', { q: filter });
-    lanes.show({ ...chart, what: '', lanes: chart.rows.map((row) => ({ ...row, href })) });
+    lanes.show({ ...chart, what: '', lanes: chart.rows.map((row) => rateLane(row, chart, href)) });
   }
   count().then(
-    () => bar.check([], end.signal),
+    () => {
+      bar.check([], end.signal);
+      if (around) return;
+      fieldsView(fieldsPlace, { only: onlyOf(filter) })
+        .read({ these: events, others: null }, filter, () => true, end.signal)
+        .catch((error) => patch(fieldsPlace, h('p', { class: 'wrong' }, messageOf(error))));
+    },
     (error) => {
       lanes.element.hidden = true;
-      results.element.hidden = bar.isRefused(error);
-      patch(headline, results.element.hidden ? notUnderstood : messageOf(error));
+      body.hidden = bar.isRefused(error);
+      patch(headline, body.hidden ? notUnderstood : messageOf(error));
     },
   );
   return () => end.abort();
 }
+
+/** The address of the search with one more value. @param {string} filter */
+const onlyOf = (filter) => (/** @type {string} */ field, /** @type {string} */ value) =>
+  link('search', { q: having(filter, field, value) });
+
+/** @param {import('../lib/sql.js').Events} range @param {URLSearchParams} params @param {AbortSignal} signal */
+function eventList(range, params, signal) {
+  const filter = params.get('q') ?? '';
+  const oldestFirst = params.get('order') === 'oldest';
+  const results = resultsView(
+    { range, oldestFirst, around: aroundOf(params) },
+    {
+      filter: onlyOf(filter),
+      marks: markerOf(filter),
+      columns: columnsOf(params),
+      dated: range.to - range.from > 43200,
+    },
+    signal,
+  );
+  const tools = [
+    columnsChooser(params, results),
+    h(
+      'button',
+      { onclick: () => go('search', { order: oldestFirst ? null : 'oldest' }) },
+      oldestFirst ? 'Newest first' : 'Oldest first',
+    ),
+    h('button', { onclick: () => go('search', { group: 'message', around: null }) }, 'Group messages'),
+  ];
+  return { element: results.element, tools };
+}
+
+/** @param {import('../lib/sql.js').Events} range @param {string} filter @param {AbortSignal} signal */
+const groupedList = (range, filter, signal) => ({
+  element: messagesView(range, filter, (q) => link('search', { q, group: null }), signal),
+  tools: [h('button', { onclick: () => go('search', { group: null }) }, 'Single events')],
+});
 
 /** @param {URLSearchParams} params @param {ReturnType<typeof resultsView>} results */
 function columnsChooser(params, results) {

@@ -124,7 +124,7 @@ test('an alert on an unknown field has a warning in the list and on its page', a
   await fetch(`${home}v1/alerts/errors`, { method: 'PUT', body: JSON.stringify({ sql, every_seconds: 10 }) });
   await open('alerts');
   await reads('#alerts tbody', /ok[^]*did you mean status/);
-  await reads('.headline', /^No alert fires, but errors has a warning/);
+  await reads('.headline', /^No alert is firing, but errors has a warning/);
   await page.click('.headline a');
   await reads('.warnings', /has the field stauts/);
 });

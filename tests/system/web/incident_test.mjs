@@ -72,8 +72,9 @@ test('a firing alert leads to its cause', async () => {
   });
   await open('#/now');
   await page.click('.firing a');
-  await reads('.headline', /^orders-down fires since .*: country BR, orders \d+\.$/);
-  await reads('.cause .panel:first-child', /type:order country:BR[^]*down to \d+% of its usual since/);
+  await reads('.headline', /^The alert orders-down has been firing since .*: country BR, orders \d+\.$/);
+  await reads('.of-value .names', /^last\s+BR\s+\d+[^]*fires below\s+50$/);
+  await reads('.cause .panel:last-child', /order is down to \d+% of its usual rate since/);
   const told = await reads('.cause .panel:last-child', /http has \d+% errors since/);
   const [, since] = /http has \d+% errors since (?:\w+ \d+ \w+ )?([\d:]+)/.exec(told);
   const near = Array.from({ length: 121 }, (_, at) => clock(release - 60 + at));
@@ -82,8 +83,8 @@ test('a firing alert leads to its cause', async () => {
   await page.click('.cause .panel:last-child mark a:text-is("http")');
   await reads('.fields h2', /What differs\s*errors since/);
   const differs = (await page.locator('.fields .differs').allInnerTexts()).join('\n');
-  assert.match(differs, /version\s+2\.4\.0\s+(100|9\d)%\s+<?\d%/);
-  assert.match(differs, /http\.route\s+\/checkout/);
+  assert.match(differs, /version\s+errors\s+before\s+2\.4\.0\s+(100|9\d)%\s+<?\d%/);
+  assert.match(differs, /http\.route\s+errors\s+before\s+\/checkout/);
   await page.locator('.latest .event summary', { hasText: 'http.status 500' }).nth(10).click();
   await follow('Its trace');
   await reads('.headline', /^2 events match/);
@@ -164,7 +165,7 @@ test('rows split by any field, and times can be typed', async () => {
   await open(`#/now?${during}&q=type:order`);
   await page.getByLabel('Rows by').fill('country');
   await page.keyboard.press('Enter');
-  await reads('.headline', /BR is down to \d+% of its usual since/);
+  await reads('.headline', /BR is down to \d+% of its usual rate since/);
   await reads('#say', /BR is down/);
   await page.click('.pages a:text-is("Search")');
   await reads('.headline', /events match/);
@@ -238,6 +239,22 @@ test('a chart, a search, and a query go on a board, which has a link and refresh
   assert.equal(await page.locator('img').count(), 0);
 });
 
+test('a panel is added, edited, and moved on its board', async () => {
+  await press('Add a panel');
+  await page.getByLabel('Title', { exact: true }).fill('Hosts');
+  await page.getByLabel('Filter').fill('type:http (');
+  await page.keyboard.press('Enter');
+  await reads('dialog .wrong[role=alert]', /parenthesis|term/i);
+  await page.getByLabel('Filter').fill('type:http');
+  await page.keyboard.press('Enter');
+  await press('Edit: Hosts');
+  await page.getByLabel('Rows by').fill('host');
+  await page.keyboard.press('Enter');
+  await reads('.panel:nth-child(4) .rows', /web3/);
+  await press('Move down: type:note');
+  await reads('.panel:nth-child(3) h2', /^Hosts$/);
+});
+
 test('deleted events leave a board', async () => {
   await ring.carillon('delete', '--from', '-1h', '--to', 'now', '--type', 'note', '--yes');
   await reads('.of-search', /No events match/);
@@ -259,8 +276,9 @@ test('a chart and a query become alerts', async () => {
   await press('Test');
   await reads('dialog [role=status]', /It would fire now: .*type http, events \d+/);
   await press('Create');
-  await reads('.headline', /^busy fires since/);
+  await reads('.headline', /^The alert busy has been firing since/);
   assert.ok((await api('GET', 'alerts/busy')).link.startsWith(`${home}#/alerts?name=busy&`));
+  await reads('.of-value .names', /http\s+[\d,]+[^]*fires above\s+1$/);
   await press('Remove');
   await page.locator('dialog .main').click();
   await reads('#alerts tbody', /^(?![^]*busy)[^]*type-order/);

@@ -57,12 +57,12 @@ const clock = (time) => new Date(time * 1000).toTimeString().slice(0, 8);
 
 test('Now says in a sentence what is not as usual, and since when', async () => {
   await open('#/now');
-  const text = await reads('.headline', /checkout is [\d.]+ times its usual since/);
+  const text = await reads('.headline', /checkout is [\d.]+ times its usual rate since/);
   assert.ok(text.includes(clock(trouble)), `${text} should name ${clock(trouble)}`);
 
   await page.click('.headline a');
   await reads('.headline', /declined is [\d.]+ times its usual/);
-  await reads('.fields .differs', /reason\s+bank: no answer in 800 ms/);
+  await reads('.fields .differs', /reason\s+after\s+before\s+bank: no answer in 800 ms/);
   await reads('.latest .event', /checkout/);
 });
 
@@ -195,7 +195,7 @@ test('a clock that is off changes nothing', async () => {
   });
   await late.goto(home);
   await late
-    .locator('.headline', { hasText: /checkout is [\d.]+ times its usual since/ })
+    .locator('.headline', { hasText: /checkout is [\d.]+ times its usual rate since/ })
     .waitFor({ timeout: patienceMs });
   await late.close();
 });

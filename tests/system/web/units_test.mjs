@@ -15,17 +15,27 @@ import { instanceText } from '../../../server/web/lib/alerts.js';
 import { asCsv } from '../../../server/web/lib/answer-table.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
+import { lanesOf } from '../../../server/web/lib/chart-lanes.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { jsonText, parseJson } from '../../../server/web/lib/json.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
-import { amountOf, calm, newsOf, recentRate, told, withoutLateRows } from '../../../server/web/lib/news.js';
+import {
+  amountOf,
+  calm,
+  newsOf,
+  recentRate,
+  startBeforeChanges,
+  told,
+  withoutLateRows,
+} from '../../../server/web/lib/news.js';
 import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
-import { contrasted, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
+import { contrasted, differing, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
 import { count, digits } from '../../../server/web/lib/numbers.js';
 import { among, name, question, sql } from '../../../server/web/lib/sql.js';
 import { panelsOf } from '../../../server/web/lib/saved.js';
+import { thresholdOf } from '../../../server/web/lib/threshold.js';
 import { timeOf } from '../../../server/web/lib/time-text.js';
 import { dayStart, full, now, precise, setClock, setUtc, zoneName } from '../../../server/web/lib/time.js';
 import { rangeOf } from '../../../server/web/lib/view.js';
@@ -96,17 +106,19 @@ test('a change is told in words, of the row that has it', () => {
   setUtc(true);
   const start = dayStart(now());
   const words = (...what) => told(change(...what, start), 60).join('');
-  assert.equal(words('web', 'count', 'up', 2, 7.2), 'web is 3.6 times its usual since 00:00.');
-  assert.equal(words(null, 'count', 'down', 9, 1), 'The rate is down to 11% of its usual since 00:00.');
+  assert.equal(words('web', 'count', 'up', 2, 7.2), 'web is 3.6 times its usual rate since 00:00.');
+  assert.equal(words(null, 'count', 'down', 9, 1), 'Traffic is down to 11% of its usual rate since 00:00.');
   assert.equal(words(null, 'count', 'silent', 9, 0), 'No events since 00:00.');
   assert.equal(words('api', 'errors', 'up', 0.003, 0.17), 'api has 17% errors since 00:00, usually 0.30%.');
-  assert.equal(
-    words('api', 'duration', 'up', 40, 164),
-    'api is 4.1 times slower since 00:00 (duration 164, usually 40).',
-  );
+  assert.equal(words('api', 'duration', 'up', 40, 164), 'api is 4.1 times as slow since 00:00.');
   assert.match(
-    told({ ...change('api', 'duration', 'up', 40, 164), unit: 'ms' }, 1)[1],
-    /\(164 ms, usually 40 ms\)/,
+    told({ ...change('api', 'duration', 'up', 40.04, 345.1), unit: 'ms' }, 1)[1],
+    /: 345 ms instead of 40 ms\.$/,
+  );
+  assert.equal(told({ ...change('(none)', 'errors', 'up', 0, 0.1), by: 'os' }, 1)[0], 'Traffic without os');
+  assert.equal(
+    instanceText({ labels: {}, values: { share: '0.037900874635568516', p95_ms: '345.1', n: '12345' } }),
+    'share 3.79%, p95_ms 345 ms, n 12,345',
   );
 
   const series = [judged(null), judged('a'), judged('b')];
@@ -193,6 +205,7 @@ test('the link of an alert is the whole address of its page, and keeps its chart
     bucket: 'shop',
     filter: 'type:order country:DE',
     segment: 'country:DE',
+    by: '',
   });
 });
 
@@ -227,9 +240,10 @@ test('a firing alert leads to a filter that loses none of its events', () => {
     'shop',
     'type:order http.route:/a country:BR',
     'http.route:/a country:BR',
+    '',
   ]);
   const labels = { series: 'BR', measure: 'count', kind: 'down' };
-  const wanted = ['shop', 'type:order country:BR', 'country:BR'];
+  const wanted = ['shop', 'type:order country:BR', 'country:BR', 'country'];
   assert.deepEqual(
     lead({ anomalies: { bucket: 'shop', where: "type = 'order'", by: 'country' } }, labels),
     wanted,
@@ -300,6 +314,70 @@ test('a value that vanished is among those that differ', () => {
     }));
   const [first] = contrasted(sample([...'ABCDEFGHI']), sample([...'ABCDEFGHIZ']));
   assert.deepEqual([first.name, first.top[0]], ['country', 'Z']);
+});
+
+test('every value that rose comes before any that fell', () => {
+  const sample = (hosts) => Array.from({ length: 480 }, (_, at) => ({ host: hosts[at % hosts.length] }));
+  const [{ top }] = contrasted(sample([...'ABCDEF']), sample([...'ABCDEFGHIJKL']));
+  assert.deepEqual(
+    [...'ABCDEF'].filter((host) => !top.includes(host)),
+    [],
+  );
+  const shares = Object.entries({ fell: 0.02, second: 0.4, same: 0.18, first: 0.53, gone: 0 });
+  assert.deepEqual(
+    differing(
+      shares.map(([value, share]) => ({ value, share, before: 0.17 })),
+      0.15,
+    ).map(({ value }) => value),
+    ['first', 'second', 'gone', 'fell'],
+  );
+});
+
+test('a changed measure has a lane of its own, and only it is marked', () => {
+  const rows = ['a', 'b'].map((name) => ({ name, counts: [5, 5, 10, 10], sum: 30 }));
+  const chart = { from: 100, to: 120, step: 5, whole: 4, rows };
+  const series = [judged(null), judged('a'), { ...judged('b'), levels: { duration: [40, 160] } }];
+  const changes = [{ ...change('b', 'duration', 'up', 40, 160, 110), usual_low: 30, usual_high: 50 }];
+  const { lanes } = lanesOf(chart, { from: 100, step: 10, series, changes }, String);
+  assert.deepEqual(
+    lanes.map(({ name, measure, values, marked, band }) => [name, measure, values, marked, band]),
+    [
+      ['b', 'count', [1, 1, 2, 2], undefined, undefined],
+      ['b', 'duration', [40, 40, 160, 160], [{ first: 2, limit: Infinity }], { low: 30, high: 50 }],
+      ['a', 'count', [1, 1, 2, 2], undefined, undefined],
+    ],
+  );
+});
+
+test('a chart begins before the changes that reach into it', () => {
+  const startWith = (more) =>
+    startBeforeChanges(
+      { series: [], changes: [{ ...change('a', 'errors', 'up', 0, 1, 600), ...more }] },
+      { from: 900, to: 1000 },
+    );
+  assert.deepEqual(
+    [{}, { start: 960 }, { end: 800 }, { began_earlier: true }].map(startWith),
+    [500, 900, 900, 900],
+  );
+});
+
+test('the threshold of an alert is taken out of its query', () => {
+  assert.deepEqual(
+    thresholdOf(`SELECT a->>'b', avg(x) AS mean FROM t WHERE s = ' having ' -- having 1 > 2
+GROUP BY 1 HAVING count(*) > 20 AND 0.5 < avg( x ) ORDER BY 2 LIMIT 3;`),
+    {
+      sql:
+        `SELECT a->>'b', avg(x) AS mean, avg( x ) AS "alert value", 0.5 AS "alert threshold" FROM t WHERE s = ' having '  \n` +
+        'GROUP BY 1 HAVING count(*) > 20 ORDER BY "alert value" DESC NULLS LAST LIMIT 200',
+      name: 'mean',
+      side: 'above',
+    },
+  );
+  const chart = { sql: 'SELECT count(*) AS n FROM events WHERE time > $1', labels: [], column: 'n' };
+  const sideOf = (above) => thresholdOf(queryAlert(chart, { above, threshold: 9, minutes: 5 })).side;
+  assert.deepEqual([true, false].map(sideOf), ['above', 'below']);
+  for (const end of ['WHERE a > 1', 'HAVING a > 1 OR b > 1', 'HAVING a <> 1', 'HAVING a > 1 UNION SELECT 1'])
+    assert.equal(thresholdOf(`SELECT a FROM t ${end}`), null, end);
 });
 
 test('a number has the digits that tell it from its neighbours', () => {

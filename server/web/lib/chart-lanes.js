@@ -1,0 +1,151 @@
+// The lanes of a chart: the rate of each row with its errors, and below it each other measure that has changed. Pure.
+
+import { others } from './counts.js';
+import { briefly, newsOf, recentRate, shownName } from './news.js';
+import { brief, finePercent, tenths } from './numbers.js';
+
+/** @typedef {import('./chart.js').Chart} Chart */
+/** @typedef {import('./chart.js').Row} Row */
+/** @typedef {import('./lanes.js').Lane} Lane */
+/** @typedef {import('./news.js').Change} Change */
+/** @typedef {import('./news.js').Verdict} Verdict */
+
+/** So many changes get a sentence and a lane. */
+export const mostChanges = 6;
+const mostRows = 12;
+/** The present level of errors or durations is the mean of this time. */
+const recentSeconds = 60;
+const allEvents = 'all events';
+
+/** The events a second of a row. @param {Row} row @param {Chart} chart @param {string} href @returns {Lane} */
+export const rateLane = ({ name, counts }, chart, href) => ({
+  name: name === '' && chart.rows.length === 1 ? allEvents : shownName(name),
+  href,
+  measure: 'count',
+  values: counts.map((one) => one / chart.step),
+  now: recentRate(counts, chart),
+  textOf: (value) => `${tenths(value)}/s`,
+});
+
+/**
+ * The node's level for each step of the chart; null where it has none.
+ * @param {Chart} chart @param {Verdict | null} verdict @param {string | null} series @param {'errors' | 'duration'} measure
+ */
+function levelsOf({ from, to, step }, verdict, series, measure) {
+  const levels = verdict?.series.find((one) => one.series === series)?.levels?.[measure] ?? [];
+  const { from: first = 0, step: judged = 1 } = verdict ?? {};
+  return Array.from(
+    { length: (to - from) / step },
+    (_, at) => levels[Math.floor((from + at * step - first) / judged)] ?? null,
+  );
+}
+
+/** @param {Change[]} changes @param {Chart} chart */
+const stepsOfChanges = (changes, { from, step }) =>
+  changes.map(({ start, end }) => ({
+    first: (start - from) / step,
+    limit: ((end ?? Infinity) - from) / step,
+  }));
+
+/** What a lane shows of the changes of its measure. @param {Change[]} changes at least one @param {Chart} chart */
+function changedPart(changes, chart) {
+  const { usual, usual_low: low = usual, usual_high: high = usual } = changes[0];
+  return {
+    usual,
+    band: { low, high },
+    marked: stepsOfChanges(changes, chart),
+    note: briefly(changes[0]),
+    ongoing: changes.some(({ end }) => end === null),
+  };
+}
+
+/** The errors or the durations of a series. @param {Change[]} changes of them @param {Chart} chart @param {Verdict} verdict @param {Lane} rate @returns {Lane} */
+function measureLane(changes, chart, verdict, { name, href }) {
+  const { series, unit } = changes[0];
+  const measure = changes[0].measure === 'errors' ? 'errors' : 'duration';
+  const values = levelsOf(chart, verdict, series, measure);
+  const end = values.findLastIndex((one) => one !== null) + 1;
+  const recent = values
+    .slice(Math.max(0, end - Math.ceil(recentSeconds / chart.step)), end)
+    .filter((one) => one !== null);
+  return {
+    name,
+    href,
+    measure,
+    values,
+    barSeconds: verdict.step,
+    now: recent.length ? recent.reduce((a, b) => a + b) / recent.length : null,
+    textOf: measure === 'errors' ? finePercent : (value) => `${brief(value)} ${unit ?? ''}`.trim(),
+    ...changedPart(changes, chart),
+  };
+}
+
+/**
+ * @param {Chart} chart @param {Verdict | null} verdict
+ * @param {(name: string | null) => string} hrefOf the address of a row; null: all events
+ * @returns {{lanes: Lane[], leftOut: number}}
+ */
+export function lanesOf(chart, verdict, hrefOf) {
+  const news = newsOf(verdict);
+  const told = news.slice(0, mostChanges);
+  const rows = withSilent(chart, news);
+
+  /** @param {Row} row @param {string | null} series @param {Change[]} changes of the row */
+  function lanesOfRow(row, series, changes) {
+    const [counts, errors, durations] = ['count', 'errors', 'duration'].map((wanted) =>
+      changes.filter(({ measure }) => measure === wanted),
+    );
+    /** @type {Lane} */
+    const rate = {
+      ...rateLane(row, chart, hrefOf(series)),
+      usual: verdict?.series.find((one) => one.series === series)?.usual_rate,
+      errors: { shares: levelsOf(chart, verdict, series, 'errors'), marked: stepsOfChanges(errors, chart) },
+      ...(counts.length ? changedPart(counts, chart) : {}),
+    };
+    const changed = [errors, durations].filter((some) => some.some((one) => told.includes(one)));
+    return [rate, ...(verdict ? changed.map((some) => measureLane(some, chart, verdict, rate)) : [])];
+  }
+
+  const isOnlyRow = rows.length === 1;
+  // The node has judged no row if the events are not split.
+  const isSplit = verdict?.series.length !== 1 || !isOnlyRow;
+  const shown = shownOf(rows, told);
+  const lanes = shown.flatMap((row) =>
+    lanesOfRow(
+      row,
+      isSplit ? row.name : null,
+      news.filter(({ series }) => series === row.name || (series === null && isOnlyRow)),
+    ),
+  );
+  // That all events began is the age of the store, and shows in each row.
+  const ofAll = told.filter(
+    ({ series, measure, kind }) => series === null && (measure !== 'count' || kind !== 'new'),
+  );
+  if (rows.length > 1 && ofAll.length) {
+    const counts = rows[0].counts.map((_, at) => rows.reduce((sum, row) => sum + row.counts[at], 0));
+    lanes.unshift(...lanesOfRow({ name: allEvents, counts, sum: 0 }, null, ofAll));
+  }
+  return { lanes, leftOut: rows.length - shown.length };
+}
+
+/** The rows of a chart, and those that have been silent for all of its time. @param {Chart} chart @param {Change[]} news */
+function withSilent({ rows, from, to, step }, news) {
+  if (rows.some(({ name }) => name === others)) return rows;
+  const silent = new Set(news.flatMap(({ kind, series }) => (kind === 'silent' ? (series ?? []) : [])));
+  for (const { name } of rows) silent.delete(name);
+  return [
+    ...rows,
+    ...[...silent].map((name) => ({ name, counts: Array((to - from) / step).fill(0), sum: 0 })),
+  ];
+}
+
+/** The changed rows and then the busiest, each by name: a row keeps its place while numbers change. @param {Row[]} rows @param {Change[]} news */
+function shownOf(rows, news) {
+  const changed = new Set(news.map(({ series }) => series));
+  const byChange = (/** @type {Row} */ a, /** @type {Row} */ b) =>
+    Number(changed.has(b.name)) - Number(changed.has(a.name));
+  return [...rows]
+    .sort((a, b) => byChange(a, b) || b.sum - a.sum)
+    .slice(0, mostRows)
+    .sort((a, b) => byChange(a, b) || (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1));
+}
