@@ -69,7 +69,7 @@ class RingTest(support.NodeTest):
         return self.assert_done(node.cli("ring", *words), code)
 
     def members(self, node):
-        return json.loads(self.ring(node, "members", "--format", "json").stdout)
+        return json.loads(self.ring(node, "members", "--format", "json").stdout)["members"]
 
     def await_log(self, node, text):
         self.wait_until(lambda: text in node.log(), node.log)
@@ -85,11 +85,11 @@ class RingTest(support.NodeTest):
         self.assertIn(b"is staged", self.ring(first, "resize", "3", code=FAILED).stderr)
         self.assertIn(b"committed", self.ring(first, "resize", "4").stdout)
         self.ring(first, "status")
-        for again in (("4",), ("3", "--grow-only")):
+        for again in (("4",), ("3", "--grow-only"), ("5", "--shrink-only")):
             self.assertNotIn(b"committed", self.ring(first, "resize", *again).stdout)
         self.assertIn(b"add --yes", self.ring(first, "resize", "3", code=FAILED).stderr)
         self.assertEqual(len(self.members(first)), 4)
-        self.ring(first, "resize", "3", "--yes")
+        self.ring(first, "resize", "3", "--yes", "--shrink-only")
         self.assertEqual(len(self.members(first)), 3)
 
         self.await_log(first, "has left the cluster")

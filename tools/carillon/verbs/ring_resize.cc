@@ -13,6 +13,7 @@ namespace {
 struct ResizeOptions {
   std::string nodes;
   bool grow_only = false;
+  bool shrink_only = false;
   bool yes = false;
   std::uint64_t seconds = 0;
 };
@@ -64,10 +65,19 @@ StatusOr<PlannedChange> PlanResize(ClusterAdmin* admin, const ClusterState& stat
 }
 
 Outcome RunResize(Session* session, const ResizeOptions& options) {
-  ASSIGN_OR_USAGE(const std::uint64_t nodes, ParseDecimal("NODES", options.nodes, kMaxMembers));
+  ASSIGN_OR_USAGE(std::uint64_t nodes, ParseDecimal("NODES", options.nodes, kMaxMembers));
   if (nodes == 0) return UsageError(InvalidArgument("NODES must be at least 1"));
   const Instant deadline = DeadlineAfter(options.seconds);
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  if (options.shrink_only) {
+    ASSIGN_OR_RETURN(const ClusterView before, admin->View());
+    // Nodes that are leaving must not be stopped yet.
+    if (RingSize(*before.state) <= nodes && LeavingOf(before).busy.empty()) {
+      PrintError("no node has to leave; nothing was changed");
+      return ExitCode::kDone;
+    }
+    nodes = std::min<std::uint64_t>(nodes, RingSize(*before.state));
+  }
   ASSIGN_OR_RETURN(const bool is_ready, WaitUntilResizable(*session, admin, nodes, deadline));
   if (!is_ready) return ExitCode::kPartial;
   ASSIGN_OR_RETURN(const ClusterView view, admin->View());
@@ -97,6 +107,7 @@ void AddRingResize(Command* ring, Session* session) {
        "  carillon ring resize 3 --yes"});
   verb.Positional("NODES", &options->nodes, "the number of nodes");
   verb.Flag("--grow-only", &options->grow_only, "leave a larger ring as it is");
+  verb.Flag("--shrink-only", &options->shrink_only, "leave a smaller ring as it is");
   verb.Flag("--yes", &options->yes, "do not ask before nodes leave");
   verb.TimeSpan("--for", &options->seconds, "wait at most so long; 0: no limit");
   verb.OnRun([=] { return RunResize(session, *options); });
