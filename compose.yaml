@@ -19,21 +19,21 @@ services:
     <<: *node
     build: .  # only here: services that build one tag at the same time can fail
     pull_policy: build
-    command: carillond --data /var/lib/carillon --name node1 --rack r1 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node1:7480 --insecure-listen-anywhere
+    command: carillond --data /var/lib/carillon --name node1 --rack r1 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node1:7480 --join node1:7480,node2:7480,node3:7480 --expected-nodes 3 --insecure-listen-anywhere
     ports: ["127.0.0.1:7480:7480", "127.0.0.1:7481:7481"]
     volumes: [node1:/var/lib/carillon]
   node2:
     <<: *node
-    command: carillond --data /var/lib/carillon --name node2 --rack r2 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node2:7480 --join node1:7480 --insecure-listen-anywhere
-    depends_on: {node1: {condition: service_healthy}}
+    command: carillond --data /var/lib/carillon --name node2 --rack r2 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node2:7480 --join node1:7480,node2:7480,node3:7480 --expected-nodes 3 --insecure-listen-anywhere
+    depends_on: [node1]  # for its image
     volumes: [node2:/var/lib/carillon]
   node3:
     <<: *node
-    command: carillond --data /var/lib/carillon --name node3 --rack r3 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node3:7480 --join node1:7480 --insecure-listen-anywhere
-    depends_on: {node1: {condition: service_healthy}}
+    command: carillond --data /var/lib/carillon --name node3 --rack r3 --listen 0.0.0.0:7480 --http 0.0.0.0:7481 --advertise node3:7480 --join node1:7480,node2:7480,node3:7480 --expected-nodes 3 --insecure-listen-anywhere
+    depends_on: [node1]  # for its image
     volumes: [node3:/var/lib/carillon]
 
-  # Spreads the copies over the nodes, once; does nothing later.
+  # The nodes form the cluster by themselves. This waits until they have made its copies.
   ring:
     image: carillon
     pull_policy: never

@@ -2,7 +2,10 @@
 
 #include <bit>
 
+#include <fmt/ranges.h>
+
 #include "base/loopback.h"
+#include "base/text/split.h"
 #include "base/text/toml_config.h"
 #include "feed/hooks/allowed_hosts.h"
 #include "net/tls/tls_door.h"
@@ -40,9 +43,13 @@ const Key kKeys[] = {
      "# founded or joined.",
      &ServerConfig::name},
     {"join",
-     "HOST:PORT of any member of a cluster: a new node asks it to be let in. Read when the data\n"
-     "# directory is new; empty: it founds a cluster of its own.",
+     "HOST:PORT of one or more members of a cluster: a new node asks them in turn to be let in.\n"
+     "# Read when the data directory is new; empty: the node creates a cluster of its own.",
      &ServerConfig::join},
+    {"expected_nodes",
+     "The nodes in `join`, which are so many, form the cluster by themselves, and accept writes\n"
+     "# when it has made its copies. Give all of them the same list. 0: an admin forms it.",
+     Number{&ServerConfig::expected_nodes, 0, 1024}},
     {"advertise",
      "HOST:PORT at which other nodes and clients reach this node (TCP, and UDP for gossip); "
      "empty:\n"
@@ -132,6 +139,17 @@ const Key kKeys[] = {
 
 }  // namespace
 
+std::vector<std::string> JoinAddresses(const ServerConfig& config) {
+  std::vector<std::string> addresses;
+  for (std::string_view rest : config.join) {
+    while (!rest.empty()) {
+      const std::string_view address = TrimAny(TakeUntil(&rest, ','), " ");
+      if (!address.empty()) addresses.emplace_back(address);
+    }
+  }
+  return addresses;
+}
+
 Status LoadConfig(const std::string& path, ServerConfig* config) {
   return Keys(kKeys).Load(path, config);
 }
@@ -140,6 +158,11 @@ Status Validate(const ServerConfig& config) {
   if (config.data.empty()) return InvalidArgument("no data directory: give --data DIR");
   if (!std::has_single_bit(config.partitions)) {
     return InvalidArgument("partitions = {}: want a power of two", config.partitions);
+  }
+  if (const std::size_t listed = JoinAddresses(config).size();
+      config.expected_nodes != 0 && listed != config.expected_nodes) {
+    return InvalidArgument("expected_nodes = {}, but `join` names {}: list every node once",
+                           config.expected_nodes, listed);
   }
   RETURN_IF_ERROR(ParseLogLevel(config.log_level).status());
   RETURN_IF_ERROR(AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials).status());
@@ -165,7 +188,11 @@ std::vector<std::string> Differences(const ServerConfig& a, const ServerConfig& 
 }
 
 std::string DocumentConfig(const ServerConfig& config) {
-  return Keys(kKeys).Document(config);
+  std::string text = Keys(kKeys).Document(config);
+  // Scripts edit the line of `join`, which all releases print as a string.
+  const std::size_t first = text.find("\njoin = [");
+  return text.replace(first, text.find("]\n", first) + 1 - first,
+                      fmt::format("\njoin = '{}'", fmt::join(JoinAddresses(config), ",")));
 }
 
 }  // namespace carillon

@@ -19,7 +19,8 @@ struct ServerConfig {
   std::vector<std::string> allowed_hosts;
   std::vector<std::string> receiver_credentials;
   std::string name = "node1";
-  std::string join;       // HOST:PORT of any member, for a new node; empty: found a cluster
+  std::vector<std::string> join;     // read it through JoinAddresses
+  std::uint64_t expected_nodes = 0;  // 0: the cluster does not form by itself
   std::string advertise;  // HOST:PORT at which others reach this node; empty: as it listens
   std::string rack = "rack1";
   std::string gossip_key;       // 64 hexadecimal digits, or a file with them; empty: loopback only
@@ -50,6 +51,9 @@ struct ServerConfig {
   std::uint64_t max_moving = 8;
   std::uint64_t anti_entropy_seconds = 60;
 };
+
+// The addresses in `join`, whose entries may be empty or lists with commas.
+std::vector<std::string> JoinAddresses(const ServerConfig& config);
 
 // Reads `path` into `config`, over what is there.
 // INVALID_ARGUMENT: not TOML, an unknown key, a wrong type, a value out of range; names line or

@@ -25,6 +25,7 @@
 #include "server/api/grpc_server.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/catalog_service.h"
+#include "server/cluster_formation.h"
 #include "server/cluster_network.h"
 #include "server/config.h"
 #include "server/copy_monitor.h"
@@ -206,21 +207,20 @@ int Fail(const Status& status) {
   return status.code() == StatusCode::kInvalidArgument ? kExitUsage : kExitFailed;
 }
 
-// Asks the member at `seed` to let this node in, once, unless a signal wants it to stop.
-StatusOr<SharedState> Join(const std::string& seed, const Member& self, const sigset_t& signals,
-                           const TlsDoor& door) {
-  constexpr auto kTimeout = std::chrono::seconds(5);
+// Takes a pending signal that stops the node, if there is one.
+bool IsStopped(const sigset_t& signals) {
   constexpr timespec kNoTime{};
-  if (::sigtimedwait(&signals, nullptr, &kNoTime) > 0) return Cancelled("stopped by a signal");
-  auto state = AskToJoin(seed, Uuid{}, self, kTimeout, door);
-  if (state.ok()) return state;
-  LogWarning("joining at {}: {}", seed, ToString(state.status()));
-  return Annotate(state.status(), fmt::format("joining at {}", seed));
+  return ::sigtimedwait(&signals, nullptr, &kNoTime) > 0;
 }
 
-// The member that the configuration tells the node at `address` to join; empty: none but itself.
+// A member that the configuration tells the node at `address` to join; empty: none but itself. A
+// node with `expected_nodes` is alone until the others have joined it.
 std::string OtherSeed(const ServerConfig& config, const std::string& address) {
-  return config.join == address ? "" : config.join;
+  if (config.expected_nodes != 0) return "";
+  for (const std::string& seed : JoinAddresses(config)) {
+    if (seed != address) return seed;
+  }
+  return "";
 }
 
 // A node that has a ring does not leave it for another one by itself.
@@ -229,7 +229,7 @@ void SayIfAlone(const ClusterState& state, const ServerConfig& config, const std
   LogWarning(
       "--join {} is not followed: this node is alone in cluster {} already, and only a node with "
       "empty data directories joins another",
-      config.join, state.cluster);
+      OtherSeed(config, address), state.cluster);
 }
 
 // A copy of a node's data directory that was started elsewhere must not pass for its restart.
@@ -341,28 +341,43 @@ Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {
 
 // Of a node that talks to others. `network` outlives the result.
 ServerCoreOptions MemberOptions(const ServerConfig& config, const Acceptor& acceptor,
-                                ClusterNetwork* network, const sigset_t& signals,
-                                const TlsDoor& door) {
+                                ClusterNetwork* network, const std::vector<std::string>& seeds,
+                                const sigset_t& signals, const TlsDoor& door) {
   ServerCoreOptions options = CoreOptions(config);
   options.address = config.advertise.empty() ? acceptor.address() : config.advertise;
   options.open_peers = [network](const Uuid& cluster) { return network->Open(cluster); };
-  if (config.join.empty()) return options;
-  options.join = [seed = config.join, signals, door](const Member& self) {
-    return Join(seed, self, signals, door);
+  if (seeds.empty()) return options;
+  options.join = [seeds, signals, door](const Member& self) {
+    return JoinAtSeeds(seeds, self, door, [&] { return IsStopped(signals); });
   };
   return options;
 }
 
-// Opens, serves until SIGTERM or SIGINT, stops in order: sockets, node, disk.
-Status Serve(ServerConfig config, const ReadConfig& read_again) {
-  const sigset_t signals = BlockSignals();
-  ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
+// In the order given.
+template <typename... Services>
+void StopAll(Services&... services) {
+  (services.Stop(), ...);
+}
+
+// Requires: `node` takes no requests yet.
+void SetPutChecks(NodeLoop* node, const FormationKeeper& formation,
+                  const DictionaryKeeper& dictionaries) {
+  node->SetPutCheck([formed = formation.check_formed(),
+                     dictionary = dictionaries.PutCheck()](const PutChunkInput& put) {
+    RETURN_IF_ERROR(formed());
+    return dictionary(put);
+  });
+}
+
+// Serves until SIGTERM or SIGINT. `seeds`: as FindSeeds returns them.
+Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates* certificates,
+             const std::vector<std::string>& seeds, const sigset_t& signals) {
   const TlsDoor& door = certificates->door();
   const std::shared_ptr<Metrics> metrics = MakeMetrics();
   // The port first: other nodes are told of it before there is a node.
   ASSIGN_OR_RETURN(auto acceptor, Acceptor::Listen(PortOptions(config, door), metrics.get()));
   ClusterNetwork network(acceptor->address(), GossipKeyOf(config), door);
-  ServerCoreOptions core_options = MemberOptions(config, *acceptor, &network, signals, door);
+  ServerCoreOptions core_options = MemberOptions(config, *acceptor, &network, seeds, signals, door);
   core_options.metrics = metrics;
   CheckDescriptors(config, core_options.store);
   // These outlive the node: it may hold a request of theirs to its end.
@@ -380,13 +395,15 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   Register(queries, core.get());
   FollowerService followers(queries.parts(), FollowerOptionsOf(config, core.get(), &queries));
   GroupService groups(queries.parts(), &followers);
-  DictionaryKeeper dictionaries(core->node(), runtime.parts());
+  DictionaryKeeper dictionaries(runtime.parts());
+  FormationKeeper formation(core.get(), &runtime.scheduler, config.expected_nodes);
+  SetPutChecks(core->node(), formation, dictionaries);
   CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
   CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
   ClusterLog log(*core->node()->state());
-  const std::string seed = OtherSeed(config, core_options.address);
-  RegisterStatus({core.get(), &members, &followers, &network, seed});
+  RegisterStatus(
+      {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
@@ -403,23 +420,31 @@ Status Serve(ServerConfig config, const ReadConfig& read_again) {
   followers.Start();
   dictionaries.Start();
   copies.Start();
+  formation.Start();
   TaskGroup checks(&runtime.scheduler);
-  checks.Add(ChecksOf(core.get(), &network, certificates.get(), &members, &log));
-  const int received = AwaitStop([&] { Reload(read_again, &config); });
-  LogInfo("stopping on signal {}", received);
+  checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
+  LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
-  catalog.Stop();
-  followers.Stop();
-  dictionaries.Stop();
-  copies.Stop();
-  queries.Stop();
-  members.Stop();
+  StopAll(formation, catalog, followers, dictionaries, copies, queries, members);
   if (http != nullptr) http->Stop();
   grpc->Stop(kStopGrace);
   peers->Stop();
   core->node()->Stop(kStopGrace);
   network.Stop();
   return core->Stop();
+}
+
+Status Run(const ServerConfig& config, const ReadConfig& read_again) {
+  const sigset_t signals = BlockSignals();
+  ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
+  const auto is_stopped = [&] {
+    certificates->Poll();  // the wait may outlast them
+    return IsStopped(signals);
+  };
+  ASSIGN_OR_RETURN(
+      const std::vector<std::string> seeds,
+      FindSeeds(config, CoreOptions(config).directories, certificates->door(), is_stopped));
+  return Serve(config, read_again, certificates.get(), seeds, signals);
 }
 
 // --init: makes the data directories of a new cluster's first node, and says what to do next.
@@ -468,13 +493,13 @@ int Do(const ReadConfig& read, const std::string& file, const Purpose& what) {
     std::puts("the configuration is good");
     return 0;
   }
-  if (what.init && !config.join.empty()) {
+  if (what.init && !JoinAddresses(config).empty()) {
     return Fail(
         InvalidArgument("--init makes a new cluster: a node that joins one needs no --init"));
   }
   StartLogging({.level = what.init ? LogLevel::kError : *ParseLogLevel(config.log_level),
                 .json = config.log_json});
-  const Status status = what.init ? Init(config, file) : Serve(config, read);
+  const Status status = what.init ? Init(config, file) : Run(config, read);
   return status.ok() ? 0 : Fail(status);
 }
 
@@ -482,7 +507,7 @@ int Main(int argc, char** argv) {
   const ServerConfig defaults;
   std::string file;
   Purpose what;
-  std::optional<std::uint64_t> partitions;
+  std::optional<std::uint64_t> partitions, expected_nodes;
   CLI::App app{
       "carillond: a node of Carillon, the distributed, time-bucketed event store.\n"
       "`carillond --data DIR` needs nothing else.",
@@ -496,7 +521,9 @@ int Main(int argc, char** argv) {
   auto* http_option = app.add_option(
       "--http", http, "HTTP on HOST:PORT (default " + defaults.http + "); '' for none");
   app.add_option("--name", name, "Name of this node, for people (default " + defaults.name + ")");
-  app.add_option("--join", join, "A new node: ask the member at HOST:PORT to be let in");
+  app.add_option("--join", join, "A new node: ask the members at HOST:PORT,... to be let in");
+  app.add_option("--expected-nodes", expected_nodes,
+                 "The nodes in --join, which are so many, form the cluster by themselves");
   app.add_option("--advertise", advertise,
                  "HOST:PORT at which others reach this node (default: as it listens)");
   app.add_option("--rack", rack, "Failure domain of a new node (default " + defaults.rack + ")");
@@ -534,7 +561,8 @@ int Main(int argc, char** argv) {
     if (http_option->count() > 0) config.http = http;
     if (!name.empty()) config.name = name;
     if (!level.empty()) config.log_level = level;
-    if (!join.empty()) config.join = join;
+    if (!join.empty()) config.join = {join};
+    if (expected_nodes) config.expected_nodes = *expected_nodes;
     if (!advertise.empty()) config.advertise = advertise;
     if (!rack.empty()) config.rack = rack;
     if (!certs.empty()) config.certs = certs;

@@ -45,7 +45,8 @@ StatusOr<std::unique_ptr<NodeCertificates>> NodeCertificates::Open(const ServerC
   opened->has_gossip_key_ = !GossipKeyOf(config).empty();
   const CertificateReport report = opened->files_->report();
   const WallTime now = SystemClock().WallNow();
-  RETURN_IF_ERROR(config.join.empty() ? CheckDates(report, now) : CheckCertificates(report, now));
+  RETURN_IF_ERROR(JoinAddresses(config).empty() ? CheckDates(report, now)
+                                                : CheckCertificates(report, now));
   opened->watch_.emplace(opened->files_.get(), config.certs_warning_days);
   opened->Poll();  // logs the warnings
   return opened;

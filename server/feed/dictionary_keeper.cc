@@ -4,18 +4,20 @@
 
 #include "base/process/log.h"
 #include "feed/dictionaries.h"
-#include "server/shell/node_loop.h"
+#include "server/node/protocol/input.h"
 
 namespace carillon {
 
-DictionaryKeeper::DictionaryKeeper(NodeLoop* node, const Runtime& runtime)
+DictionaryKeeper::DictionaryKeeper(const Runtime& runtime)
     : clock_(&runtime.store->clock()),
       upkeep_(std::make_shared<DictionaryUpkeep>(runtime.store)),
       watch_(runtime, kDictionaryBucket),
-      tasks_(runtime.scheduler) {
-  node->SetPutCheck([upkeep = upkeep_](const PutChunkInput& put) {
+      tasks_(runtime.scheduler) {}
+
+std::function<Status(const PutChunkInput&)> DictionaryKeeper::PutCheck() const {
+  return [upkeep = upkeep_](const PutChunkInput& put) {
     return upkeep->CheckPut(put.bucket, put.key, put.value);
-  });
+  };
 }
 
 void DictionaryKeeper::Start() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "feed/bucket_watch.h"
@@ -8,14 +9,16 @@
 namespace carillon {
 
 class DictionaryUpkeep;
-class NodeLoop;
+struct PutChunkInput;
 
-// Runs a node's DictionaryUpkeep, and has the node refuse chunks that need a removed dictionary.
+// Runs a node's DictionaryUpkeep, and recognizes chunks that need a removed dictionary.
 // Threads: one caller at a time.
 class DictionaryKeeper {
  public:
-  // Requires: `node` takes no requests yet.
-  DictionaryKeeper(NodeLoop* node, const Runtime& runtime);
+  explicit DictionaryKeeper(const Runtime& runtime);
+
+  // For NodeLoop::SetPutCheck: refuses such chunks. The function may outlive the keeper.
+  std::function<Status(const PutChunkInput&)> PutCheck() const;
 
   // Requires: the node has started.
   void Start();

@@ -9,6 +9,37 @@
 #include "storage/new_directory.h"
 
 namespace carillon {
+namespace {
+
+DirectoryFacts LookAtDirectory(FileSystem* files, const std::string& path) {
+  DirectoryFacts facts{.path = path};
+  if (!files->Exists(path)) return facts;
+  const auto look = [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto identity, ReadIdentity(files, path));
+    if (identity) facts.identity = {.cluster = identity->cluster, .node = identity->node};
+    ASSIGN_OR_RETURN(auto saved, RingFiles(files, path).Load());
+    if (saved) {
+      facts.state = std::move(saved->state);
+      facts.has_boots = !saved->lives.empty();
+      facts.voted = saved->acceptor.slot;
+    }
+    if (identity) return OkStatus();
+    ASSIGN_OR_RETURN(facts.leftover, FindLeftover(files, path));
+    return OkStatus();
+  };
+  facts.status = look();
+  return facts;
+}
+
+}  // namespace
+
+std::vector<DirectoryFacts> LookAtDirectories(FileSystem* files,
+                                              const std::vector<std::string>& directories) {
+  std::vector<DirectoryFacts> facts;
+  for (const std::string& directory : directories)
+    facts.push_back(LookAtDirectory(files, directory));
+  return facts;
+}
 
 StartFiles::StartFiles(FileSystem* files, std::vector<std::string> directories,
                        std::function<Uuid()> new_uuid)
@@ -22,34 +53,12 @@ Status StartFiles::Claim() {
   return OkStatus();
 }
 
-DirectoryFacts StartFiles::Look(const std::string& path) {
-  DirectoryFacts facts{.path = path};
-  if (!files_->Exists(path)) return facts;
-  const auto look = [&]() -> Status {
-    ASSIGN_OR_RETURN(const auto identity, ReadIdentity(files_, path));
-    if (identity) facts.identity = {.cluster = identity->cluster, .node = identity->node};
-    ASSIGN_OR_RETURN(auto saved, RingFiles(files_, path).Load());
-    if (saved) {
-      facts.state = std::move(saved->state);
-      facts.has_boots = !saved->lives.empty();
-      facts.voted = saved->acceptor.slot;
-    }
-    if (identity) return OkStatus();
-    ASSIGN_OR_RETURN(facts.leftover, FindLeftover(files_, path));
-    return OkStatus();
-  };
-  facts.status = look();
-  return facts;
-}
-
 StartStep StartFiles::CarryOut(const StartStep& step, NodeStart* start) {
   if (const auto* look = std::get_if<InspectDirectories>(&step)) {
     if (look->claim) {
       if (Status claimed = Claim(); !claimed.ok()) return RefuseToStart{std::move(claimed)};
     }
-    std::vector<DirectoryFacts> facts;
-    for (const std::string& directory : directories_) facts.push_back(Look(directory));
-    return start->HandleLook(std::move(facts));
+    return start->HandleLook(LookAtDirectories(files_, directories_));
   }
   if (const auto* write = std::get_if<WriteIdentity>(&step)) {
     const StoreIdentity identity{.cluster = write->identity.cluster, .node = write->identity.node};

@@ -10,6 +10,10 @@
 
 namespace carillon {
 
+// Reads what the directories hold, and changes nothing.
+std::vector<DirectoryFacts> LookAtDirectories(FileSystem* files,
+                                              const std::vector<std::string>& directories);
+
 // Carries out what NodeStart wants of a node's data directories. It holds their locks from the step
 // that claims them until it is destroyed: that must be before the store is opened.
 // Threads: one caller.
@@ -25,7 +29,6 @@ class StartFiles {
 
  private:
   Status Claim();
-  DirectoryFacts Look(const std::string& path);
 
   FileSystem* const files_;
   const std::vector<std::string> directories_;

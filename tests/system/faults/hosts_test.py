@@ -65,7 +65,7 @@ class HostsTest(support.NodeTest):
         self.run_at_admin(there(check))
         self.serve(name, there(start).split(), address)
 
-    def serve(self, name, words, address):
+    def serve(self, name, words, address, wait=True):
         """In a folder of its own."""
         host = self.hosts[address]
         folder = os.path.join(self.root, name)
@@ -73,6 +73,10 @@ class HostsTest(support.NodeTest):
         with open(os.path.join(folder, "log"), "wb") as log:
             self.spawn(*words, cwd=folder, environment=self.environment, stdout=log, stderr=log,
                        before=host.before)
+        if wait:
+            self.await_ready(name)
+
+    def await_ready(self, name):
         self.wait_until(lambda: b"ready\n" in self.log_of(name), lambda: self.log_of(name))
 
     def log_of(self, name):
@@ -113,8 +117,11 @@ class HostsTest(support.NodeTest):
         for name, words in services().items():
             words = [word.replace("/var/lib", os.path.join(self.root, name)) for word in words]
             if name in address:
-                self.serve(name, words, f"{namespaces.PREFIX}{address[name]}")
+                self.serve(name, words, f"{namespaces.PREFIX}{address[name]}",
+                           wait=name == "collector")
             else:
+                for node in ("node1", "node2", "node3"):
+                    self.await_ready(node)
                 said[name] = self.run_at_admin(shlex.join(words))
         self.await_well("carillon ring status")
         key = re.search(r"^key (\S+)", said["tenant"], re.MULTILINE)[1]

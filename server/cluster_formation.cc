@@ -1,0 +1,224 @@
+#include "server/cluster_formation.h"
+
+#include <unistd.h>
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <thread>
+
+#include <fmt/ranges.h>
+
+#include "base/process/log.h"
+#include "base/random.h"
+#include "server/api/acceptor.h"
+#include "server/node/membership/formation.h"
+#include "server/node/node.h"
+#include "server/peer/peer_client.h"
+#include "server/peer/peer_server.h"
+#include "server/shell/start_files.h"
+
+namespace carillon {
+namespace {
+
+// A probe is an empty EchoRequest. A node without a cluster replies with version 0, and with this
+// prefix before the id of its process. A member of any release replies with its state's version.
+constexpr std::string_view kNoClusterPrefix = "no cluster ";
+constexpr Duration kProbeTimeout = std::chrono::seconds(3);
+constexpr Duration kFormationPause = std::chrono::milliseconds(500);
+
+// Answers other nodes while this one has no cluster.
+class NoClusterSink final : public PeerSink {
+ public:
+  explicit NoClusterSink(const Uuid& process) : process_(process) {}
+
+  void HandlePeer(PeerSender /*sender*/, PeerMessage message,
+                  std::function<void(PeerReply)> done) override {
+    if (!std::holds_alternative<EchoRequest>(message)) {
+      return done({.status = Unavailable("this node has no cluster yet")});
+    }
+    done({.status = OkStatus(),
+          .value = EchoReply{.payload = std::string(kNoClusterPrefix) + ToString(process_)}});
+  }
+  void HandleGossip(GossipMessage /*message*/, std::string /*address*/) override {}
+
+ private:
+  const Uuid process_;
+};
+
+SeedAnswer SeedAnswerOf(const PeerReply& reply) {
+  if (reply.version != StateVersion(0)) return {.kind = SeedAnswer::Kind::kInCluster};
+  const auto* echo = std::get_if<EchoReply>(&reply.value);
+  if (echo == nullptr || !echo->payload.starts_with(kNoClusterPrefix)) return {};
+  const auto process = ParseUuid(std::string_view(echo->payload).substr(kNoClusterPrefix.size()));
+  if (!process.ok()) return {};
+  return {.kind = SeedAnswer::Kind::kNoCluster, .process = *process};
+}
+
+// Asks all addresses at once, on new connections.
+std::vector<PeerReply> ProbeSeeds(const std::vector<std::string>& seeds, const Uuid& process,
+                                  const TlsDoor& door) {
+  std::vector<std::promise<PeerReply>> promises(seeds.size());
+  PeerClient client(Uuid(), nullptr, door);
+  for (std::size_t i = 0; i < seeds.size(); ++i) {
+    client.Ask({.address = seeds[i],
+                .sender = {.node = NodeId(process)},
+                .message = EchoRequest{},
+                .timeout = kProbeTimeout},
+               [promise = &promises[i]](PeerReply reply) { promise->set_value(std::move(reply)); });
+  }
+  std::vector<PeerReply> replies;
+  for (auto& promise : promises) replies.push_back(promise.get_future().get());
+  return replies;
+}
+
+// Probes until the node can join or create a cluster. Returns as FindSeeds does.
+StatusOr<std::vector<std::string>> ProbeUntilDecided(const std::vector<std::string>& seeds,
+                                                     const Uuid& process, const TlsDoor& door,
+                                                     const std::function<bool()>& is_stopped) {
+  using Step = FormationStep::Kind;
+  std::string logged;
+  for (; !is_stopped(); std::this_thread::sleep_for(kFormationPause)) {
+    const std::vector<PeerReply> replies = ProbeSeeds(seeds, process, door);
+    std::vector<SeedAnswer> answers;
+    for (const PeerReply& reply : replies) answers.push_back(SeedAnswerOf(reply));
+    const FormationStep step = NextFormationStep(process, answers);
+    std::vector<std::string> named;
+    for (const std::size_t seed : step.seeds) named.push_back(seeds[seed]);
+    std::string reason;
+    switch (step.kind) {
+      case Step::kJoin:
+      case Step::kFound:
+        return named;
+      case Step::kAwaitSeeds:
+        reason = fmt::format("waiting for {} ({})", fmt::join(named, ", "),
+                             Message(replies[step.seeds.front()].status));
+        break;
+      case Step::kAwaitFounder:
+        reason = fmt::format("waiting for {} to create the cluster", seeds.front());
+        break;
+      case Step::kAwaitDistinct:
+        reason = fmt::format("`join` names a node twice: remove {}", fmt::join(named, ", "));
+        break;
+    }
+    if (std::exchange(logged, reason) != reason) LogInfo("forming a cluster: {}", reason);
+  }
+  return Cancelled("stopped by a signal");
+}
+
+std::function<Status()> FormedCheckOf(const NodeLoop* node, std::size_t expected_nodes) {
+  return
+      [node, expected_nodes, is_formed = std::make_shared<std::atomic<bool>>(false)]() -> Status {
+        if (*is_formed) return OkStatus();
+        const SharedState state = node->state();
+        if (IsFormed(*state, expected_nodes)) {
+          *is_formed = true;
+          return OkStatus();
+        }
+        if (state->IsMoving())
+          return Unavailable("the cluster is forming: it makes its first copies");
+        return Unavailable("the cluster is forming: {} of {} nodes (expected_nodes) have joined",
+                           state->members.size(), expected_nodes);
+      };
+}
+
+// A new member is believed alive before it has ever run, so its health does not show this.
+std::set<NodeId> RunningMembersOf(const Node& node) {
+  std::set<NodeId> running{node.self()};
+  for (const Member& member : node.state().members) {
+    const Peer* peer = node.ring().swim().table().Find(member.node);
+    if (peer != nullptr && peer->boot.counter != 0 && peer->IsUp()) running.insert(member.node);
+  }
+  return running;
+}
+
+}  // namespace
+
+StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
+                                             const std::vector<std::string>& directories,
+                                             const TlsDoor& door,
+                                             const std::function<bool()>& is_stopped) {
+  const std::vector<std::string> seeds = JoinAddresses(config);
+  if (config.expected_nodes == 0) return seeds;
+  switch (StageOf(LookAtDirectories(MachineFileSystem(), directories))) {
+    case DirectoryStage::kUsed:
+      return seeds;
+    case DirectoryStage::kFounding:
+      return std::vector<std::string>();
+    case DirectoryStage::kNew:
+      break;
+  }
+  const Uuid process = RandomUuid();
+  NoClusterSink sink(process);
+  Metrics metrics;
+  const auto server = PeerServer::Start(&sink, nullptr, &metrics, NodeId(process), 1, door);
+  ASSIGN_OR_RETURN(const auto acceptor,
+                   Acceptor::Listen({.address = config.listen, .tls = door.mode}, &metrics));
+  acceptor->Start(
+      {.grpc = [](int /*listener*/, int connection, bool) { (void)::close(connection); },
+       .frames = std::bind_front(&PeerServer::Take, server.get())});
+  return ProbeUntilDecided(seeds, process, door, is_stopped);
+}
+
+StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
+                                  const TlsDoor& door, const std::function<bool()>& is_stopped) {
+  constexpr auto kTimeout = std::chrono::seconds(5);
+  Status failure = InvalidArgument("`join` names only this node");
+  for (const std::string& seed : seeds) {
+    if (seed == self.address && seeds.size() > 1) continue;
+    if (is_stopped()) return Cancelled("stopped by a signal");
+    auto state = AskToJoin(seed, Uuid{}, self, kTimeout, door);
+    if (state.ok()) return state;
+    LogWarning("joining at {}: {}", seed, ToString(state.status()));
+    failure = Annotate(state.status(), fmt::format("joining at {}", seed));
+    const StatusCode code = failure.code();
+    if (code != StatusCode::kUnavailable && code != StatusCode::kDeadlineExceeded) break;
+  }
+  return failure;
+}
+
+FormationKeeper::FormationKeeper(ServerCore* core, Scheduler* scheduler, std::size_t expected_nodes)
+    : node_(core->node()),
+      expected_nodes_(expected_nodes),
+      check_formed_(FormedCheckOf(node_, expected_nodes)),
+      tasks_(scheduler) {
+  core->AddProblemSource([check = check_formed_](const std::string& node) -> ClusterProblems {
+    const Status formed = check();
+    if (formed.ok()) return {};
+    return {{.kind = "forming",
+             .node = node,
+             .text = fmt::format("{} refuses writes while {}", node, Message(formed)),
+             .next = "carillon ring members",
+             .stops_node = true}};
+  });
+}
+
+void FormationKeeper::Start() {
+  tasks_.Add({.name = "formation", .step = [this] { return Step(); }});
+}
+
+StatusOr<Duration> FormationKeeper::Step() {
+  if (check_formed_().ok()) return kTaskDone;
+  const SharedState state = node_->state();
+  std::set<NodeId> running;
+  bool is_founder = false;
+  node_->Look([&](const Node& node) {
+    running = RunningMembersOf(node);
+    is_founder = VotersOf(*state) == std::vector{node.self()};
+  });
+  if (!is_founder) return kFormationPause;
+  const auto change = [expected = expected_nodes_, running = std::move(running),
+                       id = RandomUuid()](const ClusterState& current) {
+    return WithFirstPlan(current, expected, running, id);
+  };
+  const auto answer = std::make_shared<std::promise<Status>>();
+  const RequestId request = node_->NewRequest();
+  node_->Ask(request, RingChangeInput{.request = request, .change = change},
+             [answer](const Answer& done) { answer->set_value(done.status); });
+  const Status status = answer->get_future().get();
+  if (status.ok()) return Duration::zero();
+  if (status.code() != StatusCode::kUnavailable) return status;
+  return kFormationPause;
+}
+
+}  // namespace carillon

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "feed/scheduler.h"
+#include "net/tls/tls_door.h"
+#include "server/config.h"
+#include "server/shell/server_core.h"
+
+// Carries out server/node/membership/formation.h for a node.
+namespace carillon {
+
+// Returns the addresses at which a node without a cluster asks to join; empty: it creates a
+// cluster. With `expected_nodes` and new `directories`, it listens on the node's port and probes
+// the other nodes until it knows which. CANCELLED: `is_stopped` has returned true.
+StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
+                                             const std::vector<std::string>& directories,
+                                             const TlsDoor& door,
+                                             const std::function<bool()>& is_stopped);
+
+// Asks each of `seeds` once to let `self` in, until one admits or refuses it. Errors: as of
+// AskToJoin and FindSeeds.
+StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
+                                  const TlsDoor& door, const std::function<bool()>& is_stopped);
+
+// Commits the first plan, and keeps the node from being ready until the cluster is formed.
+// Threads: one caller at a time.
+class FormationKeeper {
+ public:
+  // Requires: the node's APIs have not started. `core` and `scheduler` outlive the keeper.
+  FormationKeeper(ServerCore* core, Scheduler* scheduler, std::size_t expected_nodes);
+
+  // The function returns UNAVAILABLE until the cluster is formed. Any thread may call it, for as
+  // long as the core lives.
+  const std::function<Status()>& check_formed() const { return check_formed_; }
+
+  // Requires: the node has started.
+  void Start();
+  void Stop() { tasks_.Stop(); }
+
+ private:
+  StatusOr<Duration> Step();
+
+  NodeLoop* const node_;
+  const std::size_t expected_nodes_;
+  const std::function<Status()> check_formed_;
+  TaskGroup tasks_;
+};
+
+}  // namespace carillon
