@@ -80,6 +80,10 @@ const Key kKeys[] = {
     {"log_level", "debug, info, warning, or error. SIGHUP reads it again from the file.",
      &ServerConfig::log_level},
     {"log_json", "Log lines as JSON objects.", &ServerConfig::log_json},
+    {"drain_seconds",
+     "After SIGTERM, the node fails /readyz but serves for so long, so that load balancers can\n"
+     "# stop sending requests (seconds).",
+     Number{&ServerConfig::drain_seconds, 0, 600}},
     {"slow_request_ms",
      "Requests that take longer are logged, with what they waited for (milliseconds); 0: none.",
      Number{&ServerConfig::slow_request_ms, 0, 3'600'000}},

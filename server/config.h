@@ -30,6 +30,7 @@ struct ServerConfig {
   bool insecure_listen_anywhere = false;
   std::string log_level = "info";
   bool log_json = false;
+  std::uint64_t drain_seconds = 0;
   std::uint64_t slow_request_ms = 1000;
   std::uint64_t max_connections = 1024;  // of gRPC, and of HTTP
   std::uint64_t memory_mib = 0;          // 0: what the machine or the cgroup has

@@ -38,6 +38,7 @@
 #include "server/members/cluster_log.h"
 #include "server/node_certificates.h"
 #include "server/node_status.h"
+#include "server/node_stop.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
 #include "server/shell/rights_watch.h"
@@ -398,6 +399,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   DictionaryKeeper dictionaries(runtime.parts());
   FormationKeeper formation(core.get(), &runtime.scheduler, config.expected_nodes);
   SetPutChecks(core->node(), formation, dictionaries);
+  NodeStop stop(core.get());
   CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
   CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
@@ -425,9 +427,9 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
+  stop.Drain(std::chrono::seconds(config.drain_seconds), http.get(), grpc.get(), kStopGrace);
   StopAll(formation, catalog, followers, dictionaries, copies, queries, members);
-  if (http != nullptr) http->Stop();
-  grpc->Stop(kStopGrace);
+  stop.AwaitPorts();
   peers->Stop();
   core->node()->Stop(kStopGrace);
   network.Stop();

@@ -1,0 +1,44 @@
+"""On SIGTERM a node stops being ready, and then finishes its requests."""
+
+import json
+import signal
+
+from harness import ports, support
+
+COUNT = "SELECT count(*) AS n FROM events WHERE time > '-10m'"
+
+
+class StopTest(support.NodeTest):
+    def test_a_draining_node_is_not_ready_but_serves(self):
+        node = self.start(config=support.SMALL_SEGMENTS + "drain_seconds = 600\n")
+        client = self.enterContext(node.client())
+        node.process.terminate()
+        self.wait_until(lambda: client.get("/readyz").status == 503, node.log)
+        self.assertIn(b"is stopping", client.get("/readyz").body)
+        self.assertEqual(client.request("POST", "/v1/events", b'{"type":"WEB"}').status, 200)
+        self.assertEqual(node.output("sql", COUNT).split()[-1], b"1")
+
+    def test_a_running_query_is_answered(self):
+        node, *others = self.start_ring(3, support.SMALL_SEGMENTS + "partitions = 8\n")
+        client = self.enterContext(node.client())
+        self.assertEqual(client.request("POST", "/v1/events", b'{"type":"WEB"}').status, 200)
+        for other in others:  # the query waits for their lists
+            other.process.send_signal(signal.SIGSTOP)
+        query = node.connect()
+        self.addCleanup(query.close)
+        query.request("POST", "/v1/query", json.dumps({"sql": COUNT}),
+                      {"Content-Type": "application/json"})
+        self.wait_until(lambda: client.metric("carillon_requests_in_flight") > 0, node.log)
+        node.process.terminate()
+        self.wait_until(lambda: not ports.is_listening(int(node.http.split(":")[1])), node.log)
+        for other in others:
+            other.process.send_signal(signal.SIGCONT)
+        answer = query.getresponse()
+        body = answer.read()
+        self.assertEqual(answer.status, 200, body)
+        self.assertEqual(json.loads(body)["rows"], [[1]])
+        self.assertEqual(node.process.wait(support.STOP_SECONDS), 0)
+
+
+if __name__ == "__main__":
+    support.main()
