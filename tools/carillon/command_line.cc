@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/process/process_tuning.h"
+#include "tools/carillon/contexts.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_argument.h"
@@ -22,9 +23,11 @@ const VerbText kProgram = {
         "carillon help COMMAND describes a command, with examples.",
 };
 
-void AddGeneralOptions(Command root, GeneralOptions* options) {
+void AddGeneralOptions(Command root, GeneralOptions* options, std::string* context) {
   root.ValueOrEnvironment("--endpoint", "CARILLON_ENDPOINT", &options->endpoint,
                           "HOST:PORT[,HOST:PORT...] of the nodes");
+  root.ValueOrEnvironment(kContextFlag, kContextVariable, context,
+                          "use the endpoints and the login of this context (carillon context)");
   root.Value("--bucket", &options->bucket, "bucket to work on", Names::kBuckets);
   root.Choice("--format", &options->format, {"table", "json"}, "for people or for programs");
   root.ValueOrEnvironment("--certs", "CARILLON_CERTS", &options->certs,
@@ -57,13 +60,23 @@ int RunCommandLine(const std::vector<std::string>& arguments,
   TuneProcess();
   std::signal(SIGPIPE, SIG_IGN);  // Output sees EPIPE instead
   Table::SetScreenWidth(ScreenWidth(1));
+  std::string context = ContextNamedBy(arguments);
+  const Status selected = context.empty() ? OkStatus() : SelectContext(context);
   Session session;
+  // A mistyped context must not lead to the default endpoint.
+  if (!context.empty() && session.CheckOptions().ok() && !session.profile())
+    session.options.endpoint.clear();
   CommandParser parser(kProgram);
-  AddGeneralOptions(parser.root(), &session.options);
+  AddGeneralOptions(parser.root(), &session.options, &context);
   parser.SetVersion(kVersionText);
   add_commands(&parser, &session);
   const CommandParser::Parsed parsed = parser.Parse(JoinDashedValues(arguments));
   if (parsed.run == nullptr) return Finish(&session, parsed.outcome);
+  if (!selected.ok()) return Finish(&session, UsageError(selected));
+  if (!context.empty() && session.options.endpoint.empty()) {
+    return Finish(&session,
+                  UsageError(NotFound("no context '{}': see carillon context list", context)));
+  }
   const Status usable = session.CheckOptions();
   return Finish(&session, usable.ok() ? parsed.run() : UsageError(usable));
 }

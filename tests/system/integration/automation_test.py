@@ -64,6 +64,29 @@ class IfNotExistsTest(support.NodeTest):
         self.create("key", "create", "blog", "--sha256", "ab" * 32, code=FAILED)
 
 
+class ContextTest(support.NodeTest):
+    def test_a_context_chooses_the_cluster_whatever_the_environment_names(self):
+        nodes = {name: self.start(os.path.join(self.root, name), arguments=["--name", name])
+                 for name in ("east", "west")}
+
+        def run(*words, code=DONE, **variables):
+            variables["CARILLON_PROFILE"] = os.path.join(self.root, "profile.json")
+            return self.assert_done(nodes["west"].cli(*words, environment=variables), code)
+
+        for name, node in nodes.items():
+            run("context", "set", name, "--endpoint", node.grpc)
+        self.assertIn(b"east", run("--context", "east", "ring", "members").stdout)
+        self.assertIn(b"east", run("ring", "members", CARILLON_CONTEXT="east").stdout)
+        self.assertIn(b"west", run("ring", "members", "--context=west",
+                                   CARILLON_CONTEXT="east").stdout)
+        self.assertIn(b"no context", run("--context", "eats", "status", code=USAGE).stderr)
+        run("--context", "../east", "status", code=USAGE)
+        run("--context", "east", "logout")
+        listed = json.loads(run("context", "list", "--format", "json").stdout)
+        self.assertEqual([(one["name"], one["endpoint"]) for one in listed],
+                         [("west", nodes["west"].grpc)])
+
+
 class RingTest(support.NodeTest):
     def ring(self, node, *words, code=DONE):
         return self.assert_done(node.cli("ring", *words), code)

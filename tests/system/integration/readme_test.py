@@ -177,7 +177,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
         commands = list(printed_commands())
         self.assertGreater(len(commands), 100)
         for page, words in commands:
-            if words[0] == "--endpoint":
+            if words[0] in ("--endpoint", "--context"):
                 words = words[2:]
             self.assertIn(words[0], known, page)
             subcommand = " ".join(words[:2])

@@ -42,6 +42,7 @@ namespace carillon {
   VERB(AddUser)              \
   VERB(AddLogin)             \
   VERB(AddLogout)            \
+  VERB(AddContext)           \
   VERB(AddTenant)            \
   VERB(AddKey)               \
   VERB(AddCollector)         \
