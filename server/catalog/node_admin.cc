@@ -29,6 +29,24 @@ std::string WarningOfShorterTtl(const std::string& bucket, std::uint64_t before,
                      bucket, FormatTtl(ttl), FormatTtl(before));
 }
 
+bool ChangesRing(const ClusterState& before, const ClusterState& after) {
+  return before.members != after.members || before.placement != after.placement ||
+         before.staged != after.staged || before.paused != after.paused ||
+         before.level != after.level;
+}
+
+// Adds the user's name to the note of a change of the ring, for `ring history` and the log.
+StateChange SignedBy(const CallerRef& caller, StateChange change) {
+  if (caller == nullptr || caller->name.empty()) return change;
+  return [name = caller->name, change = std::move(change)](const ClusterState& state) {
+    StatusOr<ClusterState> next = change(state);
+    if (next.ok() && ChangesRing(state, *next)) {
+      next->note = fmt::format("{} by {}", next->note, name).substr(0, kMaxNoteBytes);
+    }
+    return next;
+  };
+}
+
 void ChangeCheckedBucket(const NodeAdmin& admin, const std::string& name,
                          const BucketChange& change, NodeAdmin::DoneWithWarnings done) {
   const std::uint64_t ttl = change.ttl_seconds.value_or(0);
@@ -63,7 +81,9 @@ ClusterView NodeAdmin::View(std::size_t history) const {
 }
 
 void NodeAdmin::Change(StateChange change, Done done, std::optional<StateVersion> expected) const {
-  Ask(RingChangeInput{.expected = expected, .change = std::move(change), .deadline = deadline},
+  Ask(RingChangeInput{.expected = expected,
+                      .change = SignedBy(caller, std::move(change)),
+                      .deadline = deadline},
       std::move(done));
 }
 

@@ -141,6 +141,19 @@ class RingTest(support.NodeTest):
         self.ring(first, "wait")
         self.assertEqual(bytes_left(), 0)
 
+    def test_the_history_names_the_user_who_changed_the_ring(self):
+        first, _ = self.start_ring(2)
+        password = os.path.join(self.root, "password")
+        with open(password, "w", encoding="utf-8") as file:
+            file.write("a long enough password\n")
+        first.output("user", "create", "ann", "--password-file", password)
+        login = {"CARILLON_USER": "ann", "CARILLON_PASSWORD_FILE": password}
+        first.output("ring", "pause", environment=login)
+        history = first.output("ring", "history", "--changes", environment=login).decode()
+        self.assertIn("moves paused by ann", history)
+        self.assertIn(" committed", history)
+        self.assertNotIn("partitions:", history)
+
     def test_a_dead_member_and_its_consequences_are_logged_once(self):
         first, second = self.start_ring(2)
         second.kill()

@@ -104,12 +104,27 @@ Outcome RunWhere(Session* session, const std::string& key) {
                                               : WhereText(view, bucket, key));
 }
 
-Outcome RunHistory(Session* session, std::uint64_t count) {
+// The notes are those of ownership.cc, settling.cc, and rack_spread.cc in ring/changes.
+bool IsStepOfMove(const StateRecord& record) {
+  const auto has = [&](std::string_view part) {
+    return record.note.find(part) != std::string::npos;
+  };
+  return record.note.starts_with("partitions: ") || has(" is ready: ") ||
+         has(" has settled since ") || has(" has handed off since ");
+}
+
+Outcome RunHistory(Session* session, std::uint64_t count, bool only_changes) {
   if (count == 0 || count > kMaxHistoryAsked) {
     return UsageError(InvalidArgument("--count {}: want 1 to {}", count, kMaxHistoryAsked));
   }
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View(static_cast<std::uint32_t>(count)));
+  ASSIGN_OR_RETURN(
+      ClusterView view,
+      admin->View(static_cast<std::uint32_t>(only_changes ? kMaxHistoryAsked : count)));
+  std::vector<StateRecord>& records = view.history;
+  if (only_changes) std::erase_if(records, IsStepOfMove);
+  if (records.size() > count)
+    records.erase(records.begin(), records.end() - static_cast<std::ptrdiff_t>(count));
   return session->out().Write(session->json() ? HistoryJson(view) : HistoryText(view));
 }
 
@@ -152,7 +167,9 @@ void AddRingLooks(Command* ring, Session* session) {
   Command history = ring->AddVerb({"history", "", "List the versions of the ring, newest last",
                                    "  carillon ring history -n 5"});
   history.Value("-n,--count", count.get(), "how many");
-  history.OnRun([=] { return RunHistory(session, *count); });
+  auto only_changes = std::make_shared<bool>(false);
+  history.Flag("--changes", only_changes.get(), "hide the steps of moves");
+  history.OnRun([=] { return RunHistory(session, *count, *only_changes); });
 }
 
 }  // namespace carillon
