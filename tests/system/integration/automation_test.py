@@ -55,6 +55,13 @@ class IfNotExistsTest(support.NodeTest):
         for note in ("web", "app"):
             self.assert_created_once("--user", "ann", "user", "token", "ann", "--note", note)
 
+    def test_the_list_of_buckets_marks_those_of_the_system(self):
+        self.create("view", "create", "minutes", VIEW)
+        listed = json.loads(self.node.output("bucket", "list", "--format", "json"))
+        is_system = {bucket["name"]: bucket["system"] for bucket in listed}
+        self.assertEqual([is_system[name] for name in ("events", "minutes", "views")],
+                         [False, False, True])
+
     def test_other_failures_remain(self):
         self.create("view", "create", "events", VIEW, code=FAILED)  # the name of a bucket
         self.create("key", "create", "nobody", code=FAILED)

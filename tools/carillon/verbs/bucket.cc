@@ -1,6 +1,7 @@
 #include <limits>
 #include <memory>
 
+#include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
@@ -74,7 +75,8 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json) {
   json->Field("w", of.AcksWanted()).Field("ttl_seconds", of.ttl_seconds);
   json->Field("sync", ToString(of.sync)).Field("max_chunk_bytes", of.max_chunk_bytes);
   json->Field("quota_bytes_per_second", of.quota_bytes_per_second);
-  json->Key("rack_quorum").Bool(of.rack_quorum).EndObject();
+  json->Key("rack_quorum").Bool(of.rack_quorum);
+  json->Key("system").Bool(IsSystemBucket(bucket.name, of)).EndObject();
 }
 
 std::string BytesOrNone(std::uint64_t bytes) {
@@ -91,9 +93,12 @@ Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets) {
                {"quota/s", kRight}});
   for (const NamedBucket& bucket : buckets) {
     const BucketProperties& of = bucket.properties;
-    table.Add({bucket.name, FormatCount(of.n_val), FormatCount(of.AcksWanted()),
-               FormatTtl(of.ttl_seconds), std::string(ToString(of.sync)),
-               FormatBytes(of.max_chunk_bytes), BytesOrNone(of.quota_bytes_per_second)});
+    // Scripts read the names from a pipe.
+    const bool is_marked = IsTerminal(1) && IsSystemBucket(bucket.name, of);
+    table.Add({is_marked ? bucket.name + " (system)" : bucket.name, FormatCount(of.n_val),
+               FormatCount(of.AcksWanted()), FormatTtl(of.ttl_seconds),
+               std::string(ToString(of.sync)), FormatBytes(of.max_chunk_bytes),
+               BytesOrNone(of.quota_bytes_per_second)});
   }
   return session->out().Write(table.Render());
 }
