@@ -26,13 +26,13 @@ std::vector<MemberIndex> HomesToAsk(const Scene& scene, PartitionId partition,
 std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
                                       const std::string& bucket) {
   std::vector<MemberIndex> order = HomesToAsk(scene, partition, bucket);
-  const std::vector<MemberIndex> homes_of_both = order;
-  for (const bool up : {true, false}) {
-    const auto others = FallbacksOf(*scene.state, partition, homes_of_both,
-                                    kMaxCandidates - std::min(kMaxCandidates, order.size()),
-                                    [&](MemberIndex member) { return scene.IsUp(member) == up; });
-    order.insert(order.end(), others.begin(), others.end());
-  }
+  // Who they are must not depend on who seems to be up: a writer and a reader may disagree on that.
+  std::vector<MemberIndex> others = FallbacksOf(
+      *scene.state, partition, order, kMaxCandidates - std::min(kMaxCandidates, order.size()),
+      [](MemberIndex /*member*/) { return true; });
+  std::stable_partition(others.begin(), others.end(),
+                        [&](MemberIndex member) { return scene.IsUp(member); });
+  order.insert(order.end(), others.begin(), others.end());
   if (order.size() > kMaxCandidates) order.resize(kMaxCandidates);
   return order;
 }

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/model/removed_chunk.h"
+#include "server/node/protocol/candidates.h"
 
 namespace carillon {
 namespace {
@@ -39,6 +41,11 @@ void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbo
   fallbacks_ = FallbacksOf(state, partition, members, limit, [&](MemberIndex member) {
     return scene.IsUp(member) && state.members[member].role == MemberRole::kNormal;
   });
+  if (!is_commit && state.members.size() > kMaxCandidates) {
+    // Lists ask every member, but a chunk is only looked for at its candidates.
+    const std::vector<MemberIndex> candidates = CandidatesOf(scene, partition, bucket);
+    std::erase_if(fallbacks_, [&](MemberIndex member) { return !Contains(candidates, member); });
+  }
   fallback_at_ = scene.time.now + kFallbackAfter;
   give_up_at_ = scene.time.now + kGiveUpAfter;
   for (const MemberIndex home : members) slots_.push_back({.home = home});
