@@ -39,7 +39,7 @@ HIDDEN = re.compile(r"no (bucket|view|group|hook|alert|job|replication or backup
 # They start clusters of their own, and take too long to run here.
 NOT_RUN = {"local", "bench", "bench query", "bench steady", "bench copy"}
 # It has nothing to do in a new cluster, and so makes no call that could be refused.
-NEVER_REFUSED = {"ring upgrade --finish"}
+NEVER_REFUSED = {"ring upgrade --finish", "ring resize"}
 VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM shop GROUP BY t"
 SOURCE = "{source} --source-token-file source.token --dc ams"
 BENCH = "--seconds 1 --size 1k --n-val 1 --connections 1"
@@ -123,6 +123,7 @@ def examples():
         ("backup status", "safe", "shop"),
         ("backup verify", "safe", ""),
         ("backup prune", "safe --keep 400d", ""),
+        ("erase", "safe --where \"type = 'none'\" --yes", ""),
         ("restore", "safe --into restored --yes", ""),
         ("backup forget", "safe", ""),
         ("backup", "whole --once", ""),
@@ -175,6 +176,10 @@ def examples():
         ("ring status", "", "node1"),
         ("ring members", "", "node1"),
         ("ring transfers", "", ""),
+        ("ring wait", "", ""),
+        ("ring resize", "1", ""),
+        ("context set", "east --endpoint 127.0.0.1:1", ""),
+        ("context list", "", "east"),
         ("ring where", "{key}", "node1"),
         ("ring history", "", "bucket new removed"),
         ("ring upgrade", "", ""),
