@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
+#include "base/text/split.h"
 #include "feed/services/copy/time_text.h"
 
 namespace carillon {
@@ -193,6 +194,22 @@ std::string SelectsOfDays(const TableDialect& dialect, const TableVersion& versi
   return fmt::format("{}", fmt::join(selects, "\nUNION ALL\n"));
 }
 
+// A place in S3 is "s3://BUCKET/PREFIX/", and may go on with " at ENDPOINT". Only ClickHouse wants
+// the endpoint in the address; the other engines have a setting for it.
+std::string PlaceForEngine(std::string_view engine, const std::string& place) {
+  constexpr std::string_view kScheme = "s3://";
+  constexpr std::string_view kAt = " at ";
+  if (!place.starts_with(kScheme)) return place;
+  const std::size_t end = std::min(place.rfind(" at http"), place.size());
+  const std::string_view path =
+      TrimAny(std::string_view(place).substr(kScheme.size(), end - kScheme.size()), "/");
+  if (engine == "clickhouse" && end < place.size()) {
+    return fmt::format("{}/{}", TrimAny(std::string_view(place).substr(end + kAt.size()), "/"),
+                       path);
+  }
+  return fmt::format("{}{}", engine == "spark" ? "s3a://" : kScheme, path);
+}
+
 }  // namespace
 
 std::vector<std::string> TableEngines() {
@@ -205,12 +222,12 @@ StatusOr<std::string> TableSql(std::string_view engine, const TableAddress& addr
                                const TableVersion& version) {
   const auto* const dialect = std::ranges::find(kTableDialects, engine, &TableDialect::engine);
   CHECK(dialect != std::end(kTableDialects));
-  if (address.place.find_first_of("'\\*?[{") != std::string::npos) {
-    return InvalidArgument("engines take a character of {} for syntax", address.place);
+  const std::string place = PlaceForEngine(engine, address.place);
+  if (place.find_first_of("'\\*?[{") != std::string::npos) {
+    return InvalidArgument("engines take a character of {} for syntax", place);
   }
   const bool is_s3 = address.place.starts_with("s3://");
-  const bool is_spark = engine == "spark";  // its scheme for S3 is Hadoop's
-  const std::string place = is_s3 && is_spark ? "s3a" + address.place.substr(2) : address.place;
+  const bool is_spark = engine == "spark";
   const std::vector<ExportColumn> columns = version.ColumnsAt(kMaxEpoch);
   std::vector<std::string> declared;
   for (const ParquetColumn& one : SchemaOfEvents(columns)) {

@@ -141,7 +141,10 @@ class EraseTest(backups.BackupTest):
         server = peers.SeaweedFs(self)
         lake, backup = (backups.S3Prefix(self, server, name) for name in ("lake", "backup"))
         self.export(lake, "--table")
-        self.back_up(self.node, backup)
+        for engine, address in (("duckdb", "s3://logs/lake/events/*"),
+                                ("spark", "s3a://logs/lake/events'"),
+                                ("clickhouse", lake.proxy.url + "/logs/lake/events/*")):
+            self.assertIn("'" + address, self.run_on(None, lake, "export", "--schema-for", engine))
         kept = self.numbers(without_bob(self.lines))
         # The first run ends after the manifest of a file, and each later one after that file.
         for writes in (1, 2, 2, 2):
@@ -162,9 +165,10 @@ class EraseTest(backups.BackupTest):
         lake.proxy.on_request = lambda method, is_done: False
         self.assertEqual(self.exported(lake), kept)
         server.enable_versioning()
+        self.back_up(self.node, backup)
         said = self.erase(lake, backup.text, *BOB, "--yes")
-        self.assertIn("backup: erased 41 events", said)
-        self.assertEqual(said.count("old versions stay in s3://logs/backup/packs/events~1/"), 3)
+        self.assertIn(": erased 41 events", said)
+        self.assertEqual(said.count("old versions stay under packs/events~1/"), 3)
         self.run_on(None, backup, "backup verify", "--read")
 
 

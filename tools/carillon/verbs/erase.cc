@@ -171,7 +171,7 @@ std::string ReportOfErasure(const Session& session, const ErasureTarget& target,
   std::string text =
       fmt::format("{}: erased {}\n", target.place(), Counted(target.erased, "event"));
   for (const std::string& prefix : target.versioned) {
-    text += fmt::format("old versions stay in {}/{}*\n", target.place(), prefix);
+    text += fmt::format("{}: old versions stay under {}\n", target.place(), prefix);
   }
   return text;
 }
