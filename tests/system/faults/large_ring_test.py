@@ -88,6 +88,11 @@ class LargeRingTest(cluster.ClusterTest):
         self.wait_until(lambda: b"survive the loss of a rack"
                         in self.members[0].cli("ring", "status").stdout, "the racks to count")
 
+    def all_see_all(self):
+        views = [member.view() for member in self.members]
+        return all(view and all(one["health"] == "alive" for one in view["members"])
+                   for view in views)
+
     def test_27_nodes_lose_a_rack_grow_restart_and_shrink(self):
         self.grow(27)
         self.await_racks()
@@ -116,8 +121,8 @@ class LargeRingTest(cluster.ClusterTest):
             self.ledger.use(other for other in self.members if other is not member)
             self.assertEqual(member.stop(), 0)
             member.start()
-            self.wait_until(lambda one=member: one.cli("ring", "status").returncode == 0,
-                            f"{member.name} is back", SETTLE_SECONDS)
+            # A node that still takes this one for down would miss two racks at the next stop.
+            self.wait_until(self.all_see_all, f"{member.name} is back", SETTLE_SECONDS)
         self.check("all are restarted")
 
         self.ledger.use(self.members[:24])
