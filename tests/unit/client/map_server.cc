@@ -1,11 +1,16 @@
 #include "tests/unit/client/map_server.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <utility>
 
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
 
+#include "base/check.h"
 #include "base/checksum.h"
 
 namespace carillon {
@@ -21,11 +26,21 @@ MapServer::MapServer(std::shared_ptr<MapCluster> cluster) : cluster_(std::move(c
 
 MapServer::~MapServer() {
   Stop();
+  ::close(port_holder_);
 }
 
 void MapServer::Stop() {
   Release();
-  if (server_) server_->Shutdown(std::chrono::system_clock::now());
+  if (!server_) return;
+  const int on = 1;
+  const sockaddr_in address{.sin_family = AF_INET,
+                            .sin_port = htons(static_cast<std::uint16_t>(port_)),
+                            .sin_addr = {htonl(INADDR_LOOPBACK)},
+                            .sin_zero = {}};
+  port_holder_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  CHECK(::setsockopt(port_holder_, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0);
+  CHECK(::bind(port_holder_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
+  server_->Shutdown(std::chrono::system_clock::now());
   server_.reset();
 }
 

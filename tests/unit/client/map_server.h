@@ -35,6 +35,7 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   ~MapServer() override;
 
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port_); }
+  // The port then refuses connections. It stays bound, so that no other process gets it.
   void Stop();
 
   // Each call takes the next of these as its answer, until none is left.
@@ -104,6 +105,7 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   bool gets_held_ = false;
   int calls_ = 0;
   int port_ = 0;
+  int port_holder_ = -1;  // a socket that does not listen
   std::unique_ptr<grpc::Server> server_;
 };
 
