@@ -18,8 +18,7 @@ namespace carillon {
 // Reads are started from the reader's thread too, so gRPC needs a hold, which the last read
 // (the one that fails) gives back: until then a read is under way or `paused_`.
 //
-// Owned by the stream alone, which waits for OnDone: the channel that `context_` holds must not be
-// let go of on a thread of gRPC's.
+// Owned by the stream alone, which waits for OnDone.
 class ByteStream::Reactor : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
   explicit Reactor(grpc::ByteBuffer request) : request_(std::move(request)) {}

@@ -1,11 +1,14 @@
 #include "client/transport/channel_pool.h"
 
 #include <grpc/grpc.h>
+#include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
+#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/client_interceptor.h>
 
+#include "proto/byte_buffer.h"
 #include "proto/transport.h"
 
 namespace carillon {
@@ -72,14 +75,30 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const TlsContext* tls) {
                                .pem_cert_chain = files.certificate});
 }
 
+// Keeps gRPC and its callback threads for the life of the process. With gRPC 1.51, the last channel
+// that has made a callback call joins those threads, which crashes on one of them. Also, gRPC's
+// shutdown may wait 10 s for a thread that polls.
+void KeepGrpcRunning() {
+  struct Holder {
+    // Without credentials, a channel never connects, and fails each call.
+    grpc::GenericStub stub{grpc::CreateChannel("", nullptr)};
+    grpc::ClientContext context;
+    grpc::ByteBuffer request = ToByteBuffer(Rope());
+    grpc::ByteBuffer response;
+
+    Holder() {
+      stub.UnaryCall(&context, "/", grpc::StubOptions(), &request, &response,
+                     [](const grpc::Status&) {});
+    }
+  };
+  [[maybe_unused]] static const Holder* const holder = new Holder();  // never deleted
+}
+
 }  // namespace
 
-// gRPC is held for the life of the process: when the last that uses it goes, its shutdown may wait
-// 10 s for a thread of its own that polls (seen with 1.51, after large writes).
 ChannelPool::ChannelPool(const ClientSecurity& security)
     : security_(security), tls_(security.CurrentTls()), credentials_(CredentialsOf(tls_.get())) {
-  static const bool held = (grpc_init(), true);
-  (void)held;  // never given back
+  KeepGrpcRunning();
 }
 
 // A channel keeps its credentials, so new certificates need new channels. Requires: the lock.
@@ -92,7 +111,7 @@ void ChannelPool::FollowCertificates() {
   if (current == tls_) return;
   tls_ = std::move(current);
   credentials_ = CredentialsOf(tls_.get());
-  replaced_ = std::exchange(channels_, {});
+  channels_.clear();
 }
 
 std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {

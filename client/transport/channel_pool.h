@@ -15,15 +15,13 @@ namespace carillon {
 inline constexpr int kMaxReceivedMessageBytes = 16 << 20;
 
 // One channel an endpoint, connected when first used and kept until the certificates change: of a
-// node that is gone an idle one remains. Threads: any.
+// node that is gone an idle one remains. Threads: any, also for the last reference to a channel.
 class ChannelPool {
  public:
   explicit ChannelPool(const ClientSecurity& security);
   std::shared_ptr<grpc::Channel> To(const std::string& endpoint);
 
  private:
-  using Channels = std::map<std::string, std::shared_ptr<grpc::Channel>>;
-
   void FollowCertificates();
 
   const ClientSecurity security_;
@@ -31,10 +29,7 @@ class ChannelPool {
   std::shared_ptr<const TlsContext> tls_;  // null: no TLS
   std::shared_ptr<grpc::ChannelCredentials> credentials_;
   Instant next_read_{};  // of the certificates
-  Channels channels_;
-  // Those with the certificates before. gRPC joins its callback threads when their last channel
-  // goes, so a call that ends on such a thread must not hold the last one.
-  Channels replaced_;
+  std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
 };
 
 }  // namespace carillon

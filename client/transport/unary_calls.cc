@@ -99,10 +99,9 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     attempt->endpoint = target_.endpoint;
     attempt->context.set_deadline(std::chrono::system_clock::now() + left);
     SetAttempt(std::move(owned));
-    channel_ = view()->ChannelTo(target_.endpoint);
     outgoing_ = ToByteBuffer(request_);
     incoming_.Clear();
-    grpc::GenericStub stub(channel_);
+    grpc::GenericStub stub(view()->ChannelTo(target_.endpoint));
     stub.UnaryCall(&attempt->context, method_, grpc::StubOptions(), &outgoing_, &incoming_,
                    [self = shared_from_this(), attempt](const grpc::Status& status) {
                      if (!status.ok() && attempt->is_abandoned) {
@@ -201,8 +200,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     Finish(Annotate(status, fmt::format("{}, attempt {}", target_.endpoint, backoff_.attempts())));
   }
 
-  // Lets go of the channel before the owner hears of the end: the last reference to a channel must
-  // not be dropped on a thread of gRPC's, which would wait for itself.
+  // Releases what the call holds before the owner hears of the end.
   void Finish(StatusOr<Answer> answer) {
     std::exchange(done_, nullptr)(std::move(answer));
     request_ = Rope();
@@ -210,7 +208,6 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     incoming_.Clear();
     make_request_ = nullptr;
     SetAttempt(nullptr);
-    channel_.reset();
     owner_->Leave();
   }
 
@@ -232,7 +229,6 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   bool has_second_word_ = false;
   Target target_;
   Instant started_;
-  std::shared_ptr<grpc::Channel> channel_;
   std::mutex attempt_mutex_;
   std::shared_ptr<GrpcAttempt> attempt_;  // the last one
   std::unique_ptr<grpc::Alarm> alarm_;
