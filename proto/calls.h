@@ -87,7 +87,8 @@
   ROW(ReportCopy,          "",                     kReadSome,  kPlain)   \
   ROW(ListCopies,          "copies",               kLogin,     kPlain)   \
   ROW(RemoveCopy,          "delete_copy",          kAdminSome, kAudited) \
-  ROW(GetBucketRemoval,    "",                     kRead,      kPlain)
+  ROW(GetBucketRemoval,    "",                     kRead,      kPlain)   \
+  ROW(ListBucketSizes,     "sizes",                kReadAll,   kPlain)
 
 #define CARILLON_JOB_CALLS(ROW)                                          \
   ROW(StartDeletion,       "start_deletion",       kAdmin,     kOnce)    \

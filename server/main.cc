@@ -40,6 +40,7 @@
 #include "server/node_status.h"
 #include "server/node_stop.h"
 #include "server/peer/peer_server.h"
+#include "server/query/counts/count_keeper.h"
 #include "server/query/query_service.h"
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
@@ -331,6 +332,7 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .runtime = runtime,
           .gate = core->gate(),
           .take_batches = std::bind_front(&GroupService::Take, groups),
+          .ask_sizes = [queries](auto done) { queries->counts()->AskSizes(std::move(done)); },
           .run_query = AwaitedQueries(queries),
           .allowed_hosts = hosts,
           .post_alert = std::bind_front(PostAlert, hosts)};

@@ -61,7 +61,6 @@ constexpr AccessRule kRoutes[] = {
     {"nodes", Need::kReadAll},
     {"tenants", Need::kAdminAll},
     {"collectors", Need::kReadAll},
-    {"sizes", Need::kReadAll},
     {"ring_transfers", Need::kReadAll},
     {"ring_history", Need::kReadAll},
     {"ring_resume", Need::kAdminAll, kAudited},

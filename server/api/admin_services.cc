@@ -8,6 +8,7 @@
 #include "proto/calls.h"
 #include "server/api/admin_call.h"
 #include "server/catalog/alerts.h"
+#include "server/catalog/bucket_sizes.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/dictionaries.h"
 #include "server/catalog/groups.h"

@@ -16,6 +16,7 @@ namespace carillon {
 
 class CopyReports;
 class JobRunner;
+struct BucketSizes;
 
 // What the catalog needs of its node. Calls return when they have their answer.
 // Threads: any, at once.
@@ -29,12 +30,14 @@ class CatalogHost {
 
   // Errors: as of ring/changes/bucket_change.h.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
+  virtual Status SetBucket(const std::string& name, const BucketChange& change) = 0;
   virtual Status CloseBucket(const std::string& name) = 0;
   virtual Status ForgetBucket(const std::string& name) = 0;  // only a job may: see JobRun
   // With its chunks, whoever uses it. Errors: as of RemoveBucketAndWait.
   virtual Status RemoveBucket(const std::string& name) = 0;
   virtual JobRunner* jobs() = 0;
   virtual CopyReports* copies() = 0;
+  virtual BucketSizes CountSizes() = 0;
 
   // One for each name, within a few seconds.
   virtual std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(

@@ -11,6 +11,7 @@
 #include "server/catalog/copy_reports.h"
 #include "server/catalog/job_runner.h"
 #include "server/catalog/jobs.h"
+#include "server/query/counts/count_block.h"
 #include "server/shell/node_loop.h"
 
 namespace carillon {
@@ -34,6 +35,10 @@ class CatalogService::Host final : public CatalogHost {
         CreateBucketInput{.request = {}, .name = name, .properties = properties, .deadline = {}});
   }
 
+  Status SetBucket(const std::string& name, const BucketChange& change) override {
+    return Ask(SetBucketInput{.request = {}, .name = name, .change = change, .deadline = {}});
+  }
+
   Status CloseBucket(const std::string& name) override {
     return Change([name](const ClusterState& state) { return WithBucketClosed(state, name); });
   }
@@ -43,6 +48,13 @@ class CatalogService::Host final : public CatalogHost {
   Status RemoveBucket(const std::string& name) override { return RemoveBucketAndWait(this, name); }
   JobRunner* jobs() override { return &jobs_; }
   CopyReports* copies() override { return service_->copies_.get(); }
+
+  BucketSizes CountSizes() override {
+    if (!parts_.ask_sizes) return {.buckets = {}, .partial = true};
+    const auto promise = std::make_shared<std::promise<BucketSizes>>();
+    parts_.ask_sizes([promise](const BucketSizes& sizes) { promise->set_value(sizes); });
+    return promise->get_future().get();
+  }
 
   // A group is not found, or unavailable, for a moment after its creation or a failover.
   std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(

@@ -21,6 +21,7 @@ class TakeBatchesResponse;
 }  // namespace v1
 
 class AccessGate;
+struct BucketSizes;
 class CatalogHost;
 class CopyReports;
 class NodeLoop;
@@ -40,6 +41,8 @@ class CatalogService {
     Runtime runtime;
     AccessGate* gate = nullptr;
     TakeBatches take_batches;
+    // As CountKeeper::AskSizes.
+    std::function<void(std::function<void(const BucketSizes&)>)> ask_sizes = {};
     RunQuery run_query = {};
     AllowedHosts allowed_hosts = {};
     PostAlertFunction post_alert = {};

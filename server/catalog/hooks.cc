@@ -123,6 +123,27 @@ Status DescribeHook(BucketStore* store, const Definitions& all, const Definition
   return OkStatus();
 }
 
+// Gives `hook` the progress of `old`, whose place it takes, as far as that progress holds for it.
+Status InheritProgress(BucketStore* store, const Hook& old, bool has_since, Hook* hook) {
+  if (old.bucket != hook->bucket) return OkStatus();
+  if (old.types == hook->types) {
+    hook->id = old.id;
+    hook->since = old.since;
+    return OkStatus();
+  }
+  if (has_since) return OkStatus();
+  v1::HookStatus status;
+  RETURN_IF_ERROR(ReadHookStatus(store, old, &status));
+  if (status.postponed() > 0) {
+    return FailedPrecondition(
+        "hook {} has postponed seconds, which it would forget with other types: wait until they "
+        "are delivered, or name the new start with --since",
+        old.name);
+  }
+  hook->since = status.delivered_to();
+  return OkStatus();
+}
+
 }  // namespace
 
 // Only admins see hooks, because a URL may contain a secret.
@@ -168,14 +189,22 @@ Status CreateHook(const CatalogCall& call, const v1::CreateHookRequest& request,
                              hook.StoreBucket());
     }
   }
+  Hook stored;
   const auto decide = [&](const Definitions& all,
                           std::uint64_t serial) -> StatusOr<std::optional<std::string>> {
-    RETURN_IF_ERROR(CheckRoomFor(kHookKind, all, hook.name));
-    hook.id = serial;
-    return EncodeHook(hook);
+    stored = hook;
+    stored.id = serial;
+    const auto found = all.by_name.find(hook.name);
+    if (!request.replace() || found == all.by_name.end()) {
+      RETURN_IF_ERROR(CheckRoomFor(kHookKind, all, hook.name));
+      return EncodeHook(stored);
+    }
+    ASSIGN_OR_RETURN(const Hook old, DecodeHook(found->second.line));
+    RETURN_IF_ERROR(InheritProgress(call.store(), old, request.has_since(), &stored));
+    return stored == old ? std::nullopt : std::optional(EncodeHook(stored));
   };
   RETURN_IF_ERROR(StoreDefinition(call, kHookKind, hook.name, decide));
-  WriteHookMessage(hook, response->mutable_hook());
+  WriteHookMessage(stored, response->mutable_hook());
   return OkStatus();
 }
 

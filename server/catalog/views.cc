@@ -1,6 +1,7 @@
 #include "server/catalog/views.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/model/system_buckets.h"
@@ -9,6 +10,7 @@
 #include "ring/changes/bucket_change.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/unknown_fields.h"
+#include "server/query/views/view_pieces.h"
 
 namespace carillon {
 namespace {
@@ -123,6 +125,86 @@ Status CheckMayRemoveRows(const CatalogCall& call, const std::string& view) {
   });
 }
 
+// Returns the chunks with a view's rows. FAILED_PRECONDITION: events of them have expired.
+StatusOr<std::vector<ChunkKey>> ListRecomputableRows(BucketStore* store,
+                                                     const MaintainedView& view) {
+  ASSIGN_OR_RETURN(const StoredPieces stored, ListPieces(store, view, kEveryEpoch, false));
+  if (stored.partial) return Unavailable("too few nodes answer to list all rows");
+  std::vector<ChunkKey> keys;
+  std::optional<ViewPiece> oldest;
+  for (const ViewPiece& piece : stored.pieces()) {
+    std::ranges::move(stored.Replaced(piece), std::back_inserter(keys));
+    if (piece.seconds == ViewPiece::kHour) oldest = std::min(piece, oldest.value_or(piece));
+  }
+  if (!oldest) return keys;
+  if (oldest->start >= FirstWholeHour(store->FindBucket(view.bucket), store->NowSeconds())) {
+    ASSIGN_OR_RETURN(const ListedSeconds events, ListEventSeconds(store, view, *oldest, false));
+    if (events.partial) return Unavailable("too few nodes answer to list all events");
+    if (!events.LacksSomeOf(stored.Of(*oldest).back().key)) return keys;
+  }
+  return FailedPrecondition(
+      "view {0} has rows whose events have expired, and another SELECT would lose them: create a "
+      "second view, or remove this one with carillon view remove {0}",
+      view.name);
+}
+
+// What replacing a view does.
+struct ViewReplacement {
+  std::string line;                 // the definition afterwards
+  std::vector<ChunkKey> rows = {};  // that are of no use to it
+};
+
+StatusOr<ViewReplacement> PlanReplacement(const CatalogCall& call, const Definition& old,
+                                          const std::string& sql, const std::string& line) {
+  if (!call.May(Right::kAdmin, old.name)) RETURN_IF_ERROR(RequireAdminOf(call, kViewKind, old));
+  RETURN_IF_ERROR(CheckBucketOpen(call, old.name));
+  RETURN_IF_ERROR(CheckMayRemoveRows(call, old.name));
+  ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(old.line));
+  if (decoded.second.sql == sql) return ViewReplacement{.line = old.line};
+  ASSIGN_OR_RETURN(
+      std::vector<ChunkKey> rows,
+      ListRecomputableRows(call.store(),
+                           {.name = old.name, .sql = decoded.second.sql, .bucket = old.bucket}));
+  return ViewReplacement{.line = line, .rows = std::move(rows)};
+}
+
+// Stores the view, or replaces it. Returns its definition afterwards.
+StatusOr<std::string> StoreView(const CatalogCall& call, const v1::CreateViewRequest& request,
+                                const std::string& source, const std::string& line) {
+  const std::string& name = request.name();
+  const std::uint64_t ttl = request.has_ttl_seconds() ? request.ttl_seconds() : kDefaultViewTtl;
+  std::optional<ViewReplacement> replacement;
+  bool has_bucket = false;  // this call has created it
+  const auto decide = [&](const Definitions& all,
+                          std::uint64_t) -> StatusOr<std::optional<std::string>> {
+    replacement.reset();
+    const auto old = request.replace() ? all.by_name.find(name) : all.by_name.end();
+    if (old == all.by_name.end()) RETURN_IF_ERROR(CheckRoomFor(kViewKind, all, name));
+    if (all.by_name.contains(source)) {
+      return InvalidArgument("{} is a view: a view must select FROM a bucket of events", source);
+    }
+    if (old != all.by_name.end()) {
+      ASSIGN_OR_RETURN(replacement, PlanReplacement(call, old->second, request.sql(), line));
+      return replacement->line == old->second.line ? std::nullopt : std::optional(line);
+    }
+    if (has_bucket || !call.store()->FindBucket(name)) return line;
+    return AlreadyExists("bucket {} exists: a view needs a name that no bucket has", name);
+  };
+  const auto prepare_bucket = [&] {
+    if (replacement) return RemoveChunks(call.store(), name, replacement->rows);
+    if (std::exchange(has_bucket, true)) return OkStatus();
+    return call.host->CreateBucket(name,
+                                   {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit});
+  };
+  RETURN_IF_ERROR(StoreDefinition(call, kViewKind, name, decide, prepare_bucket));
+  if (!replacement) return line;
+  const std::optional<BucketProperties> own = call.store()->FindBucket(name);
+  if (request.has_ttl_seconds() && own && own->ttl_seconds != ttl) {
+    RETURN_IF_ERROR(call.host->SetBucket(name, {.ttl_seconds = ttl}));
+  }
+  return replacement->line;
+}
+
 }  // namespace
 
 const DefinitionKind kViewKind = {.type = kViewType,
@@ -140,12 +222,11 @@ bool IsTooShortForViews(std::uint64_t ttl_seconds) {
 Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
                   v1::CreateViewResponse* response) {
   const std::string& name = request.name();
-  const std::uint64_t ttl = request.has_ttl_seconds() ? request.ttl_seconds() : kDefaultViewTtl;
   RETURN_IF_ERROR(CheckName("view", name));
   if (IsSystemBucket(name)) {
     return InvalidArgument("the name '{}' is reserved for a system bucket", name);
   }
-  RETURN_IF_ERROR(Validate(BucketProperties{.ttl_seconds = ttl}));
+  RETURN_IF_ERROR(Validate(BucketProperties{.ttl_seconds = request.ttl_seconds()}));
   RETURN_IF_ERROR(CheckSecond("since", request.since()));
   const bool is_upgraded = call.host->state()->level >= kLevel4;
   ASSIGN_OR_RETURN(const std::string source, CheckViewSql(request.sql(), is_upgraded));
@@ -156,26 +237,11 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   RETURN_IF_ERROR(CheckBucketOpen(call, source));
   const std::string line = sql::EncodeView(
       name, {.sql = request.sql(), .since = request.since(), .is_of_version_4 = is_upgraded});
-  bool has_bucket = false;  // this call has created it
-  const auto decide = [&](const Definitions& all,
-                          std::uint64_t) -> StatusOr<std::optional<std::string>> {
-    RETURN_IF_ERROR(CheckRoomFor(kViewKind, all, name));
-    if (all.by_name.contains(source)) {
-      return InvalidArgument("{} is a view: a view must select FROM a bucket of events", source);
-    }
-    if (has_bucket || !call.store()->FindBucket(name)) return line;
-    return AlreadyExists("bucket {} exists: a view needs a name that no bucket has", name);
-  };
-  const auto create_bucket = [&] {
-    if (std::exchange(has_bucket, true)) return OkStatus();
-    return call.host->CreateBucket(name,
-                                   {.ttl_seconds = ttl, .max_chunk_bytes = kMaxChunkBytesLimit});
-  };
-  RETURN_IF_ERROR(StoreDefinition(call, kViewKind, name, decide, create_bucket));
+  ASSIGN_OR_RETURN(const std::string stored, StoreView(call, request, source, line));
   for (const std::string& warning : FindUnknownFields(call, request.sql())) {
     response->mutable_view()->add_warnings(warning);
   }
-  return DescribeView(*call.store(), line, response->mutable_view());
+  return DescribeView(*call.store(), stored, response->mutable_view());
 }
 
 Status ListViews(const CatalogCall& call, const v1::ListViewsRequest& request,

@@ -28,7 +28,7 @@ LAYERS = {
     "server/peer": ["base", "net/tls", "net/frames", "ring", *SHELL],
     "server/members": ["base", "net/tls", "net/frames", "ring", "storage", *SHELL],
     "server/local": ["base", "ring", "query", "feed", *SHELL],
-    "server/catalog": ["base", "proto", "ring", "query", "feed", *SHELL],
+    "server/catalog": ["base", "proto", "ring", "query", "feed", *SHELL, "server/query"],
     "server/query": ["base", "net/tls", "net/frames", "ring", "storage", "query", "feed", *SHELL,
                      "server/local"],
     "server/feed": [*BELOW_SERVER, *SHELL, "server/local", "server/query"],

@@ -29,6 +29,11 @@ struct ChunkTotals {
   void Add(const ChunkInfo& chunk);
 };
 
+struct BucketSizes {
+  std::map<std::string, ChunkTotals> buckets;
+  bool partial = false;  // too few nodes respond, or not all hours are counted yet
+};
+
 // Whether a commit has left out the number of a chunk's events, so that it must be read.
 inline bool LacksCount(const ChunkInfo& chunk) {
   return chunk.events == 0;

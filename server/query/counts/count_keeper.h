@@ -14,11 +14,6 @@
 
 namespace carillon {
 
-struct BucketSizes {
-  std::map<std::string, ChunkTotals> buckets;
-  bool partial = false;  // too few nodes respond, or not all hours are counted yet
-};
-
 // Makes or fetches the blocks of a CountIndex before a query needs them, and saves them, one file
 // for each bucket and day. The files are derived: one that is lost or damaged costs the lists of
 // its day. Threads: any, at once. It works at low priority, and pauses between the pages of a list.

@@ -2,12 +2,55 @@
 
 import json
 import os
+import time
 
-from harness import support
+from harness import hook_program, support
 
 DONE, FAILED, USAGE, PARTIAL = 0, 1, 2, 3
 VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM events GROUP BY t"
 ALERT = "SELECT count(*) AS n FROM events WHERE time > '-5m' HAVING count(*) > 9"
+
+
+def events_at(seconds_from_now, *numbers):
+    second = int(time.time()) + seconds_from_now
+    return "".join(json.dumps({"t": second, "n": n}) + "\n" for n in numbers).encode()
+
+
+class ReplaceTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+
+    def load(self, seconds_from_now, *numbers):
+        self.node.output("load", "-", "--type", "WEB", "--time-field", "/t",
+                         stdin=events_at(seconds_from_now, *numbers))
+
+    def test_a_view_is_changed_and_changed_back(self):
+        self.load(-7200, 3, 4)
+        for aggregate, expected in (("count(*)", b"2"), ("sum(n)", b"7"), ("count(*)", b"2")):
+            self.node.output("view", "create", "minutes", VIEW.replace("count(*)", aggregate),
+                             "--replace")
+            for is_stored in (False, True):
+                self.wait_until(lambda: not is_stored or json.loads(self.node.output(
+                    "view", "show", "minutes", "--format", "json"))["kept"]["hours"] == 1, "stored")
+                rows = self.node.output("sql", "--format", "csv",
+                                        "SELECT sum(n) FROM minutes WHERE t > '-1d'")
+                self.assertEqual(rows.split()[-1], expected)
+
+    def test_a_hook_goes_on_at_its_new_url(self):
+        old, new = hook_program.Program(), hook_program.Program()
+        self.addCleanup(new.stop)
+        create = ("hook", "create", "alarm", "--events", "--replace")
+        self.load(-7200, 1)
+        self.node.output(*create, old.url, "--since", "-1d")
+        self.wait_until(lambda: json.loads(self.node.output("hook", "status", "--format", "json"))
+                        [0]["delivered_to"] > time.time() - 3600, "the progress is stored")
+        old.stop()
+        self.load(-3600, 2)
+        self.load(0, 3)
+        self.node.output(*create, new.url)
+        self.wait_until(lambda: new.numbers() >= {2, 3}, new.numbers)
+        self.assertEqual((old.numbers(), new.numbers()), ({1}, {2, 3}))
 
 
 class IfNotExistsTest(support.NodeTest):
@@ -61,6 +104,14 @@ class IfNotExistsTest(support.NodeTest):
         is_system = {bucket["name"]: bucket["system"] for bucket in listed}
         self.assertEqual([is_system[name] for name in ("events", "minutes", "views")],
                          [False, False, True])
+
+    def test_the_list_of_buckets_has_sizes_on_request(self):
+        self.node.output("load", "-", "--type", "WEB", "--time-field", "/t", stdin=events_at(-7200, 1, 2))
+        listed = json.loads(self.node.output("bucket", "list", "--sizes", "--format", "json"))
+        events, = (bucket for bucket in listed if bucket["name"] == "events")
+        self.assertEqual(events["events"], 2)
+        self.assertGreater(events["value_bytes"], 0)
+        self.assertNotIn(b"size", self.node.output("bucket", "list"))
 
     def test_other_failures_remain(self):
         self.create("view", "create", "events", VIEW, code=FAILED)  # the name of a bucket

@@ -148,6 +148,7 @@ def examples():
         ("bucket remove", "new --yes", "removed"),
         ("bucket show", "shop", "shop"),
         ("bucket list", "", ""),
+        ("bucket list --sizes", "", "size"),
         ("names buckets", "", ""),
 
         ("user create", "bob --no-password", ""),

@@ -126,8 +126,8 @@ Outcome RunAlertCreate(Session* session, const AlertOptions& options) {
         "the node is older than 0.4.0, and ignores --also-to, --delay, and --resolve-after");
   }
   if (session->json()) return session->out().Write(MessageJson(alert) + "\n");
-  return session->out().Write(
-      fmt::format("created alert {0}: see carillon alert show {0}\n", alert.name()));
+  return session->out().Write(fmt::format("{1} alert {0}: see carillon alert show {0}\n",
+                                          alert.name(), options.replace ? "stored" : "created"));
 }
 
 Outcome RunAlertList(Session* session) {

@@ -1,4 +1,5 @@
 #include <limits>
+#include <map>
 #include <memory>
 
 #include "base/model/system_buckets.h"
@@ -69,13 +70,25 @@ StatusOr<BucketChange> MakeChange(const BucketOptions& options) {
   return change;
 }
 
-void WriteJson(const NamedBucket& bucket, JsonWriter* json) {
+using Sizes = std::map<std::string, v1::BucketSize>;  // by bucket
+
+v1::BucketSize SizeOf(const Sizes& sizes, const std::string& bucket) {
+  return sizes.contains(bucket) ? sizes.at(bucket) : v1::BucketSize();
+}
+
+void WriteJson(const NamedBucket& bucket, JsonWriter* json,
+               const std::optional<Sizes>& sizes = {}) {
   const BucketProperties& of = bucket.properties;
   json->BeginObject().Field("name", bucket.name).Field("n_val", of.n_val);
   json->Field("w", of.AcksWanted()).Field("ttl_seconds", of.ttl_seconds);
   json->Field("sync", ToString(of.sync)).Field("max_chunk_bytes", of.max_chunk_bytes);
   json->Field("quota_bytes_per_second", of.quota_bytes_per_second);
   json->Key("rack_quorum").Bool(of.rack_quorum);
+  if (sizes) {
+    const v1::BucketSize size = SizeOf(*sizes, bucket.name);
+    json->Field("events", size.events()).Field("raw_bytes", size.raw_bytes());
+    json->Field("value_bytes", size.value_bytes());
+  }
   json->Key("system").Bool(IsSystemBucket(bucket.name, of)).EndObject();
 }
 
@@ -83,22 +96,29 @@ std::string BytesOrNone(std::uint64_t bytes) {
   return bytes == 0 ? "none" : FormatBytes(bytes);
 }
 
-Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets) {
-  Table table({{"bucket"},
-               {"n_val", kRight},
-               {"w", kRight},
-               {"ttl", kRight},
-               {"sync"},
-               {"max chunk", kRight},
-               {"quota/s", kRight}});
+Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets,
+                  const std::optional<Sizes>& sizes = {}) {
+  std::vector<Table::Column> columns = {
+      {"bucket"}, {"n_val", kRight},     {"w", kRight},      {"ttl", kRight},
+      {"sync"},   {"max chunk", kRight}, {"quota/s", kRight}};
+  if (sizes) columns.insert(columns.end(), {{"events", kRight}, {"size", kRight}});
+  Table table(std::move(columns));
   for (const NamedBucket& bucket : buckets) {
     const BucketProperties& of = bucket.properties;
     // Scripts read the names from a pipe.
     const bool is_marked = IsTerminal(1) && IsSystemBucket(bucket.name, of);
-    table.Add({is_marked ? bucket.name + " (system)" : bucket.name, FormatCount(of.n_val),
-               FormatCount(of.AcksWanted()), FormatTtl(of.ttl_seconds),
-               std::string(ToString(of.sync)), FormatBytes(of.max_chunk_bytes),
-               BytesOrNone(of.quota_bytes_per_second)});
+    std::vector<std::string> row = {is_marked ? bucket.name + " (system)" : bucket.name,
+                                    FormatCount(of.n_val),
+                                    FormatCount(of.AcksWanted()),
+                                    FormatTtl(of.ttl_seconds),
+                                    std::string(ToString(of.sync)),
+                                    FormatBytes(of.max_chunk_bytes),
+                                    BytesOrNone(of.quota_bytes_per_second)};
+    if (sizes) {
+      const v1::BucketSize size = SizeOf(*sizes, bucket.name);
+      row.insert(row.end(), {FormatCount(size.events()), FormatBytes(size.value_bytes())});
+    }
+    table.Add(std::move(row));
   }
   return session->out().Write(table.Render());
 }
@@ -110,13 +130,33 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
   return session->out().Write(json.Take() + "\n");
 }
 
-Outcome RunList(Session* session) {
+StatusOr<Sizes> AskSizes(Session* session) {
+  ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  const auto response = catalog->Call(v1::ListBucketSizesRequest());
+  if (response.status().code() == StatusCode::kUnimplemented) {
+    return Unimplemented("the node is older than 0.4.0, and does not report sizes");
+  }
+  RETURN_IF_ERROR(response.status());
+  if (response->partial()) PrintError("the sizes are too low: not all chunks could be counted");
+  Sizes sizes;
+  for (const v1::BucketSize& size : response->sizes()) sizes[size.name()] = size;
+  return sizes;
+}
+
+// A terminal gets the sizes unasked, if the user may see them.
+Outcome RunList(Session* session, bool needs_sizes) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client->ListBuckets());
-  if (!session->json()) return PrintTable(session, buckets);
+  std::optional<Sizes> sizes;
+  if (needs_sizes || (IsTerminal(1) && !session->json())) {
+    StatusOr<Sizes> asked = AskSizes(session);
+    if (needs_sizes) RETURN_IF_ERROR(asked.status());
+    if (asked.ok()) sizes = *std::move(asked);
+  }
+  if (!session->json()) return PrintTable(session, buckets, sizes);
   JsonWriter json;
   json.BeginArray();
-  for (const NamedBucket& bucket : buckets) WriteJson(bucket, &json);
+  for (const NamedBucket& bucket : buckets) WriteJson(bucket, &json, sizes);
   return session->out().Write(json.EndArray().Take() + "\n");
 }
 
@@ -261,7 +301,9 @@ void AddBucket(CommandParser* parser, Session* session) {
   Command bucket = parser->root().AddVerb(kBucketText);
   bucket.RequireVerb();
   Command list = bucket.AddVerb({"list", "", "List all buckets", "  carillon bucket list"});
-  list.OnRun([=] { return RunList(session); });
+  auto needs_sizes = std::make_shared<bool>(false);
+  list.Flag("--sizes", needs_sizes.get(), "add the events and the bytes of one replica");
+  list.OnRun([=] { return RunList(session, *needs_sizes); });
   AddOne(&bucket, session, {"show", "", "Show one bucket", "  carillon bucket show events"}, false,
          RunShow);
   AddOne(&bucket, session,

@@ -33,8 +33,9 @@ struct HookOptions {
   std::string types;
   bool events = false;
   std::string store;
-  std::string since = "now";
+  std::optional<std::string> since;
   std::uint64_t delay = 2;
+  bool replace = false;
 };
 
 std::string HookJson(const v1::Hook& hook) {
@@ -50,7 +51,7 @@ std::string HookJson(const v1::Hook& hook) {
 }
 
 Outcome RunHookCreate(Session* session, const HookOptions& options) {
-  ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since, Now()));
+  ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since.value_or("now"), Now()));
   v1::CreateHookRequest request;
   request.set_name(options.name);
   request.set_url(options.url);
@@ -58,15 +59,17 @@ Outcome RunHookCreate(Session* session, const HookOptions& options) {
   request.set_types(NamesOf(options.types));
   request.set_events(options.events);
   request.set_store(options.store);
-  request.set_since(since.value());
+  if (options.since || !options.replace) request.set_since(since.value());
+  request.set_replace(options.replace);
   if (options.delay == 0) return UsageError(InvalidArgument("--delay must be at least 2s"));
   request.set_delay_seconds(options.delay);
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const auto created = catalog->Call(request);
   if (!created.ok()) return OutcomeOfRequest(created.status());
   if (session->json()) return session->out().Write(HookJson(created->hook()));
-  return session->out().Write(
-      fmt::format("created hook {}: see carillon hook status\n", created->hook().name()));
+  return session->out().Write(fmt::format("{} hook {}: see carillon hook status\n",
+                                          options.replace ? "stored" : "created",
+                                          created->hook().name()));
 }
 
 Outcome RunHookList(Session* session) {
@@ -179,6 +182,7 @@ void AddHook(CommandParser* parser, Session* session) {
                "BUCKET:TYPE in which to store the response's events, one per line");
   create.Value("--since", &created->since, "begin with older events: -1d");
   create.TimeSpan("--delay", &created->delay, "deliver a second so long after its end, up to 1h");
+  create.Flag("--replace", &created->replace, "change the hook if it exists");
   OnCreate(&create, [=] { return RunHookCreate(session, *created); });
 
   auto replayed = std::make_shared<ReplayOptions>();

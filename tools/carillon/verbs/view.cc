@@ -34,8 +34,9 @@ const VerbText kViewText = {
 struct ViewCreateOptions {
   std::string name;
   std::string sql;
-  std::string ttl = "400d";
+  std::optional<std::string> ttl;
   std::string since;
+  bool replace = false;
 };
 
 std::string ViewJson(const v1::View& view) {
@@ -60,8 +61,11 @@ Outcome RunViewCreate(Session* session, const ViewCreateOptions& options) {
   v1::CreateViewRequest request;
   request.set_name(options.name);
   request.set_sql(options.sql);
-  ASSIGN_OR_USAGE(const std::uint64_t ttl, ParseTtl(options.ttl));
-  request.set_ttl_seconds(ttl);
+  request.set_replace(options.replace);
+  if (options.ttl) {
+    ASSIGN_OR_USAGE(const std::uint64_t ttl, ParseTtl(*options.ttl));
+    request.set_ttl_seconds(ttl);
+  }
   if (!options.since.empty()) {
     ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since, Now()));
     request.set_since(since.value());
@@ -72,8 +76,9 @@ Outcome RunViewCreate(Session* session, const ViewCreateOptions& options) {
   if (!view.ok()) return OutcomeOfRequest(view.status());
   PrintWarnings(*view);
   if (session->json()) return session->out().Write(ViewJson(*view));
-  return session->out().Write(fmt::format(
-      "created view {0}: try carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name));
+  return session->out().Write(
+      fmt::format("{1} view {0}: try carillon sql \"SELECT * FROM {0} LIMIT 10\"\n", options.name,
+                  options.replace ? "stored" : "created"));
 }
 
 std::string OnOneLine(std::string text) {
@@ -170,8 +175,9 @@ void AddView(CommandParser* parser, Session* session) {
        "    percentile_cont(0.99) WITHIN GROUP (ORDER BY ms) AS p99 FROM events GROUP BY 1, 2\""});
   create.Positional("NAME", &created->name, "name of the view", Names::kOther);
   create.Positional("SELECT", &created->sql, "the query, with GROUP BY", Names::kOther);
-  create.Value("--ttl", &created->ttl, "how long rows are kept: 400d, forever");
+  create.Value("--ttl", &created->ttl, "how long rows are kept: 30d, forever (400d)");
   create.Value("--since", &created->since, "leave out older events: -7d, 2026-12-01 (none)");
+  create.Flag("--replace", &created->replace, "change the view if it exists");
   OnCreate(
       &create, [=] { return RunViewCreate(session, *created); },
       [=] { return CheckViewAbsent(session, created->name); });

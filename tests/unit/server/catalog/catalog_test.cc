@@ -1,5 +1,6 @@
 #include <gmock/gmock.h>
 
+#include "base/hash.h"
 #include "feed/groups/group_message.h"
 #include "feed/hooks/delivered.h"
 #include "feed/hooks/hook.h"
@@ -7,6 +8,7 @@
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/views.h"
+#include "server/query/views/view_pieces.h"
 #include "tests/unit/server/catalog/memory_host.h"
 
 namespace carillon {
@@ -349,6 +351,104 @@ TEST_F(CatalogTest, AReaderExportsRangesWhileAdminsHaveRoomLeft) {
   EXPECT_THAT(Export("api", "API", true).status(), Fails(kDenied, "the other 128 for admins"));
   LogInWith(Right::kAdmin, "shop");
   EXPECT_THAT(Export("api", "API", true).status(), IsOk());
+}
+
+TEST_F(CatalogTest, AReplacedHookKeepsTheProgressThatHolds) {
+  ASSERT_THAT(AddHook("alarm"), IsOk());
+  Hook first;
+  first.id = Named(GetHook, "alarm").value().hook().id();
+  Delivered record(7200);
+  record.AdvanceTo(7300);
+  Store("hooks", {Epoch(7200), "1", first.RecordCell(), kDeliveredType, "alarm", 1},
+        record.Encode());
+  v1::CreateHookRequest request;
+  request.set_url("http://127.0.0.1:9001/");
+  request.set_bucket("shop");
+  request.set_replace(true);
+  const auto replace = [&] {
+    EXPECT_THAT(Named(CreateHook, "alarm", request).status(), IsOk());
+    EXPECT_EQ(StoredDefinitions("hooks"), 1u);
+    return Named(GetHook, "alarm").value().hook();
+  };
+  v1::Hook hook = replace();
+  EXPECT_EQ(hook.url(), request.url());
+  EXPECT_EQ(hook.id(), first.id);
+  EXPECT_EQ(hook.since(), 1000u);
+
+  host_.refusal_of_puts = Unavailable("a repetition stores nothing");
+  EXPECT_EQ(replace().status().delivered_to(), 7300u);
+  host_.refusal_of_puts = OkStatus();
+
+  request.set_types("WEB");
+  hook = replace();
+  EXPECT_NE(hook.id(), first.id);
+  EXPECT_EQ(hook.since(), 7300u);
+
+  request.set_bucket("other");
+  EXPECT_EQ(replace().since(), kNow);
+}
+
+class ReplacedViewTest : public CatalogTest {
+ protected:
+  static constexpr std::uint64_t kHour = kNow / 3600 * 3600 - 7200;
+
+  // A view with the row of one hour.
+  void SetUp() override {
+    ASSERT_THAT(AddView("pages"), IsOk());
+    request_.set_sql(View().sql());
+    request_.set_replace(true);
+    Store("shop", {Epoch(kHour + 5), "1", "cell", "WEB", "", 1}, "{}\n");
+    ChunkKey key = KeyOf({.start = kHour}, 1, 0, Hash64(request_.sql()));
+    key.cell = ListedSeconds{.count = 1, .first = kHour + 5}.Cell();
+    Store("pages", key, "rows");
+  }
+  v1::View View() { return Named(GetView, "pages").value().view(); }
+  Status Replace() { return Named(CreateView, "pages", request_).status(); }
+  void Select(const std::string& bucket) {
+    request_.set_sql("SELECT epoch, max(ms) AS ms FROM " + bucket + " GROUP BY epoch");
+  }
+
+  v1::CreateViewRequest request_;
+};
+
+TEST_F(ReplacedViewTest, KeepsItsRowsAndItsTtlUnlessAnotherIsGiven) {
+  request_.set_ttl_seconds(86'400);
+  request_.set_since(kNow);
+  ASSERT_THAT(Replace(), IsOk());
+  request_.clear_ttl_seconds();
+  ASSERT_THAT(Replace(), IsOk());
+  EXPECT_EQ(View().ttl_seconds(), 86'400u);
+  EXPECT_EQ(View().since(), 0u);
+  EXPECT_EQ(View().kept().hours(), 1u);
+}
+
+TEST_F(ReplacedViewTest, DropsTheRowsOfAnotherSelect) {
+  Select("shop");
+  ASSERT_THAT(Replace(), IsOk());
+  EXPECT_EQ(View().sql(), request_.sql());
+  EXPECT_EQ(View().kept().hours(), 0u);
+  EXPECT_EQ(StoredDefinitions("views"), 1u);
+}
+
+TEST_F(ReplacedViewTest, LosesNoRowWhoseEventsHaveExpired) {
+  host_.now += host_.cluster.buckets["shop"].ttl_seconds;
+  EXPECT_THAT(Replace(), IsOk());
+  Select("shop");
+  EXPECT_THAT(Replace(), Fails(kRefused, "events have expired"));
+  EXPECT_EQ(View().kept().hours(), 1u);
+}
+
+TEST_F(ReplacedViewTest, LosesNoRowWhoseEventsAreGoneWithinTheTtl) {
+  ASSERT_THAT(host_.RemoveBucket("shop"), IsOk());
+  ASSERT_THAT(host_.CreateBucket("shop", {}), IsOk());
+  Select("shop");
+  EXPECT_THAT(Replace(), Fails(kRefused, "events have expired"));
+}
+
+TEST_F(ReplacedViewTest, NeedsTheRightToRemoveIt) {
+  LogInWith(Right::kAdmin, "other");
+  Select("other");
+  EXPECT_THAT(Replace(), Fails(kDenied, "needs shop"));
 }
 
 TEST_F(CatalogTest, RemovingAViewRemovesNobodyElsesEvents) {

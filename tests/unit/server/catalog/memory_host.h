@@ -9,6 +9,7 @@
 #include "ring/changes/bucket_change.h"
 #include "server/catalog/catalog_host.h"
 #include "server/catalog/copy_reports.h"
+#include "server/query/counts/count_block.h"
 
 namespace carillon {
 
@@ -32,7 +33,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   std::function<void()> before_put;
   std::function<void()> before_commit;
 
-  Instant Now() const override { return {}; }
+  Instant Now() const override { return Instant(std::chrono::seconds(now)); }
   WallTime WallNow() const override { return WallTime(std::chrono::seconds(now)); }
 
   BucketStore* store() override { return this; }
@@ -43,6 +44,10 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
     ASSIGN_OR_RETURN(cluster, WithNewBucket(cluster, name, properties));
     return OkStatus();
   }
+  Status SetBucket(const std::string& name, const BucketChange& change) override {
+    ASSIGN_OR_RETURN(cluster, WithBucketChanged(cluster, name, change));
+    return OkStatus();
+  }
   Status CloseBucket(const std::string& name) override {
     ASSIGN_OR_RETURN(cluster, WithBucketClosed(cluster, name));
     return OkStatus();
@@ -50,6 +55,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   Status ForgetBucket(const std::string& name) override { return RemoveBucket(name); }
   JobRunner* jobs() override { return nullptr; }
   CopyReports* copies() override { return &copies_; }
+  BucketSizes CountSizes() override { return {}; }
   Status RemoveBucket(const std::string& name) override {
     stored_.erase(name);
     return cluster.buckets.erase(name) == 1 ? OkStatus() : NotFound("no bucket");

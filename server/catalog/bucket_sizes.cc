@@ -1,0 +1,21 @@
+#include "server/catalog/bucket_sizes.h"
+
+#include "server/query/counts/count_block.h"
+
+namespace carillon {
+
+Status ListBucketSizes(const CatalogCall& call, const v1::ListBucketSizesRequest& /*request*/,
+                       v1::ListBucketSizesResponse* response) {
+  const BucketSizes sizes = call.host->CountSizes();
+  for (const auto& [name, totals] : sizes.buckets) {
+    v1::BucketSize* const size = response->add_sizes();
+    size->set_name(name);
+    size->set_events(totals.events);
+    size->set_raw_bytes(totals.raw_bytes);
+    size->set_value_bytes(totals.value_bytes);
+  }
+  response->set_partial(sizes.partial);
+  return OkStatus();
+}
+
+}  // namespace carillon
