@@ -48,7 +48,8 @@ Status RetryingStream::HandleBreak(const Status& status) {
   view_->HandleEnd(endpoint_, status, std::nullopt);
   const Target next = view_->Find({});
   const bool elsewhere = !next.is_last_resort && next.endpoint != endpoint_;
-  RETURN_IF_ERROR(retry_.HandleBreak(status, endpoint_, elsewhere));
+  failures_.Note(status, endpoint_);
+  RETURN_IF_ERROR(failures_.Or(retry_.HandleBreak(status, endpoint_, elsewhere), endpoint_));
   view_->CountRetry(elsewhere);
   return OkStatus();
 }

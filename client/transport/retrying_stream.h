@@ -12,6 +12,7 @@
 #include "client/routing/ring_view.h"
 #include "client/transport/byte_stream.h"
 #include "client/transport/stream_retry.h"
+#include "client/transport/unary_calls.h"
 
 namespace carillon {
 
@@ -45,6 +46,7 @@ class RetryingStream {
   std::unique_ptr<ByteStream> stream_;  // null: to be started
   bool answered_ = false;               // by this attempt
   StreamRetry retry_;
+  FailureOfAttempts failures_;
   Status last_break_;
   Status failure_;
 };

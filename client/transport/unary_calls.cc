@@ -21,6 +21,25 @@ Status ToStatus(const grpc::Status& status) {
   return MakeStatus(static_cast<StatusCode>(status.error_code()), status.error_message());
 }
 
+namespace {
+
+bool IsNoConnection(const Status& status) {
+  return status.code() == StatusCode::kUnavailable &&
+         Message(status).find("failed to connect") != std::string_view::npos;  // gRPC's words
+}
+
+}  // namespace
+
+void FailureOfAttempts::Note(const Status& status, const std::string& endpoint) {
+  if (status.code() != StatusCode::kUnavailable || IsNoConnection(status)) return;
+  refusal_ = Annotate(status, endpoint);
+  refuser_ = endpoint;
+}
+
+Status FailureOfAttempts::Or(const Status& last, const std::string& endpoint) const {
+  return IsNoConnection(last) && !refusal_.ok() && refuser_ != endpoint ? refusal_ : last;
+}
+
 // One call through all its attempts. Owned by whatever carries it on: the attempt, the timer, or
 // the fetch of the ring.
 class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
@@ -128,6 +147,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
       return Attempt();
     }
     if (status.code() == StatusCode::kDeadlineExceeded) ++silences_;
+    failures_.Note(status, target_.endpoint);
     if (IsAway(status) && MayGoElsewhere()) {
       ++at_once_;
       view()->CountRetry(/*elsewhere=*/true);
@@ -197,7 +217,8 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
 
   void FinishWith(const Status& status) {
     if (!IsAway(status)) return Finish(status);
-    Finish(Annotate(status, fmt::format("{}, attempt {}", target_.endpoint, backoff_.attempts())));
+    const std::string where = fmt::format("{}, attempt {}", target_.endpoint, backoff_.attempts());
+    Finish(failures_.Or(Annotate(status, where), target_.endpoint));
   }
 
   // Releases what the call holds before the owner hears of the end.
@@ -222,6 +243,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   Backoff backoff_;
   const Instant deadline_;
   const Status failure_;
+  FailureOfAttempts failures_;
   int at_once_ = 0;      // attempts since the last backoff
   int silences_ = 0;     // attempts that nobody answered in time
   int refreshes_ = 0;    // of the ring

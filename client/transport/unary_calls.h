@@ -16,6 +16,19 @@ namespace carillon {
 
 Status ToStatus(const grpc::Status& status);
 
+// Chooses the error of a call whose attempts have all failed. The reason that a running node gave
+// says more than a later failure to reach another node.
+class FailureOfAttempts {
+ public:
+  void Note(const Status& status, const std::string& endpoint);
+  // `last`: the error of the last attempt, which went to `endpoint`.
+  Status Or(const Status& last, const std::string& endpoint) const;
+
+ private:
+  std::string refuser_;
+  Status refusal_;
+};
+
 // Unary calls, each tried again as ClientOptions says, until an answer stands or the call's time
 // is over: at once on another endpoint when this one is away and another is not, else after a
 // backoff; once at another home when a write is refused by what may be one node's word

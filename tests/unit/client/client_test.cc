@@ -175,6 +175,21 @@ TEST_F(ClientTest, GoesOnToTheNextEndpoint) {
   EXPECT_EQ(server_.calls(), 2);
 }
 
+TEST_F(ClientTest, ReportsTheReasonOfARunningNodeWhicheverEndpointFailsLast) {
+  MapServer gone;
+  gone.Stop();
+  server_.FailNext(std::vector<grpc::Status>(1000, kAway));
+  for (int attempts = 2; attempts <= 5; ++attempts) {
+    ClientOptions options = QuickOptions({server_.endpoint(), gone.endpoint()});
+    options.retry.max_attempts = attempts;
+    client_ = *Client::Connect(options);
+    const EpochRange range{Epoch(0), Epoch(10)};
+    EXPECT_THAT(ToString(client_->ListSeconds({.range = range}).status()), HasSubstr(": away"));
+    EXPECT_THAT(ToString(client_->ReadRange({.range = range})->Next().status()),
+                HasSubstr(": away"));
+  }
+}
+
 TEST_F(ClientTest, RefusesMalformedEndpoints) {
   EXPECT_EQ(Client::Connect({.endpoints = {"nowhere"}}).status().code(),
             StatusCode::kInvalidArgument);
