@@ -111,6 +111,9 @@ StatusOr<RemovedSoFar> RemoveEvents(Client* client, const RangeQuery& query,
     if (++chunks == ChunkRewrite::kMaxChunks) RETURN_IF_ERROR(start(item->chunk->key.epoch));
   }
   RETURN_IF_ERROR(running.Wait(0));
+  if (stream->partial() && !query.allow_partial) {
+    return Unavailable("too few nodes answer to list all events");
+  }
   return running.removed();
 }
 

@@ -9,6 +9,9 @@
 // bytes.
 namespace carillon {
 
+// The trailing metadata by which ReadRange says that acknowledged commits may be missing.
+inline constexpr char kPartialTrailer[] = "carillon-partial";
+
 struct TransportArgument {
   const char* name;
   int value;

@@ -15,6 +15,7 @@ class GrpcRangeStream final : public RangeStream {
   GrpcRangeStream(RingView* view, const ClientOptions& options, RangeQuery query);
 
   StatusOr<std::optional<RangeItem>> Next() override;
+  bool partial() const override { return stream_.partial(); }
 
  private:
   StatusOr<std::optional<RangeItem>> NextItem();

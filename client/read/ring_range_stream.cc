@@ -48,6 +48,7 @@ Status RingRangeStream::TakeReplacements() {
   Second& second = seconds_.front();
   ASSIGN_OR_RETURN(const SecondsPage page,
                    AskForList({second.epoch, Epoch(second.epoch.value() + 1)}).get());
+  partial_ = partial_ || page.partial;
   if (!late_feed_) {
     late_feed_.emplace(calls_->view(), options_, query_.bucket);
     late_from_ = second.chunks.size();
@@ -72,6 +73,7 @@ Status RingRangeStream::TakePage() {
   ASSIGN_OR_RETURN(SecondsPage page, page_->get());
   const Epoch asked_from = seconds_.empty() ? query_.range.first : seconds_.back().epoch;
   page_.reset();
+  partial_ = partial_ || page.partial;
   bool enough = false;
   for (Second& second : page.seconds) {
     if (second.epoch < asked_from || second.epoch >= query_.range.limit) {

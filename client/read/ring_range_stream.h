@@ -22,6 +22,7 @@ class RingRangeStream final : public RangeStream {
   RingRangeStream(UnaryCalls* calls, const ClientOptions& options, RangeQuery query);
 
   StatusOr<std::optional<RangeItem>> Next() override;
+  bool partial() const override { return partial_; }
 
  private:
   StatusOr<std::optional<RangeItem>> NextItem();
@@ -45,6 +46,7 @@ class RingRangeStream final : public RangeStream {
   std::optional<ChunkFeed> late_feed_;
   std::size_t late_from_ = 0;
   std::uint64_t events_ = 0;  // of the seconds taken
+  bool partial_ = false;
   Status failure_;
 };
 

@@ -11,6 +11,7 @@
 
 #include "client/transport/unary_calls.h"
 #include "proto/byte_buffer.h"
+#include "proto/transport.h"
 
 namespace carillon {
 
@@ -54,6 +55,11 @@ class ByteStream::Reactor : public grpc::ClientBidiReactor<grpc::ByteBuffer, grp
     if (resume) StartRead(&incoming_);
     ASSIGN_OR_RETURN(Rope rope, ToRope(message));
     return rope;
+  }
+
+  bool partial() {
+    const std::lock_guard lock(mutex_);
+    return done_ && context_.GetServerTrailingMetadata().contains(kPartialTrailer);
   }
 
   void CancelAndWait() {
@@ -115,6 +121,10 @@ ByteStream::~ByteStream() {
 
 bool ByteStream::WaitFor(Duration time) {
   return reactor_->WaitFor(time);
+}
+
+bool ByteStream::partial() const {
+  return reactor_->partial();
 }
 
 StatusOr<std::optional<Rope>> ByteStream::Next(Duration patience) {

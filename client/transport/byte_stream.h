@@ -28,6 +28,8 @@ class ByteStream {
   StatusOr<std::optional<Rope>> Next(Duration patience);
   // Whether Next has something to return within `time`.
   bool WaitFor(Duration time);
+  // Whether the call has ended with kPartialTrailer.
+  bool partial() const;
 
  private:
   class Reactor;

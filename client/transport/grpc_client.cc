@@ -74,6 +74,7 @@ class LazyRangeStream final : public RangeStream {
     if (!stream_) stream_ = Open();
     return stream_->Next();
   }
+  bool partial() const override { return stream_ && stream_->partial(); }
 
  private:
   std::unique_ptr<RangeStream> Open() {

@@ -20,6 +20,7 @@ StatusOr<std::optional<Rope>> RetryingStream::Next() {
       answered_ = false;
     }
     auto next = Await();
+    partial_ = partial_ || stream_->partial();
     if (next.ok()) {
       retry_.NoteProgress();
       if (!std::exchange(answered_, true)) view_->HandleEnd(endpoint_, OkStatus(), std::nullopt);

@@ -31,6 +31,8 @@ class RetryingStream {
   StatusOr<std::optional<Rope>> Next();
   // Why the attempt before this one ended; OK: there was none.
   const Status& last_break() const { return last_break_; }
+  // Whether an attempt has ended with kPartialTrailer.
+  bool partial() const { return partial_; }
 
  private:
   // As ByteStream::Next, but it does not wait long for a node that is frozen.
@@ -45,6 +47,7 @@ class RetryingStream {
   std::string endpoint_;
   std::unique_ptr<ByteStream> stream_;  // null: to be started
   bool answered_ = false;               // by this attempt
+  bool partial_ = false;
   StreamRetry retry_;
   FailureOfAttempts failures_;
   Status last_break_;

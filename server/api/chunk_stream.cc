@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/byte_buffer.h"
+#include "proto/transport.h"
 #include "server/api/status_codec.h"
 #include "server/shell/memory_plan.h"
 
@@ -14,6 +15,7 @@ ChunkStream::ChunkStream(std::string_view method, Encode encode, NodeLoop* node,
       encode_(encode),
       node_(node),
       metrics_(metrics),
+      context_(context),
       began_(SystemClock().Now()) {
   reader_.emplace(readers, context);
 }
@@ -40,6 +42,11 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkStream::Refuse(const Status& st
 
 void ChunkStream::OnItem(StreamItem item) {
   constexpr std::size_t kWindowBytes = 4 << 20;
+  if (item.kind == StreamItem::Kind::kPartial) {
+    const std::lock_guard lock(mutex_);
+    if (!finished_) context_->AddTrailingMetadata(kPartialTrailer, "true");
+    return;
+  }
   const std::size_t size = item.value.size();
   metrics_->CountValueBytesOut(size);
   grpc::ByteBuffer message = ToByteBuffer(encode_(std::move(item)));

@@ -59,6 +59,7 @@ class ChunkStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   const Encode encode_;
   NodeLoop* node_;
   Metrics* metrics_;
+  grpc::CallbackServerContext* const context_;
   const Instant began_;
   RequestId request_;
   std::shared_ptr<ChunkStream> self_;  // until OnDone

@@ -1,5 +1,6 @@
 #include "server/http/event_stream.h"
 
+#include <atomic>
 #include <cstring>
 #include <deque>
 #include <mutex>
@@ -37,6 +38,10 @@ class EventStream::Inbox final : public StreamReceiver {
   void OnItem(StreamItem item) override {
     std::unique_lock lock(mutex_);
     if (end_) return;
+    if (item.kind == StreamItem::Kind::kPartial) {
+      is_partial_ = true;
+      return;
+    }
     largest_ = std::max(largest_, item.value.size());
     Status room = lease_.Cover(kWindowItems * largest_ + ReadAheadBytes(largest_, is_range_));
     if (room.ok()) {
@@ -56,6 +61,8 @@ class EventStream::Inbox final : public StreamReceiver {
     wake_ = nullptr;
     items_.clear();
   }
+
+  bool is_partial() const { return is_partial_; }
 
   struct Taken {
     std::optional<StreamItem> item;
@@ -83,6 +90,7 @@ class EventStream::Inbox final : public StreamReceiver {
   }
 
   const bool is_range_;
+  std::atomic<bool> is_partial_{false};
   std::mutex mutex_;
   Lease lease_;
   std::size_t largest_ = 0;       // of the values so far
@@ -173,6 +181,7 @@ BodyStream::Piece EventStream::Next(std::function<void()> wake) {
 
 BodyStream::Piece EventStream::End() const {
   Piece end{.kind = Piece::Kind::kEnd, .bytes = {}, .status = {}};
+  if (inbox_->is_partial()) end.trailers.emplace_back("X-Carillon-Partial", "true");
   if (unreadable_ > 0) {
     end.trailers.emplace_back(kUnreadableTrailer,
                               fmt::format("{} {}", unreadable_, first_unreadable_));
@@ -180,7 +189,8 @@ BodyStream::Piece EventStream::End() const {
   if (warnings_ != nullptr) {
     for (const std::string& warning : *warnings_) end.trailers.push_back(WarningHeader(warning));
   }
-  const bool has_read_all = (!limited_ || events_left_ > 0) && unreadable_ == 0 && !allows_partial_;
+  const bool has_read_all = (!limited_ || events_left_ > 0) && unreadable_ == 0 &&
+                            !allows_partial_ && !inbox_->is_partial();
   if (warnings_ != nullptr && lines_.where != nullptr && has_read_all) {
     for (const std::string& warning : lines_.where->UnknownFields(is_filtered_)) {
       end.trailers.push_back(WarningHeader(warning));

@@ -167,7 +167,9 @@ struct Answer {
 // An item of GetChunks (a key's value or error), or of ReadRange (a chunk, or the end of a second).
 struct StreamItem {
   RequestId request;
-  enum class Kind { kChunk, kSecondEnd } kind = Kind::kChunk;
+  // kPartial: the range may lack acknowledged commits from here on. It comes at most once, and
+  // takes no credit.
+  enum class Kind { kChunk, kSecondEnd, kPartial } kind = Kind::kChunk;
   std::string key;  // of a chunk: as asked for, or as the manifest has it
   ChunkInfo info;   // of a chunk of a range
   Status status;    // of a chunk; when not OK, no value

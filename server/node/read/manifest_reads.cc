@@ -395,8 +395,10 @@ void ManifestReads::Conclude() {
 
 Status ManifestReads::StatusUnlessPartial(bool allowed) const {
   if (!status_.ok() || has_homes_ || allowed) return status_;
-  return Unavailable("too few homes of a partition answer: what is listed may not be all: {}",
-                     Message(last_error_));
+  return Unavailable(
+      "too few replicas of a partition respond: start their nodes, or accept a partial result "
+      "(--partial, partial=1): {}",
+      Message(last_error_));
 }
 
 std::vector<Second> ManifestReads::TakeSeconds() {

@@ -167,6 +167,7 @@ void RangeCoordinator::ConcludeAgain(Outbox* out) {
   Status status = again_->StatusUnlessPartial(input_.allow_partial);
   if (!status.ok()) return End(std::move(status), out);
   std::vector<Second> seconds = again_->TakeSeconds();
+  if (again_->partial()) MarkPartial(out);
   again_.reset();
   ApplyFilter(input_.filter, &seconds);
   std::size_t added = 0;
@@ -204,8 +205,15 @@ void RangeCoordinator::Conclude(Outbox* out) {
   ApplyFilter(input_.filter, &seconds);
   for (Second& second : seconds) seconds_.push_back(std::move(second));
   next_from_ = page_.next_from();
-  partial_ = partial_ || page_.partial();
+  if (page_.partial()) MarkPartial(out);
   GoOn(out);
+}
+
+void RangeCoordinator::MarkPartial(Outbox* out) {
+  if (std::exchange(partial_, true)) return;
+  StreamItem item;
+  item.kind = StreamItem::Kind::kPartial;
+  out->Emit(std::move(item));
 }
 
 void RangeCoordinator::AddRead(ChunkInfo chunk, Outbox* out) {

@@ -61,6 +61,7 @@ class RangeCoordinator {
   void Conclude(Outbox* out);
   void GoOn(Outbox* out);
   void AddFrom(Second* second, Outbox* out);
+  void MarkPartial(Outbox* out);
   void AddRead(ChunkInfo chunk, Outbox* out);
   void LookAgain(Outbox* out);
   void ConcludeAgain(Outbox* out);

@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import subprocess
 import time
 
 from harness import hook_program, support
@@ -164,6 +165,24 @@ class PartialTest(support.NodeTest):
         for sql in ("SELECT count(*) FROM events", "SELECT sum(n) FROM visits"):
             result = nodes[0].cli("sql", "--partial", "--all", sql)
             self.assert_done(result, 3)
+
+    def test_each_way_to_read_a_range_marks_a_partial_one(self):
+        nodes = self.start_ring(3)
+        nodes[0].output("load", "--time", "now", "-", stdin=b'{"type":"WEB"}\n')
+
+        def marks():
+            by_http = subprocess.run(
+                ["curl", "--silent", "--include", "--noproxy", "*",
+                 f"http://{nodes[0].http}/v1/events?from=-1h&partial=1"],
+                check=True, stdout=subprocess.PIPE).stdout
+            read = self.assert_done(nodes[0].cli("read", "--from", "-1h", "--partial"))
+            return [b"x-carillon-partial: true" in by_http.lower(),
+                    b"may be missing" in read.stderr]
+
+        self.assertEqual(marks(), [False, False])
+        for node in nodes[1:]:
+            self.stop(node)
+        self.assertEqual(marks(), [True, True])
 
 
 if __name__ == "__main__":

@@ -248,6 +248,15 @@ TEST_F(ClientTest, LetsGoOfARangeThatIsNotReadToItsEnd) {
   EXPECT_TRUE(stream->Next().ok());
 }
 
+TEST_F(ClientTest, SaysThatARangeIsPartial) {
+  for (const bool is_partial : {false, true}) {
+    if (is_partial) server_.MarkRangesPartial();
+    const auto stream = client_->ReadRange({.range = {Epoch(0), Epoch(100)}});
+    EXPECT_FALSE(stream->Next().value().has_value());
+    EXPECT_EQ(stream->partial(), is_partial);
+  }
+}
+
 TEST_F(ClientTest, ListsSeconds) {
   Commit(5, {"abc"});
   const auto page = client_->ListSeconds({.range = {Epoch(0), Epoch(10)}});

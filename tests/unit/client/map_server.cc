@@ -262,10 +262,11 @@ grpc::Status MapServer::GetChunks(grpc::ServerContext*, const v1::GetChunksReque
   return grpc::Status::OK;
 }
 
-grpc::Status MapServer::ReadRange(grpc::ServerContext*, const v1::ReadRangeRequest* request,
+grpc::Status MapServer::ReadRange(grpc::ServerContext* context, const v1::ReadRangeRequest* request,
                                   grpc::ServerWriter<v1::ReadRangeResponse>* writer) {
   if (const grpc::Status begin = Begin(); !begin.ok()) return begin;
   int left = TakeBreak();
+  if (partial_) context->AddTrailingMetadata("carillon-partial", "true");
   std::unique_lock lock(mutex_);
   ++range_reads_;
   lock.unlock();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <map>
 #include <memory>
@@ -44,6 +45,8 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   void BreakStreamsAfter(std::vector<int> messages);
   // One bit of every value is flipped on its way out.
   void DamageValues();
+  // ReadRange ends with the mark of a partial range.
+  void MarkRangesPartial() { partial_ = true; }
   // Held calls of PutChunk, or GetChunks, end when Release is called.
   void HoldPuts();
   void HoldGets();
@@ -100,6 +103,7 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   int state_reads_ = 0;
   std::vector<grpc::Status> answers_;
   std::vector<int> breaks_;
+  std::atomic<bool> partial_{false};
   bool damage_ = false;
   bool held_ = false;
   bool gets_held_ = false;

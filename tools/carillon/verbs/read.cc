@@ -17,6 +17,9 @@ namespace {
 // So many chunks that could not be read are named one by one.
 constexpr std::uint64_t kMaxNamedFailures = 20;
 
+constexpr char kPartialRange[] =
+    "acknowledged events may be missing: nodes are unreachable (see carillon ring status)";
+
 struct ReadOptions {
   RangeOptions range;
   std::uint64_t limit = 0;
@@ -124,6 +127,7 @@ Outcome PrintNewest(Session* session, Client* client, const ReadOptions& options
     RETURN_IF_ERROR(session->out().Write("\n"));
   }
   for (const std::string& warning : answer.warnings) PrintWarning(warning);
+  if (answer.partial) PrintWarning(kPartialRange);
   if (answer.rows.empty()) GiveRangeHint(session, range);
   return answer.partial ? ExitCode::kPartial : ExitCode::kDone;
 }
@@ -147,7 +151,10 @@ Outcome RunRead(Session* session, const ReadOptions& options) {
     if (!item.has_value()) break;
     ASSIGN_OR_RETURN(more, printer.Print(*item));
   }
-  if (where != nullptr && more && printer.failures() == 0 && !options.range.partial) {
+  if (stream->partial()) PrintWarning(kPartialRange);
+  const bool has_read_all =
+      more && printer.failures() == 0 && !options.range.partial && !stream->partial();
+  if (where != nullptr && has_read_all) {
     const bool is_filtered =
         !filter.dc.empty() || !filter.cell.empty() || !filter.type.empty() || filter.subtype;
     for (const std::string& warning : where->UnknownFields(is_filtered)) PrintWarning(warning);
