@@ -221,8 +221,8 @@ Status BackupSide::FinishHour(std::uint64_t hour, const std::optional<Bytes>& so
   const bool has_lines = pending_ && pending_->catalog.lines() > 0;
   if (pending_) RETURN_IF_ERROR(WritePending(token));
   if (!has_lines && last_written_ && !token.empty()) {
-    const std::string name = ReceiptName(CatalogName(hour_.catalog.hour, *last_written_), token);
-    RETURN_IF_ERROR(repository_->Create(name, FileContent(Bytes())));
+    const std::string name = CatalogName(hour_.catalog.hour, *last_written_);
+    RETURN_IF_ERROR(repository_->WriteReceipt(name, token));
     hours_[hour].receipts.emplace(*last_written_, token);
   }
   // The next pass probably adds to a recent hour again.

@@ -191,6 +191,19 @@ class Pruner {
     }
     for (const FileId& id : files.files) RETURN_IF_ERROR(Remove(CatalogName(catalog.hour, id)));
     pruned_.rewritten_hours += 1;
+    return options_.is_dry_run ? OkStatus() : RemoveLateReceipts(catalog.hour, files.files);
+  }
+
+  // The writer of a catalog may have added its receipt since the hour was listed.
+  Status RemoveLateReceipts(const BucketHour& hour, const std::set<FileId>& removed) {
+    std::vector<std::string> late;
+    const auto visit = [&](const ParsedName& name, std::uint64_t /*bytes*/) {
+      if (removed.contains(name.id))
+        late.push_back(ReceiptName(CatalogName(hour, name.id), name.token));
+    };
+    RETURN_IF_ERROR(
+        repository_->ForEachFile(kReceiptsRoot + DirectoryOf(kCatalogsRoot, hour), visit));
+    for (const std::string& name : late) RETURN_IF_ERROR(Remove(name));
     return OkStatus();
   }
 

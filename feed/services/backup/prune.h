@@ -31,7 +31,7 @@ struct Pruned {
   Status refusal;                   // the destination allows no removal, so the prune ended there
 };
 
-// The only code that removes files of a backup. It may run beside passes and other prunes, and may
+// The only code that removes data of a backup. It may run beside passes and other prunes, and may
 // be killed at any moment: an hour's new catalog is durable before an old file goes.
 // Cost: reads every catalog. Memory: the lines of one hour, and two packs.
 StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options);

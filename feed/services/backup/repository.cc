@@ -277,7 +277,15 @@ StatusOr<LoadedHour> Repository::LoadHour(const BucketHour& hour, LoadedHour kno
 Status Repository::WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token) {
   const std::string name = CatalogName(catalog.hour, id);
   RETURN_IF_ERROR(Create(name, FileContent(EncodeCatalog(catalog))));
-  return Create(ReceiptName(name, token), FileContent(Bytes()));
+  return WriteReceipt(name, token);
+}
+
+// A prune removes the receipts that exist after it has removed the catalog. A later receipt is its
+// writer's to remove.
+Status Repository::WriteReceipt(const std::string& catalog, ByteSpan token) {
+  RETURN_IF_ERROR(Create(ReceiptName(catalog, token), FileContent(Bytes())));
+  ASSIGN_OR_RETURN(const auto size, Repeat([&] { return destination_->SizeOf(catalog); }));
+  return size ? OkStatus() : Remove(ReceiptName(catalog, token));
 }
 
 StatusOr<std::map<FileId, std::uint64_t>> Repository::ListPacks(const BucketHour& hour) {

@@ -92,6 +92,8 @@ class Repository {
   StatusOr<LoadedHour> LoadHour(const BucketHour& hour, LoadedHour known = {});
   // Writes the catalog, and then its receipt.
   Status WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token);
+  // Leaves none if a prune has merged the catalog meanwhile, because that would show a loss.
+  Status WriteReceipt(const std::string& catalog, ByteSpan token);
   // With their sizes.
   StatusOr<std::map<FileId, std::uint64_t>> ListPacks(const BucketHour& hour);
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -19,6 +20,8 @@ class MemoryDestination final : public Destination {
   std::map<std::string, Bytes> files;
   std::set<std::string> garbled_once;
   int changes_left = std::numeric_limits<int>::max();
+  // Is called with the name before each change, in place of another process.
+  std::function<void(const std::string&)> before_change = [](const std::string&) {};
 
   Status Check() override { return OkStatus(); }
   const std::string& place() const override { return place_; }
@@ -27,6 +30,7 @@ class MemoryDestination final : public Destination {
     return Unimplemented("{}", name);
   }
   Status Create(const std::string& name, const FileContent& content, const IsWanted&) override {
+    before_change(name);
     const std::lock_guard lock(mutex_);
     if (--changes_left < 0) return Aborted("killed");
     const bool is_new = files.emplace(name, content.bytes()).second;
@@ -34,6 +38,7 @@ class MemoryDestination final : public Destination {
     return OkStatus();
   }
   Status Remove(const std::string& name) override {
+    before_change(name);
     const std::lock_guard lock(mutex_);
     if (--changes_left < 0) return Aborted("killed");
     files.erase(name);
@@ -45,8 +50,10 @@ class MemoryDestination final : public Destination {
     if (garbled_once.erase(name) > 0) return Bytes("<Error/>");
     return files[name].substr(std::min(range.offset, files[name].size()), range.length);
   }
-  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string&) override {
-    return Unimplemented("not needed");
+  StatusOr<std::optional<std::uint64_t>> SizeOf(const std::string& name) override {
+    const std::lock_guard lock(mutex_);
+    if (!files.contains(name)) return std::nullopt;
+    return files[name].size();
   }
   StatusOr<FilePage> List(const FileQuery& query) override {
     const std::lock_guard lock(mutex_);

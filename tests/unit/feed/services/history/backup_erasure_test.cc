@@ -104,6 +104,29 @@ TEST_F(BackupErasureTest, AKillAtAnyChangeLeavesAllOrTheRestAndARepetitionFinish
   EXPECT_GT(changes, 10);
 }
 
+TEST_F(BackupErasureTest, AReceiptThatComesAfterTheErasureShowsNoLoss) {
+  bool has_erased = false;
+  destination_.before_change = [&](const std::string& name) {
+    if (!name.starts_with(kReceiptsRoot) || std::exchange(has_erased, true)) return;
+    EXPECT_TRUE(Erase().failures.empty());
+  };
+  Save({{5, "e"}});
+  EXPECT_TRUE(has_erased);
+  EXPECT_TRUE(Verify(&repository_, "", true, PruneOptions().progress)->damage.empty());
+  EXPECT_EQ(Readable(), "bcde");
+}
+
+TEST_F(BackupErasureTest, AReceiptThatComesDuringTheErasureShowsNoLoss) {
+  const FileId oldest = *repository_.LoadHour({kShop, kHour})->files.files.begin();
+  const std::string catalog = CatalogName({kShop, kHour}, oldest);
+  destination_.before_change = [&](const std::string& name) {
+    if (name != catalog) return;
+    ASSERT_EQ(repository_.WriteReceipt(catalog, "later"), OkStatus());
+  };
+  EXPECT_TRUE(Erase().failures.empty());
+  EXPECT_TRUE(Verify(&repository_, "", true, PruneOptions().progress)->damage.empty());
+}
+
 TEST_F(BackupErasureTest, ANewerCopyFromAPruneBesideItBringsNothingBack) {
   Catalog moved = repository_.LoadHour({kShop, kHour})->catalog;
   const auto before = destination_.files;
