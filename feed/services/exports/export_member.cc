@@ -79,4 +79,12 @@ Status ExportMember::ForEachEpoch(const EpochRange& range,
                        });
 }
 
+StatusOr<Epoch> FirstKeptSecond(Client* client, const std::string& bucket, Epoch now) {
+  constexpr std::uint64_t kMargin = 2;
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client->ListBuckets());
+  const auto found = std::ranges::find(buckets, bucket, &NamedBucket::name);
+  const std::uint64_t ttl = found == buckets.end() ? 0 : found->properties.ttl_seconds;
+  return Epoch(ttl == 0 || ttl > now.value() ? 0 : now.value() - ttl + kMargin);
+}
+
 }  // namespace carillon

@@ -50,4 +50,7 @@ class ExportMember {
   const Reader reader_;
 };
 
+// For ExportSettings::first_kept. It leaves a margin for the node's clock.
+StatusOr<Epoch> FirstKeptSecond(Client* client, const std::string& bucket, Epoch now);
+
 }  // namespace carillon

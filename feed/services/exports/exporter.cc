@@ -10,6 +10,7 @@
 #include "feed/groups/window.h"
 #include "feed/services/copy/time_text.h"
 #include "feed/services/exports/export_directory.h"
+#include "feed/services/exports/exported_events.h"
 #include "feed/services/exports/key_fields.h"
 #include "feed/services/exports/store_events.h"
 #include "query/events/event_lines.h"
@@ -157,10 +158,48 @@ void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
                   ToString(key), fmt::join(lost, ", ")));
 }
 
+StatusOr<bool> Exporter::ReadExpired(const std::string& path, Epoch limit,
+                                     const ExportMember::Visitor& each) {
+  if (!settings_.parquet && !settings_.with_key) return false;
+  const StatusOr<std::optional<Bytes>> file = destination_->Get(path, {});
+  if (file.status().code() == StatusCode::kPermissionDenied) return false;
+  RETURN_IF_ERROR(file.status());
+  if (!file->has_value()) return true;
+  const Status read = ForEachExportedEvent(
+      **file, settings_.parquet ? std::nullopt : std::optional(settings_.packing),
+      [&](const KeyedEvent& one) {
+        return one.key.epoch < limit ? each(one.key, Bytes(one.event) + "\n") : OkStatus();
+      });
+  if (read.code() == StatusCode::kDataLoss) return false;
+  RETURN_IF_ERROR(read);
+  return true;
+}
+
+Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each,
+                            std::uint64_t* damaged) {
+  ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
+  if (id.revision == 0) return source_->reader()(batch, each, damaged);
+  ASSIGN_OR_RETURN(const Epoch first_kept, settings_.first_kept());
+  if (first_kept <= batch.window.first) return source_->reader()(batch, each, damaged);
+  const std::string path = NamesOf(batch.window.first.value()).FileName(id.number);
+  ASSIGN_OR_RETURN(const bool has_expired_ones, ReadExpired(path, first_kept, each));
+  if (!has_expired_ones) {
+    const std::lock_guard lock(mutex_);
+    warn_(fmt::format(
+        "warning: {} is rewritten for a deletion, and loses its events before {}, which have "
+        "expired. Only readable files in Parquet or --with-key keep them",
+        path, TimeText(first_kept.value())));
+  }
+  const auto take_rest = [&](const ChunkKey& key, Bytes lines) {
+    return has_expired_ones && key.epoch < first_kept ? OkStatus() : each(key, std::move(lines));
+  };
+  return source_->reader()(batch, take_rest, damaged);
+}
+
 StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* file) {
   const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
   const EventLines form{.with_key = settings_.with_key};
-  RETURN_IF_ERROR(source_->reader()(
+  RETURN_IF_ERROR(ReadEvents(
       batch,
       [&](const ChunkKey& key, Bytes lines) -> Status {
         CheckKeyParts(key, lines);
@@ -183,7 +222,7 @@ StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* f
     columns = version.ColumnsAt(batch.window.first.value());
   }
   ParquetEvents events(columns, /*has_dictionaries=*/settings_.is_table);
-  RETURN_IF_ERROR(source_->reader()(
+  RETURN_IF_ERROR(ReadEvents(
       batch,
       [&events](const ChunkKey& key, const Bytes& lines) {
         events.Add(key, lines);

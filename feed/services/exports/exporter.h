@@ -29,6 +29,8 @@ struct ExportSettings {
   // without any gets the columns that `propose` returns.
   bool is_table = false;
   std::function<StatusOr<std::vector<ExportColumn>>()> propose = {};
+  // The first second of the bucket that is sure not to have expired.
+  std::function<StatusOr<Epoch>()> first_kept = [] { return Epoch(0); };
   bool with_key = false;   // as EventLines
   bool is_new = false;     // as ExportFiles::Options
   bool overwrite = false;  // likewise
@@ -87,6 +89,12 @@ class Exporter {
   StatusOr<std::optional<EpochRange>> FindLastWindow();
   WindowFiles NamesOf(std::uint64_t window) const;
   StatusOr<std::string> MakeFile(const TakenBatch& batch);
+  // As ExportMember::Reader. A file that is written again keeps its events that have expired.
+  Status ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each,
+                    std::uint64_t* damaged);
+  // Calls `each` with the events before `limit` in the file at `path`. False: they cannot be read.
+  StatusOr<bool> ReadExpired(const std::string& path, Epoch limit,
+                             const ExportMember::Visitor& each);
   // These two count in `file`, and return its bytes.
   StatusOr<Bytes> ReadAsLines(const TakenBatch& batch, ExportedFile* file);
   StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, ExportedFile* file,

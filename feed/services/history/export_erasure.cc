@@ -5,11 +5,9 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/epoch_set.h"
-#include "base/model/event_name.h"
-#include "base/time/event_time.h"
 #include "feed/services/destination/sha256.h"
+#include "feed/services/exports/exported_events.h"
 #include "feed/services/exports/parquet_events.h"
-#include "feed/services/exports/parquet_reader.h"
 #include "feed/services/exports/store_events.h"
 
 namespace carillon {
@@ -20,11 +18,6 @@ struct KeptEvents {
   Bytes bytes;
   std::uint64_t events = 0;
   std::uint64_t raw_bytes = 0;
-};
-
-struct KeyedEvent {
-  ChunkKey key;
-  std::string_view event;
 };
 
 // Asks the eraser once for each run of events with one key.
@@ -43,28 +36,14 @@ StatusOr<std::vector<bool>> MatchKeyed(const std::vector<KeyedEvent>& all, Event
 }
 
 StatusOr<KeptEvents> EraseFromParquet(ByteSpan file, EventEraser* eraser, bool erases) {
-  ASSIGN_OR_RETURN(const ParquetReader reader, ParquetReader::Open(file));
-  const std::vector<ParquetColumn> own = SchemaOfEvents({});
-  const auto is_same = [](const ParquetColumn& a, const ParquetColumn& b) {
-    return a.name == b.name && a.type == b.type;
-  };
-  if (std::ranges::mismatch(own, reader.columns(), is_same).in1 != own.end()) {
-    return DataLoss("it lacks the columns of an export");
-  }
+  ASSIGN_OR_RETURN(const ParquetReader reader, OpenExportedParquet(file));
   KeptEvents kept;
   ParquetWriter writer(reader.columns());
   for (std::size_t group = 0; group < reader.groups(); ++group) {
     ASSIGN_OR_RETURN(const ParquetRowGroup read,
-                     reader.ReadGroup(group, erases ? reader.columns().size() : own.size()));
+                     reader.ReadGroup(group, erases ? reader.columns().size() : kEventColumns));
     std::vector<KeyedEvent> events;
-    for (const std::vector<sql::Value>& row : read.rows) {
-      ChunkKey key{.epoch = Epoch(static_cast<std::uint64_t>(row[0].integer / kSecondUs)),
-                   .dc = std::string(row[1].text),
-                   .cell = std::string(row[2].text)};
-      AppendName(row[3].text, &key.type);
-      AppendName(row[4].text, &key.subtype);
-      events.push_back({std::move(key), row[5].text});
-    }
+    for (const std::vector<sql::Value>& row : read.rows) events.push_back(EventOfRow(row));
     ASSIGN_OR_RETURN(const std::vector<bool> is_match, MatchKeyed(events, eraser));
     for (std::size_t i = 0; erases && i < events.size(); ++i) {
       if (is_match[i]) continue;
@@ -75,21 +54,6 @@ StatusOr<KeptEvents> EraseFromParquet(ByteSpan file, EventEraser* eraser, bool e
   }
   kept.bytes = writer.Take();
   return kept;
-}
-
-// Of a line as EventLines::with_key writes it.
-std::optional<KeyedEvent> ParseKeyedLine(std::string_view line) {
-  constexpr std::string_view kBeforeKey = R"(,"key":")";
-  constexpr std::string_view kBeforeEvent = R"(","event":)";
-  if (!line.starts_with(R"({"epoch":)") || !line.ends_with('}')) return std::nullopt;
-  line.remove_prefix(std::min(line.find(','), line.size()));
-  const std::size_t end = line.find(kBeforeEvent);
-  if (!line.starts_with(kBeforeKey) || end == line.npos || end < kBeforeKey.size())
-    return std::nullopt;
-  StatusOr<ChunkKey> key = ParseChunkKey(line.substr(kBeforeKey.size(), end - kBeforeKey.size()));
-  if (!key.ok()) return std::nullopt;
-  line.remove_suffix(1);
-  return KeyedEvent{*std::move(key), line.substr(end + kBeforeEvent.size())};
 }
 
 // The files of one window.

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 import unittest
 
 from harness import backups, peers, support
@@ -31,8 +32,8 @@ class EraseTest(backups.BackupTest):
             {"timestamp": FIRST + 7300, "type": "WEB", "user": "bob", "n": -1})])
 
     def export(self, destination, *options):
-        self.run_on(self.node, destination, "export", "--from", FIRST, "--to", FIRST + 10800,
-                    "--every", "1h", *options)
+        return self.run_on(self.node, destination, "export", "--from", FIRST, "--to",
+                           FIRST + 10800, "--every", "1h", *options)
 
     def erase(self, destination, *options, code=0):
         return self.run_on(None, destination, "erase", *options, code=code)

@@ -266,6 +266,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
   }
   RETURN_IF_ERROR(opened.status());
   if (opened->created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
+  const auto first_kept = [&] { return FirstKeptSecond(client, plan.group.bucket, Now()); };
   const ExportSettings settings{.group = GroupOfMessage(opened->group()),
                                 .cluster = ToString(cluster),
                                 .packing = plan.packing,
@@ -273,6 +274,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
                                 .is_table = options.table,
                                 .propose = std::bind_front(ProposeColumnsOfBucket, client,
                                                            plan.group.bucket, plan.group.types),
+                                .first_kept = first_kept,
                                 .with_key = options.with_key,
                                 .is_new = opened->created(),
                                 .overwrite = options.overwrite};

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/model/chunk_key.h"
+#include "feed/services/exports/event_file.h"
+#include "feed/services/exports/parquet_reader.h"
+
+// Reads events and their keys back from the files of an export. Pure.
+namespace carillon {
+
+struct KeyedEvent {
+  ChunkKey key;  // from Parquet: without its number
+  std::string_view event;
+};
+
+// Of a line as EventLines::with_key writes it. nullopt: it is none.
+std::optional<KeyedEvent> ParseKeyedLine(std::string_view line);
+
+// The first columns of every Parquet file of events.
+inline constexpr std::size_t kEventColumns = 6;
+// As ParquetReader::Open. DATA_LOSS also if the file lacks those columns.
+StatusOr<ParquetReader> OpenExportedParquet(ByteSpan file);
+KeyedEvent EventOfRow(const std::vector<sql::Value>& row);
+
+// Calls `visit` with each event, until it fails. `packing`: of NDJSON with keys; nullopt: the file
+// is Parquet. DATA_LOSS: the file is damaged, or has no keys.
+Status ForEachExportedEvent(ByteSpan file, std::optional<EventFile::Compression> packing,
+                            const std::function<Status(const KeyedEvent&)>& visit);
+
+}  // namespace carillon
