@@ -304,7 +304,8 @@ StatusOr<std::vector<std::string>> ExportFiles::FindMissing(const WindowFiles& w
 std::string ExportFiles::HowToWriteAgain() const {
   return fmt::format(
       "To write them again, run carillon group remove {}, and then repeat the export with "
-      "--overwrite and a --from that covers them",
+      "--overwrite and a --from that covers them; that loses their expired events. A file that "
+      "carillon erase rewrote during the export is intact",
       options_.owner.group);
 }
 

@@ -38,6 +38,7 @@ class HourErasure {
     if (replaced_.lines() > 0) {
       ASSIGN_OR_RETURN(const std::vector<backup::Pack> packs, packs_.Finish());
       for (const backup::Pack& pack : packs) replaced_.AddPack(pack);
+      RETURN_IF_ERROR(eraser_->CheckTurn());
       RETURN_IF_ERROR(repository_->WriteCatalog(repository_->NewId(*loaded->files.files.rbegin()),
                                                 std::move(replaced_).Finish(), ""));
     }

@@ -16,13 +16,17 @@ namespace {
 constexpr std::size_t kMaxErasureWarnings = 5;
 constexpr std::uint64_t kMaxPartAttempts = 4;
 
-ErasureTally RunPart(const ErasureCondition& condition, const ErasureRun& run,
-                     const ErasurePart& part) {
+// ABORTED: the turn is lost.
+StatusOr<ErasureTally> RunPart(const ErasureCondition& condition, const ErasureRun& run,
+                               const ErasurePart& part) {
   using std::chrono::milliseconds;
   for (std::uint64_t attempts = 1;; ++attempts) {
     ErasureTally tally;
-    EventEraser eraser(condition, &tally);
-    const Status status = part.run(&eraser, run.erases);
+    EventEraser eraser(condition, &tally, run.check_turn);
+    Status status = part.run(&eraser, run.erases);
+    const Status turn = run.check_turn();
+    if (turn.code() == StatusCode::kAborted) return turn;
+    status.Update(turn);
     if (status.code() == StatusCode::kUnavailable && attempts < kMaxPartAttempts) {
       run.environment->Sleep(BackoffAfter(attempts, milliseconds(250), milliseconds(2000)));
       continue;
@@ -73,8 +77,10 @@ void ErasureTally::Add(const ErasureTally& other) {
   failures.insert(failures.end(), other.failures.begin(), other.failures.end());
 }
 
-EventEraser::EventEraser(const ErasureCondition& condition, ErasureTally* tally)
+EventEraser::EventEraser(const ErasureCondition& condition, ErasureTally* tally,
+                         CheckErasureTurn check_turn)
     : tally_(tally),
+      check_turn_(std::move(check_turn)),
       filter_(*EventFilter::Make(condition.where, condition.now, [tally](const std::string& text) {
         tally->warnings.insert(text);
       })) {}
@@ -112,16 +118,17 @@ ErasureTally RunErasure(const ErasureCondition& condition, const ErasureRun& run
   std::mutex mutex;
   ErasureTally sum;
   std::size_t done = 0;
-  const auto work = [&](std::size_t index, std::size_t /*thread*/) {
+  const auto work = [&](std::size_t index, std::size_t /*thread*/) -> Status {
     ErasurePart& part = (*parts)[index];
-    const ErasureTally tally = RunPart(condition, run, part);
+    ASSIGN_OR_RETURN(const ErasureTally tally, RunPart(condition, run, part));
     if (!tally.has_work) part.run = nullptr;
     const std::lock_guard lock(mutex);
     sum.Add(tally);
     run.progress(++done);
     return OkStatus();
   };
-  (void)ForEachInParallel(run.environment, run.threads, parts->size(), work);  // none fails
+  const Status stopped = ForEachInParallel(run.environment, run.threads, parts->size(), work);
+  if (!stopped.ok()) sum.failures.emplace_back(Message(stopped));
   std::erase_if(*parts, [](const ErasurePart& part) { return !part.run; });
   std::ranges::sort(sum.failures);
   return sum;

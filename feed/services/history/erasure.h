@@ -44,19 +44,25 @@ struct ErasureTally {
   void Add(const ErasureTally& other);
 };
 
+// As ErasureTurn::Check.
+using CheckErasureTurn = std::function<Status()>;
+
 // Applies a condition to the events of one part, and counts them. One caller at a time.
 class EventEraser {
  public:
   // `tally` outlives it. Requires: `condition` is from ParseErasureCondition.
-  EventEraser(const ErasureCondition& condition, ErasureTally* tally);
+  EventEraser(const ErasureCondition& condition, ErasureTally* tally, CheckErasureTurn check_turn);
 
   // Whether each of `events`, which have no newlines, matches. Errors: as EventFilter::Choose.
   StatusOr<std::vector<bool>> Match(const ChunkKey& key,
                                     const std::vector<std::string_view>& events);
   ErasureTally* tally() const { return tally_; }
+  // A part calls it just before the write that replaces events.
+  Status CheckTurn() const { return check_turn_(); }
 
  private:
   ErasureTally* const tally_;
+  const CheckErasureTurn check_turn_;
   const std::unique_ptr<EventFilter> filter_;
 };
 
@@ -70,10 +76,11 @@ struct ErasureRun {
   bool erases = false;
   Environment* environment = nullptr;
   std::size_t threads = 1;
+  CheckErasureTurn check_turn = [] { return OkStatus(); };
   std::function<void(std::size_t done)> progress = [](std::size_t) {};  // one call at a time
 };
 // Runs `parts`, and leaves only those that had work. The error of a part is one of the tally's
-// failures, and does not stop the others.
+// failures, and does not stop the others, unless the turn is lost.
 ErasureTally RunErasure(const ErasureCondition& condition, const ErasureRun& run,
                         std::vector<ErasurePart>* parts);
 

@@ -139,9 +139,10 @@ class WindowErasure {
     if (!kept.ok()) tally->by_type = by_type;  // the file stays as it is
     if (!kept.ok() || !erases || tally->matches() == before) return kept.status();
 
-    // This narrows the time in which a rewrite by the export, or by another erasure, would be lost.
+    // This narrows the time in which a rewrite by the export would be lost.
     ASSIGN_OR_RETURN(const std::optional<std::uint64_t> size, destination_->SizeOf(path));
     if (size != file->size()) return Unavailable("{} has changed during the erasure", path);
+    RETURN_IF_ERROR(eraser->CheckTurn());
     const FileContent content(std::move(kept->bytes));
     RETURN_IF_ERROR(UpdateManifest(path, *file, *kept, content));
     return destination_->Put(path, content, [] { return true; });

@@ -85,6 +85,40 @@ class EraseTest(backups.BackupTest):
                               code=3 if name == "zstd" else 0)
             self.assertIn("has no keys" if name == "zstd" else "erased 3 events", said)
 
+    def test_a_deletion_in_a_half_expired_file_loses_no_other_event(self):
+        lakes = {name: self.directory_destination(name) for name in FORMATS}
+        for name, lake in lakes.items():
+            self.export(lake, *FORMATS[name])
+        edge = FIRST + 1850  # the events are 100 s apart
+        self.node.output("bucket", "set", "events", "--ttl", f"{int(time.time()) - edge}s", "--yes")
+        self.delete(self.node, *BOB, "--from", edge + 1000, "--to", FIRST + 3600)
+        kept = [line for line in self.lines if '"bob"' not in line
+                or not edge + 1000 <= json.loads(line)["timestamp"] < FIRST + 3600]
+        self.assertLess(len(kept), len(self.lines))
+        for name, lake in lakes.items():
+            said = self.export(lake, *FORMATS[name])
+            self.assertEqual("loses its events before" in said, name == "zstd", said)
+            if name != "zstd":
+                self.assertEqual(self.exported(lake), self.numbers(kept))
+
+    def test_of_two_erasures_at_once_the_older_says_that_it_must_be_repeated(self):
+        lake = backups.S3Prefix(self, peers.SeaweedFs(self), "lake")
+        self.export(lake, "--table")
+        writes = []
+
+        def erase_cat(method, is_done):
+            if method == "PUT" and is_done:
+                writes.append(method)
+                if len(writes) == 1:
+                    self.erase(lake, "--where", "event.user = 'cat'", "--yes")
+
+        lake.proxy.on_request = erase_cat
+        self.assertIn("another erasure has started", self.erase(lake, *BOB, "--yes", code=3))
+        self.erase(lake, *BOB, "--yes")
+        kept = [line for line in without_bob(self.lines) if '"cat"' not in line]
+        self.assertEqual(self.exported(lake), self.numbers(kept))
+        self.assertEqual(lake.names("_events.erasure"), [])
+
     def test_mistakes_and_damage_are_reported(self):
         lake = self.directory_destination("lake")
         self.erase(lake, *BOB, "--yes", code=1)
@@ -148,7 +182,8 @@ class EraseTest(backups.BackupTest):
             self.assertIn("'" + address, self.run_on(None, lake, "export", "--schema-for", engine))
         kept = self.numbers(without_bob(self.lines))
         # The first run ends after the manifest of a file, and each later one after that file.
-        for writes in (1, 2, 2, 2):
+        # Each begins with the write that takes its turn.
+        for writes in (2, 3, 3, 3):
             left = [writes]
 
             def kill(method, is_done, left=left):

@@ -7,9 +7,11 @@
 
 #include "base/contains.h"
 #include "base/model/event_name.h"
+#include "base/random.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "feed/services/history/backup_erasure.h"
+#include "feed/services/history/erasure_turn.h"
 #include "feed/services/history/export_erasure.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
@@ -70,8 +72,10 @@ StatusOr<ErasureTarget> OpenErasureTarget(const Session& session, const std::str
   return target;
 }
 
+// Without `turn`, it only examines.
 ErasureTally RunOnTarget(const ErasureCondition& condition, const EraseOptions& options,
-                         bool erases, ErasureTarget* target) {
+                         const ErasureTurn* turn, ErasureTarget* target) {
+  const bool erases = turn != nullptr;
   constexpr std::uint64_t kMaxThreads = 64;
   const std::uint64_t threads =
       options.parallel > 0 ? options.parallel : std::thread::hardware_concurrency();
@@ -89,12 +93,14 @@ ErasureTally RunOnTarget(const ErasureCondition& condition, const EraseOptions& 
       PrintError(text);
     }
   };
-  ErasureTally tally = RunErasure(condition,
-                                  {.erases = erases,
-                                   .environment = SystemEnvironment(),
-                                   .threads = std::clamp<std::uint64_t>(threads, 1, kMaxThreads),
-                                   .progress = report},
-                                  &target->parts);
+  ErasureTally tally =
+      RunErasure(condition,
+                 {.erases = erases,
+                  .environment = SystemEnvironment(),
+                  .threads = std::clamp<std::uint64_t>(threads, 1, kMaxThreads),
+                  .check_turn = [=] { return erases ? turn->Check() : OkStatus(); },
+                  .progress = report},
+                 &target->parts);
   if (draws) std::fputs("\r\033[K", stderr);
   return tally;
 }
@@ -113,15 +119,20 @@ std::string PreviewOfErasure(const ErasureTarget& target) {
 }
 
 Status EraseTarget(const ErasureCondition& condition, const EraseOptions& options,
-                   ErasureTarget* target) {
+                   const std::string& bucket, ErasureTarget* target) {
   // A younger temporary file may be that of a running writer.
   constexpr auto kLeftoverAge = std::chrono::minutes(10);
   Destination* const destination = target->opened.destination.get();
   // As the commands that write them, it closes backups to other users, and not exports.
   const ::mode_t mask = ::umask(S_IRWXO);
   ::umask(target->is_backup ? mask | S_IRWXO : mask);
-  const ErasureTally erased = RunOnTarget(condition, options, /*erases=*/true, target);
+  ErasureTurn turn(destination, bucket, fmt::format("{:016x}\n", RandomSeed()));
+  const bool has_work = !target->parts.empty();
+  const Status taken = has_work ? turn.Take() : OkStatus();
+  const ErasureTally erased =
+      taken.ok() ? RunOnTarget(condition, options, &turn, target) : ErasureTally();
   ::umask(mask);
+  RETURN_IF_ERROR(taken);
   target->erased = erased.matches();
   for (const std::string& failure : erased.failures) {
     if (!Contains(target->found.failures, failure)) target->found.failures.push_back(failure);
@@ -129,6 +140,7 @@ Status EraseTarget(const ErasureCondition& condition, const EraseOptions& option
   for (const ErasurePart& part : target->parts) {
     if (destination->KeepsVersions()) target->versioned.push_back(part.prefix);
   }
+  if (has_work) RETURN_IF_ERROR(turn.Release());
   return destination->RemoveLeftovers(SystemClock().WallNow() - kLeftoverAge);
 }
 
@@ -189,13 +201,14 @@ Outcome RunErase(Session* session, const EraseOptions& options) {
   }
   ErasureTally all;
   for (ErasureTarget& target : targets) {
-    target.found = RunOnTarget(condition, options, /*erases=*/false, &target);
+    target.found = RunOnTarget(condition, options, /*turn=*/nullptr, &target);
     all.Add(target.found);
     if (!session->json()) RETURN_IF_ERROR(session->out().Write(PreviewOfErasure(target)));
     RETURN_IF_ERROR(session->out().Flush());
   }
   for (const std::string& warning : all.warnings) PrintWarning(warning);
-  if (all.matches() == 0) PrintError("no event meets the condition. A misspelt field is null");
+  if (all.matches() == 0 && all.events > 0)
+    PrintError("no event meets the condition. A misspelt field is null");
   const bool erases = !options.dry_run && (options.yes || all.has_work);
   if (erases && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was erased: add --yes to erase this");
@@ -205,7 +218,8 @@ Outcome RunErase(Session* session, const EraseOptions& options) {
   }
   bool is_partial = false;
   for (ErasureTarget& target : targets) {
-    const Status status = erases ? EraseTarget(condition, options, &target) : OkStatus();
+    const Status status =
+        erases ? EraseTarget(condition, options, session->options.bucket, &target) : OkStatus();
     if (!status.ok()) target.found.failures.emplace_back(Message(status));
     RETURN_IF_ERROR(session->out().Write(ReportOfErasure(*session, target, erases)));
     RETURN_IF_ERROR(session->out().Flush());
