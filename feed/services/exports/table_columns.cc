@@ -1,8 +1,11 @@
 #include "feed/services/exports/table_columns.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
+
+#include <absl/strings/ascii.h>
 
 #include "base/model/epoch_set.h"
 #include "base/text/json_writer.h"
@@ -55,6 +58,15 @@ std::optional<ParquetType> ProposedTypeOf(const FieldSurvey::Field& field) {
   }
   const bool has_others = field.has_other_text || field.has_date || field.has_local_time;
   return has_others ? ParquetType::kString : ParquetType::kTimestamp;
+}
+
+std::string NameForEngines(const std::string& field) {
+  return absl::AsciiStrToLower(ExportColumn{field}.Name());
+}
+
+// Events repeat the parts of their key, for which every table has columns.
+bool IsKeyField(const std::string& path) {
+  return std::ranges::count(SchemaOfEvents({}), path, &ParquetColumn::name) > 0;
 }
 
 // Adds to `columns` those of `wanted` that it lacks.
@@ -110,9 +122,15 @@ StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::str
   return columns;
 }
 
-std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events) {
+std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events,
+                                         std::vector<std::string>* left_out) {
   std::multimap<std::size_t, ExportColumn, std::greater<>> by_events;
+  std::map<std::string, std::size_t> fields_of_name;  // as engines compare names
   for (const auto& [path, field] : survey.fields()) {
+    const std::vector<std::string> parts = ExportColumn{path}.Parts();
+    ++fields_of_name[NameForEngines(path)];
+    // The view needs the name of an object for its members.
+    if (parts.size() > 1) ++fields_of_name[absl::AsciiStrToLower(parts.front())];
     const std::optional<ParquetType> type = ProposedTypeOf(field);
     if (type && field.events >= min_events) by_events.insert({field.events, {path, *type}});
   }
@@ -120,7 +138,10 @@ std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t 
   for (const auto& [events, column] : by_events) {
     if (texts.size() == kMaxProposedColumns) break;
     texts.push_back(column.Text());
-    if (!ParseTableColumns(texts).ok()) texts.pop_back();
+    if (ParseTableColumns(texts).ok() && fields_of_name[NameForEngines(column.field)] == 1)
+      continue;
+    texts.pop_back();
+    if (!IsKeyField(column.field)) left_out->push_back(column.field);
   }
   std::ranges::sort(texts);
   return *ParseTableColumns(texts);

@@ -33,8 +33,11 @@ struct TableVersion {
 StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::string>& texts);
 
 // Columns for the 100 most frequent fields that at least `min_events` events have, by name. Arrays,
-// and fields that ParseTableColumns refuses, get none. Pure.
-std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events);
+// and fields that ParseTableColumns refuses, get none. Nor do fields whose names an engine would
+// take for another field's. `left_out` gets the frequent fields that lack a column for their name.
+// Pure.
+std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events,
+                                         std::vector<std::string>* left_out);
 
 // The path of a Parquet file without rows that has all columns of a version.
 std::string SchemaFileOf(const std::string& table, std::uint64_t version);

@@ -2,7 +2,6 @@
 
 import glob
 import json
-import os
 import pathlib
 import subprocess
 import time
@@ -51,8 +50,6 @@ class TableTest(backups.BackupTest):
     def assert_engines_answer(self, queries, wanted):
         self.assertEqual(engines.duckdb(self.view("duckdb"), queries), wanted)
         if support.LONG:
-            subprocess.run([os.path.join(support.REPOSITORY, "tests/system/install_peers"),
-                            "engines"], check=True)
             self.assertEqual(engines.clickhouse(self.view("clickhouse"), queries), wanted)
 
     def test_engines_answer_as_the_cluster_with_late_events_and_a_changed_type(self):
@@ -108,6 +105,15 @@ class TableTest(backups.BackupTest):
         self.assertEqual(peers.ask_duckdb(f"SELECT count(late_i) FROM '{newest}'"), "3\n")
         self.assert_engines_answer([query[0].replace("late.i", "late.i % 1000")], [
             [[row[0] and row[0] % 1000, *row[1:]] for row in rows] * 2])
+
+    def test_fields_that_an_engine_would_confuse_get_no_column(self):
+        self.add([{"timestamp": FIRST, "type": "WEB", "userId": 1, "userid": 2, "err": "x",
+                   "geo": {"country": "de"}, "geo_country": "flat", "n": 1},
+                  {"timestamp": FIRST, "type": "WEB", "err": {"code": 5}}])
+        said = self.export()
+        self.assertIn("columns err.code:integer n:integer timestamp:integer\n", said)
+        for field in ("userId", "userid", "geo.country", "geo_country"):
+            self.assertRegex(said, "get no column.*" + field)
 
     def test_mistakes_are_refused(self):
         self.add([event(1, FIRST)])

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "base/model/event_name.h"
 #include "feed/services/exports/table_sql.h"
 #include "feed/services/exports/window_files.h"
@@ -30,8 +32,16 @@ StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
     return FailedPrecondition("bucket {} has no events to take columns from: give --column",
                               bucket);
   }
-  // One percent of the sample of a type.
-  return ProposeColumns(survey, std::min(survey.events(), kSampleOfType) / 100);
+  const std::size_t one_percent = std::min(survey.events(), kSampleOfType) / 100;
+  std::vector<std::string> left_out;
+  std::vector<ExportColumn> columns = ProposeColumns(survey, one_percent, &left_out);
+  if (!left_out.empty()) {
+    PrintWarning(fmt::format(
+        "these fields get no column, because engines would misread or confuse their names: {}. "
+        "The column event has them",
+        fmt::join(left_out, ", ")));
+  }
+  return columns;
 }
 
 Outcome PrintProposedColumns(Session* session, const std::string& types) {
