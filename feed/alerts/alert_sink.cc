@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/process/log.h"
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/notification.h"
+#include "feed/hooks/allowed_hosts.h"
 #include "query/functions/warnings.h"
 
 namespace carillon {
@@ -120,6 +122,11 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   Advance(alert_, evaluation.ok() ? *evaluation : FailedEvaluation(evaluation.status()), now,
           &next);
   if (!StoreState(next)) return kAfterConflict;
+  if (state_.read_until != 0 && next.read_until > state_.read_until + alert_.every_seconds) {
+    LogWarning("alert {} was behind, and has skipped the {} s before second {}", alert_.name,
+               next.read_until - state_.read_until - alert_.every_seconds,
+               next.read_until - alert_.every_seconds);
+  }
   state_ = next;
   Deliver();
   if (state_ != next && !StoreState(state_)) {
@@ -178,17 +185,32 @@ Status AlertSink::StoreHistory() {
   return OkStatus();
 }
 
+// A receiver that hangs gets a pause, in which the alert catches up with its ranges.
+Status AlertSink::Post(const std::string& url, const std::string& body) {
+  constexpr Duration kSlow = std::chrono::seconds(2);
+  constexpr Duration kPause = std::chrono::seconds(15);
+  const Instant began = store_->clock().Now();
+  const auto failure = slow_failures_.find(url);
+  if (failure != slow_failures_.end() && began < failure->second.until)
+    return failure->second.status;
+  Status sent = services_.post(alert_, url, body);
+  const Instant ended = store_->clock().Now();
+  if (!sent.ok() && ended - began >= kSlow) slow_failures_[url] = {ended + kPause, sent};
+  return sent;
+}
+
 // Alertmanagers share their alerts, so one that accepts the message is enough.
 Status AlertSink::Notify() {
   const std::optional<std::string> body = NotificationOf(alert_, state_);
   if (!body) return OkStatus();
   Status trouble;
   for (const std::string& url : alert_.Urls()) {
-    const Status sent = services_.post(alert_, url, *body);
+    const Status sent = Post(url, *body);
     if (sent.ok()) {
       for (AlertChange& change : state_.changes) change.is_sent = true;
     } else {
-      trouble = Annotate(sent, "cannot notify");
+      const std::string origin = ParseUrlOrigin(url).value_or(UrlOrigin()).ToString();
+      trouble = Annotate(alert_.more_urls.empty() ? sent : Annotate(sent, origin), "cannot notify");
     }
   }
   return trouble;

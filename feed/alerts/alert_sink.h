@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -52,6 +53,7 @@ class AlertSink final : public Sink {
   // False: another node has stored a state, which is to be read.
   bool StoreState(const AlertState& state);
   Status StoreHistory();
+  Status Post(const std::string& url, const std::string& body);
   Status Notify();
   void Deliver();
 
@@ -68,6 +70,11 @@ class AlertSink final : public Sink {
   std::uint64_t next_second_ = 0;  // of the next record; 0: it is the first
   int conflicts_ = 0;              // in a row, for that second
   std::string store_trouble_;
+  struct SlowFailure {
+    Instant until;  // no request goes to the receiver before then
+    Status status;
+  };
+  std::map<std::string, SlowFailure> slow_failures_;  // by URL
 };
 
 }  // namespace carillon

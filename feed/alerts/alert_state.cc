@@ -200,9 +200,10 @@ std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state) {
   const bool is_well = state.trouble.empty() && state.delivery_trouble.empty() &&
                        std::ranges::all_of(state.changes, &AlertChange::is_stored) &&
                        !HasNews(alert, state);
-  const std::uint64_t due_at =
+  std::uint64_t due_at =
       state.evaluated_at +
       (is_well ? alert.every_seconds : std::min(alert.every_seconds, kRetrySeconds));
+  if (state.evaluated_at < alert.muted_until) due_at = std::min(due_at, alert.muted_until);
   if (alert.delay_seconds == 0 || state.read_until == 0 || !state.trouble.empty()) return due_at;
   // An alert that is behind catches up with one round a second.
   const std::uint64_t complete_at = state.read_until + alert.every_seconds + alert.delay_seconds;

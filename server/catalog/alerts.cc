@@ -61,8 +61,11 @@ StatusOr<Alert> AlertOfRequest(const Request& request, std::uint64_t now) {
     alert.resolve_after_seconds = request.resolve_after_seconds();
   }
   ASSIGN_OR_RETURN(alert.format, ParseAlertFormat(request.format(), alert.url));
-  if (!alert.more_urls.empty() && alert.format != AlertFormat::kAlertmanager) {
-    return InvalidArgument("only an alert for Alertmanager can have several URLs");
+  for (const std::string& url : alert.more_urls) {
+    ASSIGN_OR_RETURN(const AlertFormat format, ParseAlertFormat(request.format(), url));
+    if (format == AlertFormat::kAlertmanager && format == alert.format) continue;
+    return InvalidArgument(
+        "only an alert for Alertmanager can have several URLs: give a webhook an alert of its own");
   }
   RETURN_IF_ERROR(Validate(alert));
   return alert;

@@ -1,6 +1,9 @@
 #include "server/feed/hook_post.h"
 
+#include <algorithm>
 #include <chrono>
+
+#include <absl/strings/str_split.h>
 
 #include "net/http/curl_request.h"
 #include "query/values/value.h"
@@ -13,6 +16,7 @@ constexpr auto kTimeout = std::chrono::seconds(30);
 constexpr std::size_t kMaxAnswerBytes = std::size_t{8} << 20;
 constexpr long kTooManyRequests = 429;
 constexpr long kTimedOut = 408;
+constexpr char kWithheld[] = "the response is not shown, because it may quote a secret";
 
 HookAnswer Failure(CURLcode code) {
   // It took the request and ended without an answer: perhaps that very request ended it.
@@ -56,6 +60,18 @@ std::string DescribeResponse(const CurlResponse& response) {
   return fmt::format("HTTP {}: {}", response.status, Shortened(response.body));
 }
 
+// Whether `body` has a piece of the URL's path or query that is long enough to be a secret. The
+// readers of an alert see its errors, but only the origin of its URL.
+bool QuotesPath(std::string_view body, std::string_view url) {
+  constexpr std::size_t kShortestSecret = 8;
+  const std::size_t path = std::min(url.find_first_of("/?", url.find("//") + 2), url.size());
+  const std::vector<std::string> pieces =
+      absl::StrSplit(std::string(url.substr(path)), absl::ByAnyChar("/?&=%"));
+  return std::ranges::any_of(pieces, [&](const std::string& piece) {
+    return piece.size() >= kShortestSecret && body.find(piece) != std::string_view::npos;
+  });
+}
+
 // The file is read for each request, so a new token needs no restart.
 StatusOr<std::string> ReadAuthorization(const std::string& file) {
   constexpr std::size_t kMaxBytes = std::size_t{16} << 10;
@@ -68,18 +84,22 @@ StatusOr<CurlResponse> PostIfAllowed(const AllowedHosts& allowed, const std::str
                                      std::vector<std::string> header_lines, ByteSpan body,
                                      Duration timeout) {
   RETURN_IF_ERROR(allowed.Check(url));
-  if (const std::string file = allowed.CredentialsFileOf(url); !file.empty()) {
+  const std::string file = allowed.CredentialsFileOf(url);
+  if (!file.empty()) {
     const StatusOr<std::string> authorization = ReadAuthorization(file);
     RETURN_IF_ERROR(Annotate(authorization.status(), "cannot read the receiver's credentials"));
     header_lines.push_back("Authorization: " + *authorization);
   }
-  return CurlClient().Call({.url = url,
-                            .method = "POST",
-                            .body = body,
-                            .headers = MakeCurlHeaders(header_lines),
-                            .max_answer_bytes = kMaxAnswerBytes,
-                            .connect_timeout = std::chrono::seconds(5),
-                            .timeout = timeout});
+  CurlResponse response = CurlClient().Call({.url = url,
+                                             .method = "POST",
+                                             .body = body,
+                                             .headers = MakeCurlHeaders(header_lines),
+                                             .max_answer_bytes = kMaxAnswerBytes,
+                                             .connect_timeout = std::chrono::seconds(5),
+                                             .timeout = timeout});
+  // Errors are shown to users and logged, and a receiver may quote the request in any encoding.
+  if (!file.empty() && response.status / 100 != 2) response.body = kWithheld;
+  return response;
 }
 
 }  // namespace
@@ -108,12 +128,14 @@ HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string
 
 Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& url,
                  const std::string& body) {
-  ASSIGN_OR_RETURN(const CurlResponse response, PostIfAllowed(allowed, url,
-                                                              {"Content-Type: application/json",
-                                                               "X-Carillon-Alert: " + alert.name},
-                                                              body, std::chrono::seconds(10)));
+  ASSIGN_OR_RETURN(CurlResponse response, PostIfAllowed(allowed, url,
+                                                        {"Content-Type: application/json",
+                                                         "X-Carillon-Alert: " + alert.name},
+                                                        body, std::chrono::seconds(10)));
   if (!HasArrived(response)) return Unavailable("{}", response.error());
-  return response.status / 100 == 2 ? OkStatus() : Unavailable("{}", DescribeResponse(response));
+  if (response.status / 100 == 2) return OkStatus();
+  if (QuotesPath(response.body, url)) response.body = kWithheld;
+  return Unavailable("{}", DescribeResponse(response));
 }
 
 }  // namespace carillon

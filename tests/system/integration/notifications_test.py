@@ -18,9 +18,11 @@ FAILING = ("SELECT http.route AS \"http.route\", sum(n) AS n FROM events WHERE t
 
 
 class Webhook:
-    """Keeps the JSON that it gets. With `location` it responds with a redirect."""
+    """Keeps the JSON that it gets. With `location` it responds with a redirect.
 
-    def __init__(self, location=None):
+    With `echoes` it refuses each request, and quotes its path and its login."""
+
+    def __init__(self, location=None, echoes=False):
         bodies = self.bodies = []
         logins = self.logins = []
 
@@ -28,6 +30,9 @@ class Webhook:
             def do_POST(self):  # noqa: N802 (named by http.server)
                 logins.append(self.headers["Authorization"])
                 bodies.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+                if echoes:
+                    self.send_error(401, explain=f"{self.path} {logins[-1]}")
+                    return
                 self.send_response(307 if location else 200)
                 if location:
                     self.send_header("Location", location)
@@ -179,6 +184,21 @@ class AlertTest(backups.BackupTest):
         for receiver in receivers:
             [first], [last] = receiver.bodies[0], receiver.bodies[-1]
             self.assertLess(last["endsAt"], first["endsAt"])
+
+    def test_no_error_quotes_a_secret_that_a_receiver_echoes(self):
+        by_token, by_path = receivers = [Webhook(echoes=True) for _ in range(2)]
+        for receiver in receivers:
+            self.addCleanup(receiver.stop)
+            receiver.server.RequestHandlerClass.error_message_format = "%(explain)s"
+        path = os.path.join(self.root, "secret")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("Bearer very-s3cret\n")
+        entry = by_token.url.removesuffix("/in") + "=" + path
+        node = self.start(config=support.SMALL_SEGMENTS + f'receiver_credentials = ["{entry}"]\n')
+        for name, url in (("token", by_token.url), ("path", by_path.url + "?key=very-s3cret")):
+            node.output("alert", "create", name, "SELECT 1 AS up", "--delay", "0", "--to", url)
+            self.wait_until(lambda: "HTTP 401" in status_of(node, name)["delivery_trouble"], name)
+            self.assertNotIn("s3cret", status_of(node, name)["delivery_trouble"] + node.log())
 
     def test_other_hosts_must_be_allowed_and_redirects_are_not_followed(self):
         target = self.webhook()

@@ -97,6 +97,7 @@ class CatalogAlertsTest : public testing::Test {
                       .writer = ++processes_});
   }
   Status Receive(const Alert& /*alert*/, const std::string& /*url*/, const std::string& body) {
+    if (!post_failure_.ok()) host_.now += seconds_until_failure_;
     RETURN_IF_ERROR(post_failure_);
     simdjson::dom::parser parser;
     for (const simdjson::dom::element change : parser.parse(body)["changes"])
@@ -133,6 +134,7 @@ class CatalogAlertsTest : public testing::Test {
   std::uint64_t processes_ = 0;
   Status query_failure_;
   Status post_failure_;
+  std::uint64_t seconds_until_failure_ = 0;
   std::vector<std::string> received_;
 };
 
@@ -328,6 +330,57 @@ TEST_F(CatalogAlertsTest, AnAdminOfItsBucketsMutesAnAlert) {
   EXPECT_THAT(received_, ElementsAre());
   Rounds(node.get());
   EXPECT_THAT(received_, ElementsAre("x firing"));
+}
+
+TEST_F(CatalogAlertsTest, RowsAreSentWhenAMuteEndsAndNotAnIntervalLater) {
+  host_.cluster.level = kLevel4;
+  v1::CreateAlertRequest request;
+  request.set_sql("shop");
+  request.set_url(kUrl);
+  request.set_every_seconds(3600);
+  ASSERT_TRUE(As("root", CreateAlert, request).ok());
+  v1::MuteAlertRequest mute;
+  mute.set_seconds(60);
+  ASSERT_TRUE(As("root", MuteAlert, mute).ok());
+  rows_ = {"x"};
+  const auto node = NewNode();
+  Rounds(node.get());
+  EXPECT_THAT(received_, ElementsAre());
+  Rounds(node.get());
+  EXPECT_THAT(received_, ElementsAre("x firing"));
+}
+
+TEST_F(CatalogAlertsTest, SkipsNoRangeWhileItsReceiverHangs) {
+  constexpr std::uint64_t kEvery = 2;
+  v1::CreateAlertRequest request;
+  request.set_sql("shop");
+  request.set_url(kUrl);
+  request.set_every_seconds(kEvery);
+  ASSERT_TRUE(As("root", CreateAlert, request).ok());
+  rows_ = {"x"};
+  post_failure_ = Unavailable("timeout");
+  seconds_until_failure_ = 10;
+  const auto node = NewNode();
+  Rounds(node.get());
+  for (int turn = 0; turn < 600; ++turn) {
+    const std::uint64_t before = *as_of_;
+    host_.now += 1;
+    ASSERT_TRUE(node->Follow({}).ok());
+    ASSERT_LE(*as_of_, before + kEvery) << turn;
+  }
+  EXPECT_THAT(Shown().delivery_trouble(), HasSubstr("timeout"));
+  post_failure_ = OkStatus();
+  Rounds(node.get());
+  EXPECT_THAT(received_, ElementsAre("x firing"));
+}
+
+TEST_F(CatalogAlertsTest, AWebhookIsNoFurtherAlertmanager) {
+  host_.cluster.level = kLevel4;
+  v1::CreateAlertRequest request;
+  request.set_sql("shop");
+  request.set_url("http://127.0.0.1:1/api/v2/alerts");
+  request.add_more_urls(kUrl);
+  EXPECT_EQ(As("root", CreateAlert, request).status().code(), StatusCode::kInvalidArgument);
 }
 
 TEST_F(CatalogAlertsTest, OfTwoEditorsOfASavedItemOneIsRefused) {
