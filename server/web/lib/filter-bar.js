@@ -46,7 +46,7 @@ export function filterBar(page, params) {
       {},
       warning
         ? messageOf({ message: warning })
-        : ['No event in this time matches ', h('code', {}, term), '.'],
+        : ['No event in the chosen range matches ', h('code', {}, term), '.'],
       ' ',
       instead && [
         h('a', { href: link(page, { q: instead.filter }) }, h('code', {}, instead.term)),

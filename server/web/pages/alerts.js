@@ -175,7 +175,7 @@ function stateSentence(alert, instance) {
     : `has been ${instance.state} since ${when(changedAt(instance))}`;
   const text = instanceText(instance);
   const others = activeOf(alert).length - 1;
-  const more = others > 0 && h('small', {}, ` It has ${of(others, 'more row')}.`);
+  const more = others > 0 && h('small', {}, ` The table below has ${of(others, 'more row')}.`);
   return [
     'The alert ',
     h('mark', {}, alert.name),

@@ -125,7 +125,7 @@ test('the filter completes, shows its SQL, and says what is wrong or matches not
     /has the field "?contry"?; did you mean country\? country:BR matches[^]*message:TaxServiceError\* matches/,
   );
   await page.click('.notes a');
-  await reads('.notes', /^No event in this time matches message/);
+  await reads('.notes', /^No event in the chosen range matches message/);
   await page.click('.notes a');
   await reads('.results .event', /TaxServiceError/);
   assert.ok((await page.locator('.results .event mark').allInnerTexts()).includes('TaxServiceError'));

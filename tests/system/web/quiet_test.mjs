@@ -78,7 +78,7 @@ test('an alert has its value and its threshold, and is muted and edited on its p
   await open('alerts?name=errors');
   await reads(
     '.headline',
-    /has been firing since .*: host web-[25], error_share [\d.]+%\. It has 1 more row/,
+    /has been firing since .*: host web-[25], error_share [\d.]+%\. The table below has 1 more row/,
   );
   await reads('.of-value .names', /^last\s+web-[25]\s+[\d.]+%\s+web-[25][^]*fires above\s+5%$/);
   await reads('.of-value .fired', /^fired \d\d:\d\d$/);
