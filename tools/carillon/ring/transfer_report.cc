@@ -48,7 +48,8 @@ std::string FormatBar(double done, std::size_t width) {
   return "[" + bar + "]";
 }
 
-std::string TransfersText(const ClusterState& state, const std::vector<MemberPulls>& members) {
+std::string TransfersText(const ClusterState& state, const std::vector<MemberPulls>& members,
+                          bool for_terminal) {
   Table table({{"to"},
                {"from"},
                {"partition", kRight},
@@ -76,9 +77,10 @@ std::string TransfersText(const ClusterState& state, const std::vector<MemberPul
     text += fmt::format("{} more {} for a turn\n", waiting, waiting == 1 ? "waits" : "wait");
   }
   if (moves.all() > 0) {
-    text += fmt::format("{} {}: {} wait, {} dual, {} read-new{}\n", moves.all(),
+    text += fmt::format("{} {}: {} wait, {} {}, {} {}{}\n", moves.all(),
                         moves.all() == 1 ? "partition moves" : "partitions move", moves.waiting,
-                        moves.dual, moves.read_new, state.paused ? "; paused" : "");
+                        moves.dual, for_terminal ? "copy" : "dual", moves.read_new,
+                        for_terminal ? "compare" : "read-new", state.paused ? "; paused" : "");
   }
   return text + notes;
 }

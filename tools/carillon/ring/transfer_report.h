@@ -11,7 +11,9 @@ namespace carillon {
 // "[=====>    ]", `width` characters inside. Requires: 0 <= done <= 1.
 std::string FormatBar(double done, std::size_t width);
 
-std::string TransfersText(const ClusterState& state, const std::vector<MemberPulls>& members);
+// A terminal gets the words of the dashboard for the phases; scripts keep their released names.
+std::string TransfersText(const ClusterState& state, const std::vector<MemberPulls>& members,
+                          bool for_terminal = false);
 
 // "1.2 GB to copy  40.0 MB/s  about 30.0 s left", without the parts that are unknown.
 std::string BytesLeftText(const TransfersLeft& left);

@@ -62,7 +62,7 @@ Outcome PrintTransfers(Session* session, ClusterAdmin* admin, bool clear) {
   // An older node reports no totals.
   const TransfersLeft left = admin->LeftToMove().value_or(TransfersLeft());
   std::string text = session->json() ? TransfersJson(*view.state, members, left)
-                                     : TransfersText(*view.state, members);
+                                     : TransfersText(*view.state, members, IsTerminal(1));
   if (!session->json() && left.bytes.value_or(0) > 0) text += BytesLeftText(left) + "\n";
   if (clear) text = "\033[H\033[2J" + text;
   RETURN_IF_ERROR(session->out().Write(text));
