@@ -32,6 +32,7 @@ inline constexpr RingLevel kLevel3 = 3;
 // Version 0.4 switches on:
 // - the SQL of this version in requests between nodes, and in stored definitions
 // - the generations of buckets, their `rack_quorum`, and RackSpread in the cluster state
+// - FetchCounts between nodes
 inline constexpr RingLevel kLevel4 = 4;
 
 // What this program knows. It works in a ring of any level up to it.

@@ -7,7 +7,8 @@
 
 namespace carillon {
 
-// At most so many members are asked for one thing that its homes do not have.
+// At most so many members are asked for one thing that its homes do not have. So only these may
+// take a chunk as a fallback (replica_writes.h).
 inline constexpr std::size_t kMaxCandidates = 12;
 // Beside one that has not answered so long after it was asked, the next is asked too: a hedge.
 inline constexpr Duration kHedgeAfter = std::chrono::milliseconds(150);

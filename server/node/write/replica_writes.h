@@ -13,8 +13,8 @@ namespace carillon {
 // Carries one write to the homes of its partition, replaces homes that are away by fallbacks, and
 // says when it is durable: w acknowledgements among `homes`, and w among `next` while the partition
 // moves; and all that by the bucket's rule before as well, while that settles. A fallback's
-// acknowledgement counts for the home it stands in for, once. Any member may be a fallback for a
-// chunk; for a commit, only those that StandIns allows.
+// acknowledgement counts for the home it stands in for, once. A fallback for a chunk is one of
+// the candidates that reads ask (candidates.h); one for a commit is one that StandIns allows.
 //
 // Of a chunk, when somebody has other bytes under its key, only acknowledgements of homes count,
 // and a majority is wanted even if w is less: of two writers at most one is acknowledged from then
