@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "base/process/log.h"
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/notification.h"
 #include "feed/hooks/allowed_hosts.h"
@@ -123,9 +122,10 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
           &next);
   if (!StoreState(next)) return kAfterConflict;
   if (state_.read_until != 0 && next.read_until > state_.read_until + alert_.every_seconds) {
-    LogWarning("alert {} was behind, and has skipped the {} s before second {}", alert_.name,
-               next.read_until - state_.read_until - alert_.every_seconds,
-               next.read_until - alert_.every_seconds);
+    services_.warn(fmt::format("alert {} was behind, and has skipped the {} s before second {}",
+                               alert_.name,
+                               next.read_until - state_.read_until - alert_.every_seconds,
+                               next.read_until - alert_.every_seconds));
   }
   state_ = next;
   Deliver();

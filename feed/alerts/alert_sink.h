@@ -22,6 +22,7 @@ struct AlertServices {
   // Of the rounds that run at once; the others wait without a thread. Null: no limit.
   std::shared_ptr<Budget> rounds = {};
   std::uint64_t writer = 0;  // random for each process
+  std::function<void(const std::string&)> warn = [](const std::string&) {};  // in the node's log
 };
 
 // Runs the rounds of one alert on the node that owns it: evaluate, store the state, store the

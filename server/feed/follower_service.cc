@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/process/log.h"
 #include "base/random.h"
 #include "server/query/run/query_run.h"
 
@@ -51,7 +52,8 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
           .post = std::bind_front(PostAlert, options.allowed_hosts),
           .rounds = std::make_shared<Budget>(Budget::Options{
               .limit = kMaxRounds, .refusal = ResourceExhausted("too many alerts run")}),
-          .writer = RandomSeed()};
+          .writer = RandomSeed(),
+          .warn = [](const std::string& text) { LogWarning("{}", text); }};
 }
 
 }  // namespace

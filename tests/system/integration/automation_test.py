@@ -106,7 +106,8 @@ class IfNotExistsTest(support.NodeTest):
                          [False, False, True])
 
     def test_the_list_of_buckets_has_sizes_on_request(self):
-        self.node.output("load", "-", "--type", "WEB", "--time-field", "/t", stdin=events_at(-7200, 1, 2))
+        self.node.output("load", "-", "--type", "WEB", "--time-field", "/t",
+                         stdin=events_at(-7200, 1, 2))
         listed = json.loads(self.node.output("bucket", "list", "--sizes", "--format", "json"))
         events, = (bucket for bucket in listed if bucket["name"] == "events")
         self.assertEqual(events["events"], 2)
