@@ -55,6 +55,36 @@ double PeakMegabytes(const QueryEngine& engine) {
   return static_cast<double>(PeakMemoryOf(engine.pids())) / 1e6;
 }
 
+ShopEvents ShopEventsOf(const QueryBenchOptions& options) {
+  return {1, options.users != 0 ? options.users : options.events / 14 + 1};
+}
+
+// An hour counts as over a minute after its end.
+EpochRange ClosedHours() {
+  const std::uint64_t end =
+      (WallSeconds(SystemClock().WallNow()) - 120) / kHourSeconds * kHourSeconds;
+  return EpochsFrom(end - kClosedSeconds, end);
+}
+
+// Writes the events of the closed hours, and returns their queries as JSON.
+StatusOr<std::string> SaveClosedHours(const QueryBenchOptions& options) {
+  ShopEvents events = ShopEventsOf(options);
+  const EpochRange seconds = ClosedHours();
+  RETURN_IF_ERROR(events.Write(options.save, seconds, options.events));
+  const QueryTarget target{"events", seconds, events.last_id(), events.last_user()};
+  JsonWriter json;
+  json.BeginArray();
+  for (const BenchQuery& query : QueriesOfBusyHours()) {
+    json.BeginObject().Field("name", query.name);
+    json.Field("sql", SqlOf(query, SqlDialect::kCarillon, target, 0));
+    json.Field("first_checked", query.first_checked)
+        .Key("tolerance")
+        .Significant(query.tolerance)
+        .EndObject();
+  }
+  return json.EndArray().Take() + "\n";
+}
+
 class QueryBench {
  public:
   QueryBench(const QueryBenchOptions& options, const std::string& directory,
@@ -62,7 +92,7 @@ class QueryBench {
       : options_(options),
         file_(directory + "/events.ndjson"),
         engines_(std::move(engines)),
-        events_(1, options.users != 0 ? options.users : options.events / 14 + 1) {}
+        events_(ShopEventsOf(options)) {}
 
   // The figures of one query follow each other, and Carillon's is the first.
   StatusOr<std::vector<QueryFigure>> Run() {
@@ -70,9 +100,8 @@ class QueryBench {
       part_ = part;
       return IsInNameList(part, options_.parts);
     };
-    // An hour counts as over a minute after its end.
-    const std::uint64_t end = (Now() - 120) / kHourSeconds * kHourSeconds;
-    QueryTarget closed{.table = "closed", .seconds = EpochsFrom(end - kClosedSeconds, end)};
+    QueryTarget closed{.table = "closed", .seconds = ClosedHours()};
+    const std::uint64_t end = closed.seconds.limit.value();
     if (const bool has_writes = wants("writes"); wants("closed") || has_writes)
       RETURN_IF_ERROR(Fill(&closed, options_.events));
     if (wants("closed")) RETURN_IF_ERROR(AskAll(QueriesOfBusyHours(), &closed));
@@ -351,6 +380,10 @@ std::string QueriesInTable(std::span<const QueryFigure> figures) {
 }  // namespace
 
 Outcome RunBench(Session* session, const QueryBenchOptions& options) {
+  if (!options.save.empty()) {
+    ASSIGN_OR_RETURN(const std::string queries, SaveClosedHours(options));
+    return session->out().Write(queries);
+  }
   const std::vector<std::string> parts = absl::StrSplit(options.parts, ',');
   for (const std::string& part : parts) {
     if (IsInNameList(part, kQueryBenchParts)) continue;

@@ -158,6 +158,8 @@ void AddBenchQuery(Command* bench, const BenchRunner& run) {
   verb.Value("--events", &options->events, "number of events, each about 550 bytes");
   verb.Value("--users", &options->users, "number of users; 0: one for 14 events");
   verb.Value("--parts", &options->parts, "the parts to run, separated by commas");
+  verb.Value("--save", &options->save,
+             "only write the events of `closed` to this file, and print its queries as JSON");
   verb.Value("--local", &options->nodes, "number of nodes");
   verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {

@@ -62,6 +62,7 @@ struct QueryBenchOptions {
   std::uint64_t users = 0;  // 0: one for 14 events
   std::uint64_t nodes = 1;
   std::string parts = kQueryBenchParts;
+  std::string save;  // a file for the events; empty: the benchmark runs
 };
 
 inline constexpr std::uint64_t kSteadyChunksPerSecond = 200;
