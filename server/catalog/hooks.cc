@@ -123,27 +123,6 @@ Status DescribeHook(BucketStore* store, const Definitions& all, const Definition
   return OkStatus();
 }
 
-// Gives `hook` the progress of `old`, whose place it takes, as far as that progress holds for it.
-Status InheritProgress(BucketStore* store, const Hook& old, bool has_since, Hook* hook) {
-  if (old.bucket != hook->bucket) return OkStatus();
-  if (old.types == hook->types) {
-    hook->id = old.id;
-    hook->since = old.since;
-    return OkStatus();
-  }
-  if (has_since) return OkStatus();
-  v1::HookStatus status;
-  RETURN_IF_ERROR(ReadHookStatus(store, old, &status));
-  if (status.postponed() > 0) {
-    return FailedPrecondition(
-        "hook {} has postponed seconds, which it would forget with other types: wait until they "
-        "are delivered, or name the new start with --since",
-        old.name);
-  }
-  hook->since = status.delivered_to();
-  return OkStatus();
-}
-
 }  // namespace
 
 // Only admins see hooks, because a URL may contain a secret.
@@ -200,7 +179,10 @@ Status CreateHook(const CatalogCall& call, const v1::CreateHookRequest& request,
       return EncodeHook(stored);
     }
     ASSIGN_OR_RETURN(const Hook old, DecodeHook(found->second.line));
-    RETURN_IF_ERROR(InheritProgress(call.store(), old, request.has_since(), &stored));
+    if (old.bucket == hook.bucket) {  // the records of its deliveries still hold
+      stored.id = old.id;
+      stored.since = old.since;
+    }
     return stored == old ? std::nullopt : std::optional(EncodeHook(stored));
   };
   RETURN_IF_ERROR(StoreDefinition(call, kHookKind, hook.name, decide));

@@ -48,9 +48,11 @@ class ReplaceTest(support.NodeTest):
         old.stop()
         self.load(-3600, 2)
         self.load(0, 3)
-        self.node.output(*create, new.url)
+        self.node.output(*create, new.url, "--type", "WEB,API")
         self.wait_until(lambda: new.numbers() >= {2, 3}, new.numbers)
-        self.assertEqual((old.numbers(), new.numbers()), ({1}, {2, 3}))
+        self.load(-5400, 4)
+        self.wait_until(lambda: 4 in new.numbers(), new.numbers)
+        self.assertEqual((old.numbers(), new.numbers()), ({1}, {2, 3, 4}))
 
 
 class IfNotExistsTest(support.NodeTest):

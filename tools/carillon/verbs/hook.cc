@@ -33,7 +33,7 @@ struct HookOptions {
   std::string types;
   bool events = false;
   std::string store;
-  std::optional<std::string> since;
+  std::string since = "now";
   std::uint64_t delay = 2;
   bool replace = false;
 };
@@ -51,7 +51,7 @@ std::string HookJson(const v1::Hook& hook) {
 }
 
 Outcome RunHookCreate(Session* session, const HookOptions& options) {
-  ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since.value_or("now"), Now()));
+  ASSIGN_OR_USAGE(const Epoch since, ParseMoment("--since", options.since, Now()));
   v1::CreateHookRequest request;
   request.set_name(options.name);
   request.set_url(options.url);
@@ -59,7 +59,7 @@ Outcome RunHookCreate(Session* session, const HookOptions& options) {
   request.set_types(NamesOf(options.types));
   request.set_events(options.events);
   request.set_store(options.store);
-  if (options.since || !options.replace) request.set_since(since.value());
+  request.set_since(since.value());
   request.set_replace(options.replace);
   if (options.delay == 0) return UsageError(InvalidArgument("--delay must be at least 2s"));
   request.set_delay_seconds(options.delay);

@@ -381,8 +381,8 @@ TEST_F(CatalogTest, AReplacedHookKeepsTheProgressThatHolds) {
 
   request.set_types("WEB");
   hook = replace();
-  EXPECT_NE(hook.id(), first.id);
-  EXPECT_EQ(hook.since(), 7300u);
+  EXPECT_EQ(hook.id(), first.id);
+  EXPECT_EQ(hook.since(), 1000u);
 
   request.set_bucket("other");
   EXPECT_EQ(replace().since(), kNow);
