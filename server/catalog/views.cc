@@ -1,6 +1,7 @@
 #include "server/catalog/views.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -205,6 +206,31 @@ StatusOr<std::string> StoreView(const CatalogCall& call, const v1::CreateViewReq
   return replacement->line;
 }
 
+// Whether another caller seems to be creating the view: its bucket comes before its definition.
+bool IsBeingCreated(BucketStore* store, const std::string& name) {
+  const std::optional<BucketProperties> bucket = store->FindBucket(name);
+  return !bucket || bucket->max_chunk_bytes == kMaxChunkBytesLimit;
+}
+
+// As StoreView. If the bucket's name is taken, it waits a moment for the view of another caller.
+StatusOr<std::string> StoreViewBesideOthers(const CatalogCall& call,
+                                            const v1::CreateViewRequest& request,
+                                            const std::string& source, const std::string& line) {
+  constexpr int kMaxPauses = 10;
+  constexpr auto kPause = std::chrono::milliseconds(100);
+  for (int pauses = 0;; ++pauses) {
+    const bool was_defined = ReadDefinitions(call.store(), kViewKind)
+                                 .value_or(Definitions())
+                                 .by_name.contains(request.name());
+    StatusOr<std::string> stored = StoreView(call, request, source, line);
+    if (stored.status().code() != StatusCode::kAlreadyExists || was_defined ||
+        pauses == kMaxPauses || !IsBeingCreated(call.store(), request.name()) ||
+        !call.host->Pause(kPause)) {
+      return stored;
+    }
+  }
+}
+
 }  // namespace
 
 const DefinitionKind kViewKind = {.type = kViewType,
@@ -237,11 +263,17 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   RETURN_IF_ERROR(CheckBucketOpen(call, source));
   const std::string line = sql::EncodeView(
       name, {.sql = request.sql(), .since = request.since(), .is_of_version_4 = is_upgraded});
-  ASSIGN_OR_RETURN(const std::string stored, StoreView(call, request, source, line));
+  ASSIGN_OR_RETURN(const std::string stored, StoreViewBesideOthers(call, request, source, line));
   for (const std::string& warning : FindUnknownFields(call, request.sql())) {
     response->mutable_view()->add_warnings(warning);
   }
-  return DescribeView(*call.store(), stored, response->mutable_view());
+  v1::View* const view = response->mutable_view();
+  RETURN_IF_ERROR(DescribeView(*call.store(), stored, view));
+  if (request.since() != 0 && request.since() != view->since()) {
+    view->add_warnings(
+        fmt::format("view {} keeps its start, because its SELECT is the same", name));
+  }
+  return OkStatus();
 }
 
 Status ListViews(const CatalogCall& call, const v1::ListViewsRequest& request,

@@ -445,6 +445,18 @@ TEST_F(ReplacedViewTest, LosesNoRowWhoseEventsAreGoneWithinTheTtl) {
   EXPECT_THAT(Replace(), Fails(kRefused, "events have expired"));
 }
 
+TEST_F(ReplacedViewTest, OfTwoCallersWhoCreateItAtOnceBothSucceed) {
+  // The other caller has created the bucket, and commits the definition a moment later.
+  ASSERT_THAT(host_.CreateBucket("new", {.max_chunk_bytes = kMaxChunkBytesLimit}), IsOk());
+  host_.during_pause = [this] {
+    Store("views", {Epoch(0), "1", "views", kViewType, "new", 1},
+          sql::EncodeView("new", {.sql = request_.sql()}));
+  };
+  EXPECT_THAT(Named(CreateView, "new", request_).status(), IsOk());
+  EXPECT_THAT(Named(CreateView, "other", request_).status(),
+              Fails(StatusCode::kAlreadyExists, "bucket other exists"));
+}
+
 TEST_F(ReplacedViewTest, NeedsTheRightToRemoveIt) {
   LogInWith(Right::kAdmin, "other");
   Select("other");

@@ -32,6 +32,7 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
   // Each runs once, in place of another node that acts at that moment.
   std::function<void()> before_put;
   std::function<void()> before_commit;
+  std::function<void()> during_pause;
 
   Instant Now() const override { return Instant(std::chrono::seconds(now)); }
   WallTime WallNow() const override { return WallTime(std::chrono::seconds(now)); }
@@ -71,7 +72,10 @@ class MemoryHost final : public CatalogHost, public BucketStore, public Clock {
     }
     return statuses;
   }
-  bool Pause(Duration /*time*/) override { return true; }
+  bool Pause(Duration /*time*/) override {
+    RunOnce(&during_pause);
+    return true;
+  }
 
   const Clock& clock() const override { return *this; }
   std::optional<BucketProperties> FindBucket(const std::string& name) const override {
