@@ -158,7 +158,7 @@ StartStep NodeStart::GoOnWithNothing() {
   if (!options_.may_ask) {
     return Found(
         "created a new cluster with this node as its only member: the data directories were empty "
-        "and --join was not given");
+        "and there was no cluster to join");
   }
   if (options_.mutations.asks_unnamed) return Ask(Duration(0));
   if (!claimed_) return Claim();

@@ -23,7 +23,7 @@ StatusOr<bool> FollowLeaving(Session* session, ClusterAdmin* admin, const RingWa
     leaving = LeavingOf(view);
     if (leaving.busy.empty()) return true;
     if (left.empty() && !session->json()) {
-      PrintError(fmt::format("{} still hands off what it holds for others",
+      PrintError(fmt::format("waiting for {} to hand off data of other nodes",
                              fmt::join(leaving.busy, ", ")));
     }
     left = leaving.busy;
