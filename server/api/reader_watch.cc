@@ -83,6 +83,13 @@ ReaderWatch::Reader::Reader(ReaderWatch* watch, grpc::ServerContextBase* context
 ReaderWatch::Reader::~Reader() {
   const std::lock_guard lock(watch_->mutex_);
   watch_->readers_.erase(this);
+  // Under the lock: the watch may be destroyed as soon as it is released.
+  if (watch_->readers_.empty()) watch_->none_left_.notify_all();
+}
+
+ReaderWatch::~ReaderWatch() {
+  std::unique_lock lock(mutex_);
+  none_left_.wait(lock, [this] { return readers_.empty(); });
 }
 
 void ReaderWatch::EndStalled(Instant now) {

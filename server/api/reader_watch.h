@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -42,6 +43,8 @@ class ReaderWatch {
   };
 
   explicit ReaderWatch(std::shared_ptr<Budget> budget) : budget_(std::move(budget)) {}
+  // Waits for the readers that are left: gRPC's shutdown need not wait for a call's destructors.
+  ~ReaderWatch();
 
   // To be called a few times a second. Ends calls with UNAVAILABLE, so that clients resume them.
   void EndStalled(Instant now);
@@ -53,6 +56,7 @@ class ReaderWatch {
  private:
   const std::shared_ptr<Budget> budget_;
   std::mutex mutex_;
+  std::condition_variable none_left_;
   std::unordered_set<Reader*> readers_;
 };
 
