@@ -85,8 +85,8 @@ export function tailList(bucket, changed) {
 /** A list that Space, its button, scrolling up, or opening an event holds. @param {() => void} changed */
 function holdableList(changed) {
   let held = false;
-  /** Where the list stood when it was held, until the user scrolls. */
-  let heldAt = -1;
+  /** Whether the user may have scrolled since the list was held: drawing and resizing scroll it too. */
+  let touched = false;
   const hold = h('button', { onclick: () => follow(held), title: 'Space, in the list' });
   const list = h('div', {
     class: 'beats',
@@ -103,15 +103,17 @@ function holdableList(changed) {
   /** @param {boolean} on */
   function follow(on) {
     held = !on;
-    heldAt = held ? list.scrollTop : -1;
+    touched = false;
     patch(hold, held ? 'Resume' : 'Hold');
     changed();
   }
+  for (const input of ['wheel', 'touchmove', 'pointerdown', 'keydown'])
+    list.addEventListener(input, () => (touched = true), { capture: true, passive: true });
   list.addEventListener('scroll', () => {
-    if (list.scrollTop === heldAt) return; // the last drawing scrolled, and its event comes late
-    heldAt = -1;
     const end = list.scrollHeight - list.scrollTop - list.clientHeight < 40;
-    if (end === held && (end || list.matches(':hover, :focus-within'))) follow(end);
+    if (end ? !held || !touched : held || !list.matches(':hover, :focus-within')) return;
+    follow(end);
+    touched = true; // the scroll bar may still be dragged
   });
   list.addEventListener(
     'toggle',

@@ -97,7 +97,11 @@ test('Tail shows events as they come, filters them, and holds still', async () =
 
   await page.focus('.beats');
   await page.keyboard.press('Space');
-  await page.dispatchEvent('.beats', 'scroll'); // as a drawing just before the key causes it
+  // As a late drawing does, or a warning that goes and leaves the list more room.
+  await page.$eval('.beats', (list) => {
+    list.scrollTop -= 1;
+    list.dispatchEvent(new Event('scroll'));
+  });
   const before = await page.locator('.beats .event').count();
   await reads('.state', /Held\. \d+ new events? since/);
   assert.equal(await page.locator('.beats .event').count(), before);
