@@ -14,6 +14,7 @@
 #include "server/api/acceptor.h"
 #include "server/node/membership/formation.h"
 #include "server/node/node.h"
+#include "server/node/node_view.h"
 #include "server/peer/peer_client.h"
 #include "server/peer/peer_server.h"
 #include "server/shell/start_files.h"
@@ -120,16 +121,6 @@ std::function<Status()> FormedCheckOf(const NodeLoop* node, std::size_t expected
         return Unavailable("the cluster is forming: {} of {} nodes (expected_nodes) have joined",
                            state->members.size(), expected_nodes);
       };
-}
-
-// A new member is believed alive before it has ever run, so its health does not show this.
-std::set<NodeId> RunningMembersOf(const Node& node) {
-  std::set<NodeId> running{node.self()};
-  for (const Member& member : node.state().members) {
-    const Peer* peer = node.ring().swim().table().Find(member.node);
-    if (peer != nullptr && peer->boot.counter != 0 && peer->IsUp()) running.insert(member.node);
-  }
-  return running;
 }
 
 }  // namespace

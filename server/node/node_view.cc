@@ -81,6 +81,15 @@ std::string WhyNotServing(const Node& node) {
   return std::string(Message(node.untold_address()));
 }
 
+std::set<NodeId> RunningMembersOf(const Node& node) {
+  std::set<NodeId> running{node.self()};
+  for (const Member& member : node.state().members) {
+    const Peer* peer = node.ring().swim().table().Find(member.node);
+    if (peer != nullptr && peer->boot.counter != 0 && peer->IsUp()) running.insert(member.node);
+  }
+  return running;
+}
+
 PlanFacts PlanFactsOf(const Node& node) {
   PlanFacts facts;
   facts.alive.emplace();

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "ring/changes/change_plan.h"
 #include "ring/report/cluster_view.h"
 
@@ -18,6 +20,10 @@ inline constexpr char kNoMemberText[] =
 // Why `node` is not to be asked, for people: it must not act as its node, is no member of the ring
 // any more, or is where the ring does not find it. Empty: it serves.
 std::string WhyNotServing(const Node& node);
+
+// The members that `node` has heard from and believes alive, and itself. A new member is believed
+// alive before it has ever run, so its health does not show this.
+std::set<NodeId> RunningMembersOf(const Node& node);
 
 // What `node` knows that a plan must: who lives, and how fast one member pulls. How many bytes a
 // partition has is not known.

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/sim/cluster/first_start_scenario.h"
+#include "tests/sim/cluster/formation_scenario.h"
 
 namespace carillon {
 namespace {
@@ -16,6 +17,25 @@ TEST(FirstStartTest, GivesAGoodMemberWhereverItWasKilledAndWhateverFailed) {
         << result.violations.front() << "\ncarillon-sim --scenario first-start --first-seed "
         << seed << " --seeds 1";
   }
+}
+
+constexpr std::uint64_t kFormationSeeds = 150;
+
+TEST(FormationSimTest, NeverHasTwoClustersThatTakeWrites) {
+  for (std::uint64_t seed = 1; seed <= kFormationSeeds; ++seed) {
+    const SimResult result = FormationScenario().run(seed, {});
+    ASSERT_TRUE(result.violations.empty())
+        << result.violations.front() << "\ncarillon-sim --scenario formation --first-seed " << seed
+        << " --seeds 1";
+  }
+}
+
+TEST(FormationSimTest, NoticesFoundingOnSilence) {
+  for (std::uint64_t seed = 1; seed <= kFormationSeeds; seed += 2) {  // those that lose volumes
+    const SimResult result = FormationScenario().run(seed, {.mutation = "founds_on_silence"});
+    if (!result.violations.empty()) return;
+  }
+  FAIL() << "no seed had two clusters";
 }
 
 class BrokenStartTest : public testing::TestWithParam<std::string_view> {};

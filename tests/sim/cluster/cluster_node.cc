@@ -147,7 +147,9 @@ void ClusterNode::Step(Input input) {
   if (node_->state().version != seen_version_) {
     seen_version_ = node_->state().version;
     shared_->Tell("node {} has version {}: {}", number_, seen_version_, node_->state().note);
-    if (auto wrong = shared_->ring.Observe(number_, node_->shared_state())) {
+    RingChecker& ring =
+        shared_->settings.forms ? shared_->rings[node_->state().cluster] : shared_->ring;
+    if (auto wrong = ring.Observe(number_, node_->shared_state())) {
       shared_->Complain(*std::move(wrong));
     }
   }

@@ -175,12 +175,17 @@ void ClusterPeers::Gossip(ClusterNode* from, SendGossip packet) {
   if (found == by_address_.end()) return;
   ClusterNode* const to = found->second;
   ++traffic_.gossip;
+  const Uuid cluster = from->machine()->identity.cluster;
   do {
     const auto delay = shared_->network.Delay(from->number(), to->number(), false);
     if (!delay) continue;
-    shared_->events.After(*delay + DelayOfNews(*to), [node = to, message = packet.message] {
-      if (node->is_serving()) node->Step(GossipReceived{.message = message});
-    });
+    shared_->events.After(*delay + DelayOfNews(*to),
+                          [node = to, cluster, message = packet.message] {
+                            // The socket drops the packets of other clusters.
+                            if (!node->is_serving() || node->machine()->identity.cluster != cluster)
+                              return;
+                            node->Step(GossipReceived{.message = message});
+                          });
   } while (shared_->network.Repeats());
 }
 

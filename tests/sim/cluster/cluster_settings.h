@@ -21,6 +21,7 @@ struct ClusterSettings {
   std::uint32_t partition_bits = kMinPartitionBits;
   std::uint64_t storm_seconds = 25;
   std::uint64_t writes_per_second = 10;   // 0: clients do nothing by themselves
+  std::uint64_t backfill_seconds = 0;     // each write is a batch of so many seconds; 0: of one
   std::uint64_t claims_per_second = 0;    // 0: none
   std::uint64_t rivals_per_second = 0;    // keys that two writers put at once; 0: none
   std::uint64_t removals_per_second = 0;  // chunks that come, and half of them go; 0: none
@@ -32,6 +33,7 @@ struct ClusterSettings {
   std::uint64_t burst_every_ms = 1;       // of these; 0 ms: they never rest
   std::uint64_t fault_every_ms = 1500;    // about; 0: no faults
   std::uint64_t admin_every_ms = 0;       // about; 0: nobody changes the ring
+  bool forms = false;                     // nodes may create several clusters
   bool crashes = true;
   bool pauses = true;
   bool cuts = true;  // of the network, and what else it does to messages

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,7 @@ struct ClusterShared {
   EventQueue& events;  // its own, or those that it has in common with another cluster
   ClusterNetwork network;
   RingChecker ring;
+  std::map<Uuid, RingChecker> rings;          // instead, if ClusterSettings::forms
   std::function<void(PartitionId)> on_offer;  // a node offers what it is no home of
   // A node has given away a partition, and with it these.
   std::function<void(const ClusterNode&, PartitionId, const std::vector<SyncEntry>&)> on_drop;

@@ -24,6 +24,9 @@ class FirstStart {
   // The process dies when it has sent, or received, so many more messages; 0: as it sends the next.
   void KillAtMessage(std::uint64_t message) { kill_at_ = messages_ + message; }
 
+  // The process dies now. Requires: a start is under way.
+  void Kill();
+
   // How the last start ended; nullopt: it has not. CANCELLED: the process was killed.
   const std::optional<Status>& outcome() const { return outcome_; }
   bool has_begun() const { return process_ != 0; }
@@ -34,7 +37,6 @@ class FirstStart {
   void Ask(const RequestJoin& question);
   void Open(const OpenNode& open);
   void End(Status status);
-  void Kill();
   bool IsKilledByMessage();
   // Runs `act` after a time, unless the process ended meanwhile.
   void After(std::uint64_t delay, std::function<void()> act);
