@@ -1,5 +1,7 @@
 #include "base/model/bucket.h"
 
+#include <algorithm>
+
 #include "base/time/duration_text.h"
 
 namespace carillon {
@@ -38,6 +40,16 @@ Status Validate(const BucketProperties& properties) {
       properties.max_chunk_bytes > kMaxChunkBytesLimit) {
     return InvalidArgument("max_chunk_bytes {} is not in {}..{}", properties.max_chunk_bytes,
                            kMinChunkBytesLimit, kMaxChunkBytesLimit);
+  }
+  const std::string& pinned = properties.pinned_fields;
+  if (pinned.size() > kMaxPinnedFieldsBytes) {
+    return InvalidArgument("pinned_fields has more than {} bytes", kMaxPinnedFieldsBytes);
+  }
+  const bool has_empty_name = ("," + pinned + ",").find(",,") != std::string::npos;
+  const auto is_space = [](unsigned char c) { return c <= ' '; };
+  if (!pinned.empty() && (has_empty_name || std::ranges::any_of(pinned, is_space))) {
+    return InvalidArgument(
+        "pinned_fields: want names with commas and no spaces, as in url,user.id");
   }
   return OkStatus();
 }

@@ -24,6 +24,7 @@ inline constexpr std::uint32_t kMaxReplicas = 7;
 inline constexpr std::uint32_t kMinChunkBytesLimit = 1;
 inline constexpr std::uint32_t kMaxChunkBytesLimit = 8u << 20;
 inline constexpr std::uint64_t kMaxTtlSeconds = 100ull * 366 * 86400;
+inline constexpr std::size_t kMaxPinnedFieldsBytes = 4096;
 
 struct BucketProperties {
   std::uint32_t n_val = 3;                // replicas, 1..7
@@ -35,6 +36,9 @@ struct BucketProperties {
   // A commit needs w different racks, so lists stay complete without a rack. A cluster sets it
   // for new buckets.
   bool rack_quorum = false;
+  bool columns = true;  // nodes build column files
+  // Fields that get columns before any query uses them, separated by commas: "url,user.name".
+  std::string pinned_fields = {};
 
   std::uint32_t AcksWanted() const { return w != 0 ? w : n_val / 2 + 1; }
   friend bool operator==(const BucketProperties&, const BucketProperties&) = default;
@@ -49,6 +53,8 @@ struct BucketChange {
   std::optional<std::uint32_t> max_chunk_bytes = {};
   std::optional<std::uint64_t> quota_bytes_per_second = {};
   std::optional<bool> rack_quorum = {};
+  std::optional<bool> columns = {};
+  std::optional<std::string> pinned_fields = {};
 };
 
 // INVALID_ARGUMENT names the property and its range.

@@ -168,6 +168,8 @@ v1::BucketProperties ToMessage(const BucketChange& change) {
     message.set_quota_bytes_per_second(*change.quota_bytes_per_second);
   }
   if (change.rack_quorum) message.set_rack_quorum(*change.rack_quorum);
+  if (change.columns) message.set_columns(*change.columns);
+  if (change.pinned_fields) message.set_pinned_fields(*change.pinned_fields);
   return message;
 }
 
@@ -225,7 +227,9 @@ NamedBucket FromMessage(const v1::Bucket& message) {
                          .sync = FromMessage(from.sync()),
                          .max_chunk_bytes = from.max_chunk_bytes(),
                          .quota_bytes_per_second = from.quota_bytes_per_second(),
-                         .rack_quorum = from.rack_quorum()}};
+                         .rack_quorum = from.rack_quorum(),
+                         .columns = !from.has_columns() || from.columns(),
+                         .pinned_fields = from.pinned_fields()}};
 }
 
 PutReply FromMessage(const v1::PutChunkResponse& message) {

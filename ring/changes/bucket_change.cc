@@ -19,13 +19,18 @@ BucketProperties Apply(BucketProperties properties, const BucketChange& change) 
     properties.quota_bytes_per_second = *change.quota_bytes_per_second;
   }
   if (change.rack_quorum) properties.rack_quorum = *change.rack_quorum;
+  if (change.columns) properties.columns = *change.columns;
+  if (change.pinned_fields) properties.pinned_fields = *change.pinned_fields;
   return properties;
 }
 
 Status CheckForLevel(const BucketProperties& properties, RingLevel level) {
-  if (properties.rack_quorum && level < kLevel4) {
+  const char* unknown = properties.rack_quorum ? "rack_quorum" : nullptr;
+  if (!properties.columns) unknown = "columns";
+  if (!properties.pinned_fields.empty()) unknown = "pinned_fields";
+  if (unknown != nullptr && level < kLevel4) {
     return FailedPrecondition(
-        "rack_quorum cannot be set before the upgrade is finished: carillon ring upgrade --finish");
+        "{} cannot be set before the upgrade is finished: carillon ring upgrade --finish", unknown);
   }
   return Validate(properties);
 }

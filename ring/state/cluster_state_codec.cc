@@ -270,6 +270,8 @@ Bytes EncodeClusterState(const ClusterState& state) {
     if (state.level < kLevel4) continue;
     PutVarint(&bytes, GenerationOfBucket(state, name).value());
     PutVarint(&bytes, properties.rack_quorum ? 1 : 0);
+    PutVarint(&bytes, properties.columns ? 1 : 0);
+    PutString(&bytes, properties.pinned_fields);
   }
   PutVarint(&bytes, state.staged.size());
   for (const StagedChange& change : state.staged) PutStaged(&bytes, change);
@@ -308,10 +310,13 @@ StatusOr<ClusterState> DecodeClusterState(ByteSpan bytes) {
   const std::uint64_t buckets = reader.Number(kMaxBuckets);
   for (std::uint64_t i = 0; i < buckets && !reader.failed(); ++i) {
     const std::string name = reader.Text();
-    state.buckets[name] = TakeBucket(&reader);
-    const std::uint64_t generation = state.level >= kLevel4 ? reader.Number(kAny64) : 0;
+    BucketProperties& properties = state.buckets[name] = TakeBucket(&reader);
+    if (state.level < kLevel4) continue;
+    const std::uint64_t generation = reader.Number(kAny64);
     if (generation != 0) state.bucket_generations[name] = StateVersion(generation);
-    state.buckets[name].rack_quorum = state.level >= kLevel4 && reader.Number(1) == 1;
+    properties.rack_quorum = reader.Number(1) == 1;
+    properties.columns = reader.Number(1) == 1;
+    properties.pinned_fields = reader.Text();
   }
   const std::uint64_t staged = reader.Number(kMaxStagedChanges);
   for (std::uint64_t i = 0; i < staged && !reader.failed(); ++i) {

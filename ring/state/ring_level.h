@@ -31,7 +31,8 @@ inline constexpr RingLevel kLevel3 = 3;
 
 // Version 0.4 switches on:
 // - the SQL of this version in requests between nodes, and in stored definitions
-// - the generations of buckets, their `rack_quorum`, and RackSpread in the cluster state
+// - in the cluster state: RackSpread, the generations of buckets, and their `rack_quorum`,
+//   `columns`, and `pinned_fields`
 // - FetchCounts between nodes
 inline constexpr RingLevel kLevel4 = 4;
 

@@ -98,6 +98,8 @@ StatusOr<BucketChange> FromProto(const v1::BucketProperties& properties) {
     change.quota_bytes_per_second = properties.quota_bytes_per_second();
   }
   if (properties.has_rack_quorum()) change.rack_quorum = properties.rack_quorum();
+  if (properties.has_columns()) change.columns = properties.columns();
+  if (properties.has_pinned_fields()) change.pinned_fields = properties.pinned_fields();
   return change;
 }
 
@@ -161,6 +163,8 @@ void ToProto(const std::string& name, const BucketProperties& properties, v1::Bu
   to->set_max_chunk_bytes(properties.max_chunk_bytes);
   to->set_quota_bytes_per_second(properties.quota_bytes_per_second);
   to->set_rack_quorum(properties.rack_quorum);
+  to->set_columns(properties.columns);
+  to->set_pinned_fields(properties.pinned_fields);
 }
 
 void ToProto(const WriteCost& cost, v1::Cost* message) {

@@ -56,9 +56,15 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
   if (name == "quota_bytes_per_second") {
     return ReadSize(name, value, &change->quota_bytes_per_second);
   }
-  if (name == "rack_quorum") {
-    if (change->rack_quorum) return InvalidArgument("member 'rack_quorum' is given twice");
-    ASSIGN_OR_RETURN(change->rack_quorum, JsonFlag(name, value));
+  if (name == "rack_quorum" || name == "columns") {
+    std::optional<bool>& flag = name == "columns" ? change->columns : change->rack_quorum;
+    if (flag) return InvalidArgument("member '{}' is given twice", name);
+    ASSIGN_OR_RETURN(flag, JsonFlag(name, value));
+    return OkStatus();
+  }
+  if (name == "pinned_fields") {
+    if (change->pinned_fields) return InvalidArgument("member '{}' is given twice", name);
+    ASSIGN_OR_RETURN(change->pinned_fields, JsonText(name, value));
     return OkStatus();
   }
   if (name != "sync") return InvalidArgument("unknown member '{}'", name);
@@ -71,12 +77,13 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
 }  // namespace
 
 std::string BucketJson(std::string_view name, const BucketProperties& properties) {
-  return fmt::format(R"({{"name":{},"n_val":{},"w":{},"ttl":"{}","sync":"{}","max_chunk_bytes":{},)"
-                     R"("quota_bytes_per_second":{},"rack_quorum":{}}})",
-                     JsonString(name), properties.n_val, properties.w,
-                     FormatTtl(properties.ttl_seconds), ToString(properties.sync),
-                     properties.max_chunk_bytes, properties.quota_bytes_per_second,
-                     properties.rack_quorum);
+  return fmt::format(
+      R"({{"name":{},"n_val":{},"w":{},"ttl":"{}","sync":"{}","max_chunk_bytes":{},)"
+      R"("quota_bytes_per_second":{},"rack_quorum":{},"columns":{},)"
+      R"("pinned_fields":{}}})",
+      JsonString(name), properties.n_val, properties.w, FormatTtl(properties.ttl_seconds),
+      ToString(properties.sync), properties.max_chunk_bytes, properties.quota_bytes_per_second,
+      properties.rack_quorum, properties.columns, JsonString(properties.pinned_fields));
 }
 
 StatusOr<BucketChange> ParseBucketJson(ByteSpan body, std::string* warning) {

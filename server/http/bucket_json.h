@@ -9,7 +9,8 @@
 
 namespace carillon {
 
-// {"name","n_val","w","ttl","sync","max_chunk_bytes","quota_bytes_per_second","rack_quorum"};
+// {"name","n_val","w","ttl","sync","max_chunk_bytes","quota_bytes_per_second","rack_quorum",
+// "columns","pinned_fields"};
 // ttl as FormatTtl writes it.
 std::string BucketJson(std::string_view name, const BucketProperties& properties);
 

@@ -26,8 +26,7 @@ Status NoSavedBucket(const SavedState& newest, const std::string& name) {
 // Whether the bucket is as a new cluster has it.
 StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
   const bool is_default = bucket.name == kDefaultBucket || bucket.name == kRollupsBucket;
-  const BucketProperties defaults{.rack_quorum = bucket.properties.rack_quorum};
-  if (!is_default || bucket.properties != defaults) return false;
+  if (!is_default || SavedPropertiesOf(bucket.properties) != BucketProperties()) return false;
   ASSIGN_OR_RETURN(const SideHours hours, side->ListHours(kEveryEpoch));
   return hours.tokens.empty();
 }
@@ -131,8 +130,9 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   const bool is_system = bucket->saved.is_system();
   bucket->properties = bucket->saved.properties;
   if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
-  // It suits the racks of a cluster, so backups do not store it.
-  if (there != present.end()) bucket->properties.rack_quorum = there->properties.rack_quorum;
+  if (there != present.end()) {
+    bucket->properties = SavedPropertiesOf(bucket->properties, there->properties);
+  }
   const std::uint64_t wanted_ttl = bucket->properties.ttl_seconds;
   if (there == present.end()) {
     // The list lacks the buckets on which the user has no right.

@@ -87,6 +87,13 @@ bool IsWorthSaving(const std::string& name, const BucketProperties& properties) 
          name == kSavedItemsBucket;
 }
 
+BucketProperties SavedPropertiesOf(BucketProperties bucket, const BucketProperties& rest) {
+  bucket.rack_quorum = rest.rack_quorum;
+  bucket.columns = rest.columns;
+  bucket.pinned_fields = rest.pinned_fields;
+  return bucket;
+}
+
 std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,
                                     const std::optional<std::string>& only_bucket,
                                     std::uint64_t now) {
@@ -104,8 +111,7 @@ std::optional<SavedState> NextState(const SavedState& last, const SeenState& see
   for (SavedBucket& bucket : next.buckets) {
     if (bucket.removed_at != 0) continue;
     const std::string& name = bucket.life.name;
-    bucket.properties = seen.buckets.at(name);
-    bucket.properties.rack_quorum = false;  // not stored, so it must not count as a change
+    bucket.properties = SavedPropertiesOf(seen.buckets.at(name));
     bucket.has_events = bucket.has_events || (IsWorthSaving(name, bucket.properties) &&
                                               only_bucket.value_or(name) == name);
   }

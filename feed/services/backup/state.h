@@ -70,6 +70,10 @@ struct SeenState {
 // and status lines are short-lived, and each hour has its own copy of the dictionaries.
 bool IsWorthSaving(const std::string& name, const BucketProperties& properties);
 
+// `bucket`, with the properties that backups do not store taken from `rest`. Those suit the racks
+// and the queries of one cluster.
+BucketProperties SavedPropertiesOf(BucketProperties bucket, const BucketProperties& rest = {});
+
 // The state to save at `now`; nullopt: `last` says the same, or is newer than `seen`.
 // `only_bucket`: the pass saves the events of no other.
 std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,

@@ -21,7 +21,7 @@ class ClusterSide final : public CopySide {
  public:
   static constexpr std::size_t kMaxBytesUnderWay = std::size_t{16} << 20;
   static constexpr std::size_t kMaxPutsUnderWay = 1024;
-  static constexpr std::size_t kMaxCommitsUnderWay = 128;
+  static constexpr std::size_t kMaxCommitsUnderWay = 512;
 
   // Only GetRemovalTime needs more of `cluster` than its client. `label`: such as "source".
   ClusterSide(Environment* environment, ClusterCalls cluster, std::string bucket,

@@ -24,6 +24,8 @@ struct BucketOptions {
   std::optional<std::uint64_t> max_chunk_bytes;
   std::optional<std::uint64_t> quota;
   std::optional<std::string> rack_quorum;
+  std::optional<std::string> columns;
+  std::optional<std::string> pinned_fields;
   bool yes = false;
 };
 
@@ -49,6 +51,12 @@ StatusOr<std::optional<std::uint32_t>> Narrow(const std::string& name,
   return static_cast<std::uint32_t>(*value);
 }
 
+StatusOr<std::optional<bool>> OnOrOff(const char* flag, const std::optional<std::string>& text) {
+  if (!text) return std::nullopt;
+  if (text == "on" || text == "off") return std::optional(text == "on");
+  return InvalidArgument("{} takes on or off, not '{}'", flag, *text);
+}
+
 StatusOr<BucketChange> MakeChange(const BucketOptions& options) {
   BucketChange change;
   ASSIGN_OR_RETURN(change.n_val, Narrow("--n-val", options.n_val));
@@ -61,12 +69,9 @@ StatusOr<BucketChange> MakeChange(const BucketOptions& options) {
     ASSIGN_OR_RETURN(change.sync, ParseSyncMode(*options.sync));
   }
   change.quota_bytes_per_second = options.quota;
-  if (const auto& text = options.rack_quorum) {
-    if (text != "on" && text != "off") {
-      return InvalidArgument("--rack-quorum takes on or off, not '{}'", *text);
-    }
-    change.rack_quorum = text == "on";
-  }
+  ASSIGN_OR_RETURN(change.rack_quorum, OnOrOff("--rack-quorum", options.rack_quorum));
+  ASSIGN_OR_RETURN(change.columns, OnOrOff("--columns", options.columns));
+  change.pinned_fields = options.pinned_fields;
   return change;
 }
 
@@ -84,6 +89,7 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json,
   json->Field("sync", ToString(of.sync)).Field("max_chunk_bytes", of.max_chunk_bytes);
   json->Field("quota_bytes_per_second", of.quota_bytes_per_second);
   json->Key("rack_quorum").Bool(of.rack_quorum);
+  json->Key("columns").Bool(of.columns).Field("pinned_fields", of.pinned_fields);
   if (sizes) {
     const v1::BucketSize size = SizeOf(*sizes, bucket.name);
     json->Field("events", size.events()).Field("raw_bytes", size.raw_bytes());
@@ -270,6 +276,9 @@ void AddProperties(Command* verb, BucketOptions* options) {
   verb->Size("--quota", &options->quota, "bytes a second that may be written: 50MB; 0: no limit");
   verb->Value("--rack-quorum", &options->rack_quorum,
               "on or off: a commit needs w racks, and reads survive a lost rack");
+  verb->Value("--columns", &options->columns, "on or off: build column files for faster queries");
+  verb->Value("--pinned-fields", &options->pinned_fields,
+              "fields that always get columns: url,user.name; '': none");
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 
