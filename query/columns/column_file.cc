@@ -19,6 +19,7 @@ constexpr std::string_view kMagicOfVersion2 = "CRLNCOL2";
 constexpr std::size_t kMaxFileChunks = std::size_t{16} << 20;
 constexpr std::uint8_t kHasObjects = 1;
 constexpr std::uint8_t kHasLists = 2;
+constexpr std::uint8_t kHidesMembers = 4;
 
 // "a_b" of b in a.
 std::string JoinPath(const std::vector<std::string>& path) {
@@ -107,6 +108,7 @@ bool TakeFields(Decoder* decoder, const ColumnBlock& block, std::uint64_t origin
     const auto flags = decoder->Fixed<std::uint8_t>();
     field.has_objects = (flags & kHasObjects) != 0;
     field.has_lists = (flags & kHasLists) != 0;
+    field.hides_members = (flags & kHidesMembers) != 0;
     field.part = TakePart(decoder);
     field.part.offset += origin;
     if (field.path.empty() || !IsInside(field.part, block) ||
@@ -208,7 +210,8 @@ Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset) {
     for (const std::string& name : field.path) PutString(&table, name);
     PutFixed(&table, static_cast<std::uint8_t>(field.form));
     PutFixed(&table, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
-                                               (field.has_lists ? kHasLists : 0)));
+                                               (field.has_lists ? kHasLists : 0) |
+                                               (field.hides_members ? kHidesMembers : 0)));
     FilePart part = field.part;
     part.offset -= offset;
     PutEntry(part, &table);
@@ -230,7 +233,22 @@ StatusOr<BlockFields> ReadFields(const ColumnBlock& block, const ReadPart& read)
   return DataLoss("malformed field table in a column file");
 }
 
+std::string OutlineOf(const std::vector<std::string>& names) {
+  std::string outline;
+  for (const std::string& name : names) {
+    for (const char c : name) outline += c == '.' ? '_' : AsciiLower(c);
+    outline += '_';
+  }
+  return outline;
+}
+
 FieldPlace Find(const BlockFields& fields, const FieldPath& path) {
+  const std::string outline = OutlineOf(path.parts);
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    if (fields[i].hides_members && outline.starts_with(OutlineOf(fields[i].path))) {
+      return {.kind = FieldPlace::Kind::kLeftOut, .field = i};
+    }
+  }
   const std::string name = JoinPath(path.parts);
   const DottedName dotted(path.parts, path.folds);
   const bool is_dotted = path.is_dotted();

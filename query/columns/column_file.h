@@ -34,9 +34,10 @@ struct ColumnBlock {
   struct Field {
     std::vector<std::string> path;  // names of objects within each other
     ColumnValues::Form form = ColumnValues::Form::kLeftOut;
-    bool has_objects = false;  // these are not kept, but the fields in them are fields, too
-    bool has_lists = false;    // these are kept as JSON
-    FilePart part;             // the column's head; of kLeftOut it may have no size
+    bool has_objects = false;    // these are not kept, but the fields in them are fields, too
+    bool has_lists = false;      // these are kept as JSON
+    bool hides_members = false;  // the fields in its objects were not read, and are not listed
+    FilePart part;               // the column's head; of kLeftOut it may have no size
   };
 
   std::vector<Chunk> chunks;    // in the order in which they were added
@@ -58,7 +59,7 @@ struct ColumnBlock {
   void MoveTo(std::uint64_t new_offset);
 };
 
-// Every field that an event of a block has.
+// Every field that an event of a block has, except inside a field that hides its members.
 using BlockFields = std::vector<ColumnBlock::Field>;
 
 // The table of a block that begins at `offset` of its file. It stays valid if the block is moved.
@@ -78,6 +79,10 @@ struct FieldPlace {
   std::size_t field = 0;
 };
 FieldPlace Find(const BlockFields& fields, const FieldPath& path);
+
+// The names in lower case, each followed by an underscore, which also replaces dots. If a query's
+// path can mean a field, or something inside it, the field's outline begins that of the path.
+std::string OutlineOf(const std::vector<std::string>& names);
 
 struct ColumnFile {
   std::string bucket;

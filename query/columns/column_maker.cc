@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <optional>
 #include <queue>
 
 #include "base/checksum.h"
@@ -13,6 +14,7 @@
 #include "query/columns/field_column.h"
 #include "query/events/scan.h"
 #include "query/values/json_scanner.h"
+#include "query/values/member_finder.h"
 
 namespace carillon::sql {
 namespace {
@@ -34,6 +36,7 @@ struct Member {
   std::size_t next = 0;         // of `inside`: events of one writer name them in one order
   std::uint64_t met_in = 0;     // the last event that has it
   bool is_met = false;          // in this block
+  bool is_read = true;          // else its values are passed over
   bool has_objects = false;
   bool has_lists = false;
   FieldColumn column;
@@ -49,15 +52,19 @@ ColumnBlock::Field FieldOf(const Stored& stored, const FilePart& head) {
           .form = stored.column.form,
           .has_objects = stored.member->has_objects,
           .has_lists = stored.member->has_lists,
+          .hides_members = stored.member->has_objects && !stored.member->is_read,
           .part = head};
 }
 
 }  // namespace
 
 struct ColumnMaker::State {
-  std::deque<Member> members{1};  // the first is the event itself
-  std::size_t old_members = 1;    // before the chunk at hand
-  std::uint64_t event = 0;        // counts all that were begun
+  std::deque<Member> members{1};                 // the first is the event itself
+  std::optional<std::vector<std::string>> only;  // outlines
+  const char* line_end = nullptr;
+  const char* readable_end = nullptr;
+  std::size_t old_members = 1;  // before the chunk at hand
+  std::uint64_t event = 0;      // counts all that were begun
   std::size_t rows = 0;
   std::size_t flushed_rows = 0;
   std::uint64_t stored_bytes = 0;
@@ -73,6 +80,8 @@ struct ColumnMaker::State {
   std::int64_t last_time = 0;
 
   Member* TakeName(JsonScanner* json, Member* outer);
+  bool IsRead(const Member& member) const;
+  bool SkipValue(JsonScanner* json, Member* member) const;
   bool ReadValue(JsonScanner* json, Member* member);
   bool ReadObject(JsonScanner* json, Member* object, int depth);
   bool ReadEvent(std::string_view line, std::size_t readable, std::int64_t second);
@@ -85,7 +94,12 @@ struct ColumnMaker::State {
 };
 
 ColumnMaker::ColumnMaker() : state_(std::make_unique<State>()) {}
+ColumnMaker::ColumnMaker(std::span<const FieldPath> only) : ColumnMaker() {
+  state_->only.emplace();
+  for (const FieldPath& path : only) state_->only->push_back(OutlineOf(path.parts));
+}
 ColumnMaker::~ColumnMaker() = default;
+ColumnMaker::ColumnMaker(ColumnMaker&&) noexcept = default;
 ColumnMaker& ColumnMaker::operator=(ColumnMaker&&) noexcept = default;
 
 // The member whose name comes next. nullptr: none does, or there are too many.
@@ -126,7 +140,31 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
     const auto* const told = std::find(std::begin(kTimeNames), std::end(kTimeNames), name);
     member.told = static_cast<std::size_t>(told - std::begin(kTimeNames));
   }
+  member.is_read = IsRead(member);
   return &member;
+}
+
+bool ColumnMaker::State::IsRead(const Member& member) const {
+  if (!only || member.told < told.size()) return true;
+  const std::string outline = OutlineOf(member.path);
+  return std::ranges::any_of(*only, [&](const auto& path) { return path.starts_with(outline); });
+}
+
+// False also for a word that could make EventReader see other members in the event.
+bool ColumnMaker::State::SkipValue(JsonScanner* json, Member* member) const {
+  const char first = json->Peek();
+  if (first == '"') return json->Skip();
+  if (first != '{' && first != '[') {
+    const std::string_view word = json->TakeWord();
+    const auto is_mark = [](char c) {
+      return c == '"' || c == ':' || c == '\\' || (c | 0x20) == '{';
+    };
+    return !word.empty() && std::ranges::none_of(word, is_mark);
+  }
+  member->has_lists = member->has_lists || first == '[';
+  const char* const end = EndOfNested({json->at(), line_end}, readable_end);
+  if (end != nullptr) json->MoveTo(end);
+  return end != nullptr;
 }
 
 // Of anything but an object.
@@ -165,7 +203,11 @@ bool ColumnMaker::State::ReadObject(JsonScanner* json, Member* object, int depth
     member->is_met = true;
     const bool is_object = json->Peek() == '{';
     member->has_objects = member->has_objects || is_object;
-    if (!(is_object ? ReadObject(json, member, depth + 1) : ReadValue(json, member))) return false;
+    if (!member->is_read) {
+      if (!SkipValue(json, member)) return false;
+    } else if (!(is_object ? ReadObject(json, member, depth + 1) : ReadValue(json, member))) {
+      return false;
+    }
   } while (json->Take(','));
   return json->Take('}');
 }
@@ -191,9 +233,10 @@ bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
   ++event;
   scratch.Clear();
   told = {};
+  line_end = line.data() + line.size();
+  readable_end = line.data() + readable;
   JsonScanner json(line, readable);
-  if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0' ||
-      json.at() != line.data() + line.size()) {
+  if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0' || json.at() != line_end) {
     return false;
   }
   times.push_back(Time(second));
@@ -276,7 +319,8 @@ std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room,
   BlockFields fields;
   for (const Member& member : members) {
     if (!member.is_met) continue;
-    all.push_back({&member, member.has_objects ? EncodedColumn() : member.column.Encode(rows)});
+    const bool has_column = member.is_read && !member.has_objects;
+    all.push_back({&member, has_column ? member.column.Encode(rows) : EncodedColumn()});
     fields.push_back(FieldOf(all.back(), {}));
   }
   std::vector<bool> is_used(all.size());

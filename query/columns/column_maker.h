@@ -30,7 +30,11 @@ class ColumnMaker {
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
   ColumnMaker();
+  // Reads only the fields that `only` can mean, and passes over the others several times as fast.
+  // Find reports those as kLeftOut.
+  explicit ColumnMaker(std::span<const FieldPath> only);
   ~ColumnMaker();
+  ColumnMaker(ColumnMaker&&) noexcept;
   ColumnMaker& operator=(ColumnMaker&&) noexcept;
 
   // Adds a chunk: all its events, or none. Requires: the block is not full. False: it is too

@@ -22,6 +22,8 @@ class JsonScanner {
         fast_end_(text.data() + (readable < 16 ? 0 : readable - 15)) {}
 
   const char* at() const { return at_; }
+  // Requires: `at` is within the text, or at its end.
+  void MoveTo(const char* at) { at_ = at; }
 
   // The next byte that is no space; 0: the end.
   char Peek() {

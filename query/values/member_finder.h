@@ -23,6 +23,19 @@ class JsonBlocks {
     std::uint64_t in_string = 0;      // from an opening quote to before its closing one
   };
 
+  // The next block begins `rest`, which is not empty. Bytes up to `readable_end` may be looked at.
+  Masks Next(std::string_view rest, const char* readable_end) {
+    const std::uint64_t valid =
+        rest.size() < kBytes ? (std::uint64_t{1} << rest.size()) - 1 : UINT64_MAX;
+    const char* bytes = rest.data();
+    char padded[kBytes];
+    if (static_cast<std::size_t>(readable_end - bytes) < kBytes) {
+      std::memset(padded, ' ', kBytes);
+      bytes = static_cast<const char*>(std::memcpy(padded, bytes, rest.size()));
+    }
+    return Next(bytes, valid);
+  }
+
   // Requires: kBytes can be read at `block`; `valid` has a bit for each that counts.
   Masks Next(const char* block, std::uint64_t valid) {
     std::uint64_t quotes = 0;
@@ -106,6 +119,23 @@ class ColonSieve {
   std::uint64_t last_ends_ = 0;
 };
 
+// The byte behind the object or array that `json` begins with; null: it does not end. Bytes up to
+// `readable_end` may be looked at.
+inline const char* EndOfNested(std::string_view json, const char* readable_end) {
+  JsonBlocks blocks;
+  int depth = 0;
+  for (std::size_t offset = 0; offset < json.size(); offset += JsonBlocks::kBytes) {
+    const std::string_view rest(json.data() + offset, json.size() - offset);
+    std::uint64_t marks = blocks.Next(rest, readable_end).brackets;
+    for (; marks != 0; marks &= marks - 1) {
+      const char* const mark = rest.data() + std::countr_zero(marks);
+      depth += (*mark | 0x20) == '{' ? 1 : -1;
+      if (depth == 0) return mark + 1;
+    }
+  }
+  return nullptr;
+}
+
 // Calls `visit(name, has_escapes, value)` for the members of the object that `json` begins with,
 // until that returns false. `name` is as it stands between its quotes; `value` points behind the
 // colon. `sizes` has a bit for the size of each wanted name, and is 0 if one has 64 bytes or more;
@@ -122,14 +152,7 @@ bool ForEachMember(std::string_view json, const char* readable_end, std::uint64_
   for (std::size_t offset = 0; offset < json.size(); offset += kBytes) {
     const char* const block = json.data() + offset;
     const std::size_t left = json.size() - offset;
-    const char* bytes = block;
-    char padded[kBytes];
-    if (static_cast<std::size_t>(readable_end - block) < kBytes) {
-      std::memset(padded, ' ', kBytes);
-      bytes = static_cast<const char*>(std::memcpy(padded, block, left));
-    }
-    const JsonBlocks::Masks masks =
-        blocks.Next(bytes, left < kBytes ? (std::uint64_t{1} << left) - 1 : UINT64_MAX);
+    const JsonBlocks::Masks masks = blocks.Next({block, left}, readable_end);
     const std::uint64_t colons =
         sizes == 0 || blocks.has_backslash() ? masks.colons : sieve.Next(masks);
     for (std::uint64_t marks = colons | masks.brackets; marks != 0; marks &= marks - 1) {

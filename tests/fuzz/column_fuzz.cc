@@ -72,22 +72,25 @@ void CompareColumn(ColumnValues* values, const FieldPath& path, ByteSpan lines) 
   CHECK(row == values->rows());
 }
 
-void MakeColumns(ByteSpan lines, std::uint32_t value_bytes) {
+// Returns the path of the last field.
+std::vector<FieldPath> MakeColumns(ColumnMaker maker, ByteSpan lines, std::uint32_t value_bytes) {
   const ChunkInfo chunk{.key = {.epoch = Epoch(1), .dc = "1", .cell = "0", .type = "t"},
                         .value_bytes = value_bytes};
-  ColumnMaker maker;
-  if (!maker.Add(chunk, lines)) return;
+  if (!maker.Add(chunk, lines)) return {};
   Bytes file;
   const ColumnBlock block = maker.Finish(0, &file);
   const ReadPart read = ReaderOf(file);
   const BlockFields fields = *ReadFields(block, read);
   for (const ColumnBlock::Field& field : fields) {
     const FieldPath path{.parts = field.path, .folds = false, .is_exact = true};
-    if (Find(fields, path).kind == FieldPlace::Kind::kUnsure) continue;
+    const FieldPlace place = Find(fields, path);
+    if (place.kind == FieldPlace::Kind::kUnsure || field.part.size == 0) continue;
     auto values = ColumnValues::Open(&read, field.form, field.part, block.events());
     CHECK(values.ok());
-    CompareColumn(&*values, path, lines);
+    if (&fields[place.field] == &field) CompareColumn(&*values, path, lines);
   }
+  if (fields.empty()) return {};
+  return {{.parts = fields.back().path}};
 }
 
 }  // namespace
@@ -115,8 +118,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       ReadColumn(ColumnValues::Form::kLeftOut, rest);
       break;
     default:
-      MakeColumns(rest, 1 << 30);  // so large that every column is kept
-      MakeColumns(rest, static_cast<std::uint32_t>(size / 2));
+      constexpr std::uint32_t kRoomForAll = 1 << 30;
+      MakeColumns(ColumnMaker(MakeColumns({}, rest, kRoomForAll)), rest, kRoomForAll);
+      MakeColumns({}, rest, static_cast<std::uint32_t>(size / 2));
       break;
   }
   return 0;

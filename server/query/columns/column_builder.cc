@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include <absl/strings/str_split.h>
+
 #include "base/checksum.h"
 #include "base/hash.h"
 #include "query/columns/column_maker.h"
@@ -16,6 +18,7 @@ namespace carillon {
 struct ColumnBuilder::Survey {
   HourName hour;
   ColumnGoal goal = ColumnGoal::kCheck;
+  std::uint64_t from = 0;                      // as in ColumnUpkeep::Step
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
   std::vector<sql::FieldPath> used;
   std::map<const OpenColumnFile*, std::uint64_t> found = {};  // how many of its chunks are ours
@@ -28,7 +31,7 @@ struct ColumnBuilder::Survey {
   // The files that hold a chunk which is removed, has expired, or has gone to another node.
   ColumnFiles::Numbers Outdated() {
     ColumnFiles::Numbers numbers;
-    if (columns == nullptr) return numbers;
+    if (columns == nullptr || from != 0) return numbers;
     for (const auto& file : columns->files()) {
       if (found[file.get()] < file->chunks()) numbers.insert(file->number());
     }
@@ -39,6 +42,7 @@ struct ColumnBuilder::Survey {
 // The missing chunks that one thread makes into blocks.
 struct ColumnBuilder::Slice {
   std::vector<ChunkInfo> missing;
+  bool has_all_fields = true;
   std::uint64_t left_out = 0;               // as in Survey
   std::vector<std::uint64_t> refused = {};  // key hashes
   Status status = {};
@@ -87,17 +91,26 @@ class ColumnBuilder::Output {
   sql::ColumnFile content_;
 };
 
-StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const HourName& hour, ColumnGoal goal,
+StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& step,
                                                    const Digest& stored,
                                                    std::vector<sql::FieldPath> used) {
   using Looked = ColumnUpkeep::Looked;
+  const HourName& hour = step.hour;
+  ColumnGoal goal = step.goal;
   const ChunkOwners owners = buckets_->Owners();
   const BucketProperties* const bucket = owners.FindBucket(hour.bucket);
   if (bucket == nullptr) return NotFound("no bucket '{}'", hour.bucket);
   // Its first chunks would expire while it grows, and each look would rebuild its files.
   const bool is_brief = bucket->ttl_seconds != 0 && bucket->ttl_seconds < 2 * kHourSeconds;
   if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
-  Survey survey{.hour = hour, .goal = goal, .columns = files_->Find(hour), .used = std::move(used)};
+  for (const auto name : absl::StrSplit(bucket->pinned_fields, ',', absl::SkipEmpty())) {
+    used.push_back({.parts = absl::StrSplit(name, '.')});
+  }
+  Survey survey{.hour = hour,
+                .goal = goal,
+                .from = step.from,
+                .columns = files_->Find(hour),
+                .used = std::move(used)};
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
@@ -175,7 +188,9 @@ Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
     }
     return OkStatus();
   };
-  return ForEachPage(buckets_, bucket, EpochsOfHour(survey->hour.hour), {}, visit);
+  EpochRange seconds = EpochsOfHour(survey->hour.hour);
+  seconds.first = std::max(seconds.first, Epoch(survey->from));
+  return ForEachPage(buckets_, bucket, seconds, {}, visit);
 }
 
 // Notes whether the files have a chunk that this node computes.
@@ -264,9 +279,10 @@ Status ColumnBuilder::TakeOver(const OpenColumnFile& file, bool is_rebuilt, Surv
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
   std::ranges::sort(survey->missing, {}, &ChunkInfo::key);
+  const bool has_all_fields = AffordsAllFields(survey->missing, survey->goal);
   std::vector<Slice> slices;
   for (auto& chunks : SliceByBlocks(std::exchange(survey->missing, {}), plan, threads_.count)) {
-    slices.push_back({.missing = std::move(chunks)});
+    slices.push_back({.missing = std::move(chunks), .has_all_fields = has_all_fields});
   }
   RunInParallel(threads_.scheduler, TaskLane::kBlocks, slices.size(), [&](std::size_t i) {
     Slice& slice = slices[i];
@@ -289,7 +305,8 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey,
                                    Output* output) {
   const std::vector<ChunkInfo> chunks = std::exchange(slice->missing, {});
   const std::string& bucket = survey.hour.bucket;
-  sql::ColumnMaker maker;
+  sql::ColumnMaker maker =
+      slice->has_all_fields ? sql::ColumnMaker() : sql::ColumnMaker(survey.used);
   std::set<std::pair<std::string_view, std::string_view>> types;
   bool takes_new_types = true;
   for (const ChunkInfo& chunk : chunks) {

@@ -34,8 +34,8 @@ class ColumnBuilder {
       : buckets_(buckets), store_(store), files_(files), threads_(threads), opener_(buckets) {}
 
   // `stored`: what the node stored of the hour before this call. `used`: the fields that new blocks
-  // must keep. Errors: of the list and the disks.
-  StatusOr<ColumnUpkeep::Look> LookAt(const HourName& hour, ColumnGoal goal, const Digest& stored,
+  // must keep, beside the bucket's pinned ones. Errors: of the list and the disks.
+  StatusOr<ColumnUpkeep::Look> LookAt(const ColumnUpkeep::Step& step, const Digest& stored,
                                       std::vector<sql::FieldPath> used);
 
  private:

@@ -55,11 +55,13 @@ Duration ColumnKeeper::Step() {
   return knows_hours_ && KeepNext() ? Duration::zero() : kLookEvery;
 }
 
-// If something was written since the last time, and now and then: hours end and expire.
+// If something was written or a bucket may have changed, and now and then: hours end and expire.
 void ColumnKeeper::ReadHours() {
   const Instant began = parts_.clock->Now();
   const StoreStats stats = store_->stats();  // before the hours are read
-  const bool is_due = stats.appended_bytes != written_ || began - looked_at_ > kExpiryEvery;
+  const StateVersion version = parts_.node->state()->version;
+  const bool is_due =
+      stats.appended_bytes != written_ || version != version_ || began - looked_at_ > kExpiryEvery;
   if (knows_hours_ && (!is_due || began < rests_until_)) return;
   if (!knows_hours_ || stats.appended_bytes != written_) written_at_ = began;
   const Duration used_before = CpuTimeOfThread();
@@ -69,6 +71,7 @@ void ColumnKeeper::ReadHours() {
   rests_until_ = looked_at_ + std::max<Duration>(kLookEvery, used * kRestsPerLook);
   if (!hours.ok()) return;  // the disk fails
   written_ = stats.appended_bytes;
+  version_ = version;
   upkeep_.HandleHours(*hours, Now(), parts_.store->IsUpgraded());
   for (const auto& [bucket, chunks] : stats.removed_chunks) {
     if (std::exchange(removed_[bucket], chunks) != chunks) upkeep_.HandleRemoval(bucket);
@@ -85,11 +88,14 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
   ASSIGN_OR_RETURN(const sql::Views views,
                    ReadViews(parts_.views, is_idle ? std::chrono::hours(1) : kExpiryEvery));
   ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
+  const SharedState state = parts_.node->state();
   for (const PartitionId partition : partitions) {
     ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
     for (const HourDigest& one : digests) {
       const bool has_events = !views.contains(one.bucket) && one.bucket != kDictionaryBucket;
-      if (IsClaimSlot(one.hour) || !has_events) continue;
+      const BucketProperties* const bucket = state->FindBucket(one.bucket);
+      const bool is_off = bucket != nullptr && !bucket->columns;
+      if (IsClaimSlot(one.hour) || !has_events || is_off) continue;
       hours[{.bucket = one.bucket, .hour = one.hour}].Add(one.digest);
     }
   }
@@ -118,8 +124,8 @@ bool ColumnKeeper::KeepNext() {
     return true;
   }
   const Digest state = upkeep_.StateOf(step->hour);
-  const StatusOr<ColumnUpkeep::Look> looked = builder_.LookAt(
-      step->hour, step->goal, state, files_->used_fields()->Of(step->hour.bucket, Now()));
+  const StatusOr<ColumnUpkeep::Look> looked =
+      builder_.LookAt(*step, state, files_->used_fields()->Of(step->hour.bucket, Now()));
   if (!looked.ok() && !tasks_.stopping()) {
     if (step->may_have_removed) files_->Remove(step->hour);
     if (parts_.node->state()->FindBucket(step->hour.bucket) != nullptr) {

@@ -46,6 +46,7 @@ class ColumnKeeper {
   Instant looked_at_{};    // at the hours
   Instant rests_until_{};  // does not look before
   Instant written_at_{};   // when it last saw new bytes in the store
+  StateVersion version_;   // of the cluster state, then
   // Of the store, then: bytes that were ever written, and chunks that were removed, by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/model/epoch_set.h"
 #include "query/columns/column_maker.h"
 
 namespace carillon {
@@ -59,6 +60,18 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
   const std::uint64_t blocks = (events + kFull - 1) / kFull;
   plan.block_events = blocks <= 1 ? kFull : (events + blocks - 1) / blocks;
   return plan;
+}
+
+bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal) {
+  constexpr std::uint64_t kRawBytesPerSecond = 8'000'000;
+  constexpr std::uint64_t kLeastSeconds = 15;  // between two looks at an hour
+  if (chunks.empty()) return true;
+  std::uint64_t raw_bytes = 0;
+  for (const ChunkInfo& chunk : chunks) raw_bytes += chunk.raw_bytes;
+  const std::uint64_t span = chunks.back().key.epoch.value() - chunks.front().key.epoch.value() + 1;
+  const std::uint64_t seconds =
+      goal == ColumnGoal::kClose ? kHourSeconds : std::max(span, kLeastSeconds);
+  return raw_bytes <= seconds * kRawBytesPerSecond;
 }
 
 std::vector<std::vector<ChunkInfo>> SliceByBlocks(std::vector<ChunkInfo> chunks,

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/model/chunk_info.h"
@@ -49,6 +50,11 @@ struct ColumnPlan {
 std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
                                          const ColumnAmount& lacking, ColumnGoal goal,
                                          bool one_file);
+
+// Whether the blocks of `chunks` get all fields, or only those in use. All fields may cost about a
+// twentieth of a core during the seconds of the chunks, or during the whole hour once it is over.
+// Requires: the chunks are of one hour, and ordered by key.
+bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 
 // Cuts `chunks` into at most `count` runs that fill about equally many of the plan's blocks. Only
 // the last run ends with a block that is not full. Requires: count > 0.

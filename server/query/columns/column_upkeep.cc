@@ -45,6 +45,11 @@ void ColumnUpkeep::HandleOutdated(const HourName& hour) {
   if (known != hours_.end()) known->second.reached = ColumnGoal::kCheck;
 }
 
+bool ColumnUpkeep::ExtendsByNewest(const HourName& hour, const Known& known, std::uint64_t now) {
+  return !IsOver(hour, now) && known.looked_since != 0 && known.looked_since + kRest <= now &&
+         known.looked_at != known.state;
+}
+
 std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known& known,
                                                bool has_files, std::uint64_t now) const {
   const bool is_over = IsOver(hour, now);
@@ -83,8 +88,11 @@ std::optional<ColumnUpkeep::Step> ColumnUpkeep::Next(const std::map<HourName, st
   for (const auto& [hour, known] : hours_) {
     if (hour.hour < first_ || (newest && hour.hour <= newest->hour.hour)) continue;
     const std::optional<ColumnGoal> goal = GoalOf(hour, known, files.contains(hour), now);
-    if (!goal) continue;
-    newest = Step{.hour = hour, .goal = *goal, .may_have_removed = known.may_have_removed};
+    if (goal) {
+      newest = Step{.hour = hour, .goal = *goal, .may_have_removed = known.may_have_removed};
+    } else if (may_grow_ && ExtendsByNewest(hour, known, now)) {
+      newest = Step{.hour = hour, .goal = ColumnGoal::kExtend, .from = known.looked_since - kDelay};
+    }
   }
   return newest;
 }
@@ -107,15 +115,19 @@ void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Loo
   Known& known = found->second;
   known.waits_since = began;
   known.needs_none = look.result == Looked::kNeedsNone;
+  const bool is_reached = look.result == Looked::kKept || look.result == Looked::kNeedsNone;
+  known.looked_since = is_reached ? began : 0;
   if (look.result == Looked::kFailed) {
     known.rests_until = began + kLongRest;
     known.looked_at.reset();
     return;
   }
-  known.rests_until = began + std::max(kRest, look.listed_chunks / kChunksPerRestSecond);
+  if (step.from == 0) {
+    known.rests_until = began + std::max(kRest, look.listed_chunks / kChunksPerRestSecond);
+    known.may_have_removed = false;
+  }
   known.looked_at = state;
   known.reached = look.result == Looked::kRemoved ? ColumnGoal::kCheck : step.goal;
-  known.may_have_removed = false;
 }
 
 }  // namespace carillon

@@ -15,9 +15,9 @@ namespace carillon {
 //
 // An hour that grows is extended again and again. An hour is completed when nothing has come for a
 // while; one that is over does not wait for that long, since late events may never end. A look does
-// not wait when the hour's files may have chunks that were removed. Each look lists its hour, so
-// the rest after it grows with the hour's chunks. The newest hours come first, and the oldest go
-// when there is no room.
+// not wait when the hour's files may have chunks that were removed. The rest after a look that
+// lists the whole hour grows with the hour's chunks; meanwhile, looks extend the hour by its newest
+// seconds alone. The newest hours come first, and the oldest go when there is no room.
 class ColumnUpkeep {
  public:
   // What a node stores of each hour.
@@ -27,6 +27,7 @@ class ColumnUpkeep {
     bool removes = false;  // the files; else the hour is to be looked at
     ColumnGoal goal = ColumnGoal::kClose;
     bool may_have_removed = false;  // its files may hold chunks that were removed
+    std::uint64_t from = 0;  // the first second to list, only with kExtend; 0: the whole hour
   };
 
   // In seconds.
@@ -80,10 +81,12 @@ class ColumnUpkeep {
     std::optional<Digest> looked_at;  // as it was then
     ColumnGoal reached = ColumnGoal::kCheck;
     std::uint64_t rests_until = 0;
-    bool may_have_removed = true;  // the files: chunks that are gone
+    std::uint64_t looked_since = 0;  // when the last look began, if it reached its goal
+    bool may_have_removed = true;    // the files: chunks that are gone
     bool needs_none = false;
   };
-  // nullopt: no look is due.
+  static bool ExtendsByNewest(const HourName& hour, const Known& known, std::uint64_t now);
+  // nullopt: no look at the whole hour is due.
   std::optional<ColumnGoal> GoalOf(const HourName& hour, const Known& known, bool has_files,
                                    std::uint64_t now) const;
 

@@ -165,6 +165,26 @@ class ColumnsTest(support.NodeTest):
         self.assertNotIn("without a column", self.plan(sql))
         self.assertEqual(self.query(self.fresh(sql))["rows"], rows)
 
+    def test_an_admin_pins_a_field_and_switches_columns_off(self):
+        self.serve(10)
+        self.assertEqual(self.node.cli("bucket", "set", "events", "--pinned-fields", "a,,b").returncode,
+                         2)
+        self.assert_done(self.node.cli("bucket", "set", "events", "--pinned-fields", "request.url"))
+        urls = [f"{self.random.getrandbits(800):x}" for _ in range(5000)]
+        self.load_events({"timestamp": self.first + n % 50, "type": "A", "n": n,
+                          "request": {"url": url}} for n, url in enumerate(urls))
+        self.await_new_file()
+        sql = "SELECT min(request.url) FROM events WHERE {}"
+        self.assertNotIn("without a column", self.plan(sql))
+        self.assert_done(self.node.cli("bucket", "set", "events", "--columns", "off"))
+        self.wait_until(lambda: not self.stamp(), "the file is removed", 120)
+        self.assertEqual(self.query(self.fresh(sql))["rows"], [[min(urls)]])
+        self.serve(10)
+        shown = json.loads(self.node.output("bucket", "show", "events", "--format", "json"))
+        self.assertEqual((shown["columns"], shown["pinned_fields"]), (False, "request.url"))
+        self.assert_done(self.node.cli("bucket", "set", "events", "--columns", "on"))
+        self.await_new_file()
+
     def test_lost_and_damaged_files_are_made_again(self):
         self.serve(10)
         self.load(range(20_000))

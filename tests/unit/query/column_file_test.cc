@@ -235,5 +235,31 @@ TEST(ColumnMakerTest, KeepsNothingOfARefusedChunkOrOfTheLastBlock) {
   }
 }
 
+TEST(ColumnMakerTest, ReportsUnreadFieldsAsLeftOutUnderEverySpelling) {
+  const std::string lines = R"({"a":{"B":{"c":1},"d":"}\""},"e.f":{"g":2},"h":3,"i":[{"j":4}]})";
+  const auto kind_of = [&](const FieldPath& path, std::span<const FieldPath> only) {
+    ColumnMaker maker(only);
+    EXPECT_TRUE(maker.Add({.key = *ParseChunkKey("1:1:0:t::chunk0")}, lines));
+    Bytes file;
+    const ColumnBlock block = maker.Finish(0, &file, only);
+    const auto read = [&](const FilePart& part) { return file.substr(part.offset, part.size); };
+    return Find(ReadFields(block, read).value(), path).kind;
+  };
+  using enum FieldPlace::Kind;
+  const std::vector<FieldPath> paths = {{.parts = {"a", "b", "c"}},
+                                        {.parts = {"a_b_c"}},
+                                        {.parts = {"a.B.c"}, .folds = false},
+                                        {.parts = {"e", "f", "g"}},
+                                        {.parts = {"h"}}};
+  for (const FieldPath& path : paths) {
+    EXPECT_EQ(kind_of(path, {}), kLeftOut) << path.parts[0];
+    EXPECT_EQ(kind_of(path, {&path, 1}), kKept) << path.parts[0];
+  }
+  const FieldPath absent{.parts = {"a", "x"}};
+  EXPECT_EQ(kind_of(absent, {}), kLeftOut);
+  EXPECT_EQ(kind_of(absent, {&absent, 1}), kNowhere);
+  EXPECT_EQ(kind_of({.parts = {"i", "0", "j"}}, {}), kUnsure);
+}
+
 }  // namespace
 }  // namespace carillon::sql

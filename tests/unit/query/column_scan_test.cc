@@ -33,11 +33,12 @@ ChunkInfo InfoOf(const TestChunk& chunk) {
 }
 
 // With a `compression` of the chunks above 1, there may be no room for all columns. Every second
-// block keeps the fields `used`.
+// block keeps the fields `used`. With `only_used`, no block reads other fields.
 Columns MakeColumns(const std::vector<TestChunk>& chunks, std::size_t chunks_a_block = 1000,
-                    std::uint32_t compression = 1, std::span<const FieldPath> used = {}) {
+                    std::uint32_t compression = 1, std::span<const FieldPath> used = {},
+                    bool only_used = false) {
   Columns columns;
-  ColumnMaker maker;
+  ColumnMaker maker = only_used ? ColumnMaker(used) : ColumnMaker();
   std::size_t taken = 0;
   const auto end_block = [&] {
     if (!maker.empty()) {
@@ -397,6 +398,10 @@ TEST(ColumnScanTest, AnswersAsEventsDoWhileFieldsGainColumns) {
     const std::string wanted = AskColumns(sql, chunks, {}).answer;
     ASSERT_EQ(without.answer, wanted) << "seed " << seed << ": " << sql;
     ASSERT_EQ(with.answer, wanted) << "seed " << seed << ": " << sql;
+    for (std::size_t count = 0; count <= used.size(); ++count) {
+      const Columns some = MakeColumns(chunks, 3, 1, std::span(used).first(count), true);
+      ASSERT_EQ(AskColumns(sql, chunks, some).answer, wanted) << "seed " << seed << ": " << sql;
+    }
     read_without += without.by_events;
     read_with += with.by_events;
   }

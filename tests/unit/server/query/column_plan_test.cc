@@ -67,6 +67,21 @@ TEST(ColumnPlanTest, SlicesEndWithFullBlocks) {
   EXPECT_EQ(sizes(14, 1), (std::vector<std::size_t>{14}));
 }
 
+TEST(ColumnPlanTest, OnlyHeavyTrafficGoesWithoutAllFields) {
+  const auto affords = [](std::uint64_t seconds, std::uint64_t bytes_a_second, ColumnGoal goal) {
+    std::vector<ChunkInfo> chunks;
+    for (std::uint64_t second = 0; second < seconds; ++second) {
+      chunks.push_back({.key = {.epoch = Epoch(second)}, .raw_bytes = bytes_a_second});
+    }
+    return AffordsAllFields(chunks, goal);
+  };
+  EXPECT_TRUE(affords(600, 5'000'000, ColumnGoal::kExtend));
+  EXPECT_TRUE(affords(1, 100'000'000, ColumnGoal::kExtend));
+  EXPECT_FALSE(affords(15, 80'000'000, ColumnGoal::kExtend));
+  EXPECT_TRUE(affords(15, 80'000'000, ColumnGoal::kClose));
+  EXPECT_FALSE(affords(3600, 80'000'000, ColumnGoal::kClose));
+}
+
 TEST(ColumnPlanTest, MakesBlocksOfEqualSize) {
   const auto plan = PlanColumnFile({}, AmountOf(70'000), ColumnGoal::kExtend, false);
   EXPECT_EQ(plan.value_or(ColumnPlan()).block_events, 35'000u);

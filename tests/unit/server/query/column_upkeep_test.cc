@@ -100,6 +100,18 @@ TEST_F(ColumnUpkeepTest, LooksAgainAfterARestWhenSomethingCameOrWent) {
   EXPECT_EQ(Do(kNow + 10'000), "nothing");
 }
 
+TEST_F(ColumnUpkeepTest, ListsOnlyTheNewestSecondsOfALargeHourUntilItsRestIsOver) {
+  chunks_ = 300 * ColumnUpkeep::kChunksPerRestSecond;
+  for (std::uint64_t second = 0; second <= 600; second += ColumnUpkeep::kRest) {
+    const std::uint64_t now = kNow + second;
+    upkeep_.HandleHours({{NameOfHour(1000), State(second + 1)}}, now);
+    const std::uint64_t newest = now - ColumnUpkeep::kRest - ColumnUpkeep::kDelay;
+    EXPECT_EQ(upkeep_.Next(files_, room_, now).value().from, second % 300 == 0 ? 0 : newest);
+    EXPECT_EQ(Do(now), "extend 1000");
+    EXPECT_EQ(upkeep_.WaitingSince(now), std::nullopt);
+  }
+}
+
 TEST_F(ColumnUpkeepTest, DoesNotWaitForTheEndOfLateEvents) {
   for (std::uint64_t second = 0; second < ColumnUpkeep::kLongRest; ++second) {
     upkeep_.HandleHours({{NameOfHour(5), State(second + 1)}}, kNow + second);
