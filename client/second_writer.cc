@@ -26,15 +26,15 @@
 namespace carillon {
 namespace {
 
-// Batches of raw events that wait for a compressor: each about three chunks large.
-constexpr std::size_t kMaxWaitingBatches = 8;
+// Raw events wait for a compressor up to the size of so many chunks.
+constexpr std::size_t kMaxWaitingChunks = 24;
 // The next put waits while those in flight have so many bytes, so that a slow disk writes them
 // before they time out.
 constexpr std::size_t kMaxPutBytes = std::size_t{16} << 20;
 constexpr std::size_t kMaxCompressors = 2;
 // At a time. A writer of old events closes thousands of seconds at once: others have their turn,
 // too.
-constexpr std::size_t kMaxCommits = 64;
+constexpr std::size_t kMaxCommits = 512;
 // How often a put takes a new writer's number when its own is somebody else's.
 constexpr int kMaxRenumberings = 4;
 
@@ -94,6 +94,8 @@ class ClientSecondWriter final : public SecondWriter {
   void Announce();
   void SayGoodbye();
   void DropWaiting();
+  bool AreJobsFull() const { return job_bytes_ >= kMaxWaitingChunks * options_.max_chunk_bytes; }
+  void EndOne();
   void SendCommits(std::vector<CommitOrder> orders);
   void SendReady();
   void SendCommit(CommitOrder order);
@@ -121,6 +123,7 @@ class ClientSecondWriter final : public SecondWriter {
   std::size_t committing_ = 0;
   bool sending_ = false;  // a thread is in SendReady
   std::deque<Job> jobs_;
+  std::size_t job_bytes_ = 0;
   std::deque<Put> taken_;             // numbered by their lines; the key has other bytes
   std::vector<const Job*> encoding_;  // as they came
   std::vector<Learned> learned_;
@@ -170,9 +173,15 @@ ClientSecondWriter::~ClientSecondWriter() {
 void ClientSecondWriter::DropWaiting() {
   in_flight_ -= jobs_.size() + taken_.size() + unannounced_.size() + ready_.size();
   jobs_.clear();
+  job_bytes_ = 0;
   taken_.clear();
   unannounced_.clear();
   ready_.clear();
+}
+
+// Wakes the caller only when it can add many chunks, which then travel together. Under the lock.
+void ClientSecondWriter::EndOne() {
+  if (--in_flight_ <= options_.max_in_flight / 2) space_.notify_all();
 }
 
 Status ClientSecondWriter::AddFrom(const EventOrigin& origin, Epoch epoch, std::string_view type,
@@ -252,12 +261,12 @@ Status ClientSecondWriter::Carry(BatcherEffects effects) {
 Status ClientSecondWriter::Enqueue(EventBatch batch) {
   std::unique_lock lock(mutex_);
   space_.wait(lock, [this] {
-    return !failure_.ok() ||
-           (in_flight_ < options_.max_in_flight && jobs_.size() < kMaxWaitingBatches);
+    return !failure_.ok() || (in_flight_ < options_.max_in_flight && !AreJobsFull());
   });
   if (!failure_.ok()) return failure_;
   ++in_flight_;
   const RoundId round = ledger_.StartPart(batch.epoch);
+  job_bytes_ += batch.lines.size();
   jobs_.push_back({.round = round, .batch = std::move(batch)});
   work_.notify_one();
   return OkStatus();
@@ -286,7 +295,8 @@ void ClientSecondWriter::CompressUntilStopped() {
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
     encoding_.push_back(&job);
-    space_.notify_all();
+    if (AreJobsFull()) space_.notify_all();
+    job_bytes_ -= job.batch.lines.size();
     lock.unlock();
     for (Put& put : Pack(job)) {
       lock.lock();
@@ -434,8 +444,7 @@ void ClientSecondWriter::HandleStored(Put put) {
   }
   SendCommits(std::move(orders));
   const std::lock_guard lock(mutex_);
-  --in_flight_;
-  space_.notify_all();
+  EndOne();
 }
 
 bool ClientSecondWriter::Renumber(Put* put) {
@@ -495,8 +504,7 @@ void ClientSecondWriter::SendReady() {
     lock.lock();
   }
   sending_ = false;
-  --in_flight_;
-  space_.notify_all();
+  EndOne();
 }
 
 void ClientSecondWriter::SendCommit(CommitOrder order) {
@@ -531,8 +539,7 @@ void ClientSecondWriter::HandleCommit(CommitOrder order, Status status) {
   SendCommits(std::move(orders));
   SendReady();
   const std::lock_guard lock(mutex_);
-  --in_flight_;
-  space_.notify_all();
+  EndOne();
 }
 
 // The first failure stays. What is in flight ends by itself.

@@ -45,7 +45,7 @@ class GroupCommit::Worker {
     }
     if (!refused.ok()) {
       done(WriteOutcome{.status = refused});
-    } else {
+    } else if (!FlushScope::Defer(wake_later_)) {
       wake_.notify_one();
     }
   }
@@ -140,6 +140,8 @@ class GroupCommit::Worker {
   const Limits limits_;
   mutable std::mutex mutex_;
   std::condition_variable wake_;
+  // So the writes of one FlushScope share a sync.
+  const std::shared_ptr<Flushable> wake_later_ = FlushableOf([this] { wake_.notify_one(); });
   Duration busy_{};
   std::optional<std::chrono::steady_clock::time_point> writing_since_;
   std::deque<WriteRequest> requests_;

@@ -8,7 +8,20 @@ namespace {
 thread_local FlushScope* outermost = nullptr;
 thread_local FlushHold* innermost_hold = nullptr;
 
+class FlushCall final : public Flushable {
+ public:
+  explicit FlushCall(std::function<void()> flush) : flush_(std::move(flush)) {}
+  void Flush() override { flush_(); }
+
+ private:
+  const std::function<void()> flush_;
+};
+
 }  // namespace
+
+std::shared_ptr<Flushable> FlushableOf(std::function<void()> flush) {
+  return std::make_shared<FlushCall>(std::move(flush));
+}
 
 FlushScope::FlushScope() : outer_(outermost) {
   if (outermost == nullptr) outermost = this;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -12,6 +13,9 @@ class Flushable {
   // Threads: any.
   virtual void Flush() = 0;
 };
+
+// One whose Flush calls `flush`.
+std::shared_ptr<Flushable> FlushableOf(std::function<void()> flush);
 
 // While one lives on a thread, what that thread sends may be gathered; its end flushes it. So many
 // small messages that one piece of work gives rise to go out together, and nothing waits for a

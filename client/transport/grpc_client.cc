@@ -193,7 +193,39 @@ Status GrpcClient::CommitSecond(const Commit& commit) {
 }
 
 void GrpcClient::CommitSecondAsync(const Commit& commit, std::function<void(Status)> done) {
+  constexpr std::size_t kMaxCommitsAlone = 4;  // a live writer has fewer under way
   if (Status valid = Validate(commit); !valid.ok()) return done(std::move(valid));
+  auto counted = [this, done = std::move(done)](Status status) {
+    --commits_;
+    done(std::move(status));
+  };
+  if (++commits_ > kMaxCommitsAlone && PutBatches::Takes(commit)) {
+    return CommitInBatch(commit, std::move(counted));
+  }
+  CommitAlone(commit, std::move(counted), {});
+}
+
+// A commit that fails is repeated alone, which is harmless: that call knows what each error means.
+void GrpcClient::CommitInBatch(const Commit& commit, std::function<void(Status)> done) {
+  SmallPut put{.bucket = commit.bucket,
+               .key = ManifestKey(commit.epoch, commit.dc),
+               .commit = std::make_shared<const Commit>(commit)};
+  put.done = [this, commit = put.commit, done = std::move(done),
+              past = UnaryCalls::Past()](const StatusOr<PutReply>& reply) mutable {
+    if (reply.ok()) return done(OkStatus());
+    if (IsRetryable(reply.status())) {
+      if (options_.retry.max_attempts <= 1) return done(reply.status());
+      view_.CountRetry(/*elsewhere=*/IsAway(reply.status()));
+      past.attempts = 1;
+      past.failure = reply.status();
+    }
+    CommitAlone(*commit, std::move(done), std::move(past));
+  };
+  small_puts_.Put(std::move(put));
+}
+
+void GrpcClient::CommitAlone(const Commit& commit, std::function<void(Status)> done,
+                             UnaryCalls::Past past) {
   Aim aim{.kind = Aim::Kind::kWrite,
           .bucket = commit.bucket,
           .key = ManifestKey(commit.epoch, commit.dc)};
@@ -206,7 +238,8 @@ void GrpcClient::CommitSecondAsync(const Commit& commit, std::function<void(Stat
       },
       [this, done = std::move(done)](StatusOr<UnaryCalls::Answer> answer) {
         done(ParseAnswer<v1::CommitSecondResponse>(&view_, std::move(answer)).status());
-      });
+      },
+      std::move(past));
 }
 
 StatusOr<std::vector<ClaimVerdict>> GrpcClient::Claim(const ClaimOrder& order) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -55,9 +56,12 @@ class GrpcClient final : public Client {
   bool HasAnotherHome(const std::string& bucket, const std::string& key);
   void PutAlone(const std::string& bucket, std::string key, std::uint32_t crc, SharedBytes value,
                 std::function<void(StatusOr<PutReply>)> done, UnaryCalls::Past past);
+  void CommitInBatch(const Commit& commit, std::function<void(Status)> done);
+  void CommitAlone(const Commit& commit, std::function<void(Status)> done, UnaryCalls::Past past);
   void WaitForVersion(StateVersion version);
 
   const ClientOptions options_;
+  std::atomic<std::size_t> commits_{0};  // under way
   RingView view_;
   UnaryCalls calls_;
   UnaryCalls first_gets_;  // one attempt each

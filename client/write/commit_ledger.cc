@@ -64,6 +64,7 @@ void CommitLedger::Close(Epoch epoch, bool seal, std::vector<CommitOrder>* order
   const auto round = OpenRound(epoch);
   round->second.closed = true;
   round->second.seal = seal;
+  if (seal) sealing_.insert(round->first);
   open_.erase(epoch);
   SendWhatMayGo(round, orders);
 }
@@ -75,6 +76,7 @@ void CommitLedger::HandleCommitted(RoundId id, std::vector<CommitOrder>* orders)
   SendWhatMayGo(round, orders);
   if (!round->second.whole_sent || round->second.commits_out > 0) return;
   rounds_.erase(round);
+  sealing_.erase(id);
   SendSeals(orders);
 }
 
@@ -109,9 +111,7 @@ void CommitLedger::SendWhatMayGo(Rounds::iterator entry, std::vector<CommitOrder
 }
 
 void CommitLedger::SendSeals(std::vector<CommitOrder>* orders) {
-  for (auto round = rounds_.begin(); round != rounds_.end(); ++round) {
-    if (round->second.seal) SendWhatMayGo(round, orders);
-  }
+  for (const RoundId id : sealing_) SendWhatMayGo(rounds_.find(id), orders);
 }
 
 }  // namespace carillon

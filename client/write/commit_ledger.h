@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -80,6 +81,7 @@ class CommitLedger {
   std::uint64_t sequence_ = 0;
   std::uint64_t last_round_ = 0;
   Rounds rounds_;
+  std::set<RoundId> sealing_;  // the rounds with a seal
   std::map<Epoch, RoundId> open_;
 };
 

@@ -1,9 +1,12 @@
 #include "client/write/put_batches.h"
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 #include <vector>
 
+#include "base/model/removed_chunk.h"
+#include "base/process/flush_scope.h"
 #include "carillon/v1/events.pb.h"
 #include "client/transport/conversion.h"
 #include "client/transport/messages.h"
@@ -38,6 +41,12 @@ Rope MessageOf(const Batch& batch) {
   request.set_bucket(batch.bucket);
   request.set_state_version(batch.version.value());
   for (std::size_t i = 0; i < batch.puts.size(); ++i) {
+    if (const auto& commit = batch.puts[i].commit) {
+      v1::Route* route = (*request.add_commits() = ToMessage(*commit)).mutable_route();
+      route->set_state_version(batch.version.value());
+      route->set_partition(batch.partitions[i].value());
+      continue;
+    }
     v1::ChunkToPut* chunk = request.add_chunks();
     chunk->set_key(batch.puts[i].key);
     chunk->set_value_crc32c(batch.puts[i].crc);
@@ -62,19 +71,33 @@ void Fail(const std::vector<SmallPut>& puts, const Status& status) {
 }  // namespace
 
 // What is for one node.
-class PutBatches::Lane : public std::enable_shared_from_this<Lane> {
+class PutBatches::Lane final : public Flushable, public std::enable_shared_from_this<Lane> {
  public:
   Lane(PutBatches* owner, std::string endpoint) : owner_(owner), endpoint_(std::move(endpoint)) {}
 
   void Take(const Target& target, SmallPut put) {
+    std::unique_lock lock(mutex_);
+    if (refuses_until_ && SystemClock().Now() < *refuses_until_) {
+      lock.unlock();
+      return put.done(Unimplemented("{} takes no commits in batches", endpoint_));
+    }
+    if (waiting_.empty() || !waiting_.back().HasRoomFor(target, put)) {
+      waiting_.push_back({.bucket = put.bucket, .version = target.version});
+    }
+    waiting_.back().Add(target, std::move(put));
+    if (under_way_ >= kMaxBatches || std::exchange(is_flush_due_, true)) return;
+    lock.unlock();
+    owner_->Enter();
+    if (!FlushScope::Defer(shared_from_this())) Flush();
+  }
+
+  void Flush() override {
     {
       const std::lock_guard lock(mutex_);
-      if (waiting_.empty() || !waiting_.back().HasRoomFor(target, put)) {
-        waiting_.push_back({.bucket = put.bucket, .version = target.version});
-      }
-      waiting_.back().Add(target, std::move(put));
+      is_flush_due_ = false;
     }
     GoOn();
+    owner_->Leave();
   }
 
  private:
@@ -131,13 +154,22 @@ class PutBatches::Lane : public std::enable_shared_from_this<Lane> {
     view->HandleEnd(endpoint_, OkStatus(), SystemClock().Now() - batch.sent);
     view->CountReceived(response.ByteSizeLong());
     view->HearVersion(StateVersion(response.state_version()), endpoint_);
-    const auto answers = static_cast<std::size_t>(response.chunks_size());
+    const bool has_commits = batch.puts.front().commit != nullptr;
+    const auto& outcomes = has_commits ? response.commits() : response.chunks();
+    const auto answers = static_cast<std::size_t>(outcomes.size());
+    if (has_commits && answers == 0) {
+      {
+        const std::lock_guard lock(mutex_);
+        refuses_until_ = SystemClock().Now() + NodeFrames::kNoFramesFor;
+      }
+      return Fail(batch.puts, Unimplemented("{} takes no commits in batches", endpoint_));
+    }
     if (answers != batch.puts.size()) {
-      return Fail(batch.puts, answers == 1 ? ReplyOf(response.chunks(0)).status()
+      return Fail(batch.puts, answers == 1 ? ReplyOf(outcomes.Get(0)).status()
                                            : Internal("{} answers", answers));
     }
     for (std::size_t i = 0; i < answers; ++i) {
-      auto reply = ReplyOf(response.chunks(static_cast<int>(i)));
+      auto reply = ReplyOf(outcomes.Get(static_cast<int>(i)));
       view->HandleLoad(endpoint_, {.kind = Aim::Kind::kWrite, .bucket = batch.bucket, .key = {}},
                        reply.status());
       batch.puts[i].done(std::move(reply));
@@ -149,6 +181,8 @@ class PutBatches::Lane : public std::enable_shared_from_this<Lane> {
   std::mutex mutex_;
   std::deque<Batch> waiting_;
   std::size_t under_way_ = 0;
+  bool is_flush_due_ = false;
+  std::optional<Instant> refuses_until_;  // the node is of a release before 0.4
 };
 
 PutBatches::~PutBatches() {
@@ -164,6 +198,12 @@ void PutBatches::Put(SmallPut put) {
   });
 }
 
+bool PutBatches::Takes(const Commit& commit) {
+  constexpr std::size_t kMaxCommitChunks = 32;  // so a full batch has at most 3 MB
+  return !commit.seal && commit.chunks.size() <= kMaxCommitChunks &&
+         std::ranges::none_of(commit.chunks, [](const auto& one) { return IsRemoval(one.key); });
+}
+
 void PutBatches::Send(SmallPut put) {
   const Aim aim{.kind = Aim::Kind::kWrite, .bucket = put.bucket, .key = put.key};
   const Target target = view_->Pick(aim);
@@ -173,7 +213,7 @@ void PutBatches::Send(SmallPut put) {
   std::shared_ptr<Lane> lane;
   {
     const std::lock_guard lock(mutex_);
-    std::shared_ptr<Lane>& mine = lanes_[target.endpoint];
+    std::shared_ptr<Lane>& mine = lanes_[{target.endpoint, put.commit != nullptr}];
     if (mine == nullptr) mine = std::make_shared<Lane>(this, target.endpoint);
     lane = mine;
   }

@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/status.h"
@@ -15,19 +16,21 @@
 
 namespace carillon {
 
-// A small chunk on its way: what ChunkToPut says, and whom to tell.
+// A small chunk or commit on its way: what the batch says of it, and whom to tell.
 struct SmallPut {
   std::string bucket;
-  std::string key;
+  std::string key;  // of a commit: its ManifestKey
   std::uint32_t crc = 0;
   SharedBytes value;
+  std::shared_ptr<const Commit> commit = {};  // null: it is a chunk
   std::function<void(StatusOr<PutReply>)> done;
 };
 
 // Small chunks to one node travel together: batches of PutChunks, by frames. A chunk is sent at
 // once when fewer than kMaxBatches are under way to its node, else with the batch that follows, so
 // nothing waits when there is room, and batches grow as the load does. One attempt: a chunk that
-// fails is its caller's to try again.
+// fails is its caller's to try again. Commits travel in the same way, in batches of their own. What
+// a thread adds within a FlushScope waits for its end.
 //
 // Threads: any. `view` must outlive it; the destructor waits for what is under way.
 class PutBatches {
@@ -43,8 +46,11 @@ class PutBatches {
 
   // Sends it to its primary once the ring is known. `put.done` is called once, on a thread of a
   // transport's or this one, and must not block. UNIMPLEMENTED: to that node no batches can be
-  // sent; nothing was tried. Requires: a value of at most kMaxValueBytes.
+  // sent; nothing was tried. Requires: a value of at most kMaxValueBytes, or a commit that
+  // Takes.
   void Put(SmallPut put);
+
+  static bool Takes(const Commit& commit);
 
  private:
   struct Batch;
@@ -57,8 +63,9 @@ class PutBatches {
   const Duration attempt_timeout_;
   std::mutex mutex_;
   std::condition_variable none_left_;
-  std::map<std::string, std::shared_ptr<Lane>> lanes_;  // by endpoint
-  std::size_t under_way_ = 0;                           // batches, and puts that wait for the ring
+  // By endpoint, and whether it is for commits.
+  std::map<std::pair<std::string, bool>, std::shared_ptr<Lane>> lanes_;
+  std::size_t under_way_ = 0;  // batches, and puts that wait for the ring
 };
 
 }  // namespace carillon

@@ -5,19 +5,11 @@
 
 #include "base/checksum.h"
 #include "base/model/error_reason.h"
+#include "base/process/flush_scope.h"
 #include "server/api/codec.h"
 
 namespace carillon {
 namespace {
-
-// A batch under way.
-struct Batch {
-  v1::PutChunksResponse response;  // its chunks are filled in, each by its own answer
-  std::atomic<int> unanswered = 0;
-  std::atomic<std::uint64_t> version = 0;
-  Instant began;
-  std::function<void(v1::PutChunksResponse)> done;
-};
 
 v1::PutChunksResponse RefusalOf(int chunks, std::uint64_t number) {
   v1::PutChunksResponse response;
@@ -42,50 +34,117 @@ PutChunkInput PutInputOf(RequestId id, const v1::PutChunksRequest& request, v1::
   return input;
 }
 
-// True: it was the last that was missing.
-bool TakeAnswer(Batch* batch, int place, const Answer& answer) {
-  v1::ChunkPut* put = batch->response.mutable_chunks(place);
-  put->set_code(static_cast<std::uint32_t>(answer.status.code()));
-  if (!answer.status.ok()) {
-    put->set_message(std::string(Message(answer.status)));
-    put->set_reason(std::string(ErrorReasonOf(answer.status)));
+StatusOr<Commit> CommitOf(const v1::CommitSecondRequest& request, const std::string& bucket) {
+  if (request.bucket() != bucket || request.has_seal() || request.removed_size() > 0) {
+    return InvalidArgument("a commit in a batch must have its bucket, no seal, and no removal");
   }
-  if (const auto* written = std::get_if<WriteAnswer>(&answer.value)) {
-    ToProto(written->cost, put->mutable_cost());
-    put->set_already_stored(written->already_stored);
-    batch->version = answer.version.value();
-  }
-  return --batch->unanswered == 0;
+  return carillon::FromProto(request);
 }
+
+// A batch under way. Each answer fills in its own part of the response.
+class RunningBatch : public std::enable_shared_from_this<RunningBatch> {
+ public:
+  RunningBatch(NodeLoop* node, v1::PutChunksRequest request, NodeLoop::TraceRef trace,
+               std::function<void(v1::PutChunksResponse)> done)
+      : node_(node),
+        request_(std::move(request)),
+        trace_(std::move(trace)),
+        done_(std::move(done)) {
+    response_.set_number(request_.number());
+    for (int i = 0; i < request_.chunks_size(); ++i) response_.add_chunks();
+    for (int i = 0; i < request_.commits_size(); ++i) response_.add_commits();
+  }
+
+  void PutAll() {
+    const FlushScope together;
+    const RequestId first = Expect(request_.chunks_size());
+    for (int i = 0; i < request_.chunks_size(); ++i) {
+      const RequestId id(first.value() + static_cast<std::uint64_t>(i));
+      Ask(id, PutInputOf(id, request_, request_.mutable_chunks(i)), response_.mutable_chunks(i),
+          &RunningBatch::CommitAll);
+    }
+    EndOne(&RunningBatch::CommitAll);
+  }
+
+ private:
+  using Next = void (RunningBatch::*)();
+
+  void CommitAll() {
+    const FlushScope together;
+    const RequestId first = Expect(request_.commits_size());
+    for (int i = 0; i < request_.commits_size(); ++i) {
+      const RequestId id(first.value() + static_cast<std::uint64_t>(i));
+      StatusOr<Commit> commit = CommitOf(request_.commits(i), request_.bucket());
+      if (!commit.ok()) {
+        Take({.status = commit.status()}, response_.mutable_commits(i), &RunningBatch::Finish);
+        continue;
+      }
+      const Route route = carillon::FromProto(request_.commits(i).route());
+      Ask(id, CommitInput{.request = id, .route = route, .commit = *std::move(commit)},
+          response_.mutable_commits(i), &RunningBatch::Finish);
+    }
+    EndOne(&RunningBatch::Finish);
+  }
+
+  void Finish() {
+    response_.set_state_version(version_);
+    done_(std::move(response_));
+  }
+
+  // Of so many answers, and the caller's own EndOne. Returns the first of their ids.
+  RequestId Expect(int answers) {
+    unanswered_ = answers + 1;
+    return node_->NewRequests(static_cast<std::uint64_t>(answers));
+  }
+  void EndOne(Next next) {
+    if (--unanswered_ == 0) (this->*next)();
+  }
+
+  void Ask(RequestId id, Input input, v1::ChunkPut* outcome, Next next) {
+    node_->Ask(
+        id, std::move(input),
+        [self = shared_from_this(), outcome, next](const Answer& answer) {
+          self->Take(answer, outcome, next);
+        },
+        trace_);
+  }
+
+  void Take(const Answer& answer, v1::ChunkPut* outcome, Next next) {
+    outcome->set_code(static_cast<std::uint32_t>(answer.status.code()));
+    if (!answer.status.ok()) {
+      outcome->set_message(std::string(Message(answer.status)));
+      outcome->set_reason(std::string(ErrorReasonOf(answer.status)));
+    }
+    if (const auto* written = std::get_if<WriteAnswer>(&answer.value)) {
+      ToProto(written->cost, outcome->mutable_cost());
+      outcome->set_already_stored(written->already_stored);
+      version_ = answer.version.value();
+    }
+    EndOne(next);
+  }
+
+  NodeLoop* const node_;
+  v1::PutChunksRequest request_;
+  const NodeLoop::TraceRef trace_;
+  const std::function<void(v1::PutChunksResponse)> done_;
+  v1::PutChunksResponse response_;
+  std::atomic<int> unanswered_ = 0;
+  std::atomic<std::uint64_t> version_ = 0;
+};
 
 }  // namespace
 
 void PutBatch(NodeLoop* node, Metrics* metrics, const char* api, v1::PutChunksRequest request,
               const NodeLoop::TraceRef& trace, std::function<void(v1::PutChunksResponse)> done) {
-  const int chunks = request.chunks_size();
-  if (chunks == 0 || chunks > kMaxBatchChunks) return done(RefusalOf(chunks, request.number()));
-  const auto batch = std::make_shared<Batch>();
-  batch->began = SystemClock().Now();
-  batch->response.set_number(request.number());
-  batch->done = std::move(done);
-  batch->unanswered = chunks;
-  for (int i = 0; i < chunks; ++i) batch->response.add_chunks();
-  const RequestId first = node->NewRequests(static_cast<std::uint64_t>(chunks));
-  for (int i = 0; i < chunks; ++i) {
-    const RequestId id(first.value() + static_cast<std::uint64_t>(i));
-    PutChunkInput input = PutInputOf(id, request, request.mutable_chunks(i));
-    metrics->CountValueBytesIn(input.value.size());
-    node->Ask(
-        id, std::move(input),
-        [metrics, api, batch, i](const Answer& answer) {
-          if (!TakeAnswer(batch.get(), i, answer)) return;
-          batch->response.set_state_version(batch->version);
-          metrics->ObserveRequest(api, "PutChunks", StatusCode::kOk,
-                                  SystemClock().Now() - batch->began);
-          batch->done(std::move(batch->response));
-        },
-        trace);
-  }
+  const int size = request.chunks_size() + request.commits_size();
+  if (size == 0 || size > kMaxBatchChunks) return done(RefusalOf(size, request.number()));
+  for (const auto& chunk : request.chunks()) metrics->CountValueBytesIn(chunk.value().size());
+  auto finish = [metrics, api, began = SystemClock().Now(),
+                 done = std::move(done)](v1::PutChunksResponse response) {
+    metrics->ObserveRequest(api, "PutChunks", StatusCode::kOk, SystemClock().Now() - began);
+    done(std::move(response));
+  };
+  std::make_shared<RunningBatch>(node, std::move(request), trace, std::move(finish))->PutAll();
 }
 
 }  // namespace carillon

@@ -10,9 +10,10 @@ namespace carillon {
 
 inline constexpr int kMaxBatchChunks = 1024;
 
-// Stores the chunks of one batch of PutChunks, each on its own, and calls `done` once, from any
-// thread, with an answer for each, in their order. Of no chunk, or more than kMaxBatchChunks, the
-// answer is one refusal. Counts bytes and the batch, as one request of `api` (a literal).
+// Stores the chunks of one batch of PutChunks, and then makes its commits, each on its own. Calls
+// `done` once, from any thread, with an answer for each, in their order. Of an empty batch, or more
+// than kMaxBatchChunks chunks and commits, the answer is one refusal. Counts bytes and the batch,
+// as one request of `api` (a literal).
 //
 // `node` and `metrics` outlive the batch.
 // `trace`: as NodeLoop::Ask.

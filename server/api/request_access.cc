@@ -22,6 +22,9 @@ Status CheckBatch(const AccessGate& gate, const Visit& visit, const v1::PutChunk
   std::vector<std::string_view> keys;
   if (request.bucket() == kDictionaries) {
     for (const v1::ChunkToPut& chunk : request.chunks()) keys.emplace_back(chunk.key());
+    for (const v1::CommitSecondRequest& commit : request.commits()) {
+      for (const v1::ChunkInfo& chunk : commit.chunks()) keys.emplace_back(chunk.key());
+    }
   }
   return gate.CheckChunks(visit, Need::kWrite, request.bucket(), keys);
 }

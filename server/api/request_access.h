@@ -17,7 +17,7 @@ std::string ObjectOfGet(const v1::GetChunksRequest& request);
 // that they use, so the list needs the right to read: without it they use none.
 bool IsDictionaryChoice(const v1::ListSecondsRequest& request);
 
-// Whether `visit` may put the chunks of a batch.
+// Whether `visit` may put and commit the chunks of a batch.
 Status CheckBatch(const AccessGate& gate, const Visit& visit, const v1::PutChunksRequest& request);
 
 }  // namespace carillon

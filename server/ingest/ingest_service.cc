@@ -13,6 +13,7 @@
 
 #include "base/model/retry_hint.h"
 #include "base/model/system_buckets.h"
+#include "base/process/flush_scope.h"
 #include "base/process/log.h"
 #include "base/process/log_pace.h"
 #include "base/random.h"
@@ -248,6 +249,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     }
     results_.assign(calls.size(), {});
     unanswered_ = calls.size();
+    const FlushScope together;
     for (std::size_t i = 0; i < calls.size(); ++i) {
       const WriteDoneCallback done = [self = shared_from_this(), i](ChunkWrites::Result result) {
         self->results_[i] = std::move(result);

@@ -4,7 +4,6 @@
 #include <future>
 #include <utility>
 
-#include "base/process/flush_scope.h"
 #include "base/process/log.h"
 #include "base/process/thread_priority.h"
 #include "server/node/node.h"
@@ -177,12 +176,16 @@ void NodeLoop::Post(Posted posted) {
   std::unique_lock lock(queue_mutex_);
   queue_.push_back(std::move(posted));
   if (running_) return;  // whoever runs the node takes it
-  if (!HasLowThreadPriority()) return Run(&lock);
-  lock.unlock();
-  Delegate([this] {
-    std::unique_lock running(queue_mutex_);
-    Run(&running);
-  });
+  if (HasLowThreadPriority()) {
+    lock.unlock();
+    return Delegate([this] { Run(); });
+  }
+  if (!FlushScope::Defer(run_later_)) Run(&lock);
+}
+
+void NodeLoop::Run() {
+  std::unique_lock lock(queue_mutex_);
+  Run(&lock);
 }
 
 // Requires: the lock is held. No input is left behind: each thread that lets go of the node looks
@@ -238,7 +241,17 @@ void NodeLoop::StepBatch() {
     step_effects_.clear();
   }
   batch_.clear();
+  StatTogether();
   ArmTimer(deadline);
+}
+
+// Waking a thread costs more than the lookup of a small commit.
+void NodeLoop::StatTogether() {
+  if (stats_.empty()) return;
+  store_->Read([this, stats = std::exchange(stats_, {})] {
+    const FlushScope together;
+    for (const StatChunks& effect : stats) PostCompletion(effects_.Do(effect));
+  });
 }
 
 // Shows other threads the outcome of a step, before any of its effects is carried out.

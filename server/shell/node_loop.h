@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/process/flush_scope.h"
 #include "base/time/clock.h"
 #include "server/access/request_trace.h"
 #include "server/node/protocol/effects.h"
@@ -45,6 +46,9 @@ using SaveRingState =
 // Runs the node: queues inputs, lets one thread at a time step it, and carries its effects out in
 // their order. Whoever posts while nobody runs the node runs it, until the queue is empty; one
 // thread more posts a tick when the node's deadline comes. Decides nothing.
+//
+// A thread within a FlushScope runs the node when its scope ends. So the writes of one request, the
+// frames of one read, or the outcomes of one sync stay one batch up to the next disk or socket.
 //
 // A thread of low priority (base/process/thread_priority.h) could lose the CPU while all others
 // wait for the node. So the timer's thread runs the node for it, and also its calls of Look.
@@ -141,11 +145,13 @@ class NodeLoop final : public PeerSink {
   void PostCompletion(Input input) {
     Post({.input = std::move(input), .done = {}, .receiver = {}, .peer = {}, .request = {}});
   }
+  void Run();
   void Run(std::unique_lock<std::mutex>* lock);
   void StepBatch();
   void Publish(bool is_get, bool may_end_serving);
   std::vector<ReadDone> ReadAtOnce(std::vector<ReadChunk> reads);
   std::optional<StreamItem> ReadDirectly(const GetChunksInput& get) const;
+  void StatTogether();
   void ArmTimer(std::optional<Instant> deadline);
   void Delegate(std::function<void()> work) const;  // to the timer's thread
   void TimerLoop();
@@ -156,6 +162,7 @@ class NodeLoop final : public PeerSink {
   void Perform(StoreCommit effect);
   void Perform(StoreClaims effect);
   void Perform(ReadChunk effect);
+  void Perform(StatChunks effect) { stats_.push_back(std::move(effect)); }
   void Perform(DropPartition effect);
   template <typename Effect>
   requires requires(const StoreEffects& store, const Effect& effect) { store.Do(effect); }
@@ -182,6 +189,7 @@ class NodeLoop final : public PeerSink {
   PeerTransport* const peers_;
   std::atomic<std::uint64_t> next_request_{1};
   std::function<Status(const PutChunkInput&)> check_put_;
+  const std::shared_ptr<Flushable> run_later_ = FlushableOf([this] { Run(); });
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;
@@ -202,7 +210,8 @@ class NodeLoop final : public PeerSink {
   // Touched only by whoever runs the node.
   std::vector<Posted> batch_;
   Effects step_effects_;
-  std::vector<ReadChunk> reads_;  // of the batch, for this thread once it has let go of the node
+  std::vector<ReadChunk> reads_;   // of the batch, for this thread once it has let go of the node
+  std::vector<StatChunks> stats_;  // of the batch, for one read thread
   std::unordered_map<std::uint64_t, Asker> askers_;
   std::unordered_map<std::uint64_t, Reader> receivers_;
   std::unordered_map<std::uint64_t, std::function<void(PeerReply)>> peer_askers_;

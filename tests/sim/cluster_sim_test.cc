@@ -39,6 +39,10 @@ TEST(ClusterSimTest, LosesNothingWhileHomesAreAway) {
   ExpectClean("cluster-hints", Seeds(35));
 }
 
+TEST(ClusterSimTest, LosesAndDoublesNothingOfABatchThatFailsInPart) {
+  ExpectClean("cluster-backfill", Seeds(15));
+}
+
 TEST(ClusterSimTest, CallsNoSecondCompleteThatIsNotWhole) {
   ExpectClean("cluster-seals", Seeds(15));
 }

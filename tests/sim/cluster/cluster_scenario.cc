@@ -86,6 +86,15 @@ SimResult RunAll(std::uint64_t seed, const SimOptions& options) {
                    .slow_anti_entropy = seed % 2 == 0});
 }
 
+SimResult RunBackfill(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options,
+                  {.storm_seconds = 12,
+                   .writes_per_second = 2,
+                   .backfill_seconds = 24,
+                   .fault_every_ms = 700,
+                   .admin_every_ms = seed % 2 == 0 ? 0u : 1500u});
+}
+
 SimResult RunHints(std::uint64_t seed, const SimOptions& options) {
   return RunWorld(seed, options,
                   {.nodes_least = 4,
@@ -455,6 +464,7 @@ std::vector<Scenario> ClusterScenarios() {
   std::vector<Scenario> scenarios = {
       {.name = "cluster", .help = "nodes and stores: faults, moves, admins", .run = RunAll},
       {.name = "cluster-hints", .help = "homes that are away, fallbacks", .run = RunHints},
+      {.name = "cluster-backfill", .help = "batches of many seconds", .run = RunBackfill},
       {.name = "cluster-two-away", .help = "two nodes cut off, fallbacks", .run = RunTwoAway},
       {.name = "cluster-seals", .help = "writers that seal, come, and go", .run = RunSeals},
       {.name = "cluster-losses", .help = "a node that lost its log", .run = RunLosses},

@@ -41,8 +41,9 @@ struct ClusterWorkload::Batch {
   std::size_t left = 0;  // to be put
   std::vector<ChunkInfo> stored;
   std::optional<Seal> seal;
-  Written then;         // may be empty
-  bool failed = false;  // it is not known what became of some of it
+  ClusterNode* through = nullptr;  // for the first attempts; null: any
+  Written then;                    // may be empty
+  bool failed = false;             // it is not known what became of some of it
 };
 
 ClusterWorkload::ClusterWorkload(ClusterShared* shared, const Nodes* nodes)
@@ -97,7 +98,18 @@ HistoryChunk* ClusterWorkload::NewChunk(const std::string& bucket, Epoch epoch) 
   return &history_.chunks.emplace(ToString(chunk.info.key), chunk).first->second;
 }
 
+// As a batch of PutChunks: the writes of many seconds begin together on one node.
+void ClusterWorkload::Backfill() {
+  const std::uint64_t now = MachineClock::kWallBegin.count() + shared_->events.now() / kSecond;
+  ClusterNode* const through = (*nodes_)[shared_->random.Below(nodes_->size())].get();
+  for (std::uint64_t i = 0; i < shared_->settings.backfill_seconds; ++i) {
+    PutNext(std::make_shared<Batch>(
+        Batch{.bucket = kSimBucket, .epoch = Epoch(now - i), .left = 1, .through = through}));
+  }
+}
+
 void ClusterWorkload::WriteSecond() {
+  if (shared_->settings.backfill_seconds != 0) return Backfill();
   const auto batch = std::make_shared<Batch>();
   batch->bucket = AnyBucket();
   const std::uint64_t now = MachineClock::kWallBegin.count() + shared_->events.now() / kSecond;
@@ -161,7 +173,7 @@ HistoryChunk* ClusterWorkload::NewChunkIn(PartitionId partition, const std::stri
 void ClusterWorkload::PutNext(const std::shared_ptr<Batch>& batch) {
   if (batch->left == 0) return CommitBatch(batch);
   --batch->left;
-  Put(NewChunk(batch->bucket, batch->epoch), batch);
+  Put(NewChunk(batch->bucket, batch->epoch), batch, batch->through);
 }
 
 void ClusterWorkload::Put(HistoryChunk* chunk, const std::shared_ptr<Batch>& batch,
@@ -192,6 +204,7 @@ void ClusterWorkload::CommitBatch(const std::shared_ptr<Batch>& batch) {
   for (const ChunkInfo& info : batch->stored)
     history_.chunks.at(ToString(info.key)).commit_tried = true;
   const auto op = std::make_shared<Operation>();
+  op->through = batch->through;
   op->what = "COMMIT " + batch->bucket + " " + ManifestKey(batch->epoch, "1");
   op->input = [batch](RequestId request) -> Input {
     CommitInput input;

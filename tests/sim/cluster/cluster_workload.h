@@ -57,6 +57,7 @@ class ClusterWorkload {
   void ScheduleNext();
   void DoSomething();
   void WriteSecond();
+  void Backfill();
   void PutNext(const std::shared_ptr<Batch>& batch);
   void CommitBatch(const std::shared_ptr<Batch>& batch);
   void PutAgain();

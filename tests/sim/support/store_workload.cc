@@ -53,7 +53,7 @@ class Workload {
         break;
       case 7:
       case 8:
-        CommitSecond();
+        CommitSeconds();
         break;
       case 9:
       case 10:
@@ -175,30 +175,29 @@ class Workload {
     if (!status.ok() && !faults_) Complain("bytes that take the place of others", status);
   }
 
-  // All acknowledged chunks of one second that no commit has named yet.
-  void CommitSecond() {
-    CommitWrite write;
+  // Commits the acknowledged chunks of some seconds that no commit has named yet, in one batch,
+  // which may also have a new chunk.
+  void CommitSeconds() {
+    const std::size_t most = random_->OneIn(2) ? 1 : 8;
+    std::map<std::tuple<std::string, Epoch, std::string>, std::vector<ChunkInfo>> seconds;
     for (const auto& [id, chunk] : model_->chunks()) {
       if (!chunk.owed || chunk.gone || chunk.committed) continue;
-      if (write.commit.chunks.empty()) {
-        write.commit.bucket = id.first;
-        write.commit.epoch = id.second.epoch;
-        write.commit.dc = id.second.dc;
+      const std::tuple second(id.first, id.second.epoch, id.second.dc);
+      if (seconds.size() < most || seconds.contains(second)) {
+        seconds[second].push_back(model_->InfoOf(id));
       }
-      const bool same = id.first == write.commit.bucket && id.second.epoch == write.commit.epoch &&
-                        id.second.dc == write.commit.dc;
-      if (same) write.commit.chunks.push_back(model_->InfoOf(id));
     }
-    if (write.commit.chunks.empty()) return;
-    if (random_->OneIn(2)) {
-      write.commit.seal = Seal{.writer = random_->Below(3), .epoch = write.commit.epoch};
+    std::vector<WriteRequest> requests;
+    for (auto& [second, chunks] : seconds) {
+      const auto& [bucket, epoch, dc] = second;
+      CommitWrite& write = requests.emplace_back().commit.emplace();
+      write.commit = {.bucket = bucket, .epoch = epoch, .dc = dc, .chunks = std::move(chunks)};
+      if (random_->OneIn(2)) write.commit.seal = Seal{.writer = random_->Below(3), .epoch = epoch};
+      write.ttl_seconds = RandomTtl(random_);
+      write.place = PlaceOnRing(bucket, ManifestKey(epoch, dc), machine_->partition_bits);
     }
-    write.ttl_seconds = RandomTtl(random_);
-    write.place = PlaceOnRing(write.commit.bucket, ManifestKey(write.commit.epoch, write.commit.dc),
-                              machine_->partition_bits);
-    std::vector<WriteRequest> requests(1);
-    requests[0].commit = std::move(write);
-    (void)Write(requests);  // what was answered is in the model
+    if (requests.size() > 1) requests.emplace_back().chunk = NewChunk();
+    if (!requests.empty()) (void)Write(requests);  // what was answered is in the model
   }
 
   // Leaves the removal of a segment at any of its steps, for the next write, drop, or split.

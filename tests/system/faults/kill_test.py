@@ -2,6 +2,9 @@
 with one node of three gone everything goes on.
 """
 
+import time
+from concurrent.futures import ThreadPoolExecutor
+
 import ring_load
 from harness import cluster, support
 
@@ -41,6 +44,35 @@ class KillTest(cluster.ClusterTest):
                  f"{len(before) / (QUIET_SECONDS - 1):.0f}/s and "
                  f"{len(after) / (WINDOW_SECONDS + 0.5):.0f}/s")
         self.assertLess(ratio, MAX_P99_RATIO)
+
+    def backfill_through_kill(self, victims, first, seconds=20_000):
+        path = f"{self.root}/{first}.ndjson"
+        with open(path, "w", encoding="utf-8") as file:
+            file.writelines(f'{{"timestamp":{first + n},"n":{n}}}\n' for n in range(seconds))
+
+        def appended():
+            return victims[0].metric("carillon_log_appended_bytes_total")
+
+        before = appended()
+        with ThreadPoolExecutor() as pool:
+            load = pool.submit(self.members[0].cli, "load", path)
+            self.wait_until(lambda: load.done() or appended() > before + 200_000, "it has begun")
+            for victim in victims:
+                victim.kill()
+            for victim in victims:
+                victim.start()
+        self.await_well()
+        if load.result().returncode != 0:
+            self.assert_done(self.members[0].cli("load", path))
+        done = self.members[0].cli(
+            "sql", f"SELECT count(*), sum(n) FROM events WHERE epoch >= {first}", "--as", "csv")
+        self.assert_done(done)
+        self.assertEqual(done.stdout.splitlines()[1].decode(), f"{seconds},{sum(range(seconds))}")
+
+    def test_a_backfill_whose_batches_fail_in_part_stores_each_event_once(self):
+        self.make_cluster(3)
+        self.backfill_through_kill(self.members[1:2], int(time.time()) - 80_000)
+        self.backfill_through_kill(self.members, int(time.time()) - 40_000)
 
     def test_one_of_three_dies_and_everything_goes_on(self):
         self.make_cluster(3)

@@ -151,6 +151,7 @@ class LoadRun {
     SecondWriterOptions writer;
     writer.bucket = bucket.name;
     writer.max_chunk_bytes = bucket.properties.max_chunk_bytes;
+    writer.max_in_flight = 1024;  // small chunks fill batches; large ones are limited by bytes
     writer.dictionaries = options_.dictionaries == "on";
     return writer;
   }

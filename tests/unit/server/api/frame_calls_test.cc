@@ -11,9 +11,12 @@
 #include <thread>
 
 #include "base/checksum.h"
+#include "base/model/error_reason.h"
 #include "base/model/removed_chunk.h"
+#include "base/process/flush_scope.h"
 #include "carillon/v1/events.pb.h"
 #include "client/client.h"
+#include "client/transport/conversion.h"
 #include "client/transport/node_frames.h"
 #include "net/frames/call.h"
 #include "proto/wire.h"
@@ -245,6 +248,66 @@ TEST_F(FrameCallsTest, SmallChunksTravelTogetherAndARefusedOneFailsAlone) {
   EXPECT_EQ(refused, 1);
   EXPECT_THAT(metrics(), HasSubstr(R"(api="frames",code="OK",method="PutChunks")"));
   EXPECT_THAT(metrics(), Not(HasSubstr(R"(method="PutChunk"})")));
+}
+
+Commit CommitOfOne(ChunkKey key, std::uint64_t seconds_before) {
+  key.epoch = Epoch(key.epoch.value() - seconds_before);
+  const ChunkInfo chunk{
+      .key = key, .events = 1, .raw_bytes = 1, .value_bytes = 1, .value_crc = Crc32c("v")};
+  return {.bucket = "events", .epoch = key.epoch, .dc = key.dc, .chunks = {chunk}};
+}
+
+TEST_F(FrameCallsTest, ManyCommitsTravelTogetherAndARefusedOneFailsAlone) {
+  constexpr std::uint64_t kSeconds = 100;
+  std::atomic<std::uint64_t> committed = 0, refused = 0;
+  for (std::uint64_t i = 0; i < kSeconds; ++i) {
+    if (i == 50) continue;
+    ASSERT_TRUE(
+        client_->PutChunk("events", CommitOfOne(Key(1), i).chunks[0].key, SharedBytes(Bytes("v")))
+            .ok());
+  }
+  {
+    const FlushScope together;  // no commit ends before the last has begun
+    for (std::uint64_t i = 0; i < kSeconds; ++i) {
+      client_->CommitSecondAsync(CommitOfOne(Key(1), i), [&](const Status& status) {
+        committed += status.ok() ? 1 : 0;
+        refused += ErrorReasonOf(status) == "CHUNK_NOT_STORED" ? 1 : 0;
+      });
+    }
+  }
+  client_.reset();  // waits for them
+  EXPECT_EQ(committed, kSeconds - 1);
+  EXPECT_EQ(refused, 1);
+  EXPECT_THAT(metrics(), HasSubstr(R"(api="frames",code="OK",method="CommitSecond"} 4)"
+                                   "\n"));
+}
+
+TEST_F(FrameCallsTest, ABatchCommitsAfterItsChunksAndARepeatChangesNothing) {
+  v1::PutChunksRequest request;
+  request.set_bucket("events");
+  for (std::uint64_t i = 0; i < 5; ++i) {
+    const Commit commit = CommitOfOne(Key(1), i);
+    v1::ChunkToPut* const chunk = request.add_chunks();
+    chunk->set_key(ToString(commit.chunks[0].key));
+    chunk->set_value("v");
+    chunk->set_value_crc32c(Crc32c(i == 1 ? "damaged" : "v"));
+    *request.add_commits() = ToMessage(commit);
+  }
+  request.mutable_commits(2)->set_bucket("rollups");
+  request.mutable_commits(3)->add_removed(request.chunks(0).key());
+  for (const bool is_repeat : {false, true}) {
+    const Rope call = EncodeCall(CallMethod::kPutChunks, Rope(request.SerializeAsString()));
+    v1::PutChunksResponse response;
+    ASSERT_TRUE(response.ParseFromString(Bytes(Call(call.Flatten()).value().view())));
+    std::vector<StatusCode> codes;
+    for (const auto& one : response.commits()) codes.push_back(static_cast<StatusCode>(one.code()));
+    using enum StatusCode;
+    ASSERT_THAT(codes, testing::ElementsAre(kOk, kFailedPrecondition, kInvalidArgument,
+                                            kInvalidArgument, kOk));
+    EXPECT_EQ(response.commits(4).already_stored(), is_repeat);
+    const EpochRange all{Epoch(Key(1).epoch.value() - 5), Epoch(Key(1).epoch.value() + 1)};
+    EXPECT_EQ(client_->ListSeconds({.bucket = "events", .range = all}).value().seconds.size(), 2);
+  }
 }
 
 TEST_F(FrameCallsTest, ReadsARangeByFrames) {
