@@ -49,6 +49,7 @@ NodeUsage UsageOf(std::string_view metrics) {
     if (Has(line, "carillon_log_appended_bytes_total")) usage.log_bytes += line.value;
     if (Has(line, "carillon_requests_total", "\"grpc\"")) usage.requests += line.value;
     if (Has(line, "carillon_segments_expired_total")) usage.segments_expired += line.value;
+    if (Has(line, "carillon_column_lag_seconds")) usage.column_lag_seconds += line.value;
   }
   return usage;
 }

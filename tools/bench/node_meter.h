@@ -22,6 +22,7 @@ struct NodeUsage {
   double log_bytes = 0;           // appended to the log
   double requests = 0;            // answered to clients over gRPC
   double segments_expired = 0;
+  double column_lag_seconds = 0;  // now
 };
 
 // Of a node's metrics in Prometheus' text format. What is not there counts as 0. Pure.

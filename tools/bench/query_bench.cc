@@ -34,7 +34,8 @@ struct QueryFigure {
   double seconds = 0;
   double again_cpu_seconds = 0;  // the last variation, asked once more
   double again_seconds = 0;
-  double peak_mb = 0;  // the most resident memory of one of its processes meanwhile
+  double peak_mb = 0;    // the most resident memory of one of its processes meanwhile
+  double stored_mb = 0;  // what a load has added
 };
 
 template <typename Work>
@@ -66,15 +67,26 @@ EpochRange ClosedHours() {
   return EpochsFrom(end - kClosedSeconds, end);
 }
 
+EventShape ShapeOfPart(std::string_view part) {
+  if (part == "wide") return EventShape::kWide;
+  return part == "deep" ? EventShape::kDeep : EventShape::kShop;
+}
+
+std::span<const BenchQuery> QueriesOf(EventShape shape) {
+  if (shape == EventShape::kShop) return QueriesOfBusyHours();
+  return shape == EventShape::kWide ? QueriesOfWideEvents() : QueriesOfDeepEvents();
+}
+
 // Writes the events of the closed hours, and returns their queries as JSON.
 StatusOr<std::string> SaveClosedHours(const QueryBenchOptions& options) {
   ShopEvents events = ShopEventsOf(options);
   const EpochRange seconds = ClosedHours();
-  RETURN_IF_ERROR(events.Write(options.save, seconds, options.events));
+  const EventShape shape = ShapeOfPart(options.parts);
+  RETURN_IF_ERROR(events.Write(options.save, seconds, options.events, shape));
   const QueryTarget target{"events", seconds, events.last_id(), events.last_user()};
   JsonWriter json;
   json.BeginArray();
-  for (const BenchQuery& query : QueriesOfBusyHours()) {
+  for (const BenchQuery& query : QueriesOf(shape)) {
     json.BeginObject().Field("name", query.name);
     json.Field("sql", SqlOf(query, SqlDialect::kCarillon, target, 0));
     json.Field("first_checked", query.first_checked)
@@ -112,6 +124,8 @@ class QueryBench {
       RETURN_IF_ERROR(AskAll(QueriesOfQuietWeek(), &week));
     }
     if (wants("writes")) RETURN_IF_ERROR(RunWrites(closed));
+    if (wants("wide")) RETURN_IF_ERROR(RunShape(options_.events / 4 + 1));
+    if (wants("deep")) RETURN_IF_ERROR(RunShape(options_.events / 8 + 1));
     return std::move(figures_);
   }
 
@@ -119,31 +133,58 @@ class QueryBench {
   static std::uint64_t Now() { return WallSeconds(SystemClock().WallNow()); }
   QueryEngine& carillon() const { return *engines_.front(); }
 
-  // Loads a table into each program. Carillon comes last, so that new events follow at once.
-  Status Fill(QueryTarget* target, std::uint64_t events) {
-    ShowBenchProgress(fmt::format("{}: generating events", part_));
-    RETURN_IF_ERROR(events_.Write(file_, target->seconds, events));
-    target->id = events_.last_id();
-    target->user = events_.last_user();
+  // Notes what `work` costs each program, and adds to its tables. Carillon comes last, so that new
+  // events follow at once.
+  template <typename Work>
+  Status MeasureEach(const char* what, const Work& work) {
     const auto first = static_cast<std::ptrdiff_t>(figures_.size());
-    for (auto engine = engines_.rbegin(); engine != engines_.rend(); ++engine) {
-      ShowBenchProgress(fmt::format("{}: loading into {}", part_, (*engine)->name()));
-      ResetPeakMemory((*engine)->pids());
-      const auto load = [&]() -> Status {
-        RETURN_IF_ERROR((*engine)->Load(target->table, file_));
-        RETURN_IF_ERROR((*engine)->Optimize(target->table));
-        return engine->get() == &carillon() ? AwaitColumns(target) : OkStatus();
-      };
-      ASSIGN_OR_RETURN(const BenchCost cost, CostOf(**engine, load));
+    for (auto each = engines_.rbegin(); each != engines_.rend(); ++each) {
+      QueryEngine& engine = **each;
+      ShowBenchProgress(fmt::format("{}, {}: {}", part_, what, engine.name()));
+      ASSIGN_OR_RETURN(const double before, engine.StoredBytes());
+      ResetPeakMemory(engine.pids());
+      ASSIGN_OR_RETURN(const BenchCost cost, CostOf(engine, [&] { return work(engine); }));
+      ASSIGN_OR_RETURN(const double after, engine.StoredBytes());
       figures_.insert(figures_.begin() + first, {.part = part_,
-                                                 .question = "load",
-                                                 .program = (*engine)->name(),
+                                                 .question = what,
+                                                 .program = engine.name(),
                                                  .is_query = false,
                                                  .cpu_seconds = cost.server_cpu_seconds,
                                                  .seconds = cost.seconds,
-                                                 .peak_mb = PeakMegabytes(**engine)});
+                                                 .peak_mb = PeakMegabytes(engine),
+                                                 .stored_mb = (after - before) / 1e6});
     }
     return OkStatus();
+  }
+
+  // Loads a table into each program.
+  Status Fill(QueryTarget* target, std::uint64_t events) {
+    ShowBenchProgress(fmt::format("{}: generating events", part_));
+    RETURN_IF_ERROR(events_.Write(file_, target->seconds, events, ShapeOfPart(part_)));
+    target->id = events_.last_id();
+    target->user = events_.last_user();
+    return MeasureEach("load", [&](QueryEngine& engine) -> Status {
+      RETURN_IF_ERROR(engine.Load(target->table, file_));
+      RETURN_IF_ERROR(engine.Optimize(target->table));
+      return &engine == &carillon() ? AwaitColumns(target) : OkStatus();
+    });
+  }
+
+  // The first query on a large field reads events, and makes the nodes build its column.
+  Status RunShape(std::uint64_t events) {
+    const std::span<const BenchQuery> queries = QueriesOf(ShapeOfPart(part_));
+    QueryTarget target{.table = part_, .seconds = ClosedHours()};
+    const auto ask = [&](QueryEngine& engine, const BenchQuery& query) {
+      return engine.Ask(SqlOf(query, engine.dialect(), target, ++variation_)).status();
+    };
+    RETURN_IF_ERROR(Fill(&target, events));
+    RETURN_IF_ERROR(
+        MeasureEach("the first query", [&](auto& one) { return ask(one, queries[0]); }));
+    RETURN_IF_ERROR(MeasureEach("the others once, and new columns", [&](auto& one) -> Status {
+      for (const BenchQuery& query : queries.subspan(1)) RETURN_IF_ERROR(ask(one, query));
+      return &one == &carillon() ? AwaitColumns(&target) : OkStatus();
+    }));
+    return AskAll(queries, &target);
   }
 
   // Idle nodes may only be resting. Hours that are too small for column files are always listed.
@@ -319,6 +360,7 @@ std::string QueriesInJson(const std::vector<QueryFigure>& figures) {
                     {"program", "", one.program},
                     {"part", "", one.part},
                     {"peak_mb", "", one.peak_mb},
+                    {"stored_mb", "", one.stored_mb},
                     {"cpu_seconds", "", one.cpu_seconds},
                     {"seconds", "", one.seconds},
                     {"again_cpu_seconds", "", one.again_cpu_seconds},

@@ -1,10 +1,13 @@
 #include "tools/bench/query_engines.h"
 
+#include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 
 #include <absl/strings/str_split.h>
 
+#include "client/admin/catalog.h"
 #include "tools/bench/local_cluster.h"
 #include "tools/bench/measurement.h"
 #include "tools/bench/other_program.h"
@@ -35,14 +38,20 @@ class CarillonEngine final : public QueryEngine {
   }
   Status Optimize(const std::string& /*table*/) override { return OkStatus(); }
   bool IsWriting() const override {
-    for (std::size_t i = 0; i < cluster_->endpoints().size(); ++i) {
+    return std::ranges::any_of(ColumnFiles(),
+                               [](const auto& file) { return file.extension() == ".tmp"; });
+  }
+  StatusOr<double> StoredBytes() override {
+    ASSIGN_OR_RETURN(const auto catalog, Catalog::Connect({.endpoints = cluster_->endpoints()}));
+    ASSIGN_OR_RETURN(const auto sizes, catalog->Call(v1::ListBucketSizesRequest()));
+    std::uint64_t bytes = 0;
+    for (const v1::BucketSize& bucket : sizes.sizes()) bytes += bucket.value_bytes();
+    for (const std::filesystem::path& file : ColumnFiles()) {
       std::error_code error;
-      std::filesystem::directory_iterator file(cluster_->DataOf(i) + "/columns", error);
-      for (; !error && file != std::filesystem::directory_iterator(); file.increment(error)) {
-        if (file->path().extension() == ".tmp") return true;
-      }
+      const std::uintmax_t size = std::filesystem::file_size(file, error);
+      if (!error) bytes += size;
     }
-    return false;
+    return static_cast<double>(bytes);
   }
 
   StatusOr<TextRows> Ask(const std::string& sql) override {
@@ -56,6 +65,18 @@ class CarillonEngine final : public QueryEngine {
   }
 
  private:
+  std::vector<std::filesystem::path> ColumnFiles() const {
+    std::vector<std::filesystem::path> files;
+    for (std::size_t i = 0; i < cluster_->endpoints().size(); ++i) {
+      std::error_code error;
+      std::filesystem::directory_iterator file(cluster_->DataOf(i) + "/columns", error);
+      for (; !error && file != std::filesystem::directory_iterator(); file.increment(error)) {
+        files.push_back(file->path());
+      }
+    }
+    return files;
+  }
+
   static std::string CellOf(const SqlValue& value) {
     if (value.kind == SqlValue::Kind::kInteger) return fmt::to_string(value.integer);
     if (value.kind == SqlValue::Kind::kTime) return fmt::to_string(value.integer / 1000);
@@ -101,6 +122,13 @@ class ShellEngine : public QueryEngine {
     return rows;
   }
 
+ protected:
+  StatusOr<double> AskNumber(const std::string& sql) {
+    ASSIGN_OR_RETURN(const TextRows rows, Ask(sql));
+    if (rows.empty()) return DataLoss("no answer to {}", sql);
+    return std::strtod(rows[0][0].c_str(), nullptr);
+  }
+
  private:
   std::unique_ptr<OtherProgram> shell_;
 };
@@ -139,6 +167,9 @@ class ClickHouseEngine final : public ShellEngine {
   Status Optimize(const std::string& table) override {
     return Ask(fmt::format("OPTIMIZE TABLE {} FINAL", table)).status();
   }
+  StatusOr<double> StoredBytes() override {
+    return AskNumber("SELECT sum(bytes_on_disk) FROM system.parts WHERE active");
+  }
 };
 
 // A table with a typed column for each field.
@@ -155,6 +186,9 @@ class DuckDbEngine final : public ShellEngine {
         .status();
   }
   Status Optimize(const std::string& /*table*/) override { return Ask("CHECKPOINT").status(); }
+  StatusOr<double> StoredBytes() override {
+    return AskNumber("SELECT sum(used_blocks * block_size) FROM pragma_database_size()");
+  }
 
  private:
   std::set<std::string> tables_;

@@ -28,6 +28,8 @@ class QueryEngine {
   virtual Status Optimize(const std::string& table) = 0;
   // Whether it is writing a file in the background. A starved thread shows in no CPU time.
   virtual bool IsWriting() const = 0;
+  // Of all its tables, without indexes of chunks and space that is only reserved.
+  virtual StatusOr<double> StoredBytes() = 0;
   virtual StatusOr<TextRows> Ask(const std::string& sql) = 0;
 };
 

@@ -145,7 +145,48 @@ void ShopEvents::AppendOutcome(const char* page, std::string* line) {
   }
 }
 
-void ShopEvents::AppendEvent(std::uint64_t time_ms, Visit* visit, std::string* line) {
+void ShopEvents::AppendWideFields(const Request& request, std::string* line) {
+  const auto out = std::back_inserter(*line);
+  const std::uint64_t campaign = PopularRank(kShopProducts, &random_);
+  fmt::format_to(out,
+                 R"(,"landing":"https://{}.shop.example{}?utm_source={}&utm_medium=banner&)"
+                 R"(utm_campaign={}-{}&click={:016x}","title":")",
+                 words_[campaign % 40], request.url, words_[campaign % 97],
+                 words_[campaign % kShopWords], campaign, Random(campaign).Next());
+  for (std::uint64_t left = 3 + campaign % 8; left > 0; --left) {
+    *line += words_[campaign * left % kShopWords] + (left > 1 ? ' ' : '"');
+  }
+  for (std::uint64_t field = 0; field < 60; ++field) {
+    const std::uint64_t values = field % 10 == 0 ? 2000 : field % 3 + 1;
+    fmt::format_to(out, R"(,"n_{}":{})", field, PopularRank(values, &random_));
+  }
+}
+
+void ShopEvents::AppendPayload(std::uint64_t type, const Visit& visit, std::string* line) {
+  static constexpr std::array kActions = {"created", "created", "edited", "closed", "deleted"};
+  const auto out = std::back_inserter(*line);
+  const std::uint64_t project = PopularRank(kShopProducts / 5, &random_);
+  const std::string name =
+      fmt::format("{}/{}", words_[project % 700], words_[project % kShopWords]);
+  fmt::format_to(out,
+                 R"(,"payload":{{"action":"{0}","sender":{{"login":"{1}","is_admin":false,)"
+                 R"("url":"https://code.example/users/{1}"}},"project":{{"name":"{2}",)"
+                 R"("n_stars":{3},"url":"https://code.example/projects/{2}"}},"part_{4}":{{)",
+                 AnyOf(kActions, &random_), visit.user, name, 100'000 / (project + 1), type);
+  for (std::uint64_t object = 0; object < 5; ++object) {
+    const std::string& key = words_[type * 5 + object];
+    fmt::format_to(out,
+                   R"({0}"o{1}":{{"n_id":{2},"state":"{3}","links":{{"self":"{4}/{5}/{2}",)"
+                   R"("events":"{4}/{5}/{2}/events","comments":"{4}/{5}/{2}/comments"}},)"
+                   R"("is_open":true,"labels":["{5}"]}})",
+                   object == 0 ? "" : ",", object, project + random_.Below(4), PopularWord(),
+                   "https://code.example/projects/" + name, key);
+  }
+  *line += "}}";
+}
+
+void ShopEvents::AppendEvent(std::uint64_t time_ms, EventShape shape, Visit* visit,
+                             std::string* line) {
   static constexpr std::array kTags = {"new", "sale", "gift", "coupon", "beta", "app", "mail"};
   const Request request = NextRequest(visit);
   const std::uint64_t high = random_.Next();
@@ -153,12 +194,13 @@ void ShopEvents::AppendEvent(std::uint64_t time_ms, Visit* visit, std::string* l
   last_id_ = fmt::format("{:08x}-{:04x}-{:04x}-{:04x}-{:012x}", high >> 32, high >> 16 & 0xffff,
                          high & 0xffff, low & 0xffff, low >> 16);
   last_user_ = visit->user;
+  const std::uint64_t type = shape == EventShape::kDeep ? 1 + PopularRank(24, &random_) : 0;
   const auto out = std::back_inserter(*line);
   fmt::format_to(out,
-                 R"({{"timestamp":{},"type":"WEB","subtype":"{}","id":"{}",{},"page":"{}",)"
+                 R"({{"timestamp":{},"type":"{}","subtype":"{}","id":"{}",{},"page":"{}",)"
                  R"("url":"{}",{},)",
-                 time_ms, request.subtype, last_id_, visit->who, request.page, request.url,
-                 visit->origin);
+                 time_ms, type == 0 ? "WEB" : fmt::format("T{}", type), request.subtype, last_id_,
+                 visit->who, request.page, request.url, visit->origin);
   AppendOutcome(request.page, line);
   if (std::string_view(request.subtype) == "purchase") {
     fmt::format_to(out, R"(,"price":{:.2f})", LogNormal(33, 0.8, &random_));
@@ -168,10 +210,13 @@ void ShopEvents::AppendEvent(std::uint64_t time_ms, Visit* visit, std::string* l
     while (random_.OneIn(2)) fmt::format_to(out, R"(,"{}")", AnyOf(kTags, &random_));
     *line += ']';
   }
+  if (shape == EventShape::kWide) AppendWideFields(request, line);
+  if (shape == EventShape::kDeep) AppendPayload(type, *visit, line);
   *line += "}\n";
 }
 
-Status ShopEvents::Write(const std::string& path, const EpochRange& seconds, std::uint64_t events) {
+Status ShopEvents::Write(const std::string& path, const EpochRange& seconds, std::uint64_t events,
+                         EventShape shape) {
   constexpr std::uint64_t kSecondsBetweenRequests = 20;  // of a visit
   const std::uint64_t length = seconds.limit.value() - seconds.first.value();
   const std::size_t at_once = 1 + events * kSecondsBetweenRequests / length;
@@ -183,7 +228,8 @@ Status ShopEvents::Write(const std::string& path, const EpochRange& seconds, std
     const auto ms = static_cast<std::uint64_t>(share * static_cast<double>(length * 1000));
     Visit& visit = visits_[random_.Below(at_once)];
     line.clear();
-    AppendEvent(seconds.first.value() * 1000 + std::min(ms, length * 1000 - 1), &visit, &line);
+    AppendEvent(seconds.first.value() * 1000 + std::min(ms, length * 1000 - 1), shape, &visit,
+                &line);
     file << line;
     if (random_.OneIn(6)) visit = BeginVisit();
   }

@@ -10,6 +10,12 @@
 
 namespace carillon {
 
+enum class EventShape : std::uint8_t {
+  kShop,
+  kWide,  // also a long URL, a title, and 60 numbers
+  kDeep,  // also `payload`, with objects up to four deep, whose fields differ among 24 types
+};
+
 // The events of a web shop for `carillon bench query`: about 550 bytes and 20 fields each. Users
 // make visits of about six requests. Some fields have few values (page, status, host), and others
 // have many (user_id, session, url, message) or one for each event (id). The same calls write the
@@ -20,7 +26,8 @@ class ShopEvents {
 
   // Writes `events` lines to a new file, spread evenly over `seconds` and in the order of time.
   // UNAVAILABLE: the file cannot be written.
-  Status Write(const std::string& path, const EpochRange& seconds, std::uint64_t events);
+  Status Write(const std::string& path, const EpochRange& seconds, std::uint64_t events,
+               EventShape shape = EventShape::kShop);
 
   // Of the last event that was written.
   const std::string& last_id() const { return last_id_; }
@@ -42,7 +49,9 @@ class ShopEvents {
   Visit BeginVisit();
   Request NextRequest(Visit* visit);
   void AppendOutcome(const char* page, std::string* line);
-  void AppendEvent(std::uint64_t time_ms, Visit* visit, std::string* line);
+  void AppendWideFields(const Request& request, std::string* line);
+  void AppendPayload(std::uint64_t type, const Visit& visit, std::string* line);
+  void AppendEvent(std::uint64_t time_ms, EventShape shape, Visit* visit, std::string* line);
   const std::string& PopularWord();
 
   Random random_;

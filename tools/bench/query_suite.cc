@@ -50,6 +50,36 @@ constexpr BenchQuery kBusyQueries[] = {
 };
 constexpr BenchQuery kQuietQueries[] = {
     {"count", "SELECT count(*) $FROM"}, kErrorsByPage, kUsersByCountry};
+constexpr BenchQuery kWideQueries[] = {
+    {"LIKE in the URL", "SELECT count(*) $FROM AND @landing LIKE '%campaign=ba%'"},
+    {"top 10 URLs", "SELECT @landing, count(*) $FROM GROUP BY 1 ORDER BY 2 DESC LIMIT 10", 1},
+    {"length of URLs by page", "SELECT @page, avg(length(@landing)) $FROM GROUP BY 1 ORDER BY 1"},
+    {"hosts of URLs", "SELECT $HOST, count(*) $FROM GROUP BY 1 ORDER BY 1"},
+    {"titles of searches",
+     "SELECT @title, count(*), min(@landing) $FROM AND @landing LIKE '%/search%' GROUP BY 1 "
+     "ORDER BY 2 DESC, 1 LIMIT 10"},
+    {"8 aggregates",
+     "SELECT sum(@n_0), sum(@n_0 + 1), sum(@n_10 * 2), avg(@n_20), max(@n_30), min(@n_40), "
+     "sum(@n_1), sum(@n_2) $FROM"},
+    {"computed keys",
+     "SELECT @n_0 - @n_10, @n_2 + 1, count(*) $FROM GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 10", 2},
+    {"users by two flags", "SELECT @n_1, @n_2, $USERS $FROM GROUP BY 1, 2 ORDER BY 1, 2", 0, 0.05},
+};
+constexpr BenchQuery kDeepQueries[] = {
+    {"top 3 senders",
+     "SELECT @payload.sender.login, count(*) $FROM GROUP BY 1 ORDER BY 2 DESC LIMIT 3", 1},
+    {"actions by type",
+     "SELECT @type, @payload.action, count(*) $FROM GROUP BY 1, 2 ORDER BY 1, 2"},
+    {"projects by stars",
+     "SELECT @payload.project.name, max(@payload.project.n_stars) $FROM AND @payload.action = "
+     "'closed' GROUP BY 1 ORDER BY 2 DESC LIMIT 10",
+     1},
+    {"a field of one type",
+     "SELECT @payload.part_7.o2.state, count(*) $FROM AND @type = 'T7' GROUP BY 1 "
+     "ORDER BY 2 DESC LIMIT 10",
+     1},
+    {"LIKE in a deep URL", "SELECT count(*) $FROM AND @payload.part_1.o0.links.self LIKE '%/ba%'"},
+};
 
 // What the dialects spell differently, in the order of SqlDialect.
 struct Spelling {
@@ -65,6 +95,9 @@ constexpr Spelling kSpellings[] = {
     {"$P99",
      {"percentile_cont(0.99) WITHIN GROUP (ORDER BY @ms)", "quantile(0.99)(@ms)",
       "quantile_cont(@ms, 0.99)"}},
+    {"$HOST",
+     {"split_part(@landing, '/', 3)", "splitByChar('/', assumeNotNull(@landing))[3]",
+      "split_part(@landing, '/', 3)"}},
     {"$PATTERN",
      {"regexp_replace(@message, '[0-9]+', 'N', 'g')", "replaceRegexpAll(@message, '[0-9]+', 'N')",
       "regexp_replace(@message, '[0-9]+', 'N', 'g')"}},
@@ -73,7 +106,8 @@ constexpr Spelling kSpellings[] = {
 // ClickHouse reads a path of its JSON column fastest when the query names the type.
 std::string FieldIn(SqlDialect dialect, std::string_view name) {
   if (dialect != SqlDialect::kClickHouse) return std::string(name);
-  const bool is_integer = name == "status" || name == "bytes";
+  const bool is_integer =
+      name == "status" || name == "bytes" || name.substr(name.rfind('.') + 1).starts_with("n_");
   const char* const other = name == "ms" || name == "price" ? "Float64" : "String";
   return fmt::format("event.{}.:{}", name, is_integer ? "Int64" : other);
 }
@@ -118,6 +152,14 @@ std::span<const BenchQuery> QueriesOfBusyHours() {
 
 std::span<const BenchQuery> QueriesOfQuietWeek() {
   return kQuietQueries;
+}
+
+std::span<const BenchQuery> QueriesOfWideEvents() {
+  return kWideQueries;
+}
+
+std::span<const BenchQuery> QueriesOfDeepEvents() {
+  return kDeepQueries;
 }
 
 std::string SqlOf(const BenchQuery& query, SqlDialect dialect, const QueryTarget& target,

@@ -24,6 +24,8 @@ struct BenchQuery {
 
 std::span<const BenchQuery> QueriesOfBusyHours();
 std::span<const BenchQuery> QueriesOfQuietWeek();
+std::span<const BenchQuery> QueriesOfWideEvents();
+std::span<const BenchQuery> QueriesOfDeepEvents();
 
 struct QueryTarget {
   std::string table;

@@ -89,6 +89,10 @@ void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
   AddCalls(figures, "view", "view query", load.view_queries);
   AddCalls(figures, "batch", "group's batch", load.batches);
   AddCount(figures, "chunks_consumed", "chunks that the group consumed", load.chunks_consumed);
+  AddFigure(figures, "column_lag_first_seconds", "longest lag of columns, first half, s",
+            load.column_lag_seconds[0]);
+  AddFigure(figures, "column_lag_second_seconds", "longest lag of columns, second half, s",
+            load.column_lag_seconds[1]);
   double expired = 0;
   double cpu_seconds = 0;
   for (const NodeUsage& node : load.nodes) {

@@ -199,7 +199,11 @@ class SteadyActors {
       const auto nodes = meter->Read();
       if (!nodes.ok()) continue;
       double expired = 0;
-      for (const NodeUsage& node : *nodes) expired += node.segments_expired;
+      double& lag = load_.column_lag_seconds[2 * i / (options_.seconds + 1)];  // only this thread's
+      for (const NodeUsage& node : *nodes) {
+        expired += node.segments_expired;
+        lag = std::max(lag, node.column_lag_seconds);
+      }
       if (before && expired > *before) {
         const std::scoped_lock lock(mutex_);
         for (std::uint64_t near = std::max<std::uint64_t>(i, 2) - 2; near <= i; ++near) {

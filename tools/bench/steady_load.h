@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -39,9 +40,10 @@ struct SteadyLoad {
   std::uint64_t bytes_read = 0;    // by the readers
   std::uint64_t late_seconds = 0;  // that a reader had later than a second after their end
   std::uint64_t chunks_consumed = 0;
-  double compression_ratio = 0;  // of the events
-  double seconds = 0;            // until the last reader was done
-  std::vector<NodeUsage> nodes;  // what they used meanwhile
+  std::array<double, 2> column_lag_seconds = {};  // the longest in each half of the run
+  double compression_ratio = 0;                   // of the events
+  double seconds = 0;                             // until the last reader was done
+  std::vector<NodeUsage> nodes;                   // what they used meanwhile
 };
 
 // Runs all of these at once for options.seconds, each with a client of its own:

@@ -54,6 +54,12 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def peak_bytes(pid):
+    """The most resident memory that a running process has had."""
+    with open(f"/proc/{pid}/status", encoding="utf-8") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("VmHWM:")) * 1024
+
+
 class Process:
     """A program that appends its output to a log file. A `with` block stops it at the end."""
 

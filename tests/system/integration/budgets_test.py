@@ -10,7 +10,7 @@ import struct
 import threading
 import time
 
-from harness import http2, support
+from harness import http2, process, support
 
 MIB = 1 << 20
 CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\n"
@@ -33,8 +33,7 @@ ENDLESS_QUERY = f"SELECT max(length(replace(n || {PAD}, 'x', lpad('', 1000, 'y')
 
 
 def peak_memory(node):
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
-        return next(int(line.split()[1]) for line in file if line.startswith("VmHWM")) * 1024
+    return process.peak_bytes(node.process.pid)
 
 
 def metric(node, name):

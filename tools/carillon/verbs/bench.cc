@@ -154,12 +154,14 @@ void AddBenchQuery(Command* bench, const BenchRunner& run) {
        "  closed    17 queries of two hours that are over\n"
        "  arriving  the same queries of the current hour, with half the events and more arriving\n"
        "  week      3 queries of a quiet week, with 15 % of the events\n"
-       "  writes    loads into Carillon, alone and beside a query each second"});
+       "  writes    loads into Carillon, alone and beside a query each second\n"
+       "  wide      8 queries of events with 80 fields and long URLs; only if named\n"
+       "  deep      5 queries of nested events with 24 types; only if named"});
   verb.Value("--events", &options->events, "number of events, each about 550 bytes");
   verb.Value("--users", &options->users, "number of users; 0: one for 14 events");
   verb.Value("--parts", &options->parts, "the parts to run, separated by commas");
   verb.Value("--save", &options->save,
-             "only write the events of `closed` to this file, and print its queries as JSON");
+             "only write the events of closed, wide, or deep to this file, and print the queries");
   verb.Value("--local", &options->nodes, "number of nodes");
   verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {

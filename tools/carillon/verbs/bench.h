@@ -54,14 +54,16 @@ struct BenchReportOptions {
 // arriving: the current hour with half as many, to which events are added between the queries
 // week:     seven days with 15 % of `events`
 // writes:   loads into Carillon, alone and beside queries of the closed hours
-inline constexpr char kQueryBenchParts[] = "closed,arriving,week,writes";
+// wide:     as closed, with a quarter as many events that have 80 fields and a long URL
+// deep:     as closed, with an eighth as many events of 24 types and 1,000 nested fields in all
+inline constexpr char kQueryBenchParts[] = "closed,arriving,week,writes,wide,deep";
 
 struct QueryBenchOptions {
   std::string directory = "/var/tmp";  // temporary data goes here
   std::uint64_t events = 1'000'000;
   std::uint64_t users = 0;  // 0: one for 14 events
   std::uint64_t nodes = 1;
-  std::string parts = kQueryBenchParts;
+  std::string parts = "closed,arriving,week,writes";
   std::string save;  // a file for the events; empty: the benchmark runs
 };
 
