@@ -34,7 +34,7 @@ constexpr std::size_t kMaxPutBytes = std::size_t{16} << 20;
 constexpr std::size_t kMaxCompressors = 2;
 // At a time. A writer of old events closes thousands of seconds at once: others have their turn,
 // too.
-constexpr std::size_t kMaxCommits = 512;
+constexpr std::size_t kMaxCommits = 64;
 // How often a put takes a new writer's number when its own is somebody else's.
 constexpr int kMaxRenumberings = 4;
 

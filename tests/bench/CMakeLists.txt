@@ -19,6 +19,9 @@ target_link_libraries(peer_bench PRIVATE carillon_options server_peer benchmark:
 add_executable(claim_bench EXCLUDE_FROM_ALL claim_bench.cc)
 target_link_libraries(claim_bench PRIVATE carillon_options client)
 add_subdirectory(peers)
+# The least that a put with three synced copies can cost.
+add_executable(bare_put EXCLUDE_FROM_ALL bare_put.cc)
+target_link_libraries(bare_put PRIVATE carillon_options base)
 # What a login costs a put and a get.
 add_executable(login_bench EXCLUDE_FROM_ALL login_bench.cc ../unit/server/whole_node.cc)
 target_link_libraries(login_bench PRIVATE carillon_options server_api server_http client GTest::gtest)

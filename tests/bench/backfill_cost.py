@@ -5,7 +5,8 @@
 
 Loads so many seconds, and ten times as many, each into a new cluster with the default
 configuration. The figures end with the load, before most column files are built. Then
-`carillon bench second` and `bench tail` run alone, and beside one load after another.
+`carillon bench second` and `bench tail` run alone, beside one load after another, and beside
+programs that only keep all cores busy.
 """
 
 import argparse
@@ -63,16 +64,27 @@ def measure_load(path: str, seconds: int) -> None:
           f"{usage.ru_maxrss / 1000:.0f} MB; nodes {cpu:.1f} CPU s, at most {peak:.0f} MB")
 
 
-def live_p99(node: Node, command: list[str], backfill: str | None) -> float:
-    with tempfile.TemporaryDirectory() as folder, process.Process(
-            [CLI, "--endpoint", node.grpc, "--format", "json", "bench", *command],
-            f"{folder}/log") as bench:
+def live_p99(node: Node, command: list[str], folder: str, backfill: str = "") -> float:
+    with process.Process([CLI, "--endpoint", node.grpc, "--format", "json", "bench", *command],
+                         f"{folder}/{time.monotonic_ns()}.log") as bench:
         while backfill and bench.process.poll() is None:
             with start_load(node, backfill) as load:
                 while load.process.poll() is None and bench.process.poll() is None:
                     time.sleep(0.05)
         assert bench.process.wait() == 0, bench.log()
-        return float(json.loads(bench.log().splitlines()[-1])["runs"][0]["p99_ms"])
+        return float(json.loads(bench.log().splitlines()[-1])["latency_ms"]["p99"])
+
+
+def measure_live(name: str, command: list[str], folder: str, backfill: str) -> None:
+    with three_nodes() as nodes:
+        alone = live_p99(nodes[0], command, folder)
+        with contextlib.ExitStack() as stack:
+            for _ in os.sched_getaffinity(0):
+                stack.enter_context(process.Process(["sha256sum", "/dev/zero"], f"{folder}/busy"))
+            busy = live_p99(nodes[0], command, folder)
+        beside = live_p99(nodes[0], command, folder, backfill)
+    print(f"p99 until {name}: {alone:.1f} ms alone, {beside:.1f} ms beside a backfill, "
+          f"{busy:.1f} ms on busy cores")
 
 
 def main() -> None:
@@ -85,10 +97,7 @@ def main() -> None:
         measure_load(path, options.seconds)
         measure_load(path, options.seconds * 10)
         for name, command in LIVE.items() if options.live_seconds else ():
-            command = [*command, "--seconds", str(options.live_seconds)]
-            with three_nodes() as nodes:
-                alone, beside = (live_p99(nodes[0], command, one) for one in (None, path))
-            print(f"p99 until {name}: {alone:.1f} ms alone, {beside:.1f} ms beside a backfill")
+            measure_live(name, [*command, "--seconds", str(options.live_seconds)], folder, path)
 
 
 if __name__ == "__main__":

@@ -125,9 +125,10 @@ StatusOr<std::unique_ptr<Peer>> StartCarillonThree(const std::string& directory)
 
 const std::vector<PeerKind>& AllPeers() {
   static const std::vector<PeerKind> kAll = {
-      {"carillon", StartCarillon}, {"carillon3", StartCarillonThree},
-      {"redis", StartRedis},       {"postgresql", StartPostgres},
-      {"nats", StartNats},         {"nginx", StartNginx}};
+      {"carillon", StartCarillon},  {"carillon3", StartCarillonThree},
+      {"redis", StartRedis},        {"postgresql", StartPostgres},
+      {"nats", StartNats},          {"nginx", StartNginx},
+      {"valkey3", StartValkeyThree}};
   return kAll;
 }
 

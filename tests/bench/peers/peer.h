@@ -70,6 +70,7 @@ const std::vector<PeerKind>& AllPeers();
 StatusOr<std::unique_ptr<Peer>> StartCarillon(const std::string& directory);
 StatusOr<std::unique_ptr<Peer>> StartCarillonThree(const std::string& directory);
 StatusOr<std::unique_ptr<Peer>> StartRedis(const std::string& directory);
+StatusOr<std::unique_ptr<Peer>> StartValkeyThree(const std::string& directory);
 StatusOr<std::unique_ptr<Peer>> StartPostgres(const std::string& directory);
 StatusOr<std::unique_ptr<Peer>> StartNats(const std::string& directory);
 StatusOr<std::unique_ptr<Peer>> StartNginx(const std::string& directory);

@@ -1,5 +1,6 @@
-// Redis: a key a chunk, a sorted set of complete seconds a group. Speaks RESP.
+// Redis and Valkey: a key a chunk, a sorted set of complete seconds a group. Speaks RESP.
 #include <charconv>
+#include <filesystem>
 
 #include "tests/bench/peers/peer.h"
 #include "tests/bench/peers/server_process.h"
@@ -24,12 +25,23 @@ std::string Command(const std::vector<std::string>& arguments, std::size_t more 
 
 class RedisConnection final : public PeerConnection {
  public:
-  explicit RedisConnection(std::unique_ptr<TcpStream> stream) : stream_(std::move(stream)) {}
+  RedisConnection(std::unique_ptr<TcpStream> stream, bool has_replicas)
+      : stream_(std::move(stream)),
+        await_replica_(has_replicas ? Command({"WAITAOF", "1", "1", "0"}) : "") {}
+
+  Status AwaitReplicas(std::int64_t count) {
+    RETURN_IF_ERROR(stream_->Write(
+        {Command({"SET", "ready", "1"}), Command({"WAIT", std::to_string(count), "30000"})}));
+    RETURN_IF_ERROR(ReadHead('+').status());
+    ASSIGN_OR_RETURN(const std::int64_t online, ReadHead(':'));
+    return online == count ? OkStatus() : Unavailable("the replicas do not connect");
+  }
 
   Status Put(const PeerKey& key, const SharedBytes& value) override {
     const std::string head = Command({"SET", KeyText(key)}, value.size());
-    RETURN_IF_ERROR(stream_->Write({head, value.view(), "\r\n"}));
-    return ReadHead('+').status();
+    RETURN_IF_ERROR(stream_->Write({head, value.view(), "\r\n", await_replica_}));
+    RETURN_IF_ERROR(ReadHead('+').status());
+    return ReadReplicaSynced();
   }
 
   Status Get(const PeerKey& key, std::string* value) override {
@@ -45,8 +57,8 @@ class RedisConnection final : public PeerConnection {
     }
     const std::string number = std::to_string(second.first);
     const std::string begin = Command({"MULTI"});
-    const std::string end =
-        Command({"ZADD", std::string(1, second.group), number, number}) + Command({"EXEC"});
+    const std::string end = Command({"ZADD", std::string(1, second.group), number, number}) +
+                            Command({"EXEC"}) + await_replica_;
     std::vector<std::string_view> pieces = {begin};
     for (const std::string& head : heads) pieces.insert(pieces.end(), {head, value.view(), "\r\n"});
     pieces.push_back(end);
@@ -55,7 +67,8 @@ class RedisConnection final : public PeerConnection {
     for (std::uint64_t n = 0; n < second.chunks + 2; ++n) RETURN_IF_ERROR(ReadHead('+').status());
     RETURN_IF_ERROR(ReadHead('*').status());
     for (std::uint64_t n = 0; n < second.chunks; ++n) RETURN_IF_ERROR(ReadHead('+').status());
-    return ReadHead(':').status();
+    RETURN_IF_ERROR(ReadHead(':').status());
+    return ReadReplicaSynced();
   }
 
   StatusOr<std::uint64_t> ReadSeconds(const PeerRange& range) override {
@@ -80,6 +93,12 @@ class RedisConnection final : public PeerConnection {
   }
 
  private:
+  Status ReadReplicaSynced() {
+    if (await_replica_.empty()) return OkStatus();
+    for (const char type : {'*', ':', ':'}) RETURN_IF_ERROR(ReadHead(type).status());
+    return OkStatus();
+  }
+
   Status AskFor(const PeerRange& range, const std::string& second) {
     std::vector<std::string> arguments = {"MGET"};
     for (std::uint64_t n = 0; n < range.chunks; ++n) {
@@ -105,48 +124,73 @@ class RedisConnection final : public PeerConnection {
   }
 
   const std::unique_ptr<TcpStream> stream_;
+  const std::string await_replica_;  // follows each write; empty without replicas
   std::string value_;
 };
 
 class RedisPeer final : public Peer {
  public:
-  static StatusOr<std::unique_ptr<Peer>> Start(const std::string& directory) {
+  static StatusOr<std::unique_ptr<Peer>> Start(const std::string& directory, std::string name,
+                                               const std::string& package, int replicas) {
     auto peer = std::make_unique<RedisPeer>();
-    ASSIGN_OR_RETURN(const std::string program, FindProgram("redis-server", "redis-server"));
-    ASSIGN_OR_RETURN(peer->port_, FreePort());
+    ASSIGN_OR_RETURN(const std::string program, FindProgram(package, package));
     peer->description_ = {
-        .name = "redis",
+        .name = std::move(name),
         .version = FirstLineOf(program + " --version"),
         .settings =
             "appendonly yes, appendfsync always, no RDB snapshots, no rewrites of the log "
             "meanwhile; all values are held in memory"};
-    const ServerCommand command{
-        .arguments = {program, "--port", std::to_string(peer->port_), "--bind", "127.0.0.1",
-                      "--dir", directory, "--appendonly", "yes", "--appendfsync", "always",
-                      "--save", "", "--auto-aof-rewrite-percentage", "0"},
-        .user = "",
-        .log = directory + "/log",
-        .stop_signal = SIGKILL};
-    ASSIGN_OR_RETURN(peer->server_, ServerProcess::Start(command, peer->port_));
+    for (int i = 0; i <= replicas; ++i) {
+      RETURN_IF_ERROR(peer->StartServer(program, fmt::format("{}/{}", directory, i)));
+    }
+    if (replicas == 0) return peer;
+    peer->description_.settings += "; a write waits until a replica has synced it, too";
+    ASSIGN_OR_RETURN(auto stream, TcpStream::Connect(peer->port_));
+    RETURN_IF_ERROR(RedisConnection(std::move(stream), true).AwaitReplicas(replicas));
     return peer;
   }
 
   const PeerDescription& description() const override { return description_; }
   StatusOr<std::unique_ptr<PeerConnection>> Connect() override {
     ASSIGN_OR_RETURN(auto stream, TcpStream::Connect(port_));
-    return std::make_unique<RedisConnection>(std::move(stream));
+    return std::make_unique<RedisConnection>(std::move(stream), servers_.size() > 1);
   }
 
  private:
+  // The first is the primary.
+  Status StartServer(const std::string& program, const std::string& directory) {
+    std::filesystem::create_directory(directory);
+    ASSIGN_OR_RETURN(const int port, FreePort());
+    ServerCommand command{
+        .arguments = {program, "--port", std::to_string(port), "--bind", "127.0.0.1", "--dir",
+                      directory, "--appendonly", "yes", "--appendfsync", "always", "--save", "",
+                      "--auto-aof-rewrite-percentage", "0"},
+        .user = "",
+        .log = directory + "/log",
+        .stop_signal = SIGKILL};
+    if (servers_.empty()) {
+      port_ = port;
+    } else {
+      command.arguments.insert(command.arguments.end(),
+                               {"--replicaof", "127.0.0.1", std::to_string(port_)});
+    }
+    ASSIGN_OR_RETURN(servers_.emplace_back(), ServerProcess::Start(command, port));
+    return OkStatus();
+  }
+
   PeerDescription description_;
   int port_ = 0;
-  std::unique_ptr<ServerProcess> server_;
+  std::vector<std::unique_ptr<ServerProcess>> servers_;
 };
 
 }  // namespace
 
 StatusOr<std::unique_ptr<Peer>> StartRedis(const std::string& directory) {
-  return RedisPeer::Start(directory);
+  return RedisPeer::Start(directory, "redis", "redis-server", 0);
+}
+
+StatusOr<std::unique_ptr<Peer>> StartValkeyThree(const std::string& directory) {
+  return RedisPeer::Start(directory, "valkey3", "valkey-server", 2);
 }
 
 }  // namespace carillon

@@ -151,7 +151,8 @@ class LoadRun {
     SecondWriterOptions writer;
     writer.bucket = bucket.name;
     writer.max_chunk_bytes = bucket.properties.max_chunk_bytes;
-    writer.max_in_flight = 1024;  // small chunks fill batches; large ones are limited by bytes
+    // Small chunks fill batches. More save little CPU, and live seconds would queue behind them.
+    writer.max_in_flight = 128;
     writer.dictionaries = options_.dictionaries == "on";
     return writer;
   }
