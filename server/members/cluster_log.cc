@@ -53,6 +53,13 @@ ClusterLog::ClusterLog(const ClusterState& state) : version_(state.version) {
 ClusterLog::Lines ClusterLog::Observe(const ClusterView& view, const ClusterProblems& problems,
                                       Instant now) {
   Lines lines;
+  // The members no longer answer such a node, so it would report them all as dead.
+  const bool was_outside =
+      std::exchange(is_outside_, view.state->FindMember(view.viewer) == nullptr);
+  if (is_outside_) {
+    if (!was_outside) lines.push_back({.text = "this node is no longer a member of the cluster"});
+    return lines;
+  }
   ObserveMembers(view, now, &lines);
   ObserveCommits(view, now, &lines);
   ObserveProblems(problems, now, &lines);

@@ -62,6 +62,7 @@ class ClusterLog {
   void ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines);
 
   std::map<NodeId, KnownMember> members_;
+  bool is_outside_ = false;  // the viewer is no member
   StateVersion version_;
   std::optional<Instant> change_began_;  // nullopt: no change of the ring is under way
   std::map<KindAndNode, OpenProblems> problems_;

@@ -21,6 +21,7 @@ class ClusterLogTest : public testing::Test {
     ClusterView view = ViewOfState(state_);
     view.health.back().health = last_health_;
     view.history = history_;
+    if (has_left_) view.viewer = {};
     std::vector<std::string> texts;
     for (const ClusterLog::Line& line : log_.Observe(view, problems_, now_)) {
       texts.push_back(fmt::format("{} {}", "DIWE"[static_cast<int>(line.level)], line.text));
@@ -41,6 +42,7 @@ class ClusterLogTest : public testing::Test {
 
   ClusterState state_ = SampleState();
   Health last_health_ = Health::kAlive;
+  bool has_left_ = false;
   std::vector<StateRecord> history_;
   ClusterProblems problems_;
   Instant now_;
@@ -130,6 +132,14 @@ TEST_F(ClusterLogTest, LogsAFurtherProblemOfAKindAndAHigherSeverity) {
   EXPECT_THAT(Observe(), ElementsAre("W problem hook on n1: a fails; next: look"));
   problems_.back().severity = Severity::kCritical;
   EXPECT_THAT(Observe(), ElementsAre("E problem hook on n1: b fails; next: look"));
+  EXPECT_THAT(Observe(), IsEmpty());
+}
+
+TEST_F(ClusterLogTest, ANodeThatHasLeftSaysSoOnceAndReportsNothingElse) {
+  has_left_ = true;
+  last_health_ = Health::kDead;
+  problems_ = {Problem("no majority", Severity::kCritical)};
+  EXPECT_THAT(Observe(), ElementsAre("I this node is no longer a member of the cluster"));
   EXPECT_THAT(Observe(), IsEmpty());
 }
 
