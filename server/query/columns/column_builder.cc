@@ -100,9 +100,12 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   const ChunkOwners owners = buckets_->Owners();
   const BucketProperties* const bucket = owners.FindBucket(hour.bucket);
   if (bucket == nullptr) return NotFound("no bucket '{}'", hour.bucket);
-  // Its first chunks would expire while it grows, and each look would rebuild its files.
+  // Files go when their first chunk expires, so each look at such an hour would rebuild them.
   const bool is_brief = bucket->ttl_seconds != 0 && bucket->ttl_seconds < 2 * kHourSeconds;
-  if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
+  const bool is_expiring =
+      bucket->ttl_seconds != 0 &&
+      (hour.hour * kHourSeconds) + bucket->ttl_seconds <= buckets_->NowSeconds();
+  if (is_expiring || (is_brief && goal != ColumnGoal::kClose)) goal = ColumnGoal::kCheck;
   for (const auto name : absl::StrSplit(bucket->pinned_fields, ',', absl::SkipEmpty())) {
     used.push_back({.parts = absl::StrSplit(name, '.')});
   }

@@ -167,8 +167,8 @@ class ColumnsTest(support.NodeTest):
 
     def test_an_admin_pins_a_field_and_switches_columns_off(self):
         self.serve(10)
-        self.assertEqual(self.node.cli("bucket", "set", "events", "--pinned-fields", "a,,b").returncode,
-                         2)
+        refused = self.node.cli("bucket", "set", "events", "--pinned-fields", "a,,b")
+        self.assertEqual(refused.returncode, 2)
         self.assert_done(self.node.cli("bucket", "set", "events", "--pinned-fields", "request.url"))
         urls = [f"{self.random.getrandbits(800):x}" for _ in range(5000)]
         self.load_events({"timestamp": self.first + n % 50, "type": "A", "n": n,
@@ -184,6 +184,19 @@ class ColumnsTest(support.NodeTest):
         self.assertEqual((shown["columns"], shown["pinned_fields"]), (False, "request.url"))
         self.assert_done(self.node.cli("bucket", "set", "events", "--columns", "on"))
         self.await_new_file()
+
+    def test_an_hour_that_has_begun_to_expire_gets_no_file(self):
+        self.serve(10)
+        ttl = int(time.time()) - self.first - 60
+        self.assert_done(self.node.cli("bucket", "set", "events", "--ttl", f"{ttl}s"))
+        self.load(range(HOUR // 2, HOUR))
+        # The newest hours come first, so the file of an older hour shows that the node has looked.
+        self.assert_done(self.node.cli("bucket", "create", "older"))
+        lines = "\n".join(json.dumps({"timestamp": self.first - n, "n": n}) for n in range(1, 2000))
+        self.assert_done(self.node.cli("--bucket", "older", "load", "-", stdin=lines.encode()))
+        older = f"{self.directory}/columns/older-{self.first // HOUR - 1}.columns"
+        self.wait_until(lambda: os.path.exists(older), "the older hour has its file", 120)
+        self.assertIsNone(self.stamp())
 
     def test_lost_and_damaged_files_are_made_again(self):
         self.serve(10)
