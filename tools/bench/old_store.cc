@@ -18,7 +18,8 @@ namespace {
 
 constexpr std::uint64_t kHistorySegmentSeconds = 30;
 constexpr std::uint64_t kNodeStartSeconds = 3;
-constexpr std::uint64_t kCountedPerSecond = 300'000;  // chunks, by a node's first count
+// Chunks of the history that a node counts and builds columns of, before the load begins.
+constexpr std::uint64_t kPreparedPerSecond = 80'000;
 
 // Seconds whose chunks all have one value.
 struct PastSeconds {
@@ -168,7 +169,7 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
 
   const auto to_write = std::chrono::ceil<std::chrono::seconds>(one_segment * segments * 5 / 4);
   const std::uint64_t to_start =
-      kNodeStartSeconds + (options.nodes * options.chunks / kCountedPerSecond);
+      kNodeStartSeconds + (options.nodes * options.chunks / kPreparedPerSecond);
   const std::uint64_t begins = now() + to_write.count() + to_start;
   // The first is due half a period after `begins`.
   old.ttl_seconds = begins - (every / 2) - StoreOptions().expiry_grace_seconds - oldest;

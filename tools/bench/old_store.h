@@ -23,7 +23,8 @@ struct OldStore {
 //   * a history of options.chunks chunks with one event each, in segments of 30 seconds;
 //   * older segments of options.segment_bytes, which are not in the page cache. From `load_begins`
 //     on, one of them is due every options.expire_every_seconds.
-// `load_begins` leaves a few seconds to start the nodes. Threads: one for each directory.
+// `load_begins` leaves the nodes time to start, to count the history, and to build its columns.
+// Threads: one for each directory.
 StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
                                 const std::vector<std::string>& directories);
 
