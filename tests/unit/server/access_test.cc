@@ -122,7 +122,7 @@ bool Expected(const std::string& role, Need need) {
   return allowed.at(need).contains(role);
 }
 
-// The last section of docs/operating/RIGHTS.md: who may do what, as the gate decides it.
+// docs/reference/CALLS.md: who may do what, as the gate decides it.
 std::string RightsPage() {
   UserSection section;
   for (const Role& role : kRoles) {
@@ -143,7 +143,7 @@ std::string RightsPage() {
       "|\n"
       "|---|---|---|---|---|---|---|---|---|\n";
   std::string page =
-      "## Calls\n\n"
+      "# Rights of each call\n\n"
       "These tables show who may make each call in a cluster that has users. A call that names a "
       "bucket\n"
       "acts on the bucket B. \"yes\" means that the call is allowed; an empty cell, that it is "
@@ -158,10 +158,10 @@ std::string RightsPage() {
       "rights on\n"
       "  that bucket once it has read the name.\n"
       "* A call about a view, hook, group, or export also needs a right on the bucket that the\n"
-      "  definition reads. [The catalog](CATALOG.md#rights) lists these rights.\n"
+      "  definition reads. [Rights](../operating/RIGHTS.md#definitions) lists them.\n"
       "* Users may also change their own password and tokens.\n"
       "* Only nodes may make the calls in the last table.\n\n"
-      "A test generates this section: `CARILLON_WRITE_GOLDEN=1 build/release/bin/access_test`.\n\n";
+      "A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/server_test`.\n\n";
   page += "| gRPC " + head;
   for (const MethodDescriptor* method : AllMethods()) {
     page += row(fmt::format("`{}.{}`", method->service()->name(), method->name()), method->name());
@@ -182,13 +182,12 @@ std::string RightsPage() {
 }
 
 TEST(AccessTableTest, IsDocumented) {
-  constexpr char kPage[] = "docs/operating/RIGHTS.md";
+  constexpr char kPage[] = "docs/reference/CALLS.md";
   const auto read = [&] {
     std::ifstream file(kPage);
     return std::string(std::istreambuf_iterator<char>(file), {});
   };
-  const std::string before = read();
-  const std::string page = before.substr(0, before.find("## Calls\n")) + RightsPage();
+  const std::string page = RightsPage();
   if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) std::ofstream(kPage) << page;
   EXPECT_EQ(read(), page) << "CARILLON_WRITE_GOLDEN=1 writes it anew";
 }
