@@ -120,7 +120,8 @@ std::string SourceIn(SqlDialect dialect, const QueryTarget& target, std::uint64_
       return fmt::format("FROM {} WHERE epoch >= {} AND epoch < {} AND dc <> 'none{}'",
                          target.table, first, limit, variation);
     case SqlDialect::kClickHouse:
-      return fmt::format("FROM {} WHERE time >= toDateTime({}) AND time < toDateTime({})",
+      // With bounds of the type DateTime, version 26.7 can miss rows of the last second.
+      return fmt::format("FROM {} WHERE time >= toDateTime64({}, 3) AND time < toDateTime64({}, 3)",
                          target.table, first, limit);
     case SqlDialect::kDuckDb:
       break;
