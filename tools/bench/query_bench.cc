@@ -385,7 +385,9 @@ std::string PartInTable(std::span<const QueryFigure> figures) {
   Table table(columns);
   std::vector<double> log_ratios(width);
   double queries = 0;
+  std::vector<double> stored_mb(width);
   for (; !figures.empty(); figures = figures.subspan(width)) {
+    for (std::size_t i = 0; i < width; ++i) stored_mb[i] += figures[i].stored_mb;
     const QueryFigure& ours = figures.front();
     std::vector<std::string> row = {
         ours.question, fmt::format("{:.3f}", ours.cpu_seconds),
@@ -405,6 +407,12 @@ std::string PartInTable(std::span<const QueryFigure> figures) {
     means.insert(means.end(), {"", fmt::format("{:.2f}", std::exp(log_ratios[i] / queries))});
   }
   if (width > 1 && queries > 0) table.Add(means);
+  std::vector<std::string> sizes = {"stored MB", fmt::format("{:.0f}", stored_mb[0]), "", "", ""};
+  for (std::size_t i = 1; i < width; ++i) {
+    sizes.insert(sizes.end(), {fmt::format("{:.0f}", stored_mb[i]),
+                               fmt::format("{:.2f}", stored_mb[0] / stored_mb[i])});
+  }
+  if (stored_mb[0] > 0) table.Add(sizes);
   return table.Render();
 }
 

@@ -173,8 +173,8 @@ void ShopEvents::AppendPayload(std::uint64_t type, const Visit& visit, std::stri
                  R"("url":"https://code.example/users/{1}"}},"project":{{"name":"{2}",)"
                  R"("n_stars":{3},"url":"https://code.example/projects/{2}"}},"part_{4}":{{)",
                  AnyOf(kActions, &random_), visit.user, name, 100'000 / (project + 1), type);
-  for (std::uint64_t object = 0; object < 5; ++object) {
-    const std::string& key = words_[type * 5 + object];
+  for (std::uint64_t object = 0; object < 3; ++object) {
+    const std::string& key = words_[type * 3 + object];
     fmt::format_to(out,
                    R"({0}"o{1}":{{"n_id":{2},"state":"{3}","links":{{"self":"{4}/{5}/{2}",)"
                    R"("events":"{4}/{5}/{2}/events","comments":"{4}/{5}/{2}/comments"}},)"

@@ -55,7 +55,7 @@ struct BenchReportOptions {
 // week:     seven days with 15 % of `events`
 // writes:   loads into Carillon, alone and beside queries of the closed hours
 // wide:     as closed, with a quarter as many events that have 80 fields and a long URL
-// deep:     as closed, with an eighth as many events of 24 types and 1,000 nested fields in all
+// deep:     as closed, with an eighth as many events of 24 types and 500 nested fields in all
 inline constexpr char kQueryBenchParts[] = "closed,arriving,week,writes,wide,deep";
 
 struct QueryBenchOptions {
