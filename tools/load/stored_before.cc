@@ -71,11 +71,19 @@ Status StoredBefore::Look(Epoch epoch) {
 
 void StoredBefore::Learn(const SecondsPage& page) {
   for (const Second& second : page.seconds) {
+    const auto removed =
+        std::equal_range(page.removed.begin(), page.removed.end(), ChunkKey{.epoch = second.epoch},
+                         [](const ChunkKey& a, const ChunkKey& b) { return a.epoch < b.epoch; });
     for (const ChunkInfo& info : second.chunks) {
       const Stream stream{second.epoch, HashOfName(info.key.type, info.key.subtype)};
-      known_.emplace(
-          std::pair(stream, PlaceOfNumber(info.key.number)),
-          Known{.number = info.key.number, .raw_bytes = info.raw_bytes, .events = info.events});
+      const auto precedes = [&](const ChunkKey& key) { return IsRemainderOf(info.key, key); };
+      known_.emplace(std::pair(stream, PlaceOfNumber(info.key.number)),
+                     Known{.number = info.key.number,
+                           .raw_bytes = info.raw_bytes,
+                           .events = info.events,
+                           .value_bytes = info.value_bytes,
+                           .value_crc = info.value_crc,
+                           .is_successor = std::any_of(removed.first, removed.second, precedes)});
     }
   }
 }
@@ -115,6 +123,8 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, cons
           restore_({held->first.first, stream.type, stream.subtype}, chunk.number, stream.lines);
       if (SaysRemoved(restored)) return Release(held);
       RETURN_IF_ERROR(restored);
+    } else {
+      RETURN_IF_ERROR(Keep({held->first.first, stream.type, stream.subtype}, chunk));
     }
     events_ += chunk.events;
     vain_reads_ = 0;
@@ -124,6 +134,16 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, cons
   std::erase_if(stream.chunks, [&](const Known& chunk) { return chunk.raw_bytes <= size; });
   if (stream.chunks.empty()) return Release(held);
   return held_bytes_ > kMaxHeldBytes ? Release(held_.begin()) : OkStatus();
+}
+
+// A successor must not be committed without the removal of its predecessor.
+Status StoredBefore::Keep(const EventPlace& place, const Known& chunk) {
+  if (chunk.is_successor) return OkStatus();
+  return confirm_(place, {.key = {.number = chunk.number},
+                          .events = chunk.events,
+                          .raw_bytes = chunk.raw_bytes,
+                          .value_bytes = chunk.value_bytes,
+                          .value_crc = chunk.value_crc});
 }
 
 StoredBefore::Held StoredBefore::Take(HeldStreams::iterator held) {
@@ -167,8 +187,9 @@ StatusOr<bool> StoredBefore::FindOtherForm(const Stream& stream, const Held& hel
     if (IsChunkNumberOf(chunk.number, {source_, record}, lines)) {
       other_forms_[stream] = std::move(events);
       ASSIGN_OR_RETURN(const bool is_stored, SkipOtherForm(stream, record, place, held.TextAt(0)));
-      if (is_stored) return true;
-      continue;
+      if (!is_stored) continue;
+      RETURN_IF_ERROR(Keep(place, chunk));
+      return true;
     }
     // The number of a deletion's remainder does not show its input. Only its events do.
     for (std::size_t i = 0; lines.size() < chunk.raw_bytes && i < held.records.size(); ++i) {
@@ -201,7 +222,9 @@ StatusOr<bool> StoredBefore::SkipOtherForm(const Stream& stream, std::uint64_t r
     for (auto known = begin; known != end && events.size() == had; ++known) {
       const std::uint64_t number = known->second.number;
       ASSIGN_OR_RETURN(const Bytes lines, read_(place, number));
-      if (IsChunkNumberOf(number, {source_, record + had}, lines)) AppendEventsOf(lines, &events);
+      if (!IsChunkNumberOf(number, {source_, record + had}, lines)) continue;
+      RETURN_IF_ERROR(Keep(place, known->second));
+      AppendEventsOf(lines, &events);
     }
     count = CountStoredForms(text.source, text.json, events);
   }

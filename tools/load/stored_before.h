@@ -35,6 +35,8 @@ class StoredBefore {
   using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
   // Stores the lines of a chunk that has only some of them now. IsRemoved: the chunk is gone.
   using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
+  // Commits again a listed chunk whose events are skipped. The key of `chunk` has only its number.
+  using Confirm = std::function<Status(const EventPlace&, ChunkInfo chunk)>;
   // The lines of a chunk. Null: the input has only one form, and no chunk is read.
   using Read = std::function<StatusOr<Bytes>(const EventPlace&, std::uint64_t number)>;
   // An event as JSON, and as the input has it.
@@ -44,11 +46,13 @@ class StoredBefore {
   };
   using Sink = std::function<Status(const EventOrigin&, const EventPlace&, const Text&)>;
 
-  StoredBefore(std::uint64_t source, List list, Read read, Restore restore, Sink sink)
+  StoredBefore(std::uint64_t source, List list, Read read, Restore restore, Confirm confirm,
+               Sink sink)
       : source_(source),
         list_(std::move(list)),
         read_(std::move(read)),
         restore_(std::move(restore)),
+        confirm_(std::move(confirm)),
         sink_(std::move(sink)) {}
 
   // Errors are those of the functions above. FAILED_PRECONDITION: events were deleted from a chunk
@@ -71,6 +75,9 @@ class StoredBefore {
     std::uint64_t number = 0;
     std::uint64_t raw_bytes = 0;
     std::uint64_t events = 0;
+    std::uint32_t value_bytes = 0;
+    std::uint32_t value_crc = 0;
+    bool is_successor = false;  // its commit has removed another chunk
   };
   struct Line {
     std::uint64_t record = 0;
@@ -95,6 +102,7 @@ class StoredBefore {
   StatusOr<bool> FindOtherForm(const Stream& stream, const Held& held);
   StatusOr<bool> SkipOtherForm(const Stream& stream, std::uint64_t record, const EventPlace& place,
                                const Text& text);
+  Status Keep(const EventPlace& place, const Known& chunk);
   Status Release(HeldStreams::iterator held);
   Held Take(HeldStreams::iterator held);
 
@@ -102,6 +110,7 @@ class StoredBefore {
   const List list_;
   const Read read_;
   const Restore restore_;
+  const Confirm confirm_;
   const Sink sink_;
   std::map<Epoch, Epoch> looked_;  // ranges that were asked for: beginnings, ends
   std::uint64_t look_back_ = 0;    // seconds, for an input that goes back in time

@@ -117,6 +117,7 @@ class BucketRestore {
   Status RunStep(const Step& step, CopySide* target, RewriteStore* store);
   StatusOr<bool> HasDictionary(const Catalog& catalog, const Line& line, CopySide* target);
   Status OfferChunks(const Catalog& catalog, CopySide* target, Compared* compared);
+  Status RepeatCommits(const Compared& compared, CopySide* target) const;
   Status CopyChunks(const Compared& compared, CopySide* target);
   Status RewriteChunks(const std::vector<Rewrite>& rewrites, RewriteStore* store);
   void LeaveOut(const ChunkKey& chunk, const Status& why);

@@ -104,8 +104,10 @@ StatusOr<BucketRestore::Compared> BucketRestore::Compare(const Catalog& catalog,
 bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
                           RestorePreview* preview, std::vector<const Line*>* needed) const {
   const std::set<ChunkKey> removed(second.target.removed.begin(), second.target.removed.end());
-  bool needs_work = std::ranges::any_of(
-      second.saved.removed, [&](const ChunkKey& key) { return !removed.contains(key); });
+  bool needs_work = !second.target.chunks.empty() ||  // RepeatCommits
+                    std::ranges::any_of(second.saved.removed, [&](const ChunkKey& key) {
+                      return !removed.contains(key);
+                    });
   for (const ChunkInfo& chunk : ListedAndRemoved(second.saved, second.target)) {
     preview->events_removed += chunk.events;
   }

@@ -2,6 +2,7 @@
 with one node of three gone everything goes on.
 """
 
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -48,7 +49,8 @@ class KillTest(cluster.ClusterTest):
     def backfill_through_kill(self, victims, first, seconds=20_000):
         path = f"{self.root}/{first}.ndjson"
         with open(path, "w", encoding="utf-8") as file:
-            file.writelines(f'{{"timestamp":{first + n},"n":{n}}}\n' for n in range(seconds))
+            file.writelines(f'{{"timestamp":{first + n},"type":"A","n":{n}}}\n'
+                            for n in range(seconds))
 
         def appended():
             return victims[0].metric("carillon_log_appended_bytes_total")
@@ -73,6 +75,38 @@ class KillTest(cluster.ClusterTest):
         self.make_cluster(3)
         self.backfill_through_kill(self.members[1:2], int(time.time()) - 80_000)
         self.backfill_through_kill(self.members, int(time.time()) - 40_000)
+
+    def test_a_repeated_load_or_restore_makes_the_commits_of_a_failed_one_durable(self):
+        self.make_cluster(3)
+        first, seconds, survivor = int(time.time()) - 40_000, 10_000, self.members[2]
+        path, backup = f"{self.root}/quiet.ndjson", f"{self.root}/backup"
+        with open(path, "w", encoding="utf-8") as file:
+            file.writelines(f'{{"timestamp":{first + n},"type":"A","n":{n}}}\n'
+                            for n in range(seconds))
+
+        def count(member, bucket, *limit):
+            read = member.cli("--bucket", bucket, "read", "--from", "-1d", *limit)
+            return read.stdout.count(b"\n")
+
+        def fail_and_repeat(bucket, *command):
+            with ThreadPoolExecutor() as pool:
+                failing = pool.submit(survivor.cli, "--timeout", "3", *command)
+                self.wait_until(lambda: failing.done() or count(survivor, bucket, "-n", "1"),
+                                "it has begun")
+                for member in self.members[:2]:
+                    member.signal(signal.SIGSTOP)
+            for member in self.members[:2]:
+                member.kill()
+                member.start()
+            self.assert_done(survivor.cli(*command))
+            survivor.kill()
+            self.assertEqual(count(self.members[0], bucket), seconds)
+            survivor.start()
+            self.await_well()
+
+        fail_and_repeat("events", "load", path)
+        self.assert_done(survivor.cli("backup", backup, "--once"))
+        fail_and_repeat("again", "restore", backup, "--bucket", "events", "--into", "again")
 
     def test_one_of_three_dies_and_everything_goes_on(self):
         self.make_cluster(3)

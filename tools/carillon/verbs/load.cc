@@ -18,6 +18,7 @@
 #include "tools/carillon/verbs/load_input.h"
 #include "tools/carillon/verbs/load_options.h"
 #include "tools/carillon/verbs/load_preview.h"
+#include "tools/carillon/verbs/repeated_commits.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/loader.h"
 #include "tools/load/reject_file.h"
@@ -94,6 +95,7 @@ class LoadRun {
     ASSIGN_OR_RETURN(client_, session_->client());
     bucket_ = bucket.name;
     chunks_.emplace(client_, bucket_);
+    repeated_.emplace(client_, bucket_);
     SetRules(bucket.properties);
     ASSIGN_OR_RETURN(const LoadFiles files, ListLoadFiles(options_.files));
     for (const std::string& file : files.paths) {
@@ -105,7 +107,8 @@ class LoadRun {
     if (options_.shifts()) RETURN_IF_ERROR(FindShift());
     writer_ = std::make_unique<CellWriters>(client_, WriterOptions(bucket));
     const Status loaded = LoadAll();
-    const Status finished = writer_->Finish();  // also after an error: what was taken is kept
+    Status finished = writer_->Finish();  // also after an error: what was taken is kept
+    if (finished.ok()) finished = repeated_->Flush();
     EraseProgress();
     PrintSummary(loaded.ok() ? finished : loaded, /*stopped=*/MustEnd() || !finished.ok());
     RETURN_IF_ERROR(finished);
@@ -330,7 +333,11 @@ class LoadRun {
                                         ByteSpan lines) {
       return RestoreChunk(&*chunks_, key_of(place, number), lines, rules_.max_chunk_bytes).status();
     };
-    return {source, list, reads ? read : nullptr, restore, std::move(sink)};
+    const auto confirm = [this, key_of](const EventPlace& place, ChunkInfo chunk) {
+      chunk.key = key_of(place, chunk.key.number);
+      return repeated_->Add(std::move(chunk));
+    };
+    return {source, list, reads ? read : nullptr, restore, confirm, std::move(sink)};
   }
 
   // Two loads of one file at once would both store what neither finds in the lists. An input stays
@@ -457,6 +464,7 @@ class LoadRun {
   Client* client_ = nullptr;
   std::string bucket_;
   std::optional<ClientRewriteStore> chunks_;
+  std::optional<RepeatedCommits> repeated_;
   std::unique_ptr<CellWriters> writer_;
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input

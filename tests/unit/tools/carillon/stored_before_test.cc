@@ -30,12 +30,17 @@ class StoredBeforeTest : public ::testing::Test {
   std::vector<std::string> Load(const std::vector<Event>& events, std::size_t cut = 2) {
     std::vector<std::string> passed;
     std::size_t restored = 0;
+    std::size_t confirmed = 0;
     std::map<std::pair<std::uint64_t, std::string>, std::vector<std::pair<EventOrigin, Bytes>>>
         open;
     StoredBefore before(
         kSource, [this](EpochRange range) { return List(range); }, /*read=*/nullptr,
         [&](const EventPlace& /*place*/, std::uint64_t number, ByteSpan lines) {
           restored += Restore(number, lines);
+          return OkStatus();
+        },
+        [&](const EventPlace& /*place*/, const ChunkInfo& chunk) {
+          confirmed += chunk.events;
           return OkStatus();
         },
         [&](const EventOrigin& origin, const EventPlace& place, const StoredBefore::Text& event) {
@@ -52,6 +57,9 @@ class StoredBeforeTest : public ::testing::Test {
     }
     EXPECT_TRUE(before.Flush().ok());
     EXPECT_EQ(before.events() + restored + passed.size(), events.size());
+    if (restored == 0) {
+      EXPECT_EQ(confirmed, before.events());
+    }
     for (const auto& [place, lines] : open) Store(place.first, place.second, lines, cut);
     return passed;
   }
