@@ -188,6 +188,8 @@ ClusterProblems ProblemsOfViewer(const ClusterView& view) {
 ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& reported) {
   const ClusterState& state = *view.state;
   ClusterProblems problems = ProblemsOfViewer(view);
+  // The members do not answer a node that has left, so it cannot tell how they are.
+  if (!view.refusal.empty() && state.FindMember(view.viewer) == nullptr) return problems;
   const auto add = [&](std::optional<ClusterProblem> problem) {
     if (problem && !Contains(problems, *problem)) problems.push_back(*std::move(problem));
   };

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ring/report/cluster_problems.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {
@@ -141,6 +142,14 @@ TEST_F(ClusterLogTest, ANodeThatHasLeftSaysSoOnceAndReportsNothingElse) {
   problems_ = {Problem("no majority", Severity::kCritical)};
   EXPECT_THAT(Observe(), ElementsAre("I this node is no longer a member of the cluster"));
   EXPECT_THAT(Observe(), IsEmpty());
+}
+
+TEST(NodeThatHasLeftTest, ReportsOnlyItsOwnProblem) {
+  ClusterView view = ViewOfState(SampleState());
+  view.viewer = {};
+  view.refusal = "it has left";
+  for (MemberHealth& member : view.health) member.health = Health::kDead;
+  EXPECT_THAT(ProblemsOf(view, {}), ElementsAre(testing::Field(&ClusterProblem::kind, "refused")));
 }
 
 TEST_F(ClusterLogTest, DoesNotRepeatHealthAsAProblem) {
