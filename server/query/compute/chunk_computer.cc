@@ -148,8 +148,6 @@ class ChunkComputer::Job {
     if (kept == nullptr) return false;
     counts->kept += kept->counts.events + kept->counts.kept;
     counts->unreadable += kept->counts.unreadable;
-    counts->without_column.insert(kept->counts.without_column.begin(),
-                                  kept->counts.without_column.end());
     RETURN_IF_ERROR(partial->Merge(kept->partial));
     return true;
   }
