@@ -45,11 +45,15 @@ Status Validate(const BucketProperties& properties) {
   if (pinned.size() > kMaxPinnedFieldsBytes) {
     return InvalidArgument("pinned_fields has more than {} bytes", kMaxPinnedFieldsBytes);
   }
-  const bool has_empty_name = ("," + pinned + ",").find(",,") != std::string::npos;
-  const auto is_space = [](unsigned char c) { return c <= ' '; };
-  if (!pinned.empty() && (has_empty_name || std::ranges::any_of(pinned, is_space))) {
+  std::string parts = "." + pinned + ".";
+  std::ranges::replace(parts, ',', '.');
+  const auto is_no_letter = [](unsigned char c) {
+    return c <= ' ' || std::string_view("\"'[]*>").find(static_cast<char>(c)) != std::string::npos;
+  };
+  const bool has_empty_name = parts.find("..") != std::string::npos;
+  if (!pinned.empty() && (has_empty_name || std::ranges::any_of(pinned, is_no_letter))) {
     return InvalidArgument(
-        "pinned_fields: want names with commas and no spaces, as in url,user.id");
+        "pinned_fields: want plain names with dots and commas, as in url,user.id");
   }
   return OkStatus();
 }

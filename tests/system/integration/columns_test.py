@@ -167,8 +167,10 @@ class ColumnsTest(support.NodeTest):
 
     def test_an_admin_pins_a_field_and_switches_columns_off(self):
         self.serve(10)
-        refused = self.node.cli("bucket", "set", "events", "--pinned-fields", "a,,b")
-        self.assertEqual(refused.returncode, 2)
+        for names in ("a,,b", "a.", "a.*", '"a"', "a[0]"):
+            refused = self.node.cli("bucket", "set", "events", "--pinned-fields", names)
+            self.assertEqual(refused.returncode, 1, names)
+            self.assertIn(b"pinned_fields: want plain names", refused.stderr)
         self.assert_done(self.node.cli("bucket", "set", "events", "--pinned-fields", "request.url"))
         urls = [f"{self.random.getrandbits(800):x}" for _ in range(5000)]
         self.load_events({"timestamp": self.first + n % 50, "type": "A", "n": n,
@@ -182,6 +184,8 @@ class ColumnsTest(support.NodeTest):
         self.serve(10)
         shown = json.loads(self.node.output("bucket", "show", "events", "--format", "json"))
         self.assertEqual((shown["columns"], shown["pinned_fields"]), (False, "request.url"))
+        self.assertIn(b"columns: off\npinned fields: request.url\n",
+                      self.node.output("bucket", "show", "events"))
         self.assert_done(self.node.cli("bucket", "set", "events", "--columns", "on"))
         self.await_new_file()
 
@@ -192,7 +196,8 @@ class ColumnsTest(support.NodeTest):
         self.load(range(HOUR // 2, HOUR))
         # The newest hours come first, so the file of an older hour shows that the node has looked.
         self.assert_done(self.node.cli("bucket", "create", "older"))
-        lines = "\n".join(json.dumps({"timestamp": self.first - n, "n": n}) for n in range(1, 2000))
+        lines = "\n".join(json.dumps({"timestamp": self.first - n, "type": "A"})
+                          for n in range(1, 2000))
         self.assert_done(self.node.cli("--bucket", "older", "load", "-", stdin=lines.encode()))
         older = f"{self.directory}/columns/older-{self.first // HOUR - 1}.columns"
         self.wait_until(lambda: os.path.exists(older), "the older hour has its file", 120)

@@ -130,7 +130,13 @@ Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets,
 }
 
 Outcome PrintOne(Session* session, const NamedBucket& bucket) {
-  if (!session->json()) return PrintTable(session, {bucket});
+  if (!session->json()) {
+    RETURN_IF_ERROR(PrintTable(session, {bucket}));
+    const BucketProperties& of = bucket.properties;
+    std::string more = of.columns ? "" : "columns: off\n";
+    if (!of.pinned_fields.empty()) more += fmt::format("pinned fields: {}\n", of.pinned_fields);
+    return session->out().Write(more);
+  }
   JsonWriter json;
   WriteJson(bucket, &json);
   return session->out().Write(json.Take() + "\n");
@@ -278,7 +284,7 @@ void AddProperties(Command* verb, BucketOptions* options) {
               "on or off: a commit needs w racks, and reads survive a lost rack");
   verb->Value("--columns", &options->columns, "on or off: build column files for faster queries");
   verb->Value("--pinned-fields", &options->pinned_fields,
-              "fields that always get columns: url,user.name; '': none");
+              "fields that new column files always have: url,user.name; '': none");
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 
