@@ -7,12 +7,11 @@ import argparse
 import math
 
 # These costs come from docs/MEASUREMENTS.md. Change them here when they change there.
-# "A full store": the cores of all nodes at this write rate, with TLS, expiry, and six readers,
-# and without column files.
-STEADY_CORES = 1.10
-STEADY_WRITE_GB_PER_SECOND = 0.025
-# "Beside ClickHouse and DuckDB": three nodes load 1.1 GB of JSON and build its columns.
-COLUMN_CPU_SECONDS_PER_JSON_GB = 36.8 / 1.1
+# "A full store": the cores of all nodes at this write rate, with TLS, expiry, and six readers.
+STEADY_CORES = 1.32
+STEADY_WRITE_GB_PER_SECOND = 0.016
+# "A busy hour in 1 GiB": the columns of five fields, beside the one that the run above uses.
+COLUMN_CPU_SECONDS_PER_JSON_GB = 3.4
 
 # Columns take at most this share of one copy of the chunks, without the fields in use.
 COLUMN_SHARE = 0.45
