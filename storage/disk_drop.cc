@@ -89,15 +89,17 @@ Status Disk::DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
                    .value_crc = Crc32c(value),
                    .ring_position = drop.first};
   LogStream* stream = StreamOf(ttl_class);
-  if (const Status status = stream->Append(std::span(&record, 1), NowSeconds()).status();
-      !status.ok()) {
-    if (status.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace();
-    return status;
-  }
-  const auto position = stream->position();
-  if (const Status status = stream->Sync(); !status.ok()) {
-    HandleSyncFailure(status, position ? position->segment : SegmentId(0));
-    return status;
+  // Append syncs too, when it ends a segment or begins one.
+  Status written = stream->Append(std::span(&record, 1), NowSeconds()).status();
+  if (written.ok()) written = stream->Sync();
+  if (!written.ok()) {
+    const auto position = stream->position();
+    if (stream->sync_failed()) {
+      HandleSyncFailure(written, position ? position->segment : SegmentId(0));
+    } else if (written.code() == StatusCode::kResourceExhausted) {
+      space_.HandleNoSpace();
+    }
+    return written;
   }
   auto removed = RemoveDropped(index_.get(), drop, partition_bits_, ttl_class, segments_);
   IndexUpdate update(index_.get());
