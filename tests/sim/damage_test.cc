@@ -26,8 +26,10 @@ struct Subject {
   explicit Subject(bool keep_index) : machine(kSeed) {
     Random random(kSeed);
     EXPECT_TRUE(machine.Open().ok());
-    RunWorkload({.steps = 24, .drops = false, .weak_sync = false, .restarts = false},
-                /*faults=*/false, &random, &machine, &model, &violations);
+    // Without its index and a replacing record, a store has only the intact bytes from before.
+    RunWorkload(
+        {.steps = 24, .drops = false, .weak_sync = false, .restarts = false, .replaces = false},
+        /*faults=*/false, &random, &machine, &model, &violations);
     EXPECT_TRUE(machine.store->Close().ok());
     machine.store.reset();
     if (!keep_index) machine.indexes.Lose("/srv/data/index");

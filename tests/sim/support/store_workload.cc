@@ -151,7 +151,7 @@ class Workload {
     const StoreModel::ChunkId* id = PickOwed();
     if (id == nullptr) return;
     std::vector<WriteRequest> requests(1);
-    if (random_->OneIn(2)) return Replace(*id);
+    if (random_->OneIn(2) && options_.replaces) return Replace(*id);
     requests[0].chunk = WriteOf(*id, model_->chunks().at(*id).value + "x");
     const Status status = machine_->store->Write(0, requests).front().status;
     if (status.ok() || (!faults_ && status.code() != StatusCode::kAlreadyExists)) {

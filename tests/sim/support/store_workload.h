@@ -37,6 +37,7 @@ struct WorkloadOptions {
   bool drops = true;      // of partitions
   bool weak_sync = true;  // some writes with sync = os or interval
   bool restarts = true;   // clean ones
+  bool replaces = true;   // of the bytes of a chunk
   bool splits = false;    // of all partitions, once or twice
   // Short-lived chunks and commits, which the model does not know, are written and removed between
   // the other steps. Call FinishExpiry before the model checks the store.
