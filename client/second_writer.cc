@@ -150,7 +150,10 @@ ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions optio
       ledger_({.bucket = options_.bucket, .dc = options_.dc, .cell = options_.cell},
               options_.writer),
       seals_(client, options_.bucket, options_.dc, options_.writer) {
-  if (options_.dictionaries) dictionaries_.emplace(DictionariesIn(client));
+  if (options_.dictionaries) {
+    dictionaries_.emplace(DictionariesIn(client),
+                          DictionaryMakerOptions{.waits = options_.wait_for_dictionaries});
+  }
   const std::size_t cores = std::max(1u, std::thread::hardware_concurrency());
   for (std::size_t i = 0; i < std::min(cores, kMaxCompressors); ++i) {
     compressors_.emplace_back([this] { CompressUntilStopped(); });

@@ -21,7 +21,12 @@ Status DictionaryMaker::failure() const {
 std::shared_ptr<const Dictionary> DictionaryMaker::Choose(const ChunkKey& key, ByteSpan lines) {
   if (lines.empty() || lines.size() > kMaxRawBytesWithDictionary) return nullptr;
   const Instant now = options_.clock->Now();
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
+  attempt_ended_.wait(lock, [&] {
+    if (!options_.waits || !failure_.ok()) return true;
+    const auto found = places_.find(key);
+    return found == places_.end() || !found->second.busy || found->second.adopted;
+  });
   Places::value_type* const one = FindPlace(key, now);
   if (one == nullptr) return nullptr;
   Place& place = one->second;
@@ -120,6 +125,7 @@ void DictionaryMaker::Loop() {
         if (is_final) Finish(one);
         if (!is_final || WantsMaking(one->second)) Enqueue(one);
       }
+      attempt_ended_.notify_all();
       if (!is_final && !thread_.Pause(options_.pause)) return;
     }
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -38,6 +39,9 @@ struct DictionaryMakerOptions {
   std::size_t max_held = 64;
   // After the store has failed, it is left alone for so long.
   Duration pause = std::chrono::seconds(30);
+  // Choose waits while a place's first dictionary is looked for or trained, unless the store has
+  // ever failed. For a writer that could otherwise finish before its dictionary does.
+  bool waits = false;
 };
 
 // The dictionaries of one writer: looks at the lines of its small chunks, finds a dictionary that
@@ -58,9 +62,9 @@ struct DictionaryMakerOptions {
 // A place of which nothing was heard for kIdle makes way for another when there are max_held;
 // until then nothing is made of later ones.
 //
-// The store and the training have one thread, which begins with the first of them: Choose never
-// waits for it. Threads: any, at once. Memory: max_held times about 330 KB at most, and 300 bytes
-// for each of kMaxPlaces.
+// The store and the training have one thread, which begins with the first of them: by default,
+// Choose never waits for it. Threads: any, at once. Memory: max_held times about 330 KB at most,
+// and 300 bytes for each of kMaxPlaces.
 class DictionaryMaker {
  public:
   static constexpr std::size_t kLookBytes = 8 * 1024;
@@ -124,6 +128,7 @@ class DictionaryMaker {
   mutable std::mutex mutex_;               // guards what follows
   Places places_;                          // one that is busy is not removed
   std::vector<Places::value_type*> held_;  // those with a trainer, a dictionary, or busy
+  std::condition_variable attempt_ended_;
   Instant forgot_at_{};
   Status failure_;
   bool is_started_ = false;

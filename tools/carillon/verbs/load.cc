@@ -157,6 +157,7 @@ class LoadRun {
     // Small chunks fill batches. More save little CPU, and live seconds would queue behind them.
     writer.max_in_flight = 128;
     writer.dictionaries = options_.dictionaries == "on";
+    writer.wait_for_dictionaries = true;
     return writer;
   }
 

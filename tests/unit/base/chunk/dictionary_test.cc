@@ -250,6 +250,26 @@ TEST(DictionaryMakerTest, OffersNoneThatCouldNotBeStored) {
   EXPECT_EQ(maker.adopted(), 0u);
 }
 
+TEST(DictionaryMakerTest, OneThatWaitsOffersTheDictionaryForTheChunkAfterItsSamples) {
+  DictionaryMaker maker({.store = [](const ChunkKey&, const Bytes&) { return OkStatus(); }},
+                        {.waits = true});
+  Random random(9);
+  for (DictionaryTrainer same; !same.IsReady();) {
+    const std::string chunk = Chunk(&random, 2);
+    same.Add(chunk);
+    EXPECT_EQ(maker.Choose(kPlace, chunk), nullptr);
+  }
+  EXPECT_NE(maker.Choose(kPlace, Chunk(&random, 2)), nullptr);
+}
+
+TEST(DictionaryMakerTest, OneThatWaitsDoesNotWaitOutThePauseAfterAFailure) {
+  DictionaryMaker maker(
+      {.store = [](const ChunkKey&, const Bytes&) { return Unavailable("away"); }},
+      {.pause = std::chrono::hours(24), .waits = true});
+  EXPECT_EQ(ChooseUntilMade(&maker, 5000), nullptr);
+  EXPECT_EQ(maker.failures(), 1u);
+}
+
 ChunkKey PlaceOf(int number) {
   ChunkKey place = kPlace;
   place.subtype = fmt::format("b{}", number);
