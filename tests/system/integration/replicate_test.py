@@ -128,6 +128,8 @@ class ReplicateTest(replication.ReplicationTest):
         old = ("--from", 0, "--to", int(time.time()) - 2 * 86400, "--yes")
         for condition in ("id = 1", "id = 99", relative):
             self.ams.output("delete", "--where", condition, *old)
+        deleted_at = int(time.time())
+        self.wait_until(lambda: int(time.time()) > deleted_at, service.log)  # now() is in seconds
         self.ams.output("bucket", "set", "events", "--ttl", "1d")
         self.once(self.ams, self.lhr, code=3)
 
