@@ -146,9 +146,9 @@ void ClusterLog::ObserveProblems(const ClusterProblems& problems, Instant now, L
   std::erase_if(problems_, [&](const auto& entry) {
     const auto& [key, open] = entry;
     if (now - open.last_seen < kProblemEndsAfter) return false;
-    lines->push_back(
-        {.text = fmt::format("problem {} has ended, after {}", ProblemName(key.first, key.second),
-                             ElapsedText(open.last_seen - open.began))});
+    std::string text = fmt::format("problem {} has ended", ProblemName(key.first, key.second));
+    if (open.last_seen > open.began) text += ", after " + ElapsedText(open.last_seen - open.began);
+    lines->push_back({.text = std::move(text)});
     return true;
   });
 }

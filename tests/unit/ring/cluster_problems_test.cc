@@ -268,6 +268,14 @@ TEST(ClusterProblemsTest, ShowsOnceWhatSeveralMembersReport) {
   EXPECT_THAT(situation.Summary(), ElementsAre("warning clock of n10", "warning copy_behind"));
 }
 
+TEST(ClusterProblemsTest, ANodeThatHasLeftReportsOnlyItsOwnProblem) {
+  Situation cluster(3);
+  cluster.view.viewer = {};
+  cluster.view.refusal = "it has left";
+  for (std::size_t member = 0; member < 3; ++member) cluster.Kill(member);
+  EXPECT_THAT(cluster.Problems(), ElementsAre(testing::Field(&ClusterProblem::kind, "refused")));
+}
+
 TEST(ClusterProblemsTest, PrintsOneLineForEachProblem) {
   ClusterProblem problem{.kind = "a", .buckets = {"b"}, .text = "it said\n\033[2J", .next = "help"};
   EXPECT_EQ(ProblemLines({problem}), "warning: it said  [2J (bucket b); next: help\n");

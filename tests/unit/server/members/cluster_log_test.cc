@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/report/cluster_problems.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {
@@ -144,12 +143,12 @@ TEST_F(ClusterLogTest, ANodeThatHasLeftSaysSoOnceAndReportsNothingElse) {
   EXPECT_THAT(Observe(), IsEmpty());
 }
 
-TEST(NodeThatHasLeftTest, ReportsOnlyItsOwnProblem) {
-  ClusterView view = ViewOfState(SampleState());
-  view.viewer = {};
-  view.refusal = "it has left";
-  for (MemberHealth& member : view.health) member.health = Health::kDead;
-  EXPECT_THAT(ProblemsOf(view, {}), ElementsAre(testing::Field(&ClusterProblem::kind, "refused")));
+TEST_F(ClusterLogTest, GivesNoDurationForAProblemThatItSawOnce) {
+  problems_ = {{.kind = "hook", .node = "n1", .text = "it fails", .next = "look"}};
+  Observe();
+  problems_.clear();
+  EXPECT_THAT(Observe(ClusterLog::kProblemEndsAfter),
+              ElementsAre("I problem hook on n1 has ended"));
 }
 
 TEST_F(ClusterLogTest, DoesNotRepeatHealthAsAProblem) {
