@@ -81,14 +81,19 @@ void ColumnKeeper::ReadHours() {
   knows_hours_ = true;
 }
 
-StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
-  ColumnUpkeep::Hours hours;
+// Leaves out the hours that are too small for a file, because each look at an hour asks all nodes.
+StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() {
   // A new view matters only once this node stores a part of it.
   const bool is_idle = looked_at_ - written_at_ > kExpiryEvery;
   ASSIGN_OR_RETURN(const sql::Views views,
                    ReadViews(parts_.views, is_idle ? std::chrono::hours(1) : kExpiryEvery));
   ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
   const SharedState state = parts_.node->state();
+  struct Stored {
+    Digest state;
+    std::vector<PartitionId> partitions;
+  };
+  std::map<HourName, Stored> all;
   for (const PartitionId partition : partitions) {
     ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
     for (const HourDigest& one : digests) {
@@ -96,10 +101,48 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() const {
       const BucketProperties* const bucket = state->FindBucket(one.bucket);
       const bool is_off = bucket != nullptr && !bucket->columns;
       if (IsClaimSlot(one.hour) || !has_events || is_off) continue;
-      hours[{.bucket = one.bucket, .hour = one.hour}].Add(one.digest);
+      Stored& stored = all[{.bucket = one.bucket, .hour = one.hour}];
+      stored.state.Add(one.digest);
+      stored.partitions.push_back(partition);
     }
   }
+  const auto files = files_->List();
+  ColumnUpkeep::Hours hours;
+  ColumnUpkeep::Hours small;
+  for (const auto& [hour, stored] : all) {
+    const auto before = small_hours_.find(hour);
+    bool is_small = before != small_hours_.end() && before->second == stored.state;
+    if (!is_small && !upkeep_.Knows(hour) && !files.contains(hour)) {
+      ASSIGN_OR_RETURN(is_small, IsTooSmall(hour, stored.partitions));
+    }
+    (is_small ? small : hours).emplace(hour, stored.state);
+  }
+  small_hours_ = std::move(small);
   return hours;
+}
+
+StatusOr<bool> ColumnKeeper::IsTooSmall(const HourName& hour,
+                                        const std::vector<PartitionId>& partitions) const {
+  constexpr std::size_t kPageEntries = 64;
+  std::uint64_t bytes = 0;
+  for (const PartitionId partition : partitions) {
+    if (tasks_.stopping()) return Cancelled("the node is shutting down");
+    Bytes after;
+    do {
+      ASSIGN_OR_RETURN(EntryPage page,
+                       store_->ListEntries(partition, hour.bucket, hour.hour, after, kPageEntries));
+      after = std::move(page.next);
+      for (const SyncEntry& entry : page.entries) {
+        if (entry.kind == SyncEntry::Kind::kChunk) {
+          bytes += entry.info.value_bytes;
+        } else {
+          after.clear();  // all chunks come before the manifest lines
+        }
+      }
+      if (bytes >= ColumnPlan::kLeastBytes) return false;
+    } while (!after.empty());
+  }
+  return true;
 }
 
 // Files of an earlier process are checked again only if their hour has changed.

@@ -32,7 +32,8 @@ class ColumnKeeper {
  private:
   Duration Step();
   void ReadHours();
-  StatusOr<ColumnUpkeep::Hours> ListHours() const;
+  StatusOr<ColumnUpkeep::Hours> ListHours();
+  StatusOr<bool> IsTooSmall(const HourName& hour, const std::vector<PartitionId>& partitions) const;
   void KnowFiles();
   bool KeepNext();
   std::uint64_t Now() const { return WallSeconds(parts_.clock->WallNow()); }
@@ -42,6 +43,7 @@ class ColumnKeeper {
   ColumnFiles* const files_;
   const Options options_;
   ColumnUpkeep upkeep_;
+  ColumnUpkeep::Hours small_hours_;  // too small for a file, and so unknown to upkeep_
   bool knows_hours_ = false;
   Instant looked_at_{};    // at the hours
   Instant rests_until_{};  // does not look before

@@ -70,7 +70,9 @@ class ColumnUpkeep {
   // only in hours that get no files.
   std::optional<std::uint64_t> WaitingSince(std::uint64_t now) const;
 
-  // Requires: it was among the hours.
+  // Whether it was among the hours.
+  bool Knows(const HourName& hour) const { return hours_.contains(hour); }
+  // Requires: Knows(hour).
   const Digest& StateOf(const HourName& hour) const { return hours_.at(hour).state; }
 
  private:

@@ -1,5 +1,6 @@
-"""An idle cluster follows its system buckets by the change feed, and does not list them."""
+"""An idle cluster lists neither its system buckets nor the hours that are too small for columns."""
 
+import glob
 import json
 import os
 import re
@@ -42,6 +43,20 @@ class IdleTest(support.NodeTest):
         self.wait_until(is_quiet, "the nodes poll the feed, and list nothing", 120)
         first.output("backup", "forget", backup)
         self.wait_until(lambda: 'kind="backup"' not in metrics(second), "the removal has spread")
+
+    def test_hours_that_are_too_small_for_a_column_file_are_not_listed(self):
+        nodes = self.start_ring(3)
+        small_hours = 150
+        first = (int(time.time()) // 3600 - small_hours - 1) * 3600
+        seconds = [first + 3600 * (hour + 1) for hour in range(small_hours)]
+        seconds += range(first, first + 3600)
+        lines = [json.dumps({"timestamp": second, "type": "WEB"}) for second in seconds]
+        nodes[0].output("load", "-", stdin="\n".join(lines).encode())
+        # The newest hours come first, so the files of the oldest show that all nodes have looked.
+        files = f"{self.root}/**/events-{first // 3600}.columns"
+        self.wait_until(lambda: len(glob.glob(files, recursive=True)) == len(nodes),
+                        "the large hour has its files", 120)
+        self.assertLess(peer_requests(nodes, "ReplicaScan"), small_hours)
 
 
 if __name__ == "__main__":
