@@ -29,7 +29,6 @@ void CountCache::HandleNews(const Feed::News& news) {
     }
     bucket.occupied.Add(change.changed);
     for (const EpochRange& range : change.changed.ranges()) {
-      bucket.has_news = true;
       const EpochRange minutes = WholeBlocksOf(range, kStepOfMinutes);
       bucket.minutes.erase(bucket.minutes.lower_bound(minutes.first.value()),
                            bucket.minutes.lower_bound(minutes.limit.value()));
@@ -54,9 +53,9 @@ std::optional<Duration> CountCache::AgeOfTokens(const std::string& bucket, const
   return now.at - compared->at;
 }
 
-bool CountCache::HasNews(const std::string& bucket) {
+bool CountCache::WasRead(const std::string& bucket) {
   const std::lock_guard lock(mutex_);
-  return buckets_[bucket].has_news;
+  return buckets_[bucket].was_read;
 }
 
 bool CountCache::Compare(const std::string& bucket, const HourTokens& tokens,
@@ -65,7 +64,7 @@ bool CountCache::Compare(const std::string& bucket, const HourTokens& tokens,
   if (watch.has_gap) return false;
   Bucket& known = buckets_[bucket];
   known.compared = now;
-  known.has_news = !watch.changed.empty();
+  known.was_read = false;
   known.occupied = watch.changed;
   for (const auto& [hour, token] : tokens) known.occupied.Add(EpochsOfHour(hour));
   for (auto hour = known.hours.begin(); hour != known.hours.end();) {
@@ -95,7 +94,8 @@ EpochSet CountCache::Occupied(const std::string& bucket) {
 CountCache::Entries CountCache::Find(const std::string& bucket, std::uint64_t step,
                                      const EpochRange& range) {
   const std::lock_guard lock(mutex_);
-  const Bucket& known = buckets_[bucket];
+  Bucket& known = buckets_[bucket];
+  known.was_read = true;
   const Entries& all = step == kStepOfHours ? known.hours : known.minutes;
   Entries found;
   for (auto entry = all.lower_bound(WholeBlocksOf(range, step).first.value());

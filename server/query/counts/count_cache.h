@@ -49,8 +49,8 @@ class CountCache {
 
   // The time since the last Compare. nullopt: no block is valid before the next one.
   std::optional<Duration> AgeOfTokens(const std::string& bucket, const Moment& now);
-  // Whether the feed has reported a change since the last Compare began.
-  bool HasNews(const std::string& bucket);
+  // Whether a query has called Find since the last Compare.
+  bool WasRead(const std::string& bucket);
   // Drops the blocks that `tokens`, which are all of the bucket, show to be wrong. False: the feed
   // had a gap meanwhile.
   bool Compare(const std::string& bucket, const HourTokens& tokens, const ChangeWatch& watch,
@@ -80,7 +80,7 @@ class CountCache {
     Entries minutes;
     EpochSet occupied;
     std::optional<Moment> compared;
-    bool has_news = false;
+    bool was_read = false;
     std::set<std::uint64_t> changed_days;
     ChangeWatches watches;
   };

@@ -13,8 +13,8 @@ constexpr std::uint64_t kStepsOfDelay = 2;
 constexpr std::uint64_t kSecondsInMinuteBlocks = 2 * kHourSeconds;  // for one query
 // Tokens also show what the feed does not: data that was lost, or removed for space.
 constexpr Duration kMaxTokenAge = std::chrono::seconds(60);
-// In the background, for a bucket without news. The comparison only drops expired blocks then.
-constexpr Duration kMaxQuietTokenAge = std::chrono::hours(1);
+// In the background, for a bucket that no query on this node reads. The feed names its new hours.
+constexpr Duration kMaxUnreadTokenAge = std::chrono::hours(1);
 
 }  // namespace
 
@@ -205,7 +205,7 @@ bool CountIndex::Adopt(const Call& call, const Fetch& fetch, const EpochSet& mis
 
 CountIndex::Progress CountIndex::AddSome(const std::string& bucket, const Fetch& fetch,
                                          const Check& check) {
-  const Duration max_age = cache_.HasNews(bucket) ? kMaxTokenAge / 2 : kMaxQuietTokenAge;
+  const Duration max_age = cache_.WasRead(bucket) ? kMaxTokenAge / 2 : kMaxUnreadTokenAge;
   const std::optional<Call> call = Begin(bucket, max_age, check);
   if (!call) return Progress::kComplete;
   EpochSet missing;

@@ -41,8 +41,8 @@ class CountIndex {
     kAdded,     // blocks, and more may be missing
   };
   // Adds blocks that a bucket lacks as of the feed's last Poll: those of the newest day that it can
-  // count or fetch. Without `fetch`, this node counts every day. A bucket without news costs one
-  // request for its tokens each hour.
+  // count or fetch. Without `fetch`, this node counts every day. Between its new blocks, a bucket
+  // that no query reads here costs one request for its tokens each hour.
   Progress AddSome(const std::string& bucket, const Fetch& fetch, const Check& check);
 
   CountCache* cache() { return &cache_; }
