@@ -12,7 +12,7 @@
 namespace carillon {
 namespace {
 
-constexpr auto kRingTimeout = std::chrono::minutes(1);
+constexpr auto kRingTimeout = std::chrono::minutes(3);
 constexpr auto kAskInterval = std::chrono::milliseconds(100);
 
 Status AwaitRing(const ClientOptions& connection) {

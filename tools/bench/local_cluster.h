@@ -18,7 +18,7 @@ class LocalCluster {
     bool tls = false;         // with certificates of its own
   };
 
-  // Starts `nodes` of them, in `parent`, and waits until they are one ring (a minute at most).
+  // Starts `nodes` of them, in `parent`, and waits until they are one ring (3 minutes at most).
   static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes, const std::string& parent,
                                                        const Options& options);
   static StatusOr<std::unique_ptr<LocalCluster>> Start(std::size_t nodes,

@@ -46,6 +46,7 @@ NodeUsage UsageOf(std::string_view metrics) {
     if (Has(line, "carillon_value_bytes_total", "\"out\"")) usage.client_bytes_out += line.value;
     if (Has(line, "carillon_peer_sent_bytes_total")) usage.peer_bytes += line.value;
     if (Has(line, "carillon_peer_received_bytes_total")) usage.peer_bytes += line.value;
+    if (Has(line, "carillon_peer_requests_total")) usage.peer_requests += line.value;
     if (Has(line, "carillon_log_appended_bytes_total")) usage.log_bytes += line.value;
     if (Has(line, "carillon_requests_total", "\"grpc\"")) usage.requests += line.value;
     if (Has(line, "carillon_segments_expired_total")) usage.segments_expired += line.value;
@@ -84,6 +85,7 @@ StatusOr<std::vector<NodeUsage>> NodeMeter::ReadSince(const std::vector<NodeUsag
     nodes[i].client_bytes_in -= before[i].client_bytes_in;
     nodes[i].client_bytes_out -= before[i].client_bytes_out;
     nodes[i].peer_bytes -= before[i].peer_bytes;
+    nodes[i].peer_requests -= before[i].peer_requests;
     nodes[i].disk_bytes_written -= before[i].disk_bytes_written;
     nodes[i].log_bytes -= before[i].log_bytes;
     nodes[i].requests -= before[i].requests;

@@ -17,7 +17,8 @@ struct NodeUsage {
   double resident_bytes = 0;   // now
   double client_bytes_in = 0;  // of chunk values, from and to clients
   double client_bytes_out = 0;
-  double peer_bytes = 0;          // requests sent to other nodes, and answers to them
+  double peer_bytes = 0;  // requests sent to other nodes, and answers to them
+  double peer_requests = 0;
   double disk_bytes_written = 0;  // as the system counts them; 0 where it does not
   double log_bytes = 0;           // appended to the log
   double requests = 0;            // answered to clients over gRPC

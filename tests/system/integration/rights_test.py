@@ -37,7 +37,7 @@ REFUSAL = re.compile(r"PERMISSION_DENIED|UNAUTHENTICATED|may not do this|unautho
 # Nodes hide buckets and definitions from users who may not see them.
 HIDDEN = re.compile(r"no (bucket|view|group|hook|alert|job|replication or backup) ")
 # They start clusters of their own, and take too long to run here.
-NOT_RUN = {"local", "bench", "bench query", "bench steady", "bench copy"}
+NOT_RUN = {"local", "bench", "bench query", "bench steady", "bench scale", "bench copy"}
 # It has nothing to do in a new cluster, and so makes no call that could be refused.
 NEVER_REFUSED = {"ring upgrade --finish", "ring resize"}
 VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM shop GROUP BY t"

@@ -227,6 +227,43 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   });
 }
 
+const VerbText kBenchScaleText = {
+    .name = "scale",
+    .group = "",
+    .description = "Count the requests, bytes, and CPU time that a larger cluster needs",
+    .examples =
+        "  carillon bench scale --nodes 30\n"
+        "  carillon bench scale --nodes 3 --buckets 1000 --views 100 --tenants 10000\n\n"
+        "Starts its own nodes on loopback. The first table shows what a node uses each second:\n"
+        "idle, after a backfill, with the buckets, views, and alerts, and under the workload of\n"
+        "`bench steady` at a low rate. The second shows what one request costs the whole cluster.\n"
+        "Requests and bytes are those between nodes. Each row includes the background work.",
+};
+
+Status CheckScaleOptions(const ScaleOptions& options) {
+  if (options.nodes < 1 || options.nodes > 100) return InvalidArgument("--nodes must be 1 to 100");
+  if (options.seconds < 1 || options.seconds > 3600) {
+    return InvalidArgument("--seconds must be between 1s and 1h");
+  }
+  if (options.buckets < 1) return InvalidArgument("--buckets must be at least 1");
+  return OkStatus();
+}
+
+void AddBenchScale(Command* bench, const BenchRunner& run) {
+  auto options = std::make_shared<ScaleOptions>();
+  Command verb = bench->AddVerb(kBenchScaleText);
+  verb.Value("--nodes", &options->nodes, "number of nodes");
+  verb.TimeSpan("--seconds", &options->seconds, "length of each period");
+  verb.Value("--buckets", &options->buckets, "number of quiet buckets, each with a day of events");
+  verb.Value("--views", &options->views, "number of views on those buckets, and of alerts");
+  verb.Value("--tenants", &options->tenants, "number of tenants");
+  verb.Value("--dir", &options->directory, "directory for temporary data");
+  verb.OnRun([=]() -> Outcome {
+    if (const Status valid = CheckScaleOptions(*options); !valid.ok()) return UsageError(valid);
+    return run(*options);
+  });
+}
+
 const VerbText kBenchCopyText = {
     .name = "copy",
     .group = "",
@@ -299,6 +336,7 @@ void AddBenchCommands(CommandParser* parser, const BenchRunner& run) {
   AddBenchWorkloads(&verb, run);
   AddBenchQuery(&verb, run);
   AddBenchSteady(&verb, run);
+  AddBenchScale(&verb, run);
   AddBenchCopy(&verb, run);
   verb.OnRun([=] { return run(*options); });
 }

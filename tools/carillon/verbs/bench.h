@@ -81,6 +81,15 @@ struct SteadyOptions {
   std::string directory = "/var/tmp";
 };
 
+struct ScaleOptions {
+  std::uint64_t nodes = 12;
+  std::uint64_t seconds = 30;  // of each period
+  std::uint64_t buckets = 200;
+  std::uint64_t views = 1;  // and as many alerts
+  std::uint64_t tenants = 0;
+  std::string directory = "/var/tmp";
+};
+
 struct CopyBenchOptions {
   std::uint64_t bytes = 1'000'000'000;  // of all values
   std::uint64_t chunk_bytes = 100'000;
@@ -92,7 +101,7 @@ struct CopyBenchOptions {
 };
 
 using BenchRequest = std::variant<PartsBenchOptions, RingBenchOptions, BenchReportOptions,
-                                  QueryBenchOptions, SteadyOptions, CopyBenchOptions>;
+                                  QueryBenchOptions, SteadyOptions, ScaleOptions, CopyBenchOptions>;
 using BenchRunner = std::function<Outcome(const BenchRequest&)>;
 
 // Adds `bench` and the commands below it. Each checks its flags, and then calls `run`.
