@@ -50,6 +50,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .time = time,
             .set_back_seconds = SetBackSeconds(time),
             .lately_removed = removed_.LatelyAt(time.now),
+            .state_since = state_since_,
             .mutations = options_.mutations};
 }
 

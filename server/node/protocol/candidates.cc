@@ -37,6 +37,17 @@ std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
   return order;
 }
 
+std::vector<MemberIndex> SearchOrderOf(const Scene& scene, PartitionId partition,
+                                       const std::string& bucket) {
+  std::vector<MemberIndex> order = CandidatesOf(scene, partition, bucket);
+  if (scene.time.now >= scene.state_since + kWideSearchTime) return order;
+  const std::vector<MemberIndex> others =
+      FallbacksOf(*scene.state, partition, order, kMaxSearched - order.size(),
+                  [&](MemberIndex member) { return scene.IsUp(member); });
+  order.insert(order.end(), others.begin(), others.end());
+  return order;
+}
+
 std::vector<MemberIndex> ReadHomesOf(const PartitionHomes& partition, std::uint32_t n_val) {
   WriteSets sets = WriteSetsOf(partition, n_val);
   return std::move(partition.phase == Phase::kReadNew ? sets.next : sets.homes);

@@ -7,9 +7,13 @@
 
 namespace carillon {
 
-// At most so many members are asked for one thing that its homes do not have. So only these may
-// take a chunk as a fallback (replica_writes.h).
+// A partition has at most so many candidates, and only these may take a chunk as a fallback
+// (replica_writes.h). So a search for a chunk that its homes do not have can end with them.
 inline constexpr std::size_t kMaxCandidates = 12;
+// A join, a leave, or a split gives a partition other candidates. The former ones hand off their
+// chunks within this time, unless a home is away; and then no search calls a chunk missing.
+inline constexpr Duration kWideSearchTime = std::chrono::minutes(5);
+inline constexpr std::size_t kMaxSearched = 64;
 // Beside one that has not answered so long after it was asked, the next is asked too: a hedge.
 inline constexpr Duration kHedgeAfter = std::chrono::milliseconds(150);
 
@@ -24,6 +28,11 @@ std::vector<MemberIndex> HomesToAsk(const Scene& scene, PartitionId partition,
 // Requires: the bucket exists.
 std::vector<MemberIndex> CandidatesOf(const Scene& scene, PartitionId partition,
                                       const std::string& bucket);
+
+// Where to look for a chunk: the candidates, and for kWideSearchTime after a change of the cluster
+// state also the other members that are up. At most kMaxSearched. Requires: the bucket exists.
+std::vector<MemberIndex> SearchOrderOf(const Scene& scene, PartitionId partition,
+                                       const std::string& bucket);
 
 // The first `n_val` homes of the list that serves reads in the partition's phase.
 std::vector<MemberIndex> ReadHomesOf(const PartitionHomes& partition, std::uint32_t n_val);

@@ -103,6 +103,7 @@ struct Scene {
   std::uint64_t set_back_seconds = 0;
   // Members that were removed so lately that the homes may not have compared their lines since.
   std::size_t lately_removed = 0;
+  Instant state_since = {};  // when this node adopted `state`, or started
   NodeMutations mutations;
 
   std::uint64_t now_seconds() const { return WallSeconds(time.wall); }

@@ -15,7 +15,7 @@ void OrderedReads::AddRead(StreamItem item, const std::string& bucket, const Chu
   slot.kind = kind;
   slot.bucket = bucket;
   slot.place = place;
-  slot.candidates = CandidatesOf(out->scene(), place.partition, bucket);
+  slot.candidates = SearchOrderOf(out->scene(), place.partition, bucket);
   slots_.push_back(std::move(slot));
   AskNext(&slots_.back(), out);
 }
@@ -147,7 +147,7 @@ void OrderedReads::HandleNewState(Outbox* out) {
     const BucketProperties* bucket = slot.ready ? nullptr : state.FindBucket(slot.bucket);
     if (bucket == nullptr) continue;
     slot.place.partition = PlaceOf(state, slot.bucket, ToString(slot.place.key)).partition;
-    slot.candidates = CandidatesOf(out->scene(), slot.place.partition, slot.bucket);
+    slot.candidates = SearchOrderOf(out->scene(), slot.place.partition, slot.bucket);
     slot.next = 0;
     slot.lacks.clear();
     slot.differs.clear();

@@ -10,20 +10,20 @@ StatRounds::OfPartition StatRounds::PartitionOf(PartitionId partition, Scope sco
                                                 const Scene& scene) const {
   const PartitionHomes& homes = scene.state->placement[partition.value()];
   const std::vector<MemberIndex> holders = WriteSetsOf(homes, kMaxReplicas).members;
-  OfPartition of{.candidates = CandidatesOf(scene, partition, bucket_)};
+  OfPartition of{.candidates = SearchOrderOf(scene, partition, bucket_)};
   if (scope == Scope::kHolders) {
     std::erase_if(of.candidates, [&](MemberIndex member) {
       return std::find(holders.begin(), holders.end(), member) != holders.end();
     });
     of.candidates.insert(of.candidates.begin(), holders.begin(), holders.end());
-    if (of.candidates.size() > kMostAsked) of.candidates.resize(kMostAsked);
+    if (of.candidates.size() > kMaxSearched) of.candidates.resize(kMaxSearched);
   }
   const auto bits_of = [&](const std::vector<MemberIndex>& members) {
     Members bits = 0;
     for (std::size_t i = 0; i < of.candidates.size(); ++i) {
       const bool is_in =
           std::find(members.begin(), members.end(), of.candidates[i]) != members.end();
-      if (is_in) bits = static_cast<Members>(bits | 1u << i);
+      if (is_in) bits |= Members{1} << i;
     }
     return bits;
   };
@@ -33,10 +33,10 @@ StatRounds::OfPartition StatRounds::PartitionOf(PartitionId partition, Scope sco
   }
   of.homes = scope == Scope::kHolders ? bits_of(holders) : of.voters;
   for (std::size_t i = 0; i < of.candidates.size(); ++i) {
-    const auto bit = static_cast<Members>(1u << i);
+    const auto bit = Members{1} << i;
     if (scene.IsUp(of.candidates[i])) of.up |= bit;
   }
-  of.first = static_cast<Members>(of.homes & of.up);
+  of.first = of.homes & of.up;
   if (of.first == 0) of.first = 1;
   return of;
 }
@@ -59,7 +59,7 @@ void StatRounds::Start(const std::string& bucket, std::vector<ChunkInfo> chunks,
     tallies_[i].asked = tallies_[i].waiting = of.first;
     tallies_[i].unclaimed = scope == Scope::kContestedHomes || infos_[i].key.number >> 32 == 0;
     for (std::size_t member = 0; member < of.candidates.size(); ++member) {
-      const auto bit = static_cast<Members>(1u << member);
+      const auto bit = Members{1} << member;
       if ((of.first & bit) == 0) continue;
       questions[of.candidates[member]].push_back({.chunk = i, .member = bit});
     }
@@ -87,7 +87,7 @@ void StatRounds::Send(Questions questions, Outbox* out) {
 void StatRounds::AskNext(std::uint32_t chunk, Tally* tally, Questions* questions) {
   const std::vector<MemberIndex>& candidates = tally->partition->candidates;
   for (std::size_t i = 0; i < candidates.size(); ++i) {
-    const auto bit = static_cast<Members>(1u << i);
+    const auto bit = Members{1} << i;
     // Who is down is waited for only when nothing at all is known.
     const bool is_worth_it = tally->differs == 0 || (tally->partition->up & bit) != 0;
     if ((tally->asked & bit) != 0 || !is_worth_it) continue;
@@ -103,7 +103,7 @@ bool StatRounds::HasVotes(const Tally& tally, Members members) {
       tally.partition->votes.begin(), tally.partition->votes.end(), [&](const Vote& vote) {
         const int majority = std::popcount(vote.homes) / 2 + 1;
         const int wanted = tally.differs == 0 ? vote.wanted : std::max(vote.wanted, majority);
-        return std::popcount(static_cast<Members>(members & vote.homes)) >= wanted;
+        return std::popcount(members & vote.homes) >= wanted;
       });
 }
 
@@ -113,7 +113,7 @@ bool StatRounds::IsAgreed(std::size_t chunk) const {
 
 bool StatRounds::MayBeAgreed(std::size_t chunk) const {
   const Tally& tally = tallies_[chunk];
-  return HasVotes(tally, static_cast<Members>(~tally.differs));
+  return HasVotes(tally, ~tally.differs);
 }
 
 // Whether what is known of a chunk is enough.
@@ -158,7 +158,7 @@ void StatRounds::Handle(StatDone done, Outbox* out) {
   for (std::size_t i = 0; i < questions.size(); ++i) {
     Tally& tally = tallies_[questions[i].chunk];
     const Members member = questions[i].member;
-    tally.waiting = static_cast<Members>(tally.waiting & ~member);
+    tally.waiting &= ~member;
     if (!answered) continue;
     const std::optional<ChunkFound>& found = done.found[i];
     const ChunkInfo& info = infos_[questions[i].chunk];
@@ -180,9 +180,9 @@ void StatRounds::AskAgain(Outbox* out) {
     Tally& tally = tallies_[i];
     const std::vector<MemberIndex>& candidates = tally.partition->candidates;
     for (std::size_t member = 0; member < candidates.size(); ++member) {
-      const auto bit = static_cast<Members>(1u << member);
+      const auto bit = Members{1} << member;
       if ((tally.lacks & tally.partition->homes & bit) == 0) continue;
-      tally.lacks = static_cast<Members>(tally.lacks & ~bit);
+      tally.lacks &= ~bit;
       tally.waiting |= bit;
       questions[candidates[member]].push_back({.chunk = i, .member = bit});
     }
@@ -193,7 +193,7 @@ void StatRounds::AskAgain(Outbox* out) {
 std::vector<MemberIndex> StatRounds::Named(const Tally& tally, Members members) {
   std::vector<MemberIndex> named;
   for (std::size_t i = 0; i < tally.partition->candidates.size(); ++i) {
-    if ((members & 1u << i) != 0) named.push_back(tally.partition->candidates[i]);
+    if ((members & Members{1} << i) != 0) named.push_back(tally.partition->candidates[i]);
   }
   return named;
 }
@@ -220,10 +220,10 @@ void StatRounds::NoteSent(std::size_t chunk, MemberIndex home, bool stored) {
   Tally& tally = tallies_[chunk];
   const std::vector<MemberIndex>& candidates = tally.partition->candidates;
   const auto at = std::find(candidates.begin(), candidates.end(), home) - candidates.begin();
-  const auto bit = static_cast<Members>(1u << at);
-  tally.has = static_cast<Members>(stored ? tally.has | bit : tally.has & ~bit);
-  tally.differs = static_cast<Members>(stored ? tally.differs & ~bit : tally.differs | bit);
-  tally.lacks = static_cast<Members>(tally.lacks & ~bit);
+  const auto bit = Members{1} << at;
+  tally.has = stored ? tally.has | bit : tally.has & ~bit;
+  tally.differs = stored ? tally.differs & ~bit : tally.differs | bit;
+  tally.lacks &= ~bit;
 }
 
 }  // namespace carillon

@@ -80,9 +80,8 @@ class StatRounds {
   bool stale_ring() const { return stale_ring_; }
 
  private:
-  using Members = std::uint16_t;  // a bit for each candidate of a partition
-  static constexpr std::size_t kMostAsked = 16;
-  static_assert(kMaxCandidates <= kMostAsked);
+  using Members = std::uint64_t;  // a bit for each candidate of a partition
+  static_assert(kMaxSearched <= 64);
   struct Vote {
     Members homes = 0;
     int wanted = 1;
