@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/contains.h"
@@ -174,7 +175,8 @@ void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterPr
   for (const PartitionHomes& partition : state.placement) {
     const std::size_t up = CountAble(partition.homes, able.reads);
     if (up == partition.homes.size()) continue;
-    if (partitions++ > 0 && up >= fewest) continue;
+    if (partitions > 0 && up > fewest) continue;
+    partitions = up == fewest ? partitions + 1 : 1;
     fewest = up;
     of = partition.homes.size();
   }
@@ -214,19 +216,32 @@ ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProbl
   return problems;
 }
 
-std::string RackText(const ClusterState& state) {
-  if (state.racks.since.value() == 0) return {};
+std::string RackText(const ClusterView& view) {
+  const ClusterState& state = *view.state;
+  const Abilities able = AbilitiesOf(view, {});
+  std::set<std::string_view> down;
+  for (std::size_t i = 0; i < state.members.size(); ++i) {
+    if (!able.reads[i]) down.insert(state.members[i].rack);
+  }
+  if (state.racks.since.value() == 0 || down.size() > 1) return {};
   std::vector<std::string_view> names;
   for (const NodeId& node : state.racks.waiting) {
     if (const Member* member = state.FindMember(node)) names.push_back(member->name);
   }
   if (!names.empty()) {
-    return fmt::format("racks: lists are partial without a rack until {} {} handed off\n",
+    std::ranges::sort(names);
+    return fmt::format("racks: the loss of a rack makes lists partial until {} {} handed off\n",
                        fmt::join(names, ", "), names.size() == 1 ? "has" : "have");
   }
   for (const auto& [name, bucket] : state.buckets) {
     const std::uint32_t w = bucket.AcksWanted();
-    if (!bucket.rack_quorum || w < 2 || w >= bucket.n_val) names.push_back(name);
+    const std::size_t replicas =
+        std::min<std::size_t>(bucket.n_val, state.placement.front().homes.size());
+    if (!bucket.rack_quorum || w < 2 || w >= replicas) names.push_back(name);
+  }
+  if (names.empty() && !down.empty()) {
+    return fmt::format("racks: reads and writes continue while only nodes of {} are down\n",
+                       *down.begin());
   }
   if (names.empty()) return "racks: reads and writes survive the loss of a rack\n";
   return fmt::format(

@@ -14,7 +14,7 @@ namespace carillon {
 ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProblems& reported);
 
 // A line for people: which buckets survive the loss of a rack. Empty if the homes of a partition
-// share a rack, or each rack has one member.
-std::string RackText(const ClusterState& state);
+// share a rack, each rack has one member, or members of several racks are down.
+std::string RackText(const ClusterView& view);
 
 }  // namespace carillon

@@ -34,6 +34,16 @@ class RackSpreadTest : public testing::Test {
   std::size_t DomainsOf(const std::vector<MemberIndex>& members) const {
     return CountDomains(FailureDomainsOf(state_, RulesOf(state_, kDefaultBucket)), members);
   }
+  ClusterView ViewWithDead(const std::vector<MemberIndex>& dead) const {
+    ClusterView view;
+    view.state = std::make_shared<const ClusterState>(state_);
+    for (const Member& member : state_.members) view.health.push_back({.node = member.node});
+    for (const MemberIndex member : dead) view.health[member].health = Health::kDead;
+    return view;
+  }
+  std::string Text(const std::vector<MemberIndex>& dead = {}) const {
+    return RackText(ViewWithDead(dead));
+  }
   StandIns StandInsOfFirst() const {
     return {state_, state_.placement[0], RulesOf(state_, kDefaultBucket)};
   }
@@ -45,11 +55,35 @@ TEST_F(RackSpreadTest, ARackCountsOnceAfterEveryMemberHasHandedOff) {
   Found(6, 3);
   for (int i = 0; i < 5; ++i) HandOff();
   EXPECT_EQ(DomainsOf({0, 3}), 2U);
-  EXPECT_EQ(RackText(state_), "racks: lists are partial without a rack until n60 has handed off\n");
+  EXPECT_EQ(Text(), "racks: the loss of a rack makes lists partial until n60 has handed off\n");
   HandOff();
   EXPECT_EQ(DomainsOf({0, 3}), 1U);
   EXPECT_EQ(DomainsOf({0, 4}), 2U);
-  EXPECT_EQ(RackText(state_), "racks: reads and writes survive the loss of a rack\n");
+  EXPECT_EQ(Text(), "racks: reads and writes survive the loss of a rack\n");
+}
+
+TEST_F(RackSpreadTest, TheStatusPromisesNoFurtherRackWhileNodesAreDown) {
+  Found(6, 3);
+  HandOffAll();
+  EXPECT_EQ(Text({0, 3}), "racks: reads and writes continue while only nodes of r0 are down\n");
+  EXPECT_EQ(Text({0, 4}), "");
+}
+
+TEST_F(RackSpreadTest, TheStatusCountsOnlyThePartitionsWithTheFewestReplicas) {
+  Found(6, 3);
+  const auto with_1 = std::ranges::count_if(state_.placement, [](const PartitionHomes& partition) {
+    return std::ranges::count(partition.homes, 1) == 1;
+  });
+  ASSERT_LT(with_1, 8);
+  EXPECT_EQ(AvailabilityProblems(ViewWithDead({0, 3, 1}), {}).back().text,
+            fmt::format("{} partitions are down to 1 of 3 replicas: stop no other node", with_1));
+}
+
+TEST_F(RackSpreadTest, TheStatusNamesABucketThatNeedsAllOfItsHomes) {
+  Found(6, 3);
+  HandOffAll();
+  state_.buckets["wide"] = {.n_val = 4, .rack_quorum = true};
+  EXPECT_TRUE(Text().starts_with("racks: the loss of a rack affects wide;")) << Text();
 }
 
 TEST_F(RackSpreadTest, WithFewerRacksThanReplicasAnyMemberStandsInAndEachCounts) {
@@ -78,7 +112,7 @@ TEST_F(RackSpreadTest, ListsStopCountingRacksBeforeCommitsStopNeedingThem) {
   EXPECT_FALSE(StandInsOfFirst().Take(state_, 0, 4));
   state_.settling.reset();
   EXPECT_TRUE(StandInsOfFirst().Take(state_, 0, 4));
-  EXPECT_TRUE(RackText(state_).starts_with("racks: the loss of a rack affects events;"));
+  EXPECT_TRUE(Text().starts_with("racks: the loss of a rack affects events;"));
 }
 
 TEST_F(RackSpreadTest, NobodyStandsInUntilAllKnowOfANewRack) {

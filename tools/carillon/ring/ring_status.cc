@@ -113,7 +113,7 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
   text += HintForOneNode(state);
   text += LeavingText(view);
   text += SettlingText(state);
-  text += RackText(state);
+  text += RackText(view);
   text += UpgradeHint(view);
   if (state.paused) text += "moves are paused: carillon ring resume\n";
   for (const StagedChange& change : state.staged) {
