@@ -67,6 +67,10 @@ TEST(ClusterSimTest, MissesNothingInAListWhileRacksFailAndChange) {
   ExpectClean("cluster-racks", Seeds(12));
 }
 
+TEST(ClusterSimTest, CountsRacksOnlyWhenEachCommitIsOnTwo) {
+  ExpectClean("cluster-rack-changes", Seeds(8));
+}
+
 TEST(ClusterSimTest, WritesAndListsAllWhileARackIsDown) {
   ExpectClean("cluster-rack-away", Seeds(5));
 }

@@ -94,7 +94,7 @@ void ClusterFaults::Do(Kind kind) {
       return LoseSegments();
     case Kind::kLoseRack: {
       const std::uint64_t time = random.Below(12 * kSecond);
-      return SendRackAway(time, random.OneIn(2));
+      return SendRackAway(time, random.OneIn(2) && shared_->settings.crashes);
     }
   }
 }

@@ -290,6 +290,22 @@ SimResult RunRacks(std::uint64_t seed, const SimOptions& options) {
                    .slow_anti_entropy = true});
 }
 
+// Few nodes, which never crash, so that the checker sees every disk while racks begin to count.
+SimResult RunRackChanges(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options,
+                  {.nodes_least = 6,
+                   .nodes_most = 9,
+                   .racks = 3,
+                   .shares_racks_first = seed % 2 == 1,
+                   .storm_seconds = 40,
+                   .fault_every_ms = 2000,
+                   .admin_every_ms = 400,
+                   .crashes = false,
+                   .clock_jumps = false,
+                   .bucket_changes = seed % 4 < 2,
+                   .slow_anti_entropy = true});
+}
+
 // A whole rack is down for good: all writes succeed, and lists are complete.
 SimResult RunRackAway(std::uint64_t seed, const SimOptions& options) {
   return RunWorld(seed, options,
@@ -483,6 +499,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},
+      {.name = "cluster-rack-changes", .help = "racks that begin to count", .run = RunRackChanges},
       {.name = "cluster-rack-away", .help = "a rack is down: all succeeds", .run = RunRackAway},
       {.name = "cluster-hundred", .help = "100 nodes, one away", .run = RunHundred},
       {.name = "cluster-thousand", .help = "1,000 nodes, one away", .run = RunThousand},
