@@ -22,13 +22,23 @@ void ForeignPartitions::BeginLook() {
   taken_.clear();
 }
 
+// What the first look finds may be of an earlier process. Any later line has passed Take.
+bool ForeignPartitions::MayHaveLines(PartitionId partition) const {
+  return !has_looked_ || older_.contains(partition) || taken_.contains(partition) ||
+         (held_.contains(partition) && !without_lines_.contains(partition));
+}
+
 void ForeignPartitions::EndLook(const std::set<PartitionId>& held) {
+  std::set<PartitionId> without_lines = held;
+  std::erase_if(without_lines, [this](PartitionId one) { return MayHaveLines(one); });
+  without_lines_ = std::move(without_lines);
   held_ = held;
   older_.clear();
   has_looked_ = true;
 }
 
 void ForeignPartitions::HandleGivenAway(PartitionId partition, Instant now) {
+  if (!MayHaveLines(partition)) return;
   std::erase_if(given_away_, [now](const auto& one) { return one.second + kRemembered < now; });
   given_away_[partition] = now;
 }

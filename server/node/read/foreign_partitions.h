@@ -36,7 +36,7 @@ class ForeignPartitions {
   // Around a look at the store: what was taken before it began, and is not found, has gone.
   void BeginLook();
   void EndLook(const std::set<PartitionId>& held);  // what was found and is foreign
-  // A partition was given to its homes and dropped here.
+  // A partition was given to its homes and dropped here. One that had only chunks leaves no gap.
   void HandleGivenAway(PartitionId partition, Instant now);
   // Partitions have other numbers: nothing is known until the next look.
   void Forget() { *this = ForeignPartitions(); }
@@ -53,11 +53,14 @@ class ForeignPartitions {
   ScanGaps GapsAt(Instant now) const;
 
  private:
+  bool MayHaveLines(PartitionId partition) const;
+
   bool has_looked_ = false;
   OperationId last_blind_scan_;
-  std::set<PartitionId> held_;   // at the last look
-  std::set<PartitionId> older_;  // taken before the look that is under way
-  std::set<PartitionId> taken_;  // since
+  std::set<PartitionId> held_;           // at the last look
+  std::set<PartitionId> without_lines_;  // of held_: only chunks were taken
+  std::set<PartitionId> older_;          // taken before the look that is under way
+  std::set<PartitionId> taken_;          // since
   std::map<PartitionId, Instant> given_away_;
 };
 

@@ -124,6 +124,24 @@ TEST(ForeignPartitionsLookTest, AScanSaysWhatItMayNotHaveBeenShown) {
   EXPECT_EQ(foreign.GapsAt(now + 2 * ForeignPartitions::kRemembered), ScanGaps());
 }
 
+TEST(ForeignPartitionsLookTest, OnlyAPartitionWithLinesLeavesAGapWhenItIsGivenAway) {
+  const Instant now(std::chrono::seconds(100));
+  const std::set all = {PartitionId(1), PartitionId(2), PartitionId(3)};
+  ForeignPartitions foreign;
+  foreign.BeginLook();
+  foreign.EndLook({});
+  foreign.Take(PartitionId(2));
+  for (int look = 0; look < 3; ++look) {
+    foreign.BeginLook();
+    foreign.EndLook(all);
+  }
+  foreign.Take(PartitionId(3));
+  for (const PartitionId partition : all) foreign.HandleGivenAway(partition, now);
+  EXPECT_THAT(foreign.GapsAt(now).given_away,
+              ElementsAre(ScanGaps::GivenAway{PartitionId(2), Duration::zero()},
+                          ScanGaps::GivenAway{PartitionId(3), Duration::zero()}));
+}
+
 TEST(MovedPartitionsTest, ShowsWhatHasMovedAwayBeforeTheNextLook) {
   const Member self{.node = NodeId(Uuid{{1}}), .name = "a"};
   const ClusterState before = FirstState(Uuid{{9}}, self, 3);
