@@ -24,7 +24,7 @@ Outcome RunBench(Session* session, const QueryBenchOptions& options);
 // Calls that fail under the load are figures, not errors. RESOURCE_EXHAUSTED: the disk has too
 // little space for the run.
 Outcome RunBench(Session* session, const SteadyOptions& options);
-// A call that fails ends the run with its error.
+// A call that fails ends the run: it prints the rows so far, and returns the error.
 Outcome RunBench(Session* session, const ScaleOptions& options);
 // Compares what the copier moves with a range read of the same chunks.
 Outcome RunBench(Session* session, const CopyBenchOptions& options);

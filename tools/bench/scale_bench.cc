@@ -55,7 +55,8 @@ class ScaleRun {
   }
 
   std::string InTables() const {
-    return FigureRowsInTable(periods_) + "\n" + FigureRowsInTable(requests_);
+    return (periods_.empty() ? "" : FigureRowsInTable(periods_)) +
+           (requests_.empty() ? "" : "\n" + FigureRowsInTable(requests_));
   }
 
   std::string InJson() const {
@@ -80,18 +81,20 @@ class ScaleRun {
     return OkStatus();
   }
 
-  // Until each node has saved the counts of each quiet bucket.
+  // Until each node has saved the counts of each quiet bucket, or none has saved any for a minute:
+  // an hour that was counted while it was written waits ten minutes for its next count.
   Status AwaitCounts() const {
-    const Instant deadline = SystemClock().Now() + std::chrono::hours(1);
+    std::vector<std::string> missing;
     for (std::size_t node = 0; node < options_.nodes; ++node) {
       for (std::uint64_t i = 0; i < options_.buckets; ++i) {
-        const std::string path = fmt::format("{}/counts/{}-{}.counts", cluster_->DataOf(node),
-                                             QuietBucket(i), Yesterday());
-        while (::access(path.c_str(), F_OK) != 0) {
-          if (SystemClock().Now() > deadline) return DeadlineExceeded("{} is missing", path);
-          std::this_thread::sleep_for(std::chrono::seconds(1));
-        }
+        missing.push_back(fmt::format("{}/counts/{}-{}.counts", cluster_->DataOf(node),
+                                      QuietBucket(i), Yesterday()));
       }
+    }
+    const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+    for (int quiet_seconds = 0; !missing.empty() && quiet_seconds < 60; ++quiet_seconds) {
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+      if (std::erase_if(missing, exists) > 0) quiet_seconds = 0;
     }
     return OkStatus();
   }
@@ -254,8 +257,8 @@ Outcome RunBench(Session* session, const ScaleOptions& options) {
   ScaleRun run(options, cluster.get());
   const Status status = run.Run();
   ShowBenchProgress("");
-  RETURN_IF_ERROR(status);
-  return session->out().Write(session->json() ? run.InJson() : run.InTables());
+  RETURN_IF_ERROR(session->out().Write(session->json() ? run.InJson() : run.InTables()));
+  return status;
 }
 
 }  // namespace carillon

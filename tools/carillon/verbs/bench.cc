@@ -233,7 +233,7 @@ const VerbText kBenchScaleText = {
     .description = "Count the requests, bytes, and CPU time that a larger cluster needs",
     .examples =
         "  carillon bench scale --nodes 30\n"
-        "  carillon bench scale --nodes 3 --buckets 1000 --views 100 --tenants 10000\n\n"
+        "  carillon bench scale --nodes 3 --buckets 900 --views 100 --tenants 1000\n\n"
         "Starts its own nodes on loopback. The first table shows what a node uses each second:\n"
         "idle, after a backfill, with the buckets, views, and alerts, and under the workload of\n"
         "`bench steady` at a low rate. The second shows what one request costs the whole cluster.\n"
