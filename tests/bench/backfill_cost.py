@@ -5,15 +5,17 @@
 
 Loads so many seconds, and ten times as many, each into a new cluster with the default
 configuration. The figures end with the load, before most column files are built. Then
-`carillon bench second` and `bench tail` run alone, beside one load after another, and beside
-programs that only keep all cores busy.
+`carillon bench second` and `bench tail` run alone, beside one load after another, beside a load
+whose input comes slowly, and beside programs that only keep all cores busy.
 """
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import tempfile
+import threading
 import time
 from typing import Iterator
 
@@ -23,6 +25,8 @@ from harness.programs import CLI
 
 LIVE = {"20 MB of a second are committed": ["second", "--rate", "2", "--connections", "4"],
         "a committed second is read": ["tail", "--rate", "10"]}
+
+PACED_SECONDS_PER_SECOND = 500
 
 
 @contextlib.contextmanager
@@ -48,6 +52,22 @@ def start_load(node: Node, path: str) -> process.Process:
     node.output("bucket", "create", bucket, "--ttl", "forever")
     return process.Process([CLI, "--endpoint", node.grpc, "--bucket", bucket, "load", path],
                            f"{path}.log")
+
+
+def paced(path: str) -> str:
+    """Returns a pipe that gives the lines of a file once, slowly, so that the cores have room."""
+    pipe = f"{path}.{time.monotonic_ns()}.ndjson"
+    os.mkfifo(pipe)
+
+    def feed() -> None:
+        with open(path, "rb") as lines, contextlib.suppress(BrokenPipeError), \
+                open(pipe, "wb", buffering=0) as out:
+            while some := b"".join(itertools.islice(lines, PACED_SECONDS_PER_SECOND // 10)):
+                out.write(some)
+                time.sleep(0.1)
+
+    threading.Thread(target=feed, daemon=True).start()
+    return pipe
 
 
 def measure_load(path: str, seconds: int) -> None:
@@ -82,9 +102,15 @@ def measure_live(name: str, command: list[str], folder: str, backfill: str) -> N
             for _ in os.sched_getaffinity(0):
                 stack.enter_context(process.Process(["sha256sum", "/dev/zero"], f"{folder}/busy"))
             busy = live_p99(nodes[0], command, folder)
+        with start_load(nodes[0], paced(backfill)) as load:
+            # A load keeps some thousand seconds open before it stores the first.
+            while load.process.poll() is None and load.cpu_seconds() < 0.2:
+                time.sleep(0.1)
+            slow = live_p99(nodes[0], command, folder)
+            assert load.process.poll() is None, load.log()
         beside = live_p99(nodes[0], command, folder, backfill)
     print(f"p99 until {name}: {alone:.1f} ms alone, {beside:.1f} ms beside a backfill, "
-          f"{busy:.1f} ms on busy cores")
+          f"{slow:.1f} ms beside a slow one, {busy:.1f} ms on busy cores")
 
 
 def main() -> None:
