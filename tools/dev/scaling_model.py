@@ -4,7 +4,9 @@
 docs/operating/SIZING.md explains the model.
 """
 import argparse
+import contextlib
 import math
+import sys
 
 # These costs come from docs/MEASUREMENTS.md. Change them here when they change there.
 # "A full store": the cores of all nodes at this write rate, with TLS, expiry, and six readers.
@@ -12,6 +14,15 @@ STEADY_CORES = 1.32
 STEADY_WRITE_GB_PER_SECOND = 0.016
 # "A busy hour in 1 GiB": the columns of five fields, beside the one that the run above uses.
 COLUMN_CPU_SECONDS_PER_JSON_GB = 3.4
+# "Thirty nodes": a request between two nodes, on both of them.
+CPU_SECONDS_PER_REQUEST = 0.0003
+
+# A node that runs a view, a hook, or a consumer group polls every other node so often.
+POLLS_PER_SECOND = 4
+# For its column files, every node lists the newest 75 seconds of each bucket every 15 seconds.
+LISTS_PER_BUCKET_SECOND = 1 / 15
+LISTS_OF_EACH_CHUNK = 5
+CPU_SECONDS_PER_LISTED_CHUNK = 4e-6
 
 # Columns take at most this share of one copy of the chunks, without the fields in use.
 COLUMN_SHARE = 0.45
@@ -27,13 +38,20 @@ PARTITIONS_PER_NODE = 10
 DEFAULT_PARTITIONS = 64
 MAX_PARTITIONS = 4096
 TESTED_NODES = 30
+MAX_NODES = 1024
+
+
+def number(text: str) -> float:
+    with contextlib.suppress(ValueError):
+        if 0 <= float(text) <= 1e9:
+            return float(text)
+    raise argparse.ArgumentTypeError(f"'{text}' is not a plain number from 0 to 1000000000")
 
 
 def positive(text: str) -> float:
-    value = float(text)
-    if not 0 < value < math.inf:
+    if number(text) == 0:
         raise argparse.ArgumentTypeError("must be a positive number")
-    return value
+    return number(text)
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -48,18 +66,40 @@ def parse_arguments() -> argparse.Namespace:
             ("--days", 8, "the bucket's ttl"),
             ("--peak", 2.5, "the peak rate, as a multiple of the mean"),
             ("--readers", 6, "programs that read every event"),
+            ("--buckets", 10, "buckets that get events all the time"),
+            ("--followers", 10, "views, hooks, and consumer groups"),
             ("--cores", 16, "cores of a node"),
             ("--disk-tb", 15, "TB of disk in a node"),
             ("--disk-mb", 1000, "MB/s that the disks of a node write"),
             ("--network-gbit", 10, "Gb/s of a node's network"),
             ("--fill", 70, "percent of the disks that the data may fill"),
             ("--sync-mib", 64, "the nodes' sync_mib_per_second")):
-        parser.add_argument(flag, type=positive, default=default, metavar="N",
+        parser.add_argument(flag, type=number if flag == "--followers" else positive,
+                            default=default, metavar="N",
                             help=f"{meaning} (default: %(default)s)")
     arguments = parser.parse_args()
-    if arguments.fill > 95:
-        parser.error("--fill must be at most 95, because nodes keep 5 % of a disk free")
+    if not 1 <= arguments.fill <= 95:
+        parser.error("--fill must be 1 to 95 percent; nodes keep 5 % of a disk free")
+    if arguments.peak < 1:
+        parser.error("--peak must be at least 1")
+    if arguments.stored_gb > arguments.json_gb:
+        parser.error("--stored-gb is the size after compression, and cannot exceed --json-gb")
     return arguments
+
+
+def background_cores(given: argparse.Namespace, nodes: int) -> float:
+    """Returns the cores that each node needs for work that grows with the cluster."""
+    polls = POLLS_PER_SECOND * min(given.followers / nodes, 1)
+    requests = (polls + given.buckets * LISTS_PER_BUCKET_SECOND) * (nodes - 1)
+    listed_chunks = given.stored_gb * 1e9 / 3600 / CHUNK_BYTES * LISTS_OF_EACH_CHUNK
+    return float(requests * CPU_SECONDS_PER_REQUEST + listed_chunks * CPU_SECONDS_PER_LISTED_CHUNK)
+
+
+def nodes_for_cpu(given: argparse.Namespace, cores: float) -> int:
+    for nodes in range(1, MAX_NODES + 1):
+        if cores / nodes + background_cores(given, nodes) <= given.cores * CPU_USE:
+            return nodes
+    sys.exit(f"no cluster of up to {MAX_NODES} such nodes has enough cores: raise --cores")
 
 
 def estimate(given: argparse.Namespace) -> tuple[int, dict[str, str]]:
@@ -78,7 +118,7 @@ def estimate(given: argparse.Namespace) -> tuple[int, dict[str, str]]:
                                                      given.replicas - 1 + given.readers)
     nodes_for: dict[str, float] = {
         "disk space": disks_tb / given.disk_tb,
-        "CPU": cores / (given.cores * CPU_USE),
+        "CPU": nodes_for_cpu(given, cores),
         "network": network_gb_per_second / (given.network_gbit * NETWORK_GB_PER_GBIT * NETWORK_USE),
         "disk writes": peak_gb_per_second * given.replicas / (given.disk_mb / 1e3),
         "replicas": given.replicas,
@@ -92,7 +132,8 @@ def estimate(given: argparse.Namespace) -> tuple[int, dict[str, str]]:
         "all replicas, with the index": f"{chunks_tb:,.1f} TB",
         "column files, at most": f"{columns_tb:,.1f} TB",
         "disks": f"{disks_tb:,.1f} TB",
-        "busy cores": f"{cores:,.1f}",
+        "busy cores of all nodes": f"{cores:,.1f}",
+        "background cores of a node": f"{background_cores(given, nodes):,.2f}",
         "nodes": f"{nodes:,}, set by {limit}",
         "partitions": f"{min(max(partitions, DEFAULT_PARTITIONS), MAX_PARTITIONS)}",
         "time to refill a node": f"{refill_hours:,.1f} h",
