@@ -44,14 +44,15 @@ bool HasNewRacks(const ClusterState& state, const ClusterState& next) {
          });
 }
 
-void FollowRacks(const ClusterState& state, ClusterState* next) {
+void FollowRacks(const ClusterState& state, ClusterState* next, RackMutations mutations) {
   if (next->level < kLevel4) return;
   RackSpread& racks = next->racks;
   const bool was_followed = racks.since.value() != 0;
-  const bool is_relabelled = was_followed && HasNewRacks(state, *next);
-  const bool is_spread = IsSpread(*next);
-  if (is_relabelled ||
-      (is_spread && (!was_followed || !IsSpread(state) || HasNewRules(state, *next)))) {
+  const bool is_relabelled =
+      was_followed && HasNewRacks(state, *next) && !mutations.ignores_new_racks;
+  const bool was_spread = IsSpread(state) || mutations.counts_shared_racks;
+  const bool is_spread = IsSpread(*next) || mutations.counts_shared_racks;
+  if (is_relabelled || (is_spread && (!was_followed || !was_spread || HasNewRules(state, *next)))) {
     racks = {.since = next->version, .is_relabelled = is_relabelled || racks.is_relabelled};
     for (const Member& member : next->members) {
       if (member.role != MemberRole::kJoining) racks.waiting.push_back(member.node);

@@ -15,9 +15,16 @@ bool AreOnDistinctRacks(const ClusterState& state, const std::vector<std::uint16
 // Whether a member of both states has another rack in `next`. False below kLevel4.
 bool HasNewRacks(const ClusterState& state, const ClusterState& next);
 
+// Rules that can be broken, to prove that the simulator notices. Only tests set any.
+struct RackMutations {
+  bool counts_shared_racks = false;  // although the homes of a partition share one
+  bool ignores_new_racks = false;    // commits use fallbacks right after a member's rack changed
+  friend bool operator==(const RackMutations&, const RackMutations&) = default;
+};
+
 // Brings `next->racks` up to date with the step from `state`. Every proposal passes through here.
 // Cost: O(partitions * homes + members + buckets).
-void FollowRacks(const ClusterState& state, ClusterState* next);
+void FollowRacks(const ClusterState& state, ClusterState* next, RackMutations mutations = {});
 
 // The version after `state` in which `node` holds nothing for others that it took before `since`.
 // FAILED_PRECONDITION: the state does not wait for that.

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "ring/changes/rack_spread.h"
+
 // Rules of the register that can be broken, one at a time, to prove that the simulator notices
 // (tests/sim/register). Only tests set any.
 namespace carillon {
@@ -13,6 +15,7 @@ struct RegisterMutations {
   bool half_is_majority = false;        // 2 of 4
   bool ballots_not_unique = false;      // two proposers may use one ballot
   bool voter_forgets = false;           // a voter loses its acceptor's state in a crash, and votes
+  RackMutations racks = {};
   friend bool operator==(const RegisterMutations&, const RegisterMutations&) = default;
 };
 

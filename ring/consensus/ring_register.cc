@@ -352,7 +352,7 @@ Status RingRegister::CheckMayPropose(const Proposal& proposal) const {
 StatusOr<SharedState> RingRegister::Make(const Proposal& proposal) {
   ASSIGN_OR_RETURN(ClusterState next, proposal.maker(*committed()));
   next.change = TakeUuid(random_);
-  FollowRacks(*committed(), &next);
+  FollowRacks(*committed(), &next, options_.mutations.racks);
   RETURN_IF_ERROR(ValidateStep(*committed(), next));
   return Share(std::move(next));
 }

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 
@@ -71,6 +72,10 @@ TEST(ClusterSimTest, CountsRacksOnlyWhenEachCommitIsOnTwo) {
   ExpectClean("cluster-rack-changes", Seeds(8));
 }
 
+TEST(ClusterSimTest, MissesNothingInAListWhenARackIsCutOffDuringAChange) {
+  ExpectClean("cluster-rack-script", Seeds(8));
+}
+
 TEST(ClusterSimTest, WritesAndListsAllWhileARackIsDown) {
   ExpectClean("cluster-rack-away", Seeds(5));
 }
@@ -138,7 +143,8 @@ struct BrokenRule {
 class BrokenRuleTest : public testing::TestWithParam<BrokenRule> {};
 
 // Each of these rules is needed: a scenario notices without it at about every second seed
-// (`reads_by_new_rule`: every tenth), so that so many are enough whatever else changes.
+// (`reads_by_new_rule` and those of cluster-rack-script: every fourth to sixteenth), so that so
+// many are enough whatever else changes.
 TEST_P(BrokenRuleTest, IsNoticed) {
   constexpr std::uint64_t kSeeds = 60;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -182,12 +188,20 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-seals", "marks_after_scan"},
         BrokenRule{"cluster-two-away", "hints_not_asked"},
         BrokenRule{"cluster-racks", "stand_ins_from_any_rack"},
+        BrokenRule{"cluster-rack-script", "counts_shared_racks"},
+        BrokenRule{"cluster-rack-script", "says_handed_off_at_once"},
+        BrokenRule{"cluster-rack-script", "settles_at_once"},
+        BrokenRule{"cluster-rack-script", "ignores_new_racks"},
         BrokenRule{"cluster-losses", "losses_ignored"},
         BrokenRule{"cluster-clocks", "own_clock_believed"},
         BrokenRule{"cluster-claims", "taken_by_one"},
         BrokenRule{"cluster-claims", "sync_overrides_votes"},
         BrokenRule{"cluster-claim-shuffles", "new_homes_not_told"}),
-    [](const auto& one) { return std::string(one.param.mutation); });
+    [](const auto& one) {
+      std::string name = fmt::format("{}_in_{}", one.param.mutation, one.param.scenario);
+      std::ranges::replace(name, '-', '_');
+      return name;
+    });
 
 TEST(ClusterSimTest, RunsTheSameForTheSameSeed) {
   for (const std::string_view scenario : {"cluster", "cluster-moves", "cluster-feed"}) {

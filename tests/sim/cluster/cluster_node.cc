@@ -56,6 +56,7 @@ void ClusterNode::Start() {
                       .boot = {.counter = machine_->boots, .id = shared_->random.Next() | 1},
                       .random_seed = shared_->random.Next(),
                       .mutations = shared_->mutations.node};
+  options.ring.mutations.racks = shared_->mutations.racks;
   options.sync.anti_entropy_period = std::chrono::seconds(settings.slow_anti_entropy ? 60 : 8);
   machine_->saved.lives.push_back(options.boot.id);
   const NodeTime time = machine_->node_clock->Read();
@@ -362,6 +363,7 @@ void ClusterNode::EndSave() {
     machine_->saved.acceptor = *acceptor;
   } else if (const auto* state = std::get_if<SharedState>(&what)) {
     machine_->saved.state = *state;
+    if (shared_->on_save) shared_->on_save(**state);
   } else {
     machine_->saved.dispute = std::get<Dispute>(what);
   }

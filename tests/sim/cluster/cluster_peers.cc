@@ -87,6 +87,7 @@ void ClusterPeers::Ask(ClusterNode* from, AskPeer effect) {
   }
   if (const auto* offer = std::get_if<SyncOffer>(&effect.message)) {
     if (shared_->on_offer) shared_->on_offer(offer->partition);
+    if (shared_->loses_offers) return;
   }
   traffic_.values += std::holds_alternative<ReplicaPut>(effect.message);
   traffic_.scans += std::holds_alternative<ReplicaScan>(effect.message);

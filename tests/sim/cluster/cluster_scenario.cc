@@ -67,6 +67,8 @@ constexpr NamedStartMutation kStartMutations[] = {
     {"names_before_state", &StartMutations::names_before_state},
     {"forgets_votes", &StartMutations::forgets_votes},
 };
+constexpr std::string_view kCountsSharedRacks = "counts_shared_racks";
+constexpr std::string_view kIgnoresNewRacks = "ignores_new_racks";
 constexpr std::string_view kRenumbersRemoved = "renumbers_removed";
 constexpr std::string_view kCountsUnheard = "counts_unheard";
 constexpr std::string_view kAckBeforeWrite = "ack_before_write";
@@ -306,6 +308,26 @@ SimResult RunRackChanges(std::uint64_t seed, const SimOptions& options) {
                    .slow_anti_entropy = true});
 }
 
+// A rack is cut off at the worst moment of a change (rack_script.h).
+SimResult RunRackScript(std::uint64_t seed, const SimOptions& options) {
+  using enum ClusterSettings::RackChange;
+  constexpr ClusterSettings::RackChange kChanges[] = {kNothing, kQuorumOn, kQuorumOff, kRelabel};
+  const ClusterSettings::RackChange change = kChanges[seed % std::size(kChanges)];
+  return RunWorld(seed, options,
+                  {.nodes_least = 12,
+                   .nodes_most = 14,
+                   .racks = 3,
+                   .shares_racks_first = change == kNothing,
+                   .rack_script = change,
+                   .storm_seconds = change == kQuorumOn ? 35u : 15u,
+                   .writes_per_second = 20,
+                   .fault_every_ms = 0,
+                   .crashes = false,
+                   .cuts = false,
+                   .bucket_changes = change == kQuorumOn,
+                   .slow_anti_entropy = true});
+}
+
 // A whole rack is down for good: all writes succeed, and lists are complete.
 SimResult RunRackAway(std::uint64_t seed, const SimOptions& options) {
   return RunWorld(seed, options,
@@ -327,7 +349,7 @@ SimResult RunOneAway(std::uint64_t seed, const SimOptions& options) {
                    .one_away = true});
 }
 
-// A hundred nodes, or a thousand, each with a disk of its own; one is away at any time.
+// A hundred nodes or more, each with a disk of its own; one is away at any time.
 ClusterSettings Many(std::uint64_t nodes, std::uint32_t partition_bits, std::uint64_t writes) {
   return {.nodes_least = nodes,
           .nodes_most = nodes,
@@ -343,6 +365,10 @@ ClusterSettings Many(std::uint64_t nodes, std::uint32_t partition_bits, std::uin
 
 SimResult RunHundred(std::uint64_t seed, const SimOptions& options) {
   return RunWorld(seed, options, Many(100, 10, 100));
+}
+
+SimResult RunThreeHundred(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options, Many(300, 11, 100));
 }
 
 SimResult RunThousand(std::uint64_t seed, const SimOptions& options) {
@@ -468,6 +494,8 @@ ClusterMutations ClusterMutationsOf(std::string_view name) {
   for (const NamedDeletionMutation& mutation : kDeletionMutations) {
     if (mutation.name == name) mutations.deletion.*mutation.rule = true;
   }
+  mutations.racks.counts_shared_racks = name == kCountsSharedRacks;
+  mutations.racks.ignores_new_racks = name == kIgnoresNewRacks;
   mutations.renumbers_removed = name == kRenumbersRemoved;
   mutations.counts_unheard = name == kCountsUnheard;
   mutations.ack_before_write = name == kAckBeforeWrite;
@@ -500,14 +528,18 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},
       {.name = "cluster-rack-changes", .help = "racks that begin to count", .run = RunRackChanges},
+      {.name = "cluster-rack-script", .help = "a rack is cut off mid-change", .run = RunRackScript},
       {.name = "cluster-rack-away", .help = "a rack is down: all succeeds", .run = RunRackAway},
       {.name = "cluster-hundred", .help = "100 nodes, one away", .run = RunHundred},
+      {.name = "cluster-three-hundred", .help = "300 nodes, one away", .run = RunThreeHundred},
       {.name = "cluster-thousand", .help = "1,000 nodes, one away", .run = RunThousand},
   };
   for (Scenario& scenario : scenarios) {
     for (const NamedMutation& mutation : kMutations) scenario.mutations.push_back(mutation.name);
     for (const auto& one : kFeedMutations) scenario.mutations.push_back(one.name);
     for (const auto& one : kDeletionMutations) scenario.mutations.push_back(one.name);
+    scenario.mutations.push_back(kCountsSharedRacks);
+    scenario.mutations.push_back(kIgnoresNewRacks);
     scenario.mutations.push_back(kRenumbersRemoved);
     scenario.mutations.push_back(kAckBeforeWrite);
     scenario.mutations.push_back(kDropUnchecked);

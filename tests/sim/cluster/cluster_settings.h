@@ -4,6 +4,7 @@
 
 #include "base/chunk/chunk_rewrite.h"
 #include "feed/follower.h"
+#include "ring/changes/rack_spread.h"
 #include "ring/state/cluster_state.h"
 #include "server/node/node_mutations.h"
 #include "server/node/node_start.h"
@@ -18,6 +19,9 @@ struct ClusterSettings {
   // admins change racks and rack_quorum. 0: one rack, on a level without rack_quorum.
   std::uint64_t racks = 0;
   bool shares_racks_first = false;  // the homes of a partition do, until a plan moves them
+  // What changes just before a rack is cut off; see rack_script.h.
+  enum class RackChange : std::uint8_t { kNoScript, kNothing, kQuorumOn, kQuorumOff, kRelabel };
+  RackChange rack_script = RackChange::kNoScript;
   std::uint32_t partition_bits = kMinPartitionBits;
   std::uint64_t storm_seconds = 25;
   std::uint64_t writes_per_second = 10;   // 0: clients do nothing by themselves
@@ -68,6 +72,7 @@ struct ClusterSettings {
 // Rules that the world breaks, not the node.
 struct ClusterMutations {
   NodeMutations node;
+  RackMutations racks;
   StartMutations start;
   FeedMutations feed;
   DeletionMutations deletion;

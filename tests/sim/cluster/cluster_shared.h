@@ -55,10 +55,13 @@ struct ClusterShared {
   std::function<void(PartitionId)> on_offer;  // a node offers what it is no home of
   // A node has given away a partition, and with it these.
   std::function<void(const ClusterNode&, PartitionId, const std::vector<SyncEntry>&)> on_drop;
+  // A node has a new state on its disk, and has told nobody yet.
+  std::function<void(const ClusterState&)> on_save;
   std::vector<std::string> violations;
   std::uint64_t trace = 0;
   bool storm = true;               // faults may happen
   bool has_lost_segments = false;  // a node: with them one copy of what was in them
+  bool loses_offers = false;       // on their way, so that fallbacks keep what they hold
   bool slow_disks;                 // some of what disks do takes long
 };
 

@@ -110,7 +110,7 @@ void ClusterWorld::FoundCluster() {
 }
 
 void ClusterWorld::Begin(ClusterState state) {
-  FollowRacks(ClusterState(state), &state);
+  FollowRacks(ClusterState(state), &state, shared_.mutations.racks);
   const SharedState first = Share(std::move(state));
   for (const auto& node : nodes_) node->Adopt(first);
   for (const auto& node : nodes_) node->Start();
@@ -142,6 +142,7 @@ SimResult ClusterWorld::Run() {
   if (shared_.settings.followers) feed_->Start();
   StartFaults();
   script_->Start();
+  rack_script_.Start();
   sealers_->Start();
   if (!shared_.settings.many) WatchCopies();
   RunFor(shared_.settings.storm_seconds * kSecond);
@@ -153,6 +154,7 @@ SimResult ClusterWorld::Run() {
   feed_->Stop();
   StopFaults();
   script_->Stop();
+  rack_script_.Stop();
   sealers_->Stop();
   shared_.Tell("the storm is over");
   if (shared_.settings.followers) CheckFollowers();

@@ -10,6 +10,7 @@
 #include "tests/sim/cluster/cluster_workload.h"
 #include "tests/sim/cluster/expiry_workload.h"
 #include "tests/sim/cluster/fence_script.h"
+#include "tests/sim/cluster/rack_script.h"
 #include "tests/sim/cluster/removal_workload.h"
 #include "tests/sim/cluster/rival_workload.h"
 #include "tests/sim/cluster/sealing_writers.h"
@@ -75,6 +76,7 @@ class ClusterWorld {
   std::unique_ptr<ClusterAdmin> admin_;
   std::unique_ptr<ClusterFaults> faults_;
   std::unique_ptr<FenceScript> script_;
+  RackScript rack_script_{&shared_, &nodes_};
   std::unique_ptr<SealingWriters> sealers_;
   std::uint64_t rest_seconds_ = 0;
   std::uint64_t rack_checks_ = 0;
