@@ -211,6 +211,13 @@ class TypingTest(support.NodeTest):
         self.assertLessEqual(max(map(len, seen.splitlines())), 50, seen)
         self.assertIn(self.node.grpc, seen)
 
+    def test_a_terminal_shows_the_rack_quorum_of_a_bucket_and_a_pipe_does_not(self):
+        for value in ("on", "off"):
+            self.node.output("bucket", "create", value, "--rack-quorum", value)
+            _, seen = on_terminal(self.node.grpc, "bucket", "show", value)
+            self.assertIn(f"rack quorum: {value}", seen)
+            self.assertNotIn(b"rack", self.node.cli("bucket", "show", value).stdout)
+
     def test_sighup_reads_the_log_level_again_and_names_what_waits(self):
         with open(self.directory + ".toml", "w", encoding="utf-8") as file:
             file.write("log_level = 'error'\nread_threads = 7\n")

@@ -135,6 +135,8 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
     const BucketProperties& of = bucket.properties;
     std::string more = of.columns ? "" : "columns: off\n";
     if (!of.pinned_fields.empty()) more += fmt::format("pinned fields: {}\n", of.pinned_fields);
+    // A pipe gets what earlier releases printed.
+    if (IsTerminal(1)) more += fmt::format("rack quorum: {}\n", of.rack_quorum ? "on" : "off");
     return session->out().Write(more);
   }
   JsonWriter json;
