@@ -14,8 +14,6 @@ namespace carillon::postgres {
 // caller at a time; no threads but those in which libcurl looks names up.
 class HttpExchange {
  public:
-  static constexpr std::size_t kMostWaiting = std::size_t{1} << 20;  // bytes, then it pauses
-
   enum class State : unsigned char { kIdle, kUnderWay, kDone, kFailed };
 
   explicit HttpExchange(const NodeEndpoint& door);
