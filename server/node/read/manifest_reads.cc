@@ -396,8 +396,8 @@ void ManifestReads::Conclude() {
 Status ManifestReads::StatusUnlessPartial(bool allowed) const {
   if (!status_.ok() || has_homes_ || allowed) return status_;
   return Unavailable(
-      "too few replicas of a partition respond: start their nodes, or accept a partial result "
-      "(--partial, partial=1): {}",
+      "too few replicas of a partition respond: start their nodes; a read or a query can accept a "
+      "partial result (--partial, partial=1): {}",
       Message(last_error_));
 }
 
