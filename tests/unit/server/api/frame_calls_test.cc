@@ -301,7 +301,7 @@ TEST_F(FrameCallsTest, ABatchCommitsAfterItsChunksAndARepeatChangesNothing) {
     ASSERT_TRUE(response.ParseFromString(Bytes(Call(call.Flatten()).value().view())));
     std::vector<StatusCode> codes;
     for (const auto& one : response.commits()) codes.push_back(static_cast<StatusCode>(one.code()));
-    using enum StatusCode;
+    using enum absl::StatusCode;
     ASSERT_THAT(codes, testing::ElementsAre(kOk, kFailedPrecondition, kInvalidArgument,
                                             kInvalidArgument, kOk));
     EXPECT_EQ(response.commits(4).already_stored(), is_repeat);
