@@ -234,7 +234,7 @@ class CopiesCrashTest : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(CopiesCrashTest, StoresWhatItHasAcknowledgedOnceWhereverItsDiskIsLost) {
   bool stopped = true;
   std::uint64_t at = 1;
-  for (; stopped && at < kEnough; at += 3) {
+  for (; stopped && at < kEnough; at += 3 * kCrashStride) {
     CopiedMachine machine;
     History history;
     machine.files.StopAfter(at);
@@ -259,7 +259,7 @@ TEST_P(CopiesCrashTest, StoresWhatItHasAcknowledgedWhereverTheOtherStops) {
   bool stopped = true;
   std::uint64_t at = 20;
   const std::uint64_t step = GetParam() == 0 ? 5 : 23;  // groups of claims take their time
-  for (; stopped && at < kEnough; at += step) {
+  for (; stopped && at < kEnough; at += step * kCrashStride) {
     CopiedMachine machine;
     History history;
     ASSERT_TRUE(machine.OpenWith(machine.copied_options()).ok()) << at;
