@@ -126,7 +126,7 @@ void Agent::AddNumbers(CollectorMetrics* metrics) {
   };
   const TailCounts& counts = tailer_->counts();
   add("tail_files", "Files that are followed.", counts.files);
-  add("tail_lag_bytes", "Of files that are followed, not read yet.", counts.behind);
+  add("tail_lag_bytes", "Unread bytes of the followed files.", counts.behind);
   add("tail_lines_total", "Lines that were kept.", counts.lines);
   add("tail_bytes_total", "Bytes that were read and kept.", counts.bytes);
   add("tail_cut_lines_total", "Lines that were too long, and cut off.", counts.cut);
@@ -135,13 +135,14 @@ void Agent::AddNumbers(CollectorMetrics* metrics) {
   add("tail_refused_lines_total", "Lines that no chunk can hold, or a rule blocks.",
       counts.refused);
   add("tail_replaced_files_total", "Files that were truncated.", counts.replaced);
-  add("tail_copied_files_total", "Copies that were left out: their lines were read before.",
+  add("tail_copied_files_total", "Copies of files that were skipped: their lines were read before.",
       counts.copies);
   add("tail_lost_files_total", "Files that were truncated or removed, with no copy to be found.",
       counts.lost);
   add("tail_packed_files_total", "Packed files with lines to be read that could not be unpacked.",
       counts.packed);
-  add("tail_unfollowed_files_total", "Times that a file was one too many.", counts.too_many);
+  add("tail_unfollowed_files_total", "Times that the limit of followed files left a file out.",
+      counts.too_many);
 }
 
 void Agent::Stop() {

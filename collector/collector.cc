@@ -339,10 +339,11 @@ class Collector {
       metrics_.AddNumber(name, help, [&number] { return static_cast<double>(number); });
     };
     const MirrorCounts& counts = mirror_->counts();
-    add("mirror_sent_total", "Copies of requests that the mirror took.", counts.sent);
-    add("mirror_refused_total", "Copies that it answered otherwise.", counts.refused);
-    add("mirror_failed_total", "Copies that did not reach it in time.", counts.failed);
-    add("mirror_dropped_total", "Copies that were not sent: it was behind.", counts.dropped);
+    add("mirror_sent_total", "Requests that the mirror accepted.", counts.sent);
+    add("mirror_refused_total", "Requests that the mirror refused.", counts.refused);
+    add("mirror_failed_total", "Requests that did not reach the mirror in time.", counts.failed);
+    add("mirror_dropped_total", "Requests that were dropped because the mirror lagged.",
+        counts.dropped);
   }
 
   // A tenant that wants them may have come, from the file or from the ring.
@@ -397,7 +398,7 @@ class Collector {
         SystemClock().Now());
     metrics_.AddNumber("ring_reachable", "1: the ring has answered in the last seconds.",
                        [this] { return Contact().reachable ? 1.0 : 0.0; });
-    metrics_.AddNumber("tenants", "Known now.",
+    metrics_.AddNumber("tenants", "Tenants that the collector knows.",
                        [this] { return static_cast<double>(tenants_->Current()->table->size()); });
     metrics_.AddNumber("tenants_refused", "Tenants and keys of the ring that cannot be used.",
                        [this] { return static_cast<double>(tenants_->Current()->refused.size()); });

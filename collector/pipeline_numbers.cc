@@ -10,14 +10,16 @@ PipelineNumbers::PipelineNumbers(const Pipeline* pipeline, CollectorMetrics* met
   using Stats = PipelineStats;
   add("spool_bytes", "On the disk: intake, outbox, dead letters, archive.",
       [](const Stats& stats) { return stats.spool_bytes(); });
-  add("intake_bytes", "Of the intake log.", [](const Stats& stats) { return stats.intake_bytes; });
-  add("outbox_bytes", "Of the outbox log.", [](const Stats& stats) { return stats.outbox_bytes; });
-  add("dead_letter_bytes", "Of chunks given up.",
+  add("intake_bytes", "Size of the intake log.",
+      [](const Stats& stats) { return stats.intake_bytes; });
+  add("outbox_bytes", "Size of the outbox log.",
+      [](const Stats& stats) { return stats.outbox_bytes; });
+  add("dead_letter_bytes", "Bytes of the chunks that the ring refused permanently.",
       [](const Stats& stats) { return stats.dead_letter_bytes; });
-  add("waiting_bytes", "Accepted, and in no batch yet.",
+  add("waiting_bytes", "Accepted bytes that are in no batch yet.",
       [](const Stats& stats) { return stats.waiting_bytes; });
   add("unpacked_events",
-      "Accepted, and in no chunk yet. The spool is through: 0, and no chunk waits.",
+      "Accepted events in no chunk yet. The spool is drained if this and chunks_waiting are 0.",
       [](const Stats& stats) { return stats.unpacked_events; });
   add("lag_seconds", "Age of the oldest chunk that is not committed.",
       [](const Stats& stats) { return std::chrono::duration<double>(stats.oldest).count(); });
@@ -28,17 +30,17 @@ PipelineNumbers::PipelineNumbers(const Pipeline* pipeline, CollectorMetrics* met
   add("events_committed_total", "Events in the ring.",
       [](const Stats& stats) { return stats.events_committed; });
   add("commits_total", "Commits.", [](const Stats& stats) { return stats.commits; });
-  add("live_bytes_sent_total", "Of chunks of the last seconds.",
+  add("live_bytes_sent_total", "Bytes sent in chunks of the last seconds.",
       [](const Stats& stats) { return stats.live_bytes_sent; });
-  add("stale_bytes_sent_total", "Of older chunks.",
+  add("stale_bytes_sent_total", "Bytes sent in chunks of the backlog.",
       [](const Stats& stats) { return stats.stale_bytes_sent; });
   add("send_failures_total", "Puts and commits that were tried again.",
       [](const Stats& stats) { return stats.failures; });
-  add("dead_letter_events_total", "Events of chunks given up.",
+  add("dead_letter_events_total", "Events in the chunks that the ring refused permanently.",
       [](const Stats& stats) { return stats.dead_letter_events; });
   add("spool_damaged_total", "Stretches of the spool that were unreadable.",
       [](const Stats& stats) { return stats.damaged; });
-  add("requests_watched", "Kept, and not answered before they are stored.",
+  add("requests_watched", "Requests whose response waits until the ring has stored them.",
       [](const Stats& stats) { return stats.requests_watched; });
   AddDictionaries(metrics);
   AddDeduplication(metrics);
@@ -105,10 +107,11 @@ void PipelineNumbers::AddDictionaries(CollectorMetrics* metrics) {
   const auto add = [&](const char* name, const char* help, auto field) {
     metrics->AddNumber(name, help, [this, field] { return static_cast<double>(Stats().*field); });
   };
-  add("dictionaries", "In use for small chunks.", &PipelineStats::dictionaries);
+  add("dictionaries", "Compression dictionaries in use.", &PipelineStats::dictionaries);
   add("dictionary_chunks_total", "Chunks encoded with a dictionary.",
       &PipelineStats::dictionary_chunks);
-  add("dictionary_events_total", "Events of these chunks.", &PipelineStats::dictionary_events);
+  add("dictionary_events_total", "Events in chunks encoded with a dictionary.",
+      &PipelineStats::dictionary_events);
   add("dictionary_failures_total", "Times that the ring did not give or take a dictionary.",
       &PipelineStats::dictionary_failures);
 }
@@ -121,25 +124,25 @@ void PipelineNumbers::AddCopies(CollectorMetrics* metrics) {
     });
   };
   using Stats = CopierStats;
-  add("replica_in_step", "1: another collector has a copy of the spool, up to the last moments.",
+  add("replica_in_step", "1 while a peer has a current copy of the spool.",
       [](const Stats& stats) { return stats.state == CopyState::kInStep ? 1 : 0; });
-  add("replica_alone", "1: none has, and nothing waits for one.",
+  add("replica_alone", "1 while the collector goes on without a peer.",
       [](const Stats& stats) { return stats.state == CopyState::kAlone ? 1 : 0; });
-  add("replica_alone_total", "Times that it was so.",
+  add("replica_alone_total", "Times that the collector went on without a peer.",
       [](const Stats& stats) { return stats.times_alone; });
   add("replica_behind_seconds", "Age of the oldest change that no copy has.",
       [](const Stats& stats) { return std::chrono::duration<double>(stats.behind).count(); });
-  add("replica_waiting_bytes", "Of the spool, to be copied.",
+  add("replica_waiting_bytes", "Bytes of the spool that no peer has yet.",
       [](const Stats& stats) { return stats.waiting_bytes; });
-  add("replica_shipped_bytes_total", "Of the spool, copied.",
+  add("replica_shipped_bytes_total", "Bytes of the spool that were sent to a peer.",
       [](const Stats& stats) { return stats.shipped_bytes; });
   add("replica_failures_total", "Calls that no peer answered with OK.",
       [](const Stats& stats) { return stats.failures; });
-  add("replica_copies_total", "Copies that were begun.",
+  add("replica_copies_total", "Copies of the spool that were begun on a peer.",
       [](const Stats& stats) { return stats.copies; });
-  add("replica_acks_total", "Requests answered when a copy had them.",
+  add("replica_acks_total", "Requests acknowledged after a peer stored them.",
       [](const Stats& stats) { return stats.acks; });
-  add("replica_acks_late_total", "Requests answered with 503, as none had them in time.",
+  add("replica_acks_late_total", "Requests that got 503 because no peer stored them in time.",
       [](const Stats& stats) { return stats.acks_late; });
 }
 

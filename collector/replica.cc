@@ -77,9 +77,9 @@ Status Replica::Serve(const std::string& key, const TlsFiles* tls, CollectorMetr
   ASSIGN_OR_RETURN(server_,
                    EdgeServer::Start({.address = config_.listen, .threads = 1}, host_.get()));
   address_ = server_->address();
-  metrics->AddNumber("copies", "Of other collectors' spools, whole, here.",
+  metrics->AddNumber("copies", "Complete copies of other collectors' spools that this one holds.",
                      [this] { return static_cast<double>(service_->stats().copies); });
-  metrics->AddNumber("copies_bytes", "Of other collectors' spools, here.",
+  metrics->AddNumber("copies_bytes", "Size of the other collectors' spools that this one holds.",
                      [this] { return static_cast<double>(service_->stats().bytes); });
   return OkStatus();
 }

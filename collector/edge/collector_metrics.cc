@@ -158,17 +158,19 @@ std::string CollectorMetrics::Render() const {
     families.push_back(Family(name, help));
     Add(&families.back(), {}, value);
   };
-  single("connections", "Open now.", Read(open_));
+  single("connections", "Connections open now.", Read(open_));
   single("connections_accepted_total", "Connections taken.", Read(accepted_));
-  single("connections_shed_total", "Closed at once: too many.", Read(shed_));
-  single("wrong_keys_total", "Keys shown that nobody has.", Read(wrong_keys_));
+  single("connections_shed_total", "Connections closed at once because there were too many.",
+         Read(shed_));
+  single("wrong_keys_total", "Write keys that clients sent and no tenant has.", Read(wrong_keys_));
   single("timeouts_total", "Connections closed for being slow.", Read(timeouts_));
   single("resident_bytes", "Memory of this process.", OwnUsage().resident_bytes);
 
   const std::lock_guard lock(mutex_);
   MetricFamily tenant_requests = Family("tenant_requests_total", "Requests, by tenant.");
   MetricFamily events = Family("events_total", "Events, by tenant and what became of them.");
-  MetricFamily bytes = Family("tenant_bytes_total", "Of bodies, unpacked, by tenant.");
+  MetricFamily bytes =
+      Family("tenant_bytes_total", "Decompressed bytes of request bodies, by tenant.");
   MetricFamily over = Family("over_quota_total", "Requests refused for a quota, by tenant.");
   for (const auto& [name, counters] : tenants_) {
     Add(&tenant_requests, {{"tenant", name}}, Read(counters->requests));

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import urllib.request
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -89,12 +89,30 @@ def section(title: str, columns: Row, rows: Iterable[Row]) -> str:
     return f"\n## {title}\n\n" + "\n".join(lines) + "\n"
 
 
+@contextmanager
+def whole_collector(folder: str, node: dict[str, str]) -> Iterator[dict[str, str]]:
+    """A collector with every optional part, because each part has metrics of its own."""
+    Path(folder, "key").write_text("the-key-of-both-collectors\n")
+
+    def start(name: str, first: str = "", last: str = "") -> AbstractContextManager[dict[str, str]]:
+        config = Path(folder, f"{name}.toml")
+        config.write_text(f'{first}[replica]\nname = "{name}"\nlisten = "127.0.0.1:0"\n'
+                          f'key_file = "{folder}/key"\n{last}')
+        return running("carillon-collector", "--config", str(config), "--open", "all",
+                       "--spool", f"{folder}/{name}", "--endpoint", node["grpc"],
+                       "--archive", f"{folder}/{name}-archive", "--tail", f"{folder}/*.log")
+
+    with (start("peer") as peer,
+          start("whole", f'mirror = "http://{peer["http"]}"\n[host]\nevery_seconds = 60\n',
+                f'to = ["http://{peer["replica"]}"]\n') as collector):
+        yield collector
+
+
 def page() -> str:
     text = HEAD + section("The command line", ("command", "does", "flags"), commands("carillon"))
     with (tempfile.TemporaryDirectory() as folder,
           running("carillond", "--data", f"{folder}/data", "--listen", "127.0.0.1:0") as node,
-          running("carillon-collector", "--spool", f"{folder}/spool", "--open", "all",
-                  "--endpoint", node["grpc"]) as collector):
+          whole_collector(folder, node) as collector):
         for what, program, addresses in (("a node", "carillond", node),
                                          ("a collector", "carillon-collector", collector)):
             text += section(f"Flags of {what}", ("command", "does", "flags"), commands(program))
