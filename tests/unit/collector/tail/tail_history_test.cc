@@ -61,13 +61,15 @@ class History {
       if (times == 1 || (times == 0 && destroyed_.contains(line))) continue;
       wrong += fmt::format("{} {} times, ", line.substr(0, line.find(':')), times);
     }
-    for (const auto& [text, times] : agent_.stored()) {
+    for (const auto& stored : agent_.stored()) {
+      const std::string& text = stored.first;
       // A copy may end within a line. That part stands for the line, unless the line is stored.
       const auto is_its_rest = [&](const std::string& line) {
         return line.starts_with(text) && TimesOf(line) == 0;
       };
       if (text.starts_with('#') || lines_.contains(text)) continue;
-      if (std::ranges::count_if(destroyed_, is_its_rest) < times) wrong += "'" + text + "', ";
+      if (std::ranges::count_if(destroyed_, is_its_rest) < stored.second)
+        wrong += "'" + text + "', ";
     }
     return wrong.empty() ? wrong : wrong + "\n" + story_;
   }
