@@ -203,6 +203,7 @@ StatusOr<NamedBucket> Session::FindBucket(const std::string& name) {
   for (NamedBucket& bucket : buckets) {
     if (bucket.name == name) return std::move(bucket);
   }
+  if (!CheckName("bucket", name).ok()) return NotFound("no bucket '{}' that you may use", name);
   return NotFound("no bucket '{0}' that you may use (make it: carillon bucket create {0})", name);
 }
 
