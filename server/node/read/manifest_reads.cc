@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <limits>
 #include <utility>
 
 namespace carillon {
@@ -118,7 +119,7 @@ std::size_t ManifestReads::UntoldOf(const OfPartition& partition, bool only_doub
         only_doubtful ? IsExpected(partition, home) : Has(partition.answered, home);
     if (in_domain > 0 && (!answers || (is_untold && in_domain == 1))) --domains;
   }
-  return domains + partition.given_away;
+  return domains + partition.given_away + partition.lost_for_others;
 }
 
 // How many homes of a quorum must answer.
@@ -242,11 +243,32 @@ bool ManifestReads::WaitsForNobodyElse() const {
                      [&](const auto& one) { return members_[one.second.member].doubtful; });
 }
 
+// Makes the homes that have answered candidates again. Their next answers have what was handed off.
+void ManifestReads::ForgetAnswersBeforeHandoffs() {
+  for (OfPartition& partition : partitions_) {
+    if (partition.given_away == 0 || partition.is_asked_again || IsWhole(partition)) continue;
+    OfPartition without_handoffs = partition;
+    without_handoffs.given_away = 0;
+    if (!IsWhole(without_handoffs)) continue;
+    partition.candidates.insert(partition.candidates.begin(), partition.answered.begin(),
+                                partition.answered.end());
+    partition.answered.clear();
+    partition.waiting.clear();
+    partition.given_away = 0;
+    partition.is_asked_again = true;
+    // Two copies of a removal may now come from one home.
+    confirmations_ = std::numeric_limits<std::size_t>::max();
+  }
+}
+
 // In the place of those that have failed or are late. The dead are asked when a partition has too
 // few homes without them: for what they may hold for others nobody waits.
 void ManifestReads::AskMore(Outbox* out) {
   if (stale_ring_) return;
   CountUntold();
+  Send(TakeAsks(out->scene()), out);
+  if (!WaitsForNobodyElse()) return;
+  ForgetAnswersBeforeHandoffs();
   Send(TakeAsks(out->scene()), out);
   if (asks_dead_ || !WaitsForNobodyElse()) return;
   if (std::all_of(partitions_.begin(), partitions_.end(),
@@ -330,7 +352,7 @@ void ManifestReads::HandleGaps(const Asked& asked, const ScanGaps& gaps, const S
     if (was_told || lost.value() >= partitions_.size() || scene.mutations.losses_ignored) continue;
     OfPartition& partition = partitions_[lost.value()];
     if (members_[asked.member].may_hold && !Has(partition.homes, asked.member)) {
-      ++partition.given_away;
+      ++partition.lost_for_others;
     }
   }
   for (const ScanGaps::GivenAway& one : gaps.given_away) {
@@ -396,8 +418,8 @@ void ManifestReads::Conclude() {
 Status ManifestReads::StatusUnlessPartial(bool allowed) const {
   if (!status_.ok() || has_homes_ || allowed) return status_;
   return Unavailable(
-      "too few replicas of a partition respond: start their nodes; a read or a query can accept a "
-      "partial result (--partial, partial=1): {}",
+      "too few replicas of a partition respond: start their nodes; read, seconds, and sql can "
+      "accept a partial result (--partial, partial=1): {}",
       Message(last_error_));
 }
 

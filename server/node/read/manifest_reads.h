@@ -25,6 +25,9 @@ namespace carillon {
 // What counts as missing is a failure domain (FailureDomainsOf): one member, or all members of a
 // rack if the bucket's commits are on w racks. So a lost rack counts once.
 //
+// A member that hands lines off during the scan has them no more, and their homes may have answered
+// before they got them. If the page would be partial for that, those homes are asked once more.
+//
 // A node that fails or is late is replaced by the next home, and counts as missing unless it
 // answers in time. When too many are missing the page is partial. It is refused, unless the caller
 // takes a part, only when a partition has fewer than n - w + 1 homes: that others may have stood in
@@ -73,6 +76,8 @@ class ManifestReads {
     std::vector<MemberIndex> answered;    // with all that they ever acknowledged
     std::vector<MemberIndex> former;      // homes before READNEW that are asked beside them
     std::size_t given_away = 0;           // members that held lines for others until a moment ago
+    std::size_t lost_for_others = 0;      // members that have lost such lines
+    bool is_asked_again = false;
   };
   struct OfMember {
     bool may_hold = false;  // lines of others
@@ -104,6 +109,7 @@ class ManifestReads {
   Asks TakeAsks(const Scene& scene);
   void AddStandIns(const Scene& scene, Asks* asks) const;
   void AddFormer(const Scene& scene, const BucketRules& rules, Asks* asks);
+  void ForgetAnswersBeforeHandoffs();
   void AskMore(Outbox* out);
   bool WaitsForNobodyElse() const;
   void GiveUpOnDead(const Scene& scene);

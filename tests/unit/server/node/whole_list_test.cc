@@ -149,10 +149,28 @@ TEST_F(WholeListTest, IsPartialWhenTwoHomesHaveLostLines) {
   EXPECT_TRUE(list->partial);
 }
 
-TEST_F(WholeListTest, NeedsTheThirdHomeOfWhatWasGivenAwayWhileItWasMade) {
+TEST_F(WholeListTest, AsksHomesAgainForWhatWasGivenAwayAfterTheyHadAnswered) {
   ScanReply given;
   given.gaps.given_away = {{PartitionId(1), Duration(0)}};  // by node 5, who is no home of it
-  List({{2, {}}, {3, {}}, {4, Lost(1)}, {5, given}});
+  List({{2, {}}, {3, {}}, {4, Lost(1)}});
+  replies_[3] = WithLine();
+  for (const AskPeer& asked : std::exchange(silent_, {})) Reply(asked, given);
+  replies_[5] = given;
+  AnswerAll();
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_EQ(list->seconds.size(), 1u);
+  EXPECT_FALSE(list->partial);
+}
+
+TEST_F(WholeListTest, IsPartialIfAHomeThatIsAskedAgainCannotTell) {
+  ScanReply given;
+  given.gaps.given_away = {{PartitionId(1), Duration(0)}};
+  List({{2, {}}, {3, {}}, {4, Lost(1)}});
+  replies_[3] = Lost(1);
+  for (const AskPeer& asked : std::exchange(silent_, {})) Reply(asked, given);
+  replies_[5] = given;
+  AnswerAll();
   const auto list = Listed();
   ASSERT_TRUE(list);
   EXPECT_TRUE(list->partial);
