@@ -67,15 +67,16 @@ class ArchiveTest(support.NodeTest):
             archived = sorted(event["n"] for name in names
                               for event in peers.events_of(server.objects[name], name))
             stored = sorted(event["n"] for event in collector.read_events(node))
-            if archived == stored:
+            # A window's manifest is written after its files.
+            listed = sum(json.loads(data)["events"] for name, data in server.objects.items()
+                         if name.endswith(".json"))
+            if archived == stored and listed == len(archived):
                 break
         self.assertEqual(archived, stored)
         self.assertEqual(len(set(archived)), len(archived))
         self.assertLessEqual(acknowledged, set(archived))
         self.assertGreater(len(acknowledged), 100)
-        manifests = [json.loads(data) for name, data in server.objects.items()
-                     if name.endswith(".json")]
-        self.assertEqual(sum(one["events"] for one in manifests), len(archived))
+        self.assertEqual(listed, len(archived))
         self.assertEqual(server.refused, 0)
 
     @unittest.skipUnless(peers.DUCKDB, "no duckdb: tests/system/install_peers")
