@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <functional>
@@ -85,11 +86,14 @@ class NodeLoopFixture : public testing::Test {
   class LoopClock final : public Clock {
    public:
     explicit LoopClock(const Clock* wall) : wall_(wall) {}
-    Instant Now() const override { return SystemClock().Now(); }
+    Instant Now() const override { return std::min(SystemClock().Now(), stopped_at_.load()); }
     WallTime WallNow() const override { return wall_->WallNow(); }
+    // From now on nothing times out, however slow the machine is.
+    void Stop() { stopped_at_ = Now(); }
 
    private:
     const Clock* wall_;
+    std::atomic<Instant> stopped_at_{Instant::max()};
   };
 
   NodeLoopFixture()

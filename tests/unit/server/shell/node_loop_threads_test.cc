@@ -103,6 +103,7 @@ class NodeLoopThreadsTest : public NodeLoopFixture {
 
 TEST_F(NodeLoopThreadsTest, AnswersEverythingOnce) {
   PutAndCommit(10);
+  clock_.Stop();
   std::latch half(kThreads);
   RunCallers(&half);
   loop_.Stop(kForEver);
