@@ -132,10 +132,6 @@ TEST(ClusterSimTest, AReplicaGetsEveryEventOnceAndIsNeverCompleteTooEarly) {
   ExpectClean("replication", Seeds(10));
 }
 
-TEST(ClusterSimTest, AReplicationSeesTheWritersOfATargetThroughANodeThatHasJustStarted) {
-  EXPECT_EQ(RunSeed("replication", 312).violations, std::vector<std::string>());
-}
-
 TEST(ClusterSimTest, ARestoreGivesWhatTheBackupHadAtItsTime) {
   ExpectClean("backup", Seeds(10));
 }

@@ -179,14 +179,11 @@ Status ReplicationLink::RetireDictionaries() {
   return OkStatus();
 }
 
-// The range includes sealed seconds: a node that learns the seals only from this list, as after its
-// start, gives a watermark only then.
 Status ReplicationLink::CheckNotWrittenHere() {
-  constexpr std::uint64_t kRecentSeconds = 120;
   const std::uint64_t now = environment_->NowSeconds();
-  const EpochRange recent = EpochsFrom(now - kRecentSeconds, now + 1);
-  ASSIGN_OR_RETURN(const SidePage page, TargetSide().ListSeconds(recent, {.dc = options_.dc},
-                                                                 CopySide::Detail::kDigests));
+  ASSIGN_OR_RETURN(const SidePage page,
+                   TargetSide().ListSeconds(EpochsFrom(now, now + 1), {.dc = options_.dc},
+                                            CopySide::Detail::kDigests));
   if (!page.watermarks.contains(options_.dc) || Contains(page.idle_dcs, options_.dc)) {
     return OkStatus();
   }

@@ -66,6 +66,8 @@ void PageReads::HandleFirst(Outbox* out) {
 }
 
 // The seconds of the page that are complete by `newer`, and were not sealed when they were read.
+// For a dc that had no watermark then, at least the first second: only another reading gives it
+// one.
 EpochRange PageReads::MadeComplete(const Watermarks::Marks& newer) const {
   const Epoch limit = std::min(range_.limit, next_from_.value_or(range_.limit));
   EpochRange range{.first = limit, .limit = range_.first};
@@ -74,8 +76,9 @@ EpochRange PageReads::MadeComplete(const Watermarks::Marks& newer) const {
     const auto before = marks_.find(dc);
     if (before != marks_.end() && before->second >= mark) continue;
     const Epoch first = before == marks_.end() ? range_.first : Epoch(before->second.value() + 1);
+    const Epoch last = before == marks_.end() ? std::max(mark, first) : mark;
     range.first = std::min(range.first, std::max(range_.first, first));
-    range.limit = std::max(range.limit, std::min(limit, Epoch(mark.value() + 1)));
+    range.limit = std::max(range.limit, std::min(limit, Epoch(last.value() + 1)));
   }
   return range;
 }

@@ -15,7 +15,8 @@ namespace carillon {
 // A second is complete when every live writer had sealed it before its manifest was read: what was
 // committed later than it was read is then no part of the promise (watermarks.h). The seals that
 // the answers bring are news only for those seconds that they make complete: these are read once
-// more.
+// more. So is the first second, if the answers bring the first seals of a dc: the page then has the
+// dc's watermark, even if none of its seconds is sealed.
 //
 //   Start --> reading --no news, or partial--> done
 //                \--news--> reading those seconds again --> done

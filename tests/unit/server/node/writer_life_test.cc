@@ -13,15 +13,15 @@ class WriterLifeTest : public ThreeNodesFixture {
   static constexpr Seal kGone{.writer = 1, .epoch = Epoch(kNow - 9)};
   static constexpr Seal kLast{.writer = 2, .epoch = Epoch(kNow - 2)};
 
-  // Lists a second between the two seals; the others say `seals` with it. Whether it is complete.
-  bool IsCompleteBetween(const std::vector<HeardSealLine>& seals) {
+  // Lists one second; the others say `seals` with it.
+  SecondsAnswer List(Epoch epoch, const std::vector<HeardSealLine>& seals) {
     effects_.clear();
     Step(ListSecondsInput{.request = RequestId(1),
                           .bucket = "events",
-                          .range = {Epoch(kNow - 5), Epoch(kNow - 4)},
+                          .range = {epoch, Epoch(epoch.value() + 1)},
                           .filter = {}});
     Second second;
-    second.epoch = Epoch(kNow - 5);
+    second.epoch = epoch;
     second.dc = "1";
     second.chunks.push_back(
         {.key = {.epoch = second.epoch, .dc = "1", .cell = "c", .type = "t", .subtype = "s"}});
@@ -33,12 +33,15 @@ class WriterLifeTest : public ThreeNodesFixture {
         Reply(asked, ScanReply{.seconds = {second}, .next_from = {}, .seals = seals});
       }
     }
-    for (const Answer& answer : Take<Answer>()) {
-      const auto& found = std::get<SecondsAnswer>(answer.value).seconds;
-      return found.size() == 1 && found[0].complete;
-    }
+    for (const Answer& answer : Take<Answer>()) return std::get<SecondsAnswer>(answer.value);
     ADD_FAILURE() << "no answer";
-    return false;
+    return {};
+  }
+
+  // Whether a second between the two seals is complete.
+  bool IsCompleteBetween(const std::vector<HeardSealLine>& seals) {
+    const std::vector<Second> found = List(Epoch(kNow - 5), seals).seconds;
+    return found.size() == 1 && found[0].complete;
   }
 };
 
@@ -56,6 +59,15 @@ TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
                                   {.dc = "1", .seal = kLast, .heard_at = kNow}}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
   EXPECT_TRUE(IsCompleteBetween({}));
+}
+
+TEST_F(WriterLifeTest, ShowsInTheFirstListOfANodeEvenIfNoListedSecondIsSealed) {
+  Start();
+  const SecondsAnswer answer = List(Epoch(kNow), {{.dc = "1", .seal = kLast, .heard_at = kNow}});
+  EXPECT_EQ(answer.watermarks, (std::vector<std::pair<std::string, Epoch>>{{"1", kLast.epoch}}));
+  ASSERT_EQ(answer.seconds.size(), 1);
+  EXPECT_EQ(answer.seconds[0].chunks.size(), 1);
+  EXPECT_FALSE(answer.seconds[0].complete);
 }
 
 }  // namespace
