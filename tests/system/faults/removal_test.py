@@ -43,13 +43,15 @@ class RemovalTest(cluster.ClusterTest):
     def load(self, member):
         self.assert_done(member.cli("load", self.path))
 
+    def statuses(self, member, keys):
+        with member.client() as client:
+            return {client.get_chunk(key).status for key in keys}
+
     def check_gone(self, keys, left):
         """Every member lists what is left, and has nothing of the rest by key."""
         for member in self.members:
             self.assertEqual(self.counts(member)[0], {"WEB": 0, "API": left}, member.name)
-            with member.client() as client:
-                statuses = {client.get_chunk(key).status for key in keys}
-            self.assertEqual(statuses, {404}, member.name)
+            self.assertEqual(self.statuses(member, keys), {404}, member.name)
 
     def test_it_is_loaded_again_while_a_node_catches_up(self):
         self.make_cluster(3)
@@ -90,8 +92,12 @@ class RemovalTest(cluster.ClusterTest):
         third.start()
         self.members = [first, second, third]
         self.await_well()
+        self.assertEqual(self.counts(third)[0], {"WEB": 0, "API": api})  # lists are right at once
+        # Free space is no sign of this: just after its start, a node briefly takes less space.
+        self.wait_until(lambda: self.statuses(third, listed["WEB"]) == {404}, "it has caught up",
+                        90)
         self.wait_until(lambda: all(allocated[member.name] - member.allocated_bytes() > stored * 0.7
-                                    for member in self.members), "the space is back", 90)
+                                    for member in self.members), "the space is back", 30)
         self.say(", ".join(f"{member.name}: {allocated[member.name] / 1e6:.1f} -> "
                            f"{member.allocated_bytes() / 1e6:.1f} MB" for member in self.members))
         self.check_gone(listed["WEB"], api)
