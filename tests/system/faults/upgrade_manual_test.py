@@ -137,6 +137,11 @@ class ManualTest(support.NodeTest):
                                     "batch.ndjson && carillon --bucket shop load batch.ndjson"))
         results, login = [], {}
         for command in commands:
+            # A view is filled in the background, and the text that is compared says how far.
+            if " view show" in command and self.commit == releases.NEWEST:
+                as_text = command.replace("--format json ", "")
+                self.wait_until(lambda show=as_text, given=login: "1 day merged" in self.shell(
+                    programs, show, **given).stdout, "the view has stored yesterday")
             results.append(self.shell(programs, command, **login))
             if " alert create" in command:  # in every release, the first evaluation comes later
                 self.wait_until(lambda given=login: "is stored yet" not in self.shell(
