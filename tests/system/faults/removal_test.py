@@ -93,11 +93,10 @@ class RemovalTest(cluster.ClusterTest):
         self.members = [first, second, third]
         self.await_well()
         self.assertEqual(self.counts(third)[0], {"WEB": 0, "API": api})  # lists are right at once
-        # Free space is no sign of this: just after its start, a node briefly takes less space.
-        self.wait_until(lambda: self.statuses(third, listed["WEB"]) == {404}, "it has caught up",
-                        90)
-        self.wait_until(lambda: all(allocated[member.name] - member.allocated_bytes() > stored * 0.7
-                                    for member in self.members), "the space is back", 30)
+        # Free space alone misleads: just after its start, a node briefly takes less space.
+        self.wait_until(lambda: self.statuses(third, listed["WEB"]) == {404} and all(
+            allocated[member.name] - member.allocated_bytes() > stored * 0.7
+            for member in self.members), "it has caught up, and the space is back", 90)
         self.say(", ".join(f"{member.name}: {allocated[member.name] / 1e6:.1f} -> "
                            f"{member.allocated_bytes() / 1e6:.1f} MB" for member in self.members))
         self.check_gone(listed["WEB"], api)
