@@ -67,6 +67,12 @@ void PlanSizes::Handle(PeerReplied replied, Outbox* out) {
   if (asked == asked_.end()) return;
   auto* sizes = std::get_if<SizesReply>(&replied.reply.value);
   if (replied.reply.status.ok() && sizes != nullptr) sizes_[asked->second] = std::move(*sizes);
+  if (replied.reply.status.code() == StatusCode::kUnavailable &&
+      failed_before_.insert(asked->second).second) {
+    const Instant again = out->scene().time.now + kAskAgainAfter;
+    ask_again_at_.emplace(asked->second, again);
+    out->WakeAt(again);
+  }
   asked_.erase(asked);
   Conclude(out, /*time_is_up=*/false);
 }
@@ -80,12 +86,22 @@ void PlanSizes::Handle(MeasuredDone done, Outbox* out) {
 }
 
 void PlanSizes::HandleTime(Outbox* out) {
-  if (out->scene().time.now >= give_up_at_) Conclude(out, /*time_is_up=*/true);
+  const Instant now = out->scene().time.now;
+  if (now >= give_up_at_) return Conclude(out, /*time_is_up=*/true);
+  for (auto due = ask_again_at_.begin(); due != ask_again_at_.end();) {
+    if (now < due->second) {
+      ++due;
+      continue;
+    }
+    asked_.emplace(out->Ask(due->first, MeasureStore{}), due->first);
+    due = ask_again_at_.erase(due);
+  }
 }
 
 // What was said of partitions that have other numbers now says nothing.
 void PlanSizes::Conclude(Outbox* out, bool time_is_up) {
-  if (done_ || (!asked_.empty() && !time_is_up)) return;
+  const bool waits = !asked_.empty() || !ask_again_at_.empty();
+  if (done_ || (waits && !time_is_up)) return;
   done_ = true;
   const ClusterState& state = *out->scene().state;
   if (state.partition_bits == partition_bits_) AddSizes(state, sizes_, &input_.facts);

@@ -18,11 +18,15 @@ void AddSizes(const ClusterState& state, const std::map<NodeId, SizesReply>& siz
 //
 //   Start --> asking --all have answered, or the time is up--> done
 //
-// Who does not answer, or does not know the question, leaves something unknown, and the plan says
-// so. Pure. One owner at a time. Memory: a line a partition and member.
+// A member that is unavailable is asked once more, because a link refuses requests for a while
+// after a failed connection, also to a node that has started since. A member that does not answer,
+// or does not know the request, leaves its sizes unknown, and the plan says so.
+//
+// Pure. One owner at a time. Memory: a line a partition and member.
 class PlanSizes {
  public:
   static constexpr Duration kGatherFor = std::chrono::seconds(8);
+  static constexpr Duration kAskAgainAfter = std::chrono::seconds(2);  // FrameLink::kMaxRest
 
   explicit PlanSizes(PlanInput input) : input_(std::move(input)) {}
 
@@ -40,6 +44,8 @@ class PlanSizes {
 
   PlanInput input_;
   std::map<OperationId, NodeId> asked_;
+  std::map<NodeId, Instant> ask_again_at_;
+  std::set<NodeId> failed_before_;
   std::map<NodeId, SizesReply> sizes_;
   std::uint32_t partition_bits_ = 0;
   Instant give_up_at_{};

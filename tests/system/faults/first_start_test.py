@@ -101,9 +101,6 @@ class FirstStartTest(shim.ShimTest):
         self.assert_done(first.cli("bucket", "create", "b"))
         member.start(join=first)  # with an empty directory, and so another id
         self.members = [first, member]
-        # A new member is shown as alive before its first packet, which a plan waits for.
-        self.wait_until(lambda: b"never been heard of" not in first.cli("ring", "plan").stderr,
-                        "the new process is heard", support.promised(10))
         self.change_ring(first)
         self.assertEqual(len(first.view()["members"]), 2)
 

@@ -1,4 +1,5 @@
 // What members hold and have room for is asked before a plan is made.
+#include "net/frames/frame_link.h"
 #include "ring/changes/staging.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
@@ -62,6 +63,24 @@ TEST_F(PlanSizesTest, WaitsForASilentMemberOnlySoLong) {
   const auto plan = Plan();
   ASSERT_NE(plan, nullptr);
   EXPECT_TRUE(plan->bytes_known);
+  EXPECT_FALSE(plan->members[2].free_bytes);
+}
+
+TEST_F(PlanSizesTest, AsksAnUnavailableMemberOnceMoreWhenItsLinkHasRested) {
+  static_assert(PlanSizes::kAskAgainAfter >= FrameLink::kMaxRest);
+  SayOwn(Holding(10));
+  for (const AskPeer& asked : asked_) ReplyWith(asked, Unavailable("connection refused"));
+  Pass(PlanSizes::kAskAgainAfter - std::chrono::milliseconds(100));
+  EXPECT_TRUE(TakeAsked<MeasureStore>().empty());
+  Pass(std::chrono::milliseconds(200));
+  const auto again = TakeAsked<MeasureStore>();
+  ASSERT_EQ(again.size(), 2u);
+  Reply(again[0], Holding(10));
+  EXPECT_EQ(Plan(), nullptr);
+  ReplyWith(again[1], Unavailable("connection refused"));
+  const auto plan = Plan();
+  ASSERT_NE(plan, nullptr);
+  EXPECT_EQ(plan->members[1].free_bytes, kRoom);
   EXPECT_FALSE(plan->members[2].free_bytes);
 }
 
