@@ -66,8 +66,7 @@ void PageReads::HandleFirst(Outbox* out) {
 }
 
 // The seconds of the page that are complete by `newer`, and were not sealed when they were read.
-// For a dc that had no watermark then, at least the first second: only another reading gives it
-// one.
+// A dc without a watermark gets one only by another reading, so it counts for the first second.
 EpochRange PageReads::MadeComplete(const Watermarks::Marks& newer) const {
   const Epoch limit = std::min(range_.limit, next_from_.value_or(range_.limit));
   EpochRange range{.first = limit, .limit = range_.first};

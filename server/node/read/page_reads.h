@@ -16,7 +16,8 @@ namespace carillon {
 // committed later than it was read is then no part of the promise (watermarks.h). The seals that
 // the answers bring are news only for those seconds that they make complete: these are read once
 // more. So is the first second, if the answers bring the first seals of a dc: the page then has the
-// dc's watermark, even if none of its seconds is sealed.
+// dc's watermark, even if none of its seconds is sealed. A partial page is not read again, so its
+// watermarks are those that the node knew before, and may be older or missing.
 //
 //   Start --> reading --no news, or partial--> done
 //                \--news--> reading those seconds again --> done
