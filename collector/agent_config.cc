@@ -140,7 +140,9 @@ Status CheckAgent(const AgentConfig& agent, const std::string& tenant) {
   }
   const auto check_tenant = [&](std::string_view what, const std::string& own) {
     const std::string& whose = own.empty() ? tenant : own;
-    if (whose.empty()) return InvalidArgument("{}: say whose its events are by tenant", what);
+    if (whose.empty()) {
+      return InvalidArgument("{}: the events have no tenant: set `tenant` there, or `open`", what);
+    }
     return CheckName("tenant", whose);
   };
   std::set<std::string_view> names;

@@ -219,7 +219,7 @@ Status Validate(const CollectorConfig& config) {
   const bool streams = !(config.forward + config.syslog + config.relp).empty();
   if (streams && config.stream_tenant.empty() && config.open.empty()) {
     return InvalidArgument(
-        "forward, syslog, and relp show no key of a tenant: say whose they are by stream_tenant");
+        "events from forward, syslog, and relp have no write key: set `stream_tenant`, or `open`");
   }
   if (config.tls_certificate.empty() != config.tls_key.empty()) {
     return InvalidArgument("tls_certificate and tls_key come together");

@@ -14,6 +14,10 @@ void LocalSource::Keep(const std::string& tenant, SentEvents* events,
                            .sends_once = true};
   Admission admission;
   EdgeOutcome outcome = reception_->Admit(source, &admission);
+  if (outcome.key_missing) {  // a local source has no key, and needs none if its tenant exists
+    outcome.status = MakeStatus(
+        outcome.status.code(), "it is unknown: run `carillon tenant create`, or name it in `open`");
+  }
   if (!outcome.status.ok()) {
     outcome.status = Annotate(outcome.status, fmt::format("tenant '{}'", tenant));
     return done(std::move(outcome));

@@ -135,6 +135,19 @@ fields = ["card"]
         self.assertEqual(messages(events), {"no json": 1})
         self.assertEqual(running.metric("tail_unparsed_lines_total"), 1)
 
+    def test_the_lines_of_an_unknown_tenant_wait_until_it_is_created(self):
+        with open(self.path("app.log"), "w", encoding="utf-8") as file:
+            file.write("early\n")
+        running = self.start_agent(f"""
+[[tail]]
+paths = "{self.root}/app.log"
+start = "beginning"
+tenant = "later"
+""")
+        self.wait_until(lambda: "tenant 'later': it is unknown" in running.log(), "a warning")
+        self.assert_done(self.node.cli("tenant", "create", "later"))
+        self.assertEqual(messages(collector.await_events(self.node, 1)), {"early": 1})
+
     def rotate_and_compare(self, rotate, paths):
         """Kills the agent again and again while a writer rotates its file; each line must come
         once."""

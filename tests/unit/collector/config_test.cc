@@ -136,6 +136,7 @@ TEST_F(ConfigTest, SaysWhatIsWrongAndWhere) {
   EXPECT_THAT(ErrorOf("spool = '/x'\ndc = 'a b'\n"), HasSubstr("dc"));
   EXPECT_THAT(ErrorOf("spool = '/x'\nlog_level = 'loud'\n"), HasSubstr("loud"));
   EXPECT_THAT(ErrorOf("spool = '/x'\nsyslog = '127.0.0.1:0'\n"), HasSubstr("stream_tenant"));
+  EXPECT_THAT(ErrorOf("spool = '/x'\n[host]\nevery_seconds = 10\n"), HasSubstr("set `tenant`"));
   EXPECT_EQ(ErrorOf("spool = '/x'\n[tenants.acme]\nbucket = 'x'\n"), "");
 }
 
