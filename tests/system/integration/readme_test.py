@@ -212,6 +212,17 @@ exec setpriv --pdeathsig KILL {program} "$@"
         self.type(blocks(page, "sh", "u12345")[0] + blocks(page, "sh", "dictionary remove")[0])
         self.assertEqual(self.type("carillon read --bucket shop"), ['{"visitor":"u2"}'])
 
+    def test_the_agent_follows_a_log_with_the_printed_configuration(self):
+        page = "docs/operating/AGENT.md"
+        self.start_as_in_the_tutorial("carillond")
+        configuration = re.sub(r'"/(var|srv)/', r'"/tmp/\1/', blocks(page, "toml")[0])
+        self.type(f"mkdir -p var/log/nginx; cat >agent.toml <<'END'\n{configuration}END")
+        self.type(blocks(page, "sh")[0])
+        read = "carillon read --type nginx --subtype access"
+        self.wait_until(lambda: self.type(f"echo 'GET /' >>var/log/nginx/access.log; {read}"),
+                        "a line is stored")
+        self.assertEqual(json.loads(self.type(read)[0])["message"], "GET /")
+
     def test_the_commands_of_troubleshooting_find_the_events(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
         status, types = blocks("docs/operating/TROUBLESHOOTING.md", "sh")
