@@ -32,8 +32,8 @@ FirstEvents TakeEvents(ByteSpan ndjson, std::uint64_t max_events) {
 // a moment longer than the stream lives.
 class EventStream::Inbox final : public StreamReceiver {
  public:
-  Inbox(std::shared_ptr<Budget> budget, bool is_range)
-      : is_range_(is_range), lease_(std::move(budget)) {}
+  Inbox(NodeLoop* node, RequestId request, std::shared_ptr<Budget> budget, bool is_range)
+      : node_(node), request_(request), is_range_(is_range), lease_(std::move(budget)) {}
 
   void OnItem(StreamItem item) override {
     std::unique_lock lock(mutex_);
@@ -43,13 +43,15 @@ class EventStream::Inbox final : public StreamReceiver {
       return;
     }
     largest_ = std::max(largest_, item.value.size());
-    Status room = lease_.Cover(kWindowItems * largest_ + ReadAheadBytes(largest_, is_range_));
+    const Status room = lease_.Cover(kWindowItems * largest_ + ReadAheadBytes(largest_, is_range_));
     if (room.ok()) {
       items_.push_back(std::move(item));
     } else {
-      end_ = std::move(room);
+      end_ = room;
     }
     Wake(&lock);
+    // At once: the node would read ahead, outside the budget, until the connection's thread runs.
+    if (!room.ok()) node_->Cancel(request_);
   }
   void OnEnd(Status status) override {
     std::unique_lock lock(mutex_);
@@ -89,6 +91,8 @@ class EventStream::Inbox final : public StreamReceiver {
     if (wake) wake();
   }
 
+  NodeLoop* const node_;
+  const RequestId request_;
   const bool is_range_;
   std::atomic<bool> is_partial_{false};
   std::mutex mutex_;
@@ -123,7 +127,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       request_(request),
       permit_(std::move(permit)),
       decoded_(context.core->budgets().responses),
-      inbox_(std::make_shared<Inbox>(context.core->budgets().responses,
+      inbox_(std::make_shared<Inbox>(node_, request_, context.core->budgets().responses,
                                      std::holds_alternative<ReadRangeInput>(input))),
       events_left_(wishes.max_events),
       limited_(wishes.max_events != 0),

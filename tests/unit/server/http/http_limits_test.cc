@@ -6,12 +6,14 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <thread>
 #include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/chunk/chunk_codec.h"
+#include "server/http/event_stream.h"
 #include "server/node/node.h"
 #include "tests/unit/server/http/http_fixture.h"
 
@@ -227,6 +229,29 @@ TEST_F(SlowReaderTest, IsCutOffWhenItStopsReading) {
     ASSERT_LT(SystemClock().Now(), limit);
   }
   EXPECT_FALSE(client.Read().whole);
+}
+
+// Nobody asks the stream for a piece, as when the connection's thread waits for a core.
+TEST_F(HttpTest, StopsReadingAsSoonAsTheBudgetRefusesAStream) {
+  const std::uint64_t first = now() - 100;
+  for (std::uint64_t i = 0; i < 2 * EventStream::kWindowItems; ++i) Store(first + i, 0, "{}\n");
+  const std::shared_ptr<Budget> budget = core_->budgets().responses;
+  std::vector<Lease> all;  // in ever smaller pieces, to take the reserve for small holders too
+  for (std::size_t bytes = budget->limit(); bytes > 0;) {
+    if (!all.emplace_back(budget).Resize(bytes).ok()) bytes /= 2;
+  }
+  const std::uint64_t refusals = budget->refusals();
+
+  const RequestId request = core_->node()->NewRequest();
+  const ReadRangeInput range{
+      .request = request, .bucket = "events", .range = EpochsFrom(first, now()), .filter = {}};
+  EventStream stream({.core = core_.get()}, request, range, {}, Lease());
+  const Instant limit = SystemClock().Now() + std::chrono::seconds(20);
+  while (budget->refusals() == refusals || core_->node()->counters().in_flight > 0) {
+    ASSERT_LT(SystemClock().Now(), limit);
+    std::this_thread::yield();
+  }
+  EXPECT_EQ(stream.Next([] {}).status.code(), StatusCode::kResourceExhausted);
 }
 
 // Takes every descriptor the process may have, and gives them back.
