@@ -88,6 +88,8 @@ Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quot
 struct IngestService::Workers {
   explicit Workers(std::size_t threads) : pool(threads) {}
   boost::asio::thread_pool pool;
+  // Asio opens its descriptors for the first timer, and throws if none are left by then.
+  boost::asio::steady_timer opens_descriptors{pool};
   std::atomic<bool> stopping = false;
   LogPace rejections{1, std::chrono::minutes(1)};
 };

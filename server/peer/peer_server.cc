@@ -8,6 +8,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "base/check.h"
 #include "base/process/log.h"
@@ -241,6 +242,8 @@ class Worker {
   CallSink* const calls_;
   Metrics* const metrics_;
   boost::asio::io_context io_{1};
+  // Asio opens its descriptors for the first timer or socket, and throws if none are left by then.
+  boost::asio::steady_timer opens_descriptors_{io_};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_;
   // Of the thread.
   std::unordered_set<std::shared_ptr<Served>> served_;

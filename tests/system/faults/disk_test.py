@@ -1,7 +1,9 @@
 """Disks that fail and disks that are full: what they cost is one home, never an acknowledged byte."""
 
+import contextlib
 import os
 import resource
+import socket
 import subprocess
 import time
 import unittest
@@ -100,6 +102,24 @@ class FewDescriptorsTest(cluster.ClusterTest):
             for i in range(events):
                 file.write('{"timestamp":%d,"type":"T%d"}\n' % (epoch + i // 2000, i % 2000))
         return member.cli("load", path)
+
+    def test_its_first_connection_of_frames_may_take_the_last_descriptor(self):
+        alone = self.make_member("alone").start()
+        process = alone.node.process.pid
+        _, most = resource.prlimit(process, resource.RLIMIT_NOFILE)
+        host, _, port = alone.node.grpc.rpartition(":")
+
+        def is_greeted():
+            used = set(map(int, os.listdir(f"/proc/{process}/fd")))
+            free = min(set(range(len(used) + 1)) - used)
+            resource.prlimit(process, resource.RLIMIT_NOFILE, (free + 1, most))
+            with socket.create_connection((host, int(port)), timeout=30) as connection, \
+                    contextlib.suppress(ConnectionResetError):  # a file took the descriptor
+                connection.sendall(b"CARILLON\1\0\0\0\0\0\0\0")
+                return connection.recv(8) == b"CARILLON"
+            return False
+
+        self.wait_until(is_greeted, "the node answers the preamble")
 
     def test_it_takes_writes_again_when_it_may_open_files(self):
         alone = self.make_member("alone").start()
