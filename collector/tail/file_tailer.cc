@@ -18,6 +18,7 @@ constexpr Duration kSiblingsEvery = std::chrono::seconds(5);
 constexpr Duration kSaveEvery = std::chrono::seconds(10);
 constexpr Duration kMostLookWait = std::chrono::seconds(5);
 constexpr Duration kLeastRetry = std::chrono::milliseconds(200);
+constexpr Duration kWarnEvery = std::chrono::minutes(1);  // of a tail whose lines must wait
 
 std::set<std::string> NamesOf(const std::vector<TailOptions>& tails, bool from_end_only) {
   std::set<std::string> names;
@@ -438,7 +439,10 @@ void FileTailer::Finish(Batch* batch) {
     careful_[batch->tail->name] = lines;
     return;
   }
-  LogWarning("tail: {}: tried again: {}", batch->tail->name, ToString(status));
+  LogPace& pace = retry_warnings_.try_emplace(batch->tail->name, 1, kWarnEvery).first->second;
+  if (pace.Take(clock_->Now())) {
+    LogWarning("tail: {}: tried again: {}", batch->tail->name, ToString(status));
+  }
   retry_ = std::max(retry_, std::clamp(batch->outcome.retry_after, kLeastRetry, kMostRetry));
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/process/log_pace.h"
 #include "base/process/mailbox_thread.h"
 #include "base/time/clock.h"
 #include "collector/dialects/dialect.h"
@@ -148,7 +149,8 @@ class FileTailer {
   std::set<std::string> too_many_;  // patterns that match too much
   std::set<std::string> unread_;    // why patterns and files gave nothing at the last look
   std::map<std::uint64_t, Open> open_;
-  std::map<std::string, std::size_t> careful_;  // by tail: lines to be kept one by one
+  std::map<std::string, std::size_t> careful_;     // by tail: lines to be kept one by one
+  std::map<std::string, LogPace> retry_warnings_;  // by tail
   LineReader reader_;
   ContainerJoiner joiner_;
   std::string block_;

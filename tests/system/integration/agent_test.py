@@ -144,7 +144,10 @@ paths = "{self.root}/app.log"
 start = "beginning"
 tenant = "later"
 """)
-        self.wait_until(lambda: "tenant 'later': it is unknown" in running.log(), "a warning")
+        warning = "tenant 'later': no such tenant"
+        self.wait_until(lambda: warning in running.log(), "a warning")
+        time.sleep(1)  # the agent tries five times a second
+        self.assertEqual(running.log().count(warning), 1)
         self.assert_done(self.node.cli("tenant", "create", "later"))
         self.assertEqual(messages(collector.await_events(self.node, 1)), {"early": 1})
 
