@@ -24,10 +24,8 @@ StatusOr<std::optional<Frame>> CountedFrame(std::string_view bytes) {
          bytes[digits] <= '9') {
     count = count * 10 + static_cast<std::size_t>(bytes[digits++] - '0');
   }
-  if (digits == bytes.size() && digits < kMaxCountDigits) return std::nullopt;
-  if (digits == bytes.size() || bytes[digits] != ' ') {
-    return InvalidArgument("syslog: want a space behind the count");
-  }
+  if (digits == bytes.size()) return std::nullopt;
+  if (bytes[digits] != ' ') return InvalidArgument("syslog: want a space behind the count");
   const std::string_view rest = bytes.substr(digits + 1);
   // One byte more than is taken shows whether a character is cut in two.
   if (rest.size() < std::min(count, kMaxSyslogBytes + 1)) return std::nullopt;

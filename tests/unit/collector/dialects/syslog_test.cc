@@ -264,6 +264,13 @@ TEST_F(SyslogTest, TakesBothFramingsCutAnywhere) {
   }
 }
 
+TEST_F(SyslogTest, WaitsForTheSpaceAfterACountOfAnyLength) {
+  for (std::size_t digits = 1; digits <= 10; ++digits) {
+    ASSERT_TRUE(Feed(fmt::format("{:0{}} <13>x", 5, digits), 1).ok()) << digits;
+    EXPECT_EQ(jsons_.size(), digits);
+  }
+}
+
 TEST_F(SyslogTest, TakesALastLineWithoutItsEnd) {
   ASSERT_TRUE(Feed("<13>one\n<13>two").ok());
   ASSERT_EQ(jsons_.size(), 1u);
