@@ -41,6 +41,13 @@ ByteSpan WithNormalJson(const Query& query, ByteSpan key, Bytes* buffer) {
   return decoder.Done() ? ByteSpan(*buffer) : key;
 }
 
+// Whether `key` has a complete value for each key of the query. Its readers do not check again.
+bool HasAllValues(const Query& query, ByteSpan key) {
+  Decoder decoder(key);
+  for (std::size_t i = 0; i < query.keys.size(); ++i) (void)Decode(&decoder);
+  return !decoder.failed();
+}
+
 Status MalformedPartial() {
   return DataLoss("malformed partial result");
 }
@@ -291,7 +298,7 @@ Status Partial::MergeGroups(Encoding encoding, Decoder* decoder) {
   Bytes buffer;
   for (std::uint64_t left = decoder->Varint(); left > 0; --left) {
     const ByteSpan key = WithNormalJson(*query_, decoder->String(), &buffer);
-    if (decoder->failed()) return MalformedPartial();
+    if (decoder->failed() || !HasAllValues(*query_, key)) return MalformedPartial();
     RETURN_IF_ERROR(CountWork(0));
     const std::uint32_t group = groups_->GroupOf(key);
     for (std::size_t i = 0; i < query_->aggregates.size(); ++i) {

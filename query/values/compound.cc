@@ -100,7 +100,8 @@ void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out) {
 
 std::string CanonicalJson(std::string_view json) {
   simdjson::dom::parser parser;
-  if (parser.parse(json.data(), json.size()).error() != simdjson::SUCCESS) return std::string(json);
+  const simdjson::padded_string padded(json);  // also of an empty view, whose pointer may be null
+  if (parser.parse(padded).error() != simdjson::SUCCESS) return std::string(json);
   std::string canonical;
   AppendCanonical(Value::Json(json), 0, &canonical);
   return canonical;

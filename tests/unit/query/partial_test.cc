@@ -130,6 +130,18 @@ TEST(PartialTest, RefusesWhatIsCutOrLonger) {
   EXPECT_EQ(all.Merge(part + "x").code(), StatusCode::kDataLoss);
 }
 
+TEST(PartialTest, RefusesAGroupWithADamagedKey) {
+  const auto query = *ParseSql(kSql, {});
+  const Bytes part = PartOf(*query, kEvents);
+  const std::size_t length_at = part.find("home") - 1;  // follows the kind of the value
+  for (const Kind kind : {Kind::kText, Kind::kJson, Kind::kInteger}) {
+    Bytes damaged = part;
+    damaged[length_at - 1] = static_cast<char>(kind);
+    ++damaged[length_at];
+    EXPECT_EQ(Partial(query.get()).Merge(damaged).code(), StatusCode::kDataLoss);
+  }
+}
+
 TEST(PartialTest, SaysWhenAnAnswerIsTooLarge) {
   const auto query = ParseSql("SELECT n, count(*) FROM events GROUP BY n", {});
   ASSERT_TRUE(query.ok());
