@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/check.h"
 #include "base/model/second_digest.h"
 
 namespace carillon {
