@@ -110,7 +110,7 @@ class ReadmeTest(support.NodeTest):
         program = os.path.join(support.BINARIES, name)
         with open(path, "w", encoding="utf-8") as file:
             file.write(f"""#!/bin/sh
-case "$*" in *--listen*) ;; *) set -- {self.localize(addresses)} "$@" ;; esac
+case "$*" in *--listen* | *agent.toml*) ;; *) set -- {self.localize(addresses)} "$@" ;; esac
 exec setpriv --pdeathsig KILL {program} "$@"
 """)
         os.chmod(path, 0o755)
