@@ -10,8 +10,6 @@
 namespace carillon {
 namespace {
 
-using ::testing::HasSubstr;
-
 std::string ManyLines(int count) {
   std::string lines;
   for (int i = 0; i < count; ++i) lines += fmt::format("{{\"n\":{},\"page\":\"home\"}}\n", i);
