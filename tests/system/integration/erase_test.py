@@ -126,6 +126,8 @@ class EraseTest(backups.BackupTest):
         for options in ((), ("--where", "1 = 1"), ("--where", "random() < 0.5")):
             self.erase(lake, *options, "--yes", code=2)
         self.erase(lake, *BOB, "--bucket", "event", "--yes", code=1)
+        self.assertIn("no event of bucket events meets the condition",
+                      self.erase(lake, "--where", "event.usr = 'bob'", "--dry-run"))
         self.erase(backups.Directory(lake.text + "/events"), *BOB, "--yes", code=2)
         name = lake.names("events/")[0]
         lake.write(name, lake.read(name)[:-20])

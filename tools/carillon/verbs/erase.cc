@@ -207,8 +207,11 @@ Outcome RunErase(Session* session, const EraseOptions& options) {
     RETURN_IF_ERROR(session->out().Flush());
   }
   for (const std::string& warning : all.warnings) PrintWarning(warning);
-  if (all.matches() == 0 && all.events > 0)
-    PrintError("no event meets the condition. A misspelt field is null");
+  if (all.matches() == 0) {
+    PrintError(fmt::format(
+        "no event of bucket {} meets the condition. Check --bucket; a misspelt field is null",
+        session->options.bucket));
+  }
   const bool erases = !options.dry_run && (options.yes || all.has_work);
   if (erases && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was erased: add --yes to erase this");
