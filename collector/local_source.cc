@@ -15,8 +15,9 @@ void LocalSource::Keep(const std::string& tenant, SentEvents* events,
   Admission admission;
   EdgeOutcome outcome = reception_->Admit(source, &admission);
   if (outcome.key_missing) {  // a local source has no key, and needs none if its tenant exists
-    outcome.status = MakeStatus(outcome.status.code(),
-                                "no such tenant: run `carillon tenant create`, or set `open`");
+    outcome.status =
+        MakeStatus(outcome.status.code(),
+                   fmt::format("no such tenant: run `carillon tenant create {}`", tenant));
   }
   if (!outcome.status.ok()) {
     outcome.status = Annotate(outcome.status, fmt::format("tenant '{}'", tenant));

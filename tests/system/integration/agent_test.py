@@ -144,7 +144,7 @@ paths = "{self.root}/app.log"
 start = "beginning"
 tenant = "later"
 """)
-        warning = "tenant 'later': no such tenant"
+        warning = "tenant 'later': no such tenant: run `carillon tenant create later`"
         self.wait_until(lambda: warning in running.log(), "a warning")
         time.sleep(1)  # the agent tries five times a second
         self.assertEqual(running.log().count(warning), 1)
