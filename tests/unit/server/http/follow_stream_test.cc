@@ -57,10 +57,11 @@ TEST_F(FollowTest, SendsALateEventButNotTheOthersOfItsSecond) {
 }
 
 TEST_F(FollowTest, SendsASpaceWhenItHasBeenSilent) {
-  SimulatedClock clock(now());
+  const std::uint64_t epoch = now();
+  SimulatedClock clock(epoch);
   LoopPoster poster;
   const RouteContext context{.core = core_.get(), .clock = &clock, .poster = &poster};
-  FollowStream stream(context, {.range = {.bucket = "events", .range = EpochsFrom(now(), now())}},
+  FollowStream stream(context, {.range = {.bucket = "events", .range = EpochsFrom(epoch, epoch)}},
                       {});
   using Kind = BodyStream::Piece::Kind;
   while (stream.Next([] {}).kind == Kind::kLater) std::this_thread::yield();  // until the head

@@ -57,11 +57,12 @@ TEST_F(HttpTest, RefusesAChunkedBodyThatGrowsTooLarge) {
 
 TEST_F(HttpTest, TakesAChunkedBody) {
   RawClient client(port());
-  ASSERT_TRUE(client.Send("PUT /v1/chunks/" + Key(now(), 0) +
+  const std::string target = "/v1/chunks/" + Key(now(), 0);
+  ASSERT_TRUE(client.Send("PUT " + target +
                           " HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
                           "3\r\nval\r\n2\r\nue\r\n0\r\n\r\n"));
   EXPECT_EQ(client.Read().status, 201);
-  EXPECT_EQ(client.Ask("GET", "/v1/chunks/" + Key(now(), 0)).status, 200);
+  EXPECT_EQ(client.Ask("GET", target).status, 200);
 }
 
 // Beast ended the process when less than five bytes of the last chunk had come.
