@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <signal.h>
-#include <linux/futex.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -17,7 +16,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -196,24 +194,6 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
   const int result = real(clock, now);
   if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += page->ahead_seconds;
   return result;
-}
-
-// Who waits until a time of the wall clock waits by the same clock.
-long syscall(long number, ...) {
-  long a[6];
-  va_list list;
-  va_start(list, number);
-  for (int i = 0; i < 6; ++i) a[i] = va_arg(list, long);
-  va_end(list);
-  struct timespec until;
-  if (number == SYS_futex && (a[1] & FUTEX_CLOCK_REALTIME) && a[3] != 0) {
-    until = *(const struct timespec*)a[3];
-    until.tv_sec -= page->ahead_seconds;
-    a[3] = (long)&until;
-  }
-  static long (*real)(long, ...);
-  if (!real) real = (long (*)(long, ...))dlsym(RTLD_NEXT, "syscall");
-  return real(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 
 // A name that ends in ".test" stands for the address in the file of that name in the directory

@@ -5,25 +5,17 @@ import mmap
 import os
 import shutil
 import struct
-import subprocess
 
-from harness import cluster, support
+from harness import cluster, preload, support
 
-SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shim.c")
-SHARE_SOURCE = os.path.join(os.path.dirname(SOURCE), "share_shim.c")
 PAGE_BYTES = 4096
 READS, WRITES, SYNCS, WRITE_RATE = 0, 1, 2, 3  # as struct Page
 FAILED_AT, AHEAD_AT, CHANGES_AT, KILL_AT = 4, 8, 16, 20
 WHY_NOT = None if shutil.which("gcc") else "there is no gcc"
 
 
-def build(folder, source=SOURCE):
-    library = os.path.join(folder, "shim.so")
-    done = subprocess.run(["gcc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library, source, "-ldl"],
-                          capture_output=True, check=False, timeout=60)
-    if done.returncode != 0:
-        raise RuntimeError(done.stderr.decode())
-    return library
+def build(folder):
+    return preload.build(folder, "shim.c", preload.DEADLINE_SOURCE)
 
 
 def set_address(root, name, address):

@@ -3,7 +3,6 @@
 Nothing outlives its test: processes are killed, directories are removed, and every wait has an end.
 """
 
-import glob
 import os
 import random
 import shutil
@@ -12,7 +11,7 @@ import tempfile
 import time
 import unittest
 
-from harness import process, results, waiting
+from harness import preload, process, results, waiting
 from harness.http_client import HTTP_SECONDS, HttpClient, crc32c, describe  # noqa: F401
 from harness.node import Node, commit_ring, start_member
 from harness.ports import free_address, free_port  # noqa: F401
@@ -85,10 +84,7 @@ class NodeTest(unittest.TestCase):
 
     def live_at(self, moment):
         """What this test starts from now on takes `moment` for now."""
-        found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-        self.assertTrue(found, "faketime is missing: run tools/setup test")
-        environment = {"LD_PRELOAD": found[0], "FAKETIME": f"{moment - int(time.time()):+d}s",
-                       "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        environment = preload.moved_clock(self.root, moment)
         os.environ.update(environment)
         self.addCleanup(lambda: [os.environ.pop(name, None) for name in environment])
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-from harness import backups, peers, shim, support
+from harness import backups, peers, preload, shim, support
 from harness.backups import past_hour, visits
 
 
@@ -43,7 +43,7 @@ class DestinationTest(backups.BackupTest):
 
     @unittest.skipIf(shim.WHY_NOT, shim.WHY_NOT)
     def test_a_share_need_not_sync_directories_but_must_not_fail_to(self):
-        node, library = self.start(), shim.build(self.root, shim.SHARE_SOURCE)
+        node, library = self.start(), preload.build(self.root, "share_shim.c")
         self.load(node, visits(past_hour(2), 3))
         for error, code in ((errno.EINVAL, 0), (errno.ENOTSUP, 0), (errno.EROFS, 1)):
             share = self.directory_destination(f"share{error}")

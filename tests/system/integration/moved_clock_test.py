@@ -1,0 +1,35 @@
+"""`live_at` moves the timed waits of a program with its clock."""
+
+import subprocess
+import sys
+import time
+
+from harness import support
+
+WAIT_SECONDS = 0.2
+# As Abseil waits: by a bare system call, until a time of the wall clock.
+WAITS = f"""
+import ctypes, platform, time
+futex = {{"x86_64": 202, "aarch64": 98}}[platform.machine()]
+wait_bitset, clock_realtime, any_waker = 9, 256, -1
+until = (ctypes.c_long * 2)(*divmod(time.time_ns() + {int(WAIT_SECONDS * 1e9)}, 10**9))
+ctypes.CDLL(None).syscall(futex, ctypes.byref(ctypes.c_int()), wait_bitset | clock_realtime, 0,
+                          until, None, any_waker)
+print(time.time(), until[0] + until[1] / 1e9)
+"""
+
+
+class MovedClockTest(support.NodeTest):
+    def test_a_wait_ends_at_its_deadline(self):
+        for moved in (-3600, 3600):
+            with self.subTest(moved=moved):
+                moment = int(time.time()) + moved
+                self.live_at(moment)
+                printed = subprocess.check_output([sys.executable, "-c", WAITS], timeout=60)
+                ended, deadline = map(float, printed.split())
+                self.assertAlmostEqual(deadline, moment, delta=120)
+                self.assertGreaterEqual(ended, deadline)
+
+
+if __name__ == "__main__":
+    support.main()
