@@ -1,13 +1,21 @@
 """What people see of trouble: `carillon top`, and the log of slow requests."""
 
 import json
+import os
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import support
 
 QUESTION = "SELECT count(n) FROM events WHERE time > now() - interval '1 hour'"
+LOOK_EVERY_SECONDS = 0.02
+
+
+def activity(node):
+    with node.client() as client:
+        return {one["name"]: one for one in client.get("/v1/activity").json()}
 
 
 class TroubleTest(support.NodeTest):
@@ -19,19 +27,21 @@ class TroubleTest(support.NodeTest):
         self.assert_done(first.cli("sql", QUESTION))  # the nodes have found each other
         second.process.send_signal(signal.SIGSTOP)
         self.addCleanup(second.process.send_signal, signal.SIGCONT)
-        with subprocess.Popen([support.CLI, "--endpoint", first.grpc, "sql", QUESTION],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as asked:
-            seen = []
-            while asked.poll() is None and not seen:
-                with first.client() as client:
-                    members = {one["name"]: one for one in client.get("/v1/activity").json()}
-                seen = [one for one in members["node1"]["requests"] if one["waits"]]
-            self.assertEqual((seen[0]["call"], seen[0]["subject"]), ("Query", QUESTION))
-            self.assertRegex(seen[0]["waits"], "for .*, without an answer")
+        os.waitid(os.P_PID, second.process.pid, os.WSTOPPED | os.WNOWAIT)
+        # The query waits 250 ms for node2's share, and a look waits longer for node2's report. So
+        # the looks must overlap.
+        with ThreadPoolExecutor(max_workers=100) as pool:
+            asked, looks = pool.submit(first.cli, "sql", QUESTION), []
+            while not asked.done():
+                looks.append(pool.submit(activity, first))
+                time.sleep(LOOK_EVERY_SECONDS)
+        self.assertIn(b"60", self.assert_done(asked.result()).stdout)
+        waits = []
+        for members in (look.result() for look in looks):
             self.assertIn("error", members["node2"])
-            second.process.send_signal(signal.SIGCONT)
-            answer, said = asked.communicate()
-            self.assertIn(b"60", answer, said)
+            waits += [one["waits"] for one in members["node1"]["requests"]
+                      if (one["call"], one["subject"]) == ("Query", QUESTION)]
+        self.assertIn("for node2, without an answer", "\n".join(waits))
         self.assertRegex(first.log(), r"slow request: Query events SELECT count.* "
                                       r"from 127\.0\.0\.1:\d+ took \d.* s: \d.* for ")
 
