@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import threading
 import time
@@ -137,7 +138,10 @@ class Scenarios(backups.BackupTest):
                 said = self.run_on(node, destination, "restore", *undo, code=1)
                 self.assertIn("add --yes", said)
                 if events:
-                    self.assertRegex(said, rf"that return:\n.*\nshop +\S+ +{events} ")
+                    # A row for each second in which the backup saw a part of the deletion.
+                    table = said.partition("that return:")[2]
+                    rows = re.findall(r"^shop +\S+ +(\d+) ", table, re.MULTILINE)
+                    self.assertEqual(sum(map(int, rows)), events, said)
                     self.assertRegex(self.run_on(node, destination, "restore", "--bucket", "shop"),
                                      "see --as-of\nrestored 0 events")
                 self.run_on(node, destination, "restore", *undo, "--yes")
