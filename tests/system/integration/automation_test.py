@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import hook_program, support
 
@@ -180,6 +181,16 @@ class RingTest(support.NodeTest):
         self.wait_until(lambda: first.log().count("all moves have ended") == 2, first.log)
         self.assertEqual(first.log().count("has joined"), 3, first.log())
         self.assertEqual(first.log().count(" committed (version"), 2, first.log())
+
+    def test_resizes_at_the_same_time_all_succeed_with_one_commit(self):
+        nodes = []
+        for _ in range(3):
+            self.add_member(nodes)
+        for size in ("3", "2"):
+            with ThreadPoolExecutor(max_workers=4) as pool:
+                runs = [pool.submit(self.ring, nodes[0], "resize", size, "--yes") for _ in range(4)]
+            self.assertEqual(sum(b"committed" in run.result().stdout for run in runs), 1)
+            self.assertEqual(len(self.members(nodes[0])), int(size))
 
     def test_wait_ends_with_the_moves_and_transfers_has_the_bytes_left(self):
         nodes = []

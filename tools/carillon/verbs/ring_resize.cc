@@ -1,7 +1,10 @@
 #include <memory>
+#include <optional>
+#include <thread>
 
 #include "base/contains.h"
 #include "base/text/units.h"
+#include "client/retry.h"
 #include "ring/report/ring_summary.h"
 #include "tools/carillon/ring/plan_report.h"
 #include "tools/carillon/ring/resize.h"
@@ -18,21 +21,29 @@ struct ResizeOptions {
   std::uint64_t seconds = 0;
 };
 
-// Waits until earlier moves have ended and enough nodes have joined. False: the wait ended early.
-StatusOr<bool> WaitUntilResizable(const Session& session, ClusterAdmin* admin, std::size_t nodes,
-                                  Instant deadline) {
+// Returns a view in which nothing moves, and enough nodes have joined. nullopt: the wait ended
+// early.
+StatusOr<std::optional<ClusterView>> WaitUntilResizable(const Session& session, ClusterAdmin* admin,
+                                                        std::size_t nodes, Instant deadline) {
   StopSignal stop;
   const RingWait wait{.stop = &stop, .deadline = deadline};
+  std::optional<ClusterView> ready;
   ASSIGN_OR_RETURN(const bool all_moved, FollowMoves(session, admin, wait));
-  if (!all_moved) return false;
+  if (!all_moved) return ready;
   Status printed;
-  return PollRing(admin, wait, [&](const ClusterView& view) {
+  const auto is_ready = [&](const ClusterView& view) {
+    if (view.state->IsMoving()) return false;
     const Status status = ChangesToResize(view, nodes).status();
-    if (status.code() != StatusCode::kUnavailable) return true;
+    if (status.code() != StatusCode::kUnavailable) {
+      ready = view;
+      return true;
+    }
     if (Message(status) != Message(printed)) PrintError(Message(status));
     printed = status;
     return false;
-  });
+  };
+  RETURN_IF_ERROR(PollRing(admin, wait, is_ready).status());
+  return ready;
 }
 
 Status ConfirmLeaves(const ClusterState& state, const std::vector<StagedChange>& leaves) {
@@ -64,10 +75,26 @@ StatusOr<PlannedChange> PlanResize(ClusterAdmin* admin, const ClusterState& stat
   return planned;
 }
 
-Outcome RunResize(Session* session, const ResizeOptions& options) {
-  ASSIGN_OR_USAGE(std::uint64_t nodes, ParseDecimal("NODES", options.nodes, kMaxMembers));
-  if (nodes == 0) return UsageError(InvalidArgument("NODES must be at least 1"));
-  const Instant deadline = DeadlineAfter(options.seconds);
+// Plans and commits `changes`, which were chosen for `state`. ABORTED: the cluster state is newer
+// than `state`, and a step was refused; other changes may be needed now, or none.
+StatusOr<StateVersion> CommitResize(Session* session, ClusterAdmin* admin,
+                                    const ClusterState& state,
+                                    const std::vector<StagedChange>& changes) {
+  const StatusOr<PlannedChange> planned = PlanResize(admin, state, changes);
+  const StatusCode code = planned.status().code();
+  if (code == StatusCode::kFailedPrecondition || code == StatusCode::kAlreadyExists ||
+      code == StatusCode::kNotFound) {
+    ASSIGN_OR_RETURN(const ClusterView now, admin->View());
+    if (now.state->version > state.version) return Aborted("{}", Message(planned.status()));
+  }
+  RETURN_IF_ERROR(planned.status());
+  if (!session->json()) RETURN_IF_ERROR(session->out().Write(PlanText(*planned)));
+  return CommitPlan(session, admin, planned->id, "");
+}
+
+// One attempt. ABORTED: as of CommitResize.
+Outcome TryResize(Session* session, const ResizeOptions& options, std::uint64_t nodes,
+                  Instant deadline) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   if (options.shrink_only) {
     ASSIGN_OR_RETURN(const ClusterView before, admin->View());
@@ -78,9 +105,9 @@ Outcome RunResize(Session* session, const ResizeOptions& options) {
     }
     nodes = std::min<std::uint64_t>(nodes, RingSize(*before.state));
   }
-  ASSIGN_OR_RETURN(const bool is_ready, WaitUntilResizable(*session, admin, nodes, deadline));
-  if (!is_ready) return ExitCode::kPartial;
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  ASSIGN_OR_RETURN(const auto ready, WaitUntilResizable(*session, admin, nodes, deadline));
+  if (!ready) return ExitCode::kPartial;
+  const ClusterView& view = *ready;
   const std::size_t size = RingSize(*view.state);
   if (size == nodes || (size > nodes && options.grow_only)) {
     PrintError(fmt::format("the ring has {}; nothing was changed", Counted(size, "node")));
@@ -88,10 +115,24 @@ Outcome RunResize(Session* session, const ResizeOptions& options) {
   }
   ASSIGN_OR_RETURN(const std::vector<StagedChange> changes, ChangesToResize(view, nodes));
   if (size > nodes && !options.yes) RETURN_IF_ERROR(ConfirmLeaves(*view.state, changes));
-  ASSIGN_OR_RETURN(const PlannedChange planned, PlanResize(admin, *view.state, changes));
-  if (!session->json()) RETURN_IF_ERROR(session->out().Write(PlanText(planned)));
-  ASSIGN_OR_RETURN(const StateVersion version, CommitPlan(session, admin, planned.id, ""));
+  ASSIGN_OR_RETURN(const StateVersion version, CommitResize(session, admin, *view.state, changes));
   return WaitForRing(session, admin, version, deadline);
+}
+
+// Others change the cluster state too: a cluster that forms by itself, an admin, or a second run of
+// the same script.
+Outcome RunResize(Session* session, const ResizeOptions& options) {
+  ASSIGN_OR_USAGE(const std::uint64_t nodes, ParseDecimal("NODES", options.nodes, kMaxMembers));
+  if (nodes == 0) return UsageError(InvalidArgument("NODES must be at least 1"));
+  const Instant deadline = DeadlineAfter(options.seconds);
+  Backoff backoff({.max_attempts = 10}, RandomSeed());
+  while (true) {
+    Outcome outcome = TryResize(session, options, nodes, deadline);
+    if (outcome.status.code() != StatusCode::kAborted) return outcome;
+    const std::optional<Duration> pause = backoff.Next(outcome.status, Duration::max());
+    if (!pause) return outcome;
+    std::this_thread::sleep_for(*pause);
+  }
 }
 
 }  // namespace
