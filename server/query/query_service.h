@@ -43,7 +43,7 @@ struct QueryRequest {
   // none). Null allows everything.
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
   // Is called when the query begins to wait for a list or a member's share, and again when the wait
-  // has `ended`. May be null.
+  // has `ended`. A wait for chunks is reported only at its end. May be null.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
   std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service

@@ -55,7 +55,9 @@ StatusOr<ColumnReader::Hours> ColumnReader::FindHours(const EpochRange& range) {
   }
   if (!state_->answer.complete_to) RETURN_IF_ERROR(state_->ReadWatermark(range));
   if (!state_->store->IsUpgraded()) return Hours();
-  const StatusOr<HoursAnswer> read = tokens_->Read(state_->source->bucket, range);
+  const StatusOr<HoursAnswer> read = AwaitList(*state_->request, state_->store->clock(), [&] {
+    return tokens_->Read(state_->source->bucket, range);
+  });
   if (!read.ok() || read->partial) return Hours();  // the list reports why
   Hours hours;
   for (const auto& [hour, token] : read->tokens) hours.push_back({.hour = hour, .token = token});

@@ -19,6 +19,12 @@ std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string
   return owners.MemberOf(first);
 }
 
+StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request) {
+  const auto read = [&] { return parts.views->Read({}, request.allow_partial); };
+  ASSIGN_OR_RETURN(const auto definitions, AwaitList(request, *parts.clock, read));
+  return ViewsOf(*definitions);
+}
+
 QueryRun::QueryRun(const NodeContext& parts, QueryRequest request, CancelFlag cancelled,
                    QueryService::Progress progress)
     : parts_(parts),
@@ -141,8 +147,7 @@ StatusOr<QueryAnswer> QueryRun::Answer() {
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
-  ASSIGN_OR_RETURN(const auto definitions, parts_.views->Read({}, request_.allow_partial));
-  views_ = ViewsOf(*definitions);
+  ASSIGN_OR_RETURN(views_, ReadViewsFor(parts_, request_));
   RETURN_IF_ERROR(Plan());
   if (state_->source->bucket.empty()) {  // SELECT 1
     RETURN_IF_ERROR(state_->partial->Add({}, {}));

@@ -18,6 +18,9 @@ struct QueryState;
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key);
 
+// The views as of now, for a query that begins. Waits for a list.
+StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request);
+
 // One query from its SQL to its answer: plans it, chooses its readers (SecondsReader), and begins
 // again if a deletion interferes. It runs on one thread, which waits for the cluster.
 class QueryRun {

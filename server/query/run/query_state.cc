@@ -9,6 +9,15 @@
 
 namespace carillon {
 
+StatusOr<SharedBytes> QueryInput::AwaitValue(ValueStream* values) const {
+  constexpr auto kNoticeable = std::chrono::milliseconds(10);  // a trace keeps every wait
+  const Instant began = store->clock().Now();
+  StatusOr<SharedBytes> value = values->Next();
+  const Instant ended = store->clock().Now();
+  if (request->waits && ended - began >= kNoticeable) request->waits("chunks", began, ended);
+  return value;
+}
+
 QueryState::QueryState(QueryInput input) : QueryInput(std::move(input)), opener(store) {
   ClearPartial();
 }
@@ -44,15 +53,10 @@ bool QueryState::HasEnough() const {
 
 StatusOr<SecondsAnswer> QueryState::ListPage(const EpochRange& range,
                                              std::uint32_t max_chunks) const {
-  constexpr char kWhat[] = "the list of seconds";
-  const Instant began = store->clock().Now();
-  if (request->waits) request->waits(kWhat, began, std::nullopt);
-  auto page = RetryPartialList([&] {
+  return RetryPartialList([&] {
     return store->ListSeconds(source->bucket, range,
                               {.allow_partial = request->allow_partial, .max_chunks = max_chunks});
   });
-  if (request->waits) request->waits(kWhat, began, store->clock().Now());
-  return page;
 }
 
 // A later list may call a second complete that was read before it was.
@@ -86,7 +90,7 @@ Status QueryState::FetchAndCompute(const std::vector<ChunkInfo>& chunks) {
     const auto values = store->GetChunks(source->bucket, some);
     for (const ChunkInfo& chunk : some) {
       RETURN_IF_ERROR(CheckCancelled());
-      const StatusOr<SharedBytes> value = values->Next();
+      const StatusOr<SharedBytes> value = AwaitValue(values.get());
       const StatusOr<Bytes> events = value.ok()
                                          ? opener.Open(source->bucket, chunk.key, value->view())
                                          : StatusOr<Bytes>(value.status());

@@ -13,6 +13,18 @@
 
 namespace carillon {
 
+// Returns the result of `list`, which waits for other nodes' lists or their summaries. Reports the
+// wait (QueryRequest::waits).
+template <typename List>
+auto AwaitList(const QueryRequest& request, const Clock& clock, const List& list) {
+  constexpr char kWhat[] = "the list of seconds";
+  const Instant began = clock.Now();
+  if (request.waits) request.waits(kWhat, began, std::nullopt);
+  auto result = list();
+  if (request.waits) request.waits(kWhat, began, clock.Now());
+  return result;
+}
+
 // What is fixed during one attempt to answer a query. The pointers outlive the attempt.
 struct QueryInput {
   BucketStore* store = nullptr;
@@ -23,6 +35,9 @@ struct QueryInput {
   QueryService::Progress on_progress = {};
   std::uint64_t now = 0;         // seconds since 1970
   bool retries_partial = false;  // fewer than w nodes are down, so a list can be complete
+
+  // The next value of `values`. Reports a noticeable wait when it has ended.
+  StatusOr<SharedBytes> AwaitValue(ValueStream* values) const;
 };
 
 // What the readers of one attempt share: the result so far, and the calls that all of them make.
@@ -50,13 +65,13 @@ struct QueryState : QueryInput {
   // Fetches chunks from any replica, and computes them on the calling thread.
   Status FetchAndCompute(const std::vector<ChunkInfo>& chunks);
 
-  // While a node is down, a list is partial if a fallback hands a partition over meanwhile
-  // (ManifestReads). A list that begins afterwards is complete. Handoffs come in bursts.
+  // As AwaitList. While a node is down, a list is partial if a fallback hands a partition over
+  // meanwhile (ManifestReads). A list that begins afterwards is complete. Handoffs come in bursts.
   template <typename List>
   auto RetryPartialList(const List& list) const {
     constexpr auto kLongestPause = std::chrono::milliseconds(160);
     for (auto pause = std::chrono::milliseconds(10);; pause *= 2) {
-      auto page = list();
+      auto page = AwaitList(*request, store->clock(), list);
       if (!page.ok() || !page->partial || !retries_partial || answer.partial ||
           pause > kLongestPause || cancelled->load()) {
         return page;

@@ -49,7 +49,7 @@ bool ReadSample(QueryState* state, bool has_unread, sql::FieldCheck* check) {
   const auto values = state->store->GetChunks(state->source->bucket, sample);
   for (const ChunkInfo& chunk : sample) {
     if (check->is_done() || state->cancelled->load()) return false;
-    const StatusOr<SharedBytes> value = values->Next();
+    const StatusOr<SharedBytes> value = state->AwaitValue(values.get());
     if (!value.ok()) return false;
     const StatusOr<Bytes> events =
         state->opener.Open(state->source->bucket, chunk.key, value->view());

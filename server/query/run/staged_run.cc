@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "feed/documents.h"
 #include "query/events/field_survey.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/source_codec.h"
@@ -27,8 +26,7 @@ class StagedRun {
   }
 
   StatusOr<QueryAnswer> Answer() {
-    ASSIGN_OR_RETURN(const auto definitions, parts_.views->Read({}, request_.allow_partial));
-    views_ = ViewsOf(*definitions);
+    ASSIGN_OR_RETURN(views_, ReadViewsFor(parts_, request_));
     const sql::Sources sources{
         .read = [this](const std::shared_ptr<const sql::Query>& query) { return Read(query); },
         .find_types = [this](const std::string& name) { return FindTypes(name); }};

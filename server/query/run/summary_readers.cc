@@ -18,10 +18,13 @@ StatusOr<EpochSet> CountReader::Read(const EpochRange& range) {
   if (start_of(range.limit) > state_->source->times.limit)
     whole.limit = std::max(whole.first, Epoch(last));
   BlockCounter counter(state_->source, state_->partial.get());
-  ASSIGN_OR_RETURN(EpochSet left, counts_->Read(state_->source->bucket, whole, &counter, [this] {
-    state_->ReportProgress();
-    return state_->CheckCancelled();
-  }));
+  const auto read_counts = [&] {
+    return counts_->Read(state_->source->bucket, whole, &counter, [this] {
+      state_->ReportProgress();
+      return state_->CheckCancelled();
+    });
+  };
+  ASSIGN_OR_RETURN(EpochSet left, AwaitList(*state_->request, state_->store->clock(), read_counts));
   state_->explanation.summed = counter.events();
   state_->answer.progress.listed_events += counter.events();
   left.Add({.first = range.first, .limit = whole.first});

@@ -114,7 +114,7 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
 
 Status StoredGroups::MergeNext(ValueStream* values, sql::Partial* source) const {
   if (input_->cancelled->load()) return Cancelled("the query was cancelled");
-  ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
+  ASSIGN_OR_RETURN(const SharedBytes value, input_->AwaitValue(values));
   ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
   return source->Merge(ByteSpan(groups));
 }

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -10,6 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import support
 
 QUESTION = "SELECT count(n) FROM events WHERE time > now() - interval '1 hour'"
+OVER_100_MS = r"(\d{3} ms|[\d.]+ s)"
+SLOW_QUERY = (r"slow request: Query events SELECT count.* from 127\.0\.0\.1:\d+ took \d.* s:"
+              rf"(?=.* {OVER_100_MS} for the list of seconds)(?=.* {OVER_100_MS} for node2)")
 LOOK_EVERY_SECONDS = 0.02
 
 
@@ -28,8 +32,7 @@ class TroubleTest(support.NodeTest):
         second.process.send_signal(signal.SIGSTOP)
         self.addCleanup(second.process.send_signal, signal.SIGCONT)
         os.waitid(os.P_PID, second.process.pid, os.WSTOPPED | os.WNOWAIT)
-        # The query waits 250 ms for node2's share, and a look waits longer for node2's report. So
-        # the looks must overlap.
+        # The query waits a second for node2, and so does a look. So the looks must overlap.
         with ThreadPoolExecutor(max_workers=100) as pool:
             asked, looks = pool.submit(first.cli, "sql", QUESTION), []
             while not asked.done():
@@ -41,9 +44,8 @@ class TroubleTest(support.NodeTest):
             self.assertIn("error", members["node2"])
             waits += [one["waits"] for one in members["node1"]["requests"]
                       if (one["call"], one["subject"]) == ("Query", QUESTION)]
-        self.assertIn("for node2, without an answer", "\n".join(waits))
-        self.assertRegex(first.log(), r"slow request: Query events SELECT count.* "
-                                      r"from 127\.0\.0\.1:\d+ took \d.* s: \d.* for ")
+        self.assertIn(", without an answer", "\n".join(waits))
+        self.wait_until(lambda: re.search(SLOW_QUERY, first.log()), first.log)
 
     def test_top_says_who_writes_what(self):
         node = self.start()
