@@ -7,6 +7,7 @@ import socket
 import subprocess
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import cluster, shim, support
 
@@ -127,14 +128,19 @@ class FewDescriptorsTest(cluster.ClusterTest):
         epoch = int(time.time()) - 3600
         self.assert_done(self.load(alone, "before", 20_000, epoch))
         limit = resource.prlimit(process, resource.RLIMIT_NOFILE)
-        spare = len(os.listdir(f"/proc/{process}/fd")) + 6  # for connections
-        resource.prlimit(process, resource.RLIMIT_NOFILE, (spare, limit[1]))
-        refused = self.load(alone, "meanwhile", 60_000, epoch + 100)
-        self.assertNotEqual(refused.returncode, 0)
-        with alone.client() as client:
-            ready = client.get("/readyz")
-        self.assertEqual(ready.status, 503)
-        self.assertIn(b"Too many open files", ready.body)
+        # The end of the load frees descriptors, with which the node may reopen its disk. So the
+        # test looks during the load, on a connection that it already has.
+        with alone.client() as client, ThreadPoolExecutor() as pool:
+            def is_suspended():
+                ready = client.get("/readyz")
+                return ready.status == 503 and b"Too many open files" in ready.body
+
+            self.assertEqual(client.get("/readyz").status, 200)
+            spare = len(os.listdir(f"/proc/{process}/fd")) + 6  # for connections
+            resource.prlimit(process, resource.RLIMIT_NOFILE, (spare, limit[1]))
+            refused = pool.submit(self.load, alone, "meanwhile", 60_000, epoch + 100)
+            self.wait_until(is_suspended, "it is not ready")
+        self.assertNotEqual(refused.result().returncode, 0)
         resource.prlimit(process, resource.RLIMIT_NOFILE, limit)
         with alone.client() as client:
             self.wait_until(lambda: client.get("/readyz").status == 200, "it takes writes")
