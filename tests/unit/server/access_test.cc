@@ -192,7 +192,8 @@ TEST(AccessTableTest, IsDocumented) {
   EXPECT_EQ(read(), page) << "CARILLON_WRITE_GOLDEN=1 writes it anew";
 }
 
-// What is asked names kBucket wherever a request names a bucket; other names are nobody's.
+// What is asked names kBucket wherever a request names a bucket; other names are nobody's. Its
+// removal is a dry run: the job would end the owner's rights during a later call.
 void NameBucket(Message* message) {
   const std::set<std::string> named_like_their_bucket = {
       "RemoveBucketRequest",        "StartDeletionRequest",      "StartBucketRemovalRequest",
@@ -208,6 +209,8 @@ void NameBucket(Message* message) {
       NameBucket(message->GetReflection()->MutableMessage(message, field));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING && is_bucket) {
       message->GetReflection()->SetString(message, field, kBucket);
+    } else if (field->name() == "dry_run" && type->name() == "StartBucketRemovalRequest") {
+      message->GetReflection()->SetBool(message, field, true);
     }
   }
 }
@@ -369,6 +372,8 @@ TEST_F(DoorsTest, EveryRouteAsEveryRole) {
     target += route.action;
     if (route.name == "commit") target += "5-1";
     if (route.about != RouteObject::kBucketOfPath) target += std::string("?bucket=") + kBucket;
+    const bool removes_bucket = route.path == "/v1/buckets/" && route.action == "/remove";
+    const char* const body = removes_bucket ? R"({"dry_run":true})" : "{}";  // see NameBucket
     for (const Role& role : kRoles) {
       std::string headers = "Content-Type: application/json\r\n";
       if (!role.name.empty()) {
@@ -376,11 +381,14 @@ TEST_F(DoorsTest, EveryRouteAsEveryRole) {
       }
       const bool has_body = route.max_body_bytes > 0;
       const auto response =
-          RawClient(node_->http_port()).Ask(route.method, target, has_body ? "{}" : "", headers);
+          RawClient(node_->http_port()).Ask(route.method, target, has_body ? body : "", headers);
       Answer answer{.text = response.body};
       if (response.status == 401) answer.code = StatusCode::kUnauthenticated;
       if (response.status == 403) answer.code = StatusCode::kPermissionDenied;
       ASSERT_NE(response.status, 0) << target;
+      if (removes_bucket && role.name == "owner") {
+        EXPECT_EQ(response.status, 200) << response.body;
+      }
       ExpectRight(std::string(route.method) + " " + target, role.name,
                   FindAccessRule(route.name)->need, answer);
     }
