@@ -27,14 +27,17 @@ std::string ToString(const Uuid& uuid) {
 }
 
 StatusOr<Uuid> ParseUuid(std::string_view text) {
-  if (text.size() != 36) return InvalidArgument("uuid of {} characters, want 36", text.size());
+  if (text.size() != 36)
+    return InvalidArgument("invalid uuid of {} characters, want 36", text.size());
   Uuid uuid;
   std::size_t at = 0;
   for (std::size_t i = 0; i < uuid.bytes.size(); ++i) {
-    if (DashBefore(i) && text[at++] != '-') return InvalidArgument("uuid without its dashes");
+    if (DashBefore(i) && text[at++] != '-')
+      return InvalidArgument("invalid uuid: the dashes are missing or misplaced");
     const int high = HexValue(text[at++]);
     const int low = HexValue(text[at++]);
-    if (high < 0 || low < 0) return InvalidArgument("uuid with a letter that is not hexadecimal");
+    if (high < 0 || low < 0)
+      return InvalidArgument("invalid uuid: a character is not a hexadecimal digit");
     uuid.bytes[i] = static_cast<std::uint8_t>(high * 16 + low);
   }
   return uuid;

@@ -65,7 +65,8 @@ Bytes EncodeChunkInfo(const ChunkInfo& chunk) {
 
 Status CheckSize(const Rope& message) {
   if (message.size() <= kMaxMessageBytes) return OkStatus();
-  return InvalidArgument("message of {} bytes, at most {}", message.size(), kMaxMessageBytes);
+  return InvalidArgument("message of {} bytes, at most {} are allowed", message.size(),
+                         kMaxMessageBytes);
 }
 
 // protobuf keeps the low bits of a number that is too large for its field.

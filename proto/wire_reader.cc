@@ -27,12 +27,13 @@ bool Reader::Next() {
   const std::uint64_t tag = Varint();
   if (!status_.ok()) return false;
   if (tag > std::numeric_limits<std::uint32_t>::max() || tag >> 3 == 0) {
-    Fail(InvalidArgument("message has a field with the tag {}", tag));
+    Fail(InvalidArgument("malformed protobuf message: a field has the invalid tag {}", tag));
     return false;
   }
   number_ = static_cast<std::uint32_t>(tag >> 3);
   if (!IsKnownKind(tag & 7)) {
-    Fail(InvalidArgument("message has field {} of wire type {}", number_, tag & 7));
+    Fail(InvalidArgument("malformed protobuf message: field {} has the unexpected wire type {}",
+                         number_, tag & 7));
     return false;
   }
   kind_ = static_cast<FieldKind>(tag & 7);
@@ -64,20 +65,21 @@ std::uint64_t Reader::Varint() {
   std::uint64_t value = 0;
   for (int i = 0; i < kMaxVarintBytes; ++i) {
     if (left_ == 0) {
-      Fail(InvalidArgument("message ends within a number"));
+      Fail(InvalidArgument("malformed protobuf: the message ends within a number"));
       return 0;
     }
     const unsigned char byte = Byte();
     value |= static_cast<std::uint64_t>(byte & 0x7f) << (7 * i);
     if (byte < 0x80) return value;
   }
-  Fail(InvalidArgument("message has a number of more than {} bytes", kMaxVarintBytes));
+  Fail(InvalidArgument("malformed protobuf: the message has a number of more than {} bytes",
+                       kMaxVarintBytes));
   return 0;
 }
 
 std::uint32_t Reader::Fixed32() {
   if (left_ < sizeof(std::uint32_t)) {
-    Fail(InvalidArgument("message ends within a fixed number"));
+    Fail(InvalidArgument("malformed protobuf: the message ends within a fixed-width number"));
     return 0;
   }
   std::uint32_t value = 0;
@@ -88,7 +90,9 @@ std::uint32_t Reader::Fixed32() {
 std::uint64_t Reader::Size() {
   const std::uint64_t size = Varint();
   if (size <= left_) return size;
-  Fail(InvalidArgument("message has a field of {} bytes, {} are left", size, left_));
+  Fail(InvalidArgument(
+      "malformed protobuf: the message has a field of {} bytes, but only {} are left", size,
+      left_));
   return 0;
 }
 
@@ -112,7 +116,8 @@ Rope Reader::Sized() {
 std::string Reader::Text(std::string_view field) {
   const std::uint64_t size = Size();
   if (size > kMaxTextBytes) {
-    Fail(InvalidArgument("{} of {} bytes, at most {}", field, size, kMaxTextBytes));
+    Fail(InvalidArgument("protobuf field {} of {} bytes, at most {} are allowed", field, size,
+                         kMaxTextBytes));
     return {};
   }
   std::string text;
@@ -137,7 +142,9 @@ void Reader::Skip() {
     case FieldKind::kFixed32:
     case FieldKind::kFixed64: {
       const std::size_t size = kind_ == FieldKind::kFixed32 ? 4 : 8;
-      if (left_ < size) return Fail(InvalidArgument("message ends within a fixed number"));
+      if (left_ < size)
+        return Fail(
+            InvalidArgument("malformed protobuf: the message ends within a fixed-width number"));
       return Advance(size);
     }
   }

@@ -23,7 +23,7 @@ class Checker {
 
   Status OpenIndex(KeyValueFactory* indexes) {
     if (!files_->Exists(path_ + "/index")) {
-      Find(false, "index", "there is none: the next start rebuilds it");
+      Find(false, "index", "the index is missing: the next start rebuilds it");
       return OkStatus();
     }
     auto opened = indexes->Open(path_ + "/index");
@@ -41,7 +41,7 @@ class Checker {
       if (!IsEmptied(entry)) registered_.insert(entry.id);
     }
     if (numbering && numbering->split) {
-      Find(false, "index", "its partitions are being split: the next start finishes that");
+      Find(false, "index", "the index's partitions are being split: the next start finishes that");
     } else if (numbering) {
       partition_bits_ = numbering->bits;
       report_.has_index = true;
@@ -243,7 +243,7 @@ class Checker {
                            item.header,
                            Hash64(item.key),
                            where + ", " + NameOf(item),
-                           "is good, and not in the index",
+                           "the record is good, and not in the index",
                            {id, item.offset}});
     }
     return OkStatus();

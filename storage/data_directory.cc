@@ -29,14 +29,16 @@ Bytes EncodeIdentity(const IdentityFile& identity) {
 }
 
 StatusOr<IdentityFile> DecodeIdentity(ByteSpan bytes) {
-  if (bytes.size() != kIdentityBytes) return DataLoss("IDENTITY of {} bytes", bytes.size());
+  if (bytes.size() != kIdentityBytes)
+    return DataLoss("the data directory's IDENTITY file has the wrong size, {} bytes",
+                    bytes.size());
   const ByteSpan covered = bytes.substr(0, kIdentityBytes - 4);
   if (LoadFixed<std::uint32_t>(bytes.data() + covered.size()) != Crc32c(covered)) {
-    return DataLoss("IDENTITY: wrong crc");
+    return DataLoss("damaged file IDENTITY: wrong crc");
   }
   Decoder decoder(covered);
   if (decoder.Take(kIdentityMagic.size()) != kIdentityMagic) {
-    return DataLoss("IDENTITY: wrong magic");
+    return DataLoss("damaged file IDENTITY: wrong magic number");
   }
   IdentityFile identity;
   identity.owner.cluster = TakeUuid(&decoder);

@@ -30,7 +30,7 @@ StatusOr<Digest> DecodeDigest(ByteSpan bytes) {
   digest.count = decoder.Fixed<std::uint64_t>();
   digest.sum.low = decoder.Fixed<std::uint64_t>();
   digest.sum.high = decoder.Fixed<std::uint64_t>();
-  if (!decoder.Done()) return DataLoss("digest of {} bytes", bytes.size());
+  if (!decoder.Done()) return DataLoss("malformed partition digest of {} bytes", bytes.size());
   return digest;
 }
 

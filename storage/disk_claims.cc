@@ -17,8 +17,10 @@ void Disk::PlanClaims(const ClaimsWrite& write, IndexUpdate* overlay, WriteOutco
   const ClaimSet& set = write.set;
   const ClaimRules rules{.mode = write.mode, .now_seconds = NowSeconds()};
   if (write.mode == ClaimMode::kVote && IsExpired(set.expire_at, rules.now_seconds)) {
-    outcome->status = OutOfRange("claimed at {} until {}, and it is {} here", set.claimed_at,
-                                 set.expire_at, rules.now_seconds);
+    outcome->status = OutOfRange(
+        "the claim of event ids has expired: claimed at {} until {}, and this node's clock shows "
+        "{}",
+        set.claimed_at, set.expire_at, rules.now_seconds);
     return;
   }
   std::map<Alike, PlannedItem> alike;

@@ -110,7 +110,8 @@ Status Disk::DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
   if (!indexed.ok() && indexed.code() != StatusCode::kDataLoss) {
     // The log says that they are dead, the index that they live: to answer a write "already stored"
     // would be to lose it at the next start.
-    NoteTrouble(Annotate(indexed, "a drop is in the log and cannot be indexed"));
+    NoteTrouble(
+        Annotate(indexed, "the removal of a partition is in the log and cannot be indexed"));
   }
   RETURN_IF_ERROR(indexed);
   chunks->insert(chunks->end(), removed->begin(), removed->end());
@@ -145,14 +146,16 @@ void Disk::PunchOut(std::vector<RecordLocation> chunks) {
     if (chunk.segment != open || file == nullptr) {
       auto opened = options_.files->OpenWritable(directory_.SegmentPath(chunk.segment));
       if (!opened.ok()) {
-        LogWarning("segment {}: no hole punched: {}", chunk.segment, ToString(opened.status()));
+        LogWarning("segment {}: cannot free the disk space of removed chunks (hole punching): {}",
+                   chunk.segment, ToString(opened.status()));
         continue;
       }
       file = std::move(*opened);
       open = chunk.segment;
     }
     if (const Status status = file->PunchHole(from, limit - from); !status.ok()) {
-      LogWarning("segment {}: no hole punched: {}", chunk.segment, ToString(status));
+      LogWarning("segment {}: cannot free the disk space of removed chunks (hole punching): {}",
+                 chunk.segment, ToString(status));
       return;
     }
     punched_bytes_ += bytes;

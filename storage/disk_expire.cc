@@ -69,7 +69,7 @@ bool Disk::Expire() {
       expiry_.emptied.push_back(std::move(doomed));
       expiry_.waiting.pop_front();
     } else if (!emptied.ok() && !doomed.begun) {  // it keeps no other segment from going
-      LogError("{}: segment {} is not removed: {}", directory_.path, doomed.entry.id,
+      LogError("{}: expired segment {} cannot be removed: {}", directory_.path, doomed.entry.id,
                ToString(emptied.status()));
       // After new damage, or with another index, the next attempt succeeds.
       const StatusCode code = emptied.status().code();
@@ -251,7 +251,7 @@ bool Disk::RemoveFileOf(Doomed* doomed) {
   segments_.Remove(id);
   const Status status = options_.files->Remove(directory_.SegmentPath(id));
   if (!status.ok() && status.code() != StatusCode::kNotFound) {
-    LogError("{}: segment {} is not removed: {}", directory_.path, id, ToString(status));
+    LogError("{}: expired segment {} cannot be removed: {}", directory_.path, id, ToString(status));
     segments_.Add(*entry, doomed->reader);
     return false;
   }
@@ -272,7 +272,7 @@ bool Disk::RemoveFileOf(Doomed* doomed) {
 void Disk::AbandonExpiry(const Status& status) {
   ExpiryRound round = std::exchange(expiry_, {});
   if (status.code() == StatusCode::kAborted) return;
-  LogError("{}: expiry is interrupted: {}", directory_.path, ToString(status));
+  LogError("{}: the removal of expired data is interrupted: {}", directory_.path, ToString(status));
   if (status.code() != StatusCode::kResourceExhausted) return;
   const std::shared_lock lock = LockIndex();
   if (round.version != index_version()) return;

@@ -221,8 +221,9 @@ StoreStats Disk::stats() const {
   stats.failed = failed_ || !open_ || (!trouble.ok() && !full);
   if (stats.failed) {
     const Status writable = Writable();
-    stats.trouble = fmt::format("{}: {}", directory_.path,
-                                writable.ok() ? "its index is being opened" : Message(writable));
+    stats.trouble =
+        fmt::format("{}: {}", directory_.path,
+                    writable.ok() ? "the disk's index is being opened" : Message(writable));
   } else if (std::string unopened = segments_.Unopened(); !unopened.empty()) {
     stats.trouble = fmt::format("{}: {}", directory_.path, unopened);
   }

@@ -35,7 +35,8 @@ void Disk::NoteWhole(const RecordLocation& location) const {
   if (quarantine_.empty()) return;
   const auto found = quarantine_.find({location.segment, location.offset});
   if (found == quarantine_.end()) return;
-  LogInfo("segment {} at {}: can be read again", location.segment, location.offset);
+  LogInfo("segment {} at {}: the record that was unreadable can be read again", location.segment,
+          location.offset);
   quarantine_.erase(found);
   whole_again_.emplace_back(location.segment, location.offset);
 }
@@ -47,7 +48,7 @@ StatusOr<StoredRecord> ReadNamed(const SegmentReader& reader, const ChunkEntry& 
                                  std::string_view record_key) {
   ASSIGN_OR_RETURN(StoredRecord record, reader.Read(entry.location));
   if (record.key != record_key || record.header.value_crc != entry.value_crc) {
-    return DataLoss("another record is in its place");
+    return DataLoss("the segment holds a different record at the offset that the index gives");
   }
   return record;
 }

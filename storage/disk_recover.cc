@@ -137,7 +137,8 @@ Status Disk::OpenIndexAsIs() {
   index_ = std::make_unique<Index>(std::move(opened));
   ASSIGN_OR_RETURN(const std::optional<IndexNumbering> numbering, index_->Numbering());
   if (numbering && *numbering != IndexNumbering{.bits = partition_bits_, .split = {}}) {
-    LogInfo("{}: 2^{} partitions become 2^{}", directory_.path, numbering->bits, partition_bits_);
+    LogInfo("{}: splitting the stored partitions: 2^{} partitions become 2^{}", directory_.path,
+            numbering->bits, partition_bits_);
   }
   if (numbering) return index_->SplitPartitions(partition_bits_, options_.split_batch_entries);
   IndexUpdate update(index_.get());
@@ -209,7 +210,8 @@ Status Disk::LoadSegment(SegmentId id, const KnownSegments& known) {
   entry.created = (*reader)->header().created;
   const bool passed = known.IsPassed(id, entry.ttl_class);
   if (passed && found == known.entries.end()) return LoadForgotten(*reader);
-  if (passed && !entry.sealed) return DataLoss("it does not record segment {} as finished", id);
+  if (passed && !entry.sealed)
+    return DataLoss("the index does not record segment {} as finished", id);
   segments_.Add(entry, *std::move(reader));
   return OkStatus();
 }
@@ -232,7 +234,7 @@ Status Disk::LoadForgotten(const std::shared_ptr<SegmentReader>& reader) {
     entry.has_drops = entry.has_drops || item.header.Kills();
   }
   if (!HasExpired(entry.summary, NowSeconds())) {
-    return DataLoss("it does not know segment {}", entry.id);
+    return DataLoss("the index does not list segment {}, which holds unexpired records", entry.id);
   }
   ASSIGN_OR_RETURN(entry.bytes, reader->file().Size());
   segments_.Add(entry, reader);
@@ -267,7 +269,8 @@ void LogDamage(const std::vector<QuarantineEntry>& damage) {
                entry.limit - entry.offset, entry.reason);
   }
   if (damage.size() > kMostLines)
-    LogWarning("{} more places are damaged", damage.size() - kMostLines);
+    LogWarning("{} more places are damaged in the segments, and are not logged individually",
+               damage.size() - kMostLines);
 }
 
 }  // namespace
@@ -451,7 +454,8 @@ Status Disk::SetPartitionBits(std::uint32_t bits) {
   const std::lock_guard writing(write_mutex_);
   const std::unique_lock lock = LockIndexAlone();
   if (bits == partition_bits_ && closed_.ok()) return OkStatus();
-  LogInfo("{}: 2^{} partitions become 2^{}", directory_.path, partition_bits_, bits);
+  LogInfo("{}: splitting the stored partitions: 2^{} partitions become 2^{}", directory_.path,
+          partition_bits_, bits);
   const bool usable = closed_.ok() && Trouble().ok();
   partition_bits_ = bits;
   renumbering_ = true;

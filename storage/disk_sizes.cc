@@ -132,7 +132,8 @@ bool Disk::TallyHours() {
         TallyPartition(PartitionId(static_cast<std::uint16_t>(tally_at_)), version);
     if (tallied.status().code() == StatusCode::kAborted) return false;
     if (!tallied.ok()) {
-      LogWarning("{}: sizes of hours: {}", directory_.path, ToString(tallied.status()));
+      LogWarning("{}: cannot update the stored bytes per hour: {}", directory_.path,
+                 ToString(tallied.status()));
       return false;
     }
     changed = changed || *tallied;

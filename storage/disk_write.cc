@@ -191,8 +191,9 @@ bool Disk::PlanChunk(const ChunkWrite& write, std::optional<SegmentId> leaving,
     // Records of one batch are ordered within a ttl class alone: the later record would not be the
     // one that counts.
     if (differs && entry.location.segment == SegmentId(0) && entry.expire_at != expire_at) {
-      outcome->status = Unavailable("{} is just being written with other bytes and another ttl",
-                                    ToString(write.key));
+      outcome->status = Unavailable(
+          "chunk {} is being written by another request with other bytes and another ttl",
+          ToString(write.key));
       return false;
     }
     item->repairs = differs || entry.location.segment == leaving || !IsServed(write, entry);

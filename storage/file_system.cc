@@ -5,7 +5,8 @@ namespace carillon {
 StatusOr<Bytes> ReadWholeFile(FileSystem* files, const std::string& path, std::size_t limit) {
   ASSIGN_OR_RETURN(const auto file, files->OpenReadable(path));
   ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
-  if (size > limit) return ResourceExhausted("{}: {} bytes, at most {}", path, size, limit);
+  if (size > limit)
+    return ResourceExhausted("file {} is too large: {} bytes, at most {}", path, size, limit);
   Bytes bytes(size, '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, size, bytes.data()));
   bytes.resize(got);

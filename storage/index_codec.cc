@@ -172,7 +172,7 @@ StatusOr<CoveredPosition> DecodePosition(std::string_view value) {
   position.segment = SegmentId(decoder.Varint());
   position.offset = decoder.Varint();
   position.next_sequence = decoder.Varint();
-  if (!decoder.Done()) return DataLoss("index: position is malformed");
+  if (!decoder.Done()) return DataLoss("index: the stored log position is malformed");
   return position;
 }
 
@@ -188,7 +188,8 @@ StatusOr<ScrubPosition> DecodeScrubPosition(std::string_view value) {
   ScrubPosition position;
   position.segment = SegmentId(decoder.Varint());
   position.offset = decoder.Varint();
-  if (!decoder.Done()) return DataLoss("index: the position of the scrub is malformed");
+  if (!decoder.Done())
+    return DataLoss("index: the position of the scrub (the background checksum scan) is malformed");
   return position;
 }
 
@@ -212,7 +213,8 @@ StatusOr<HourSize> DecodeHourSize(std::string_view value) {
   size.chunks = decoder.Varint();
   size.bytes = decoder.Varint();
   size.first_expiry = decoder.Varint();
-  if (!decoder.Done()) return DataLoss("index: the size of an hour is malformed");
+  if (!decoder.Done())
+    return DataLoss("index: the entry with the stored bytes of an hour is malformed");
   return size;
 }
 
@@ -262,9 +264,9 @@ StatusOr<OpenRemoval> DecodeRemoval(std::string_view key) {
   OpenRemoval removal;
   removal.bucket = decoder.String();
   const std::string chunk(decoder.String());
-  if (!decoder.Done()) return DataLoss("index: a removal is malformed");
+  if (!decoder.Done()) return DataLoss("index: the entry of a removed chunk is malformed");
   auto parsed = ParseChunkKey(chunk);
-  if (!parsed.ok()) return DataLoss("index: a removal of {}", chunk);
+  if (!parsed.ok()) return DataLoss("index: the entry of a removed chunk is invalid: {}", chunk);
   removal.chunk = *std::move(parsed);
   return removal;
 }
@@ -293,7 +295,8 @@ StatusOr<WriterSeal> DecodeSeal(std::string_view key, std::string_view value) {
   Decoder decoder(value);
   seal.sealed = Epoch(decoder.Varint());
   seal.heard_at = decoder.Varint();
-  if (!key_decoder.Done() || !decoder.Done()) return DataLoss("index: seal is malformed");
+  if (!key_decoder.Done() || !decoder.Done())
+    return DataLoss("index: the entry of a writer's seal is malformed");
   return seal;
 }
 

@@ -133,7 +133,7 @@ StatusOr<ParsedClaimKey> ParseClaimKey(std::string_view bytes) {
   if (letter == kByTimeLetter) parsed.claimed_at = decoder.Ordered<std::uint64_t>();
   parsed.id = ClaimId(TakeUuid(&decoder));
   if (!decoder.Done() || (letter != kByIdLetter && letter != kByTimeLetter)) {
-    return DataLoss("claim key is malformed");
+    return DataLoss("index: the key of an event id's claim is malformed");
   }
   return parsed;
 }
@@ -149,7 +149,8 @@ StatusOr<ParsedDigestKey> ParseDigestKey(std::string_view bytes) {
   bytes.remove_prefix(2);
   bool failed = false;
   parsed.bucket = TakeName(&bytes, &failed);
-  if (failed || bytes.size() != 8) return DataLoss("digest key is malformed");
+  if (failed || bytes.size() != 8)
+    return DataLoss("index: the key of a partition's digest is malformed");
   parsed.hour = Decoder(bytes).Ordered<std::uint64_t>();
   return parsed;
 }

@@ -176,7 +176,8 @@ Status Index::SplitPartitions(std::uint32_t bits, std::size_t batch_entries) {
     ASSIGN_OR_RETURN(const auto numbering, Numbering());
     CHECK(numbering.has_value());
     if (numbering->bits > bits) {
-      return DataLoss("made for 2^{} partitions, there are 2^{}", numbering->bits, bits);
+      return DataLoss("the index was made for 2^{} partitions, but the ring has only 2^{}",
+                      numbering->bits, bits);
     }
     if (numbering->bits == bits && !numbering->split) return OkStatus();
     // One that was interrupted is finished first, whatever is wanted now.

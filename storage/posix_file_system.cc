@@ -129,7 +129,7 @@ class PosixWritableFile final : public WritableFile {
       if (vectors.empty()) break;
       vectors.front().iov_base = static_cast<char*>(vectors.front().iov_base) + left;
       vectors.front().iov_len -= left;
-      if (written == 0) return Unavailable("write {}: nothing was taken", path_);
+      if (written == 0) return Unavailable("write {}: the system call wrote 0 bytes", path_);
     }
     return OkStatus();
   }

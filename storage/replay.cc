@@ -60,7 +60,8 @@ void Replayer::Bury(const RecordLocation& location, IndexUpdate* update) {
 Status Replayer::ApplyManifest(const ScanItem& item, SegmentId segment, IndexUpdate* update) {
   ASSIGN_OR_RETURN(const RecordKey record_key, SplitRecordKey(item.key));
   const std::size_t dash = record_key.key.find('-');
-  if (dash == std::string_view::npos) return DataLoss("manifest key without its dc");
+  if (dash == std::string_view::npos)
+    return DataLoss("a manifest record in the log has a key without its dc");
   Commit commit;
   commit.bucket = record_key.bucket;
   commit.epoch = Epoch(item.header.epoch);

@@ -48,19 +48,21 @@ Bytes EncodeSegmentHeader(const SegmentHeader& header) {
 
 StatusOr<SegmentHeader> DecodeSegmentHeader(ByteSpan bytes) {
   if (bytes.size() < kSegmentHeaderBytes) {
-    return DataLoss("segment header of {} bytes, want {}", bytes.size(), kSegmentHeaderBytes);
+    return DataLoss("truncated segment header of {} bytes, want {}", bytes.size(),
+                    kSegmentHeaderBytes);
   }
   bytes = bytes.substr(0, kSegmentHeaderBytes);
   const auto crc = LoadFixed<std::uint32_t>(bytes.data() + kSegmentHeaderBytes - 4);
   const std::uint32_t want = Crc32c(bytes.substr(0, kSegmentHeaderBytes - 4));
-  if (crc != want) return DataLoss("segment header: crc {:08x}, want {:08x}", crc, want);
+  if (crc != want) return DataLoss("damaged segment header: crc {:08x}, want {:08x}", crc, want);
   Decoder decoder(bytes);
   if (decoder.Take(kSegmentMagic.size()) != kSegmentMagic) {
-    return DataLoss("segment header: wrong magic");
+    return DataLoss("damaged segment header: wrong magic number");
   }
   const auto version = decoder.Fixed<std::uint16_t>();
   if (version != kSegmentFormatVersion) {
-    return Unimplemented("segment format {}, this build knows {}", version, kSegmentFormatVersion);
+    return Unimplemented("unsupported segment format {}, this build knows {}", version,
+                         kSegmentFormatVersion);
   }
   (void)decoder.Fixed<std::uint16_t>();  // reserved
   SegmentHeader header;
@@ -102,7 +104,8 @@ void AppendRecordHead(const RecordHeader& header, ByteSpan key, std::uint64_t sa
 StatusOr<RecordHeader> DecodeRecordHead(ByteSpan bytes, std::uint64_t salt, std::uint64_t offset) {
   if (bytes.size() < kRecordHeaderBytes) return DataLoss("record cut off in its header");
   Decoder decoder(bytes.substr(0, kRecordHeaderBytes));
-  if (decoder.Fixed<std::uint32_t>() != kRecordMagic) return DataLoss("record: wrong magic");
+  if (decoder.Fixed<std::uint32_t>() != kRecordMagic)
+    return DataLoss("damaged record: wrong magic number");
   const auto crc = decoder.Fixed<std::uint32_t>();
   const auto type = decoder.Fixed<std::uint8_t>();
   RecordHeader header;
@@ -116,17 +119,17 @@ StatusOr<RecordHeader> DecodeRecordHead(ByteSpan bytes, std::uint64_t salt, std:
   header.value_crc = decoder.Fixed<std::uint32_t>();
   header.ring_position = decoder.Fixed<std::uint16_t>();
   if (header.key_bytes > kMaxRecordKeyBytes) {
-    return DataLoss("record: key of {} bytes", header.key_bytes);
+    return DataLoss("damaged record: key of {} bytes is out of range", header.key_bytes);
   }
   if (bytes.size() < kRecordHeaderBytes + header.key_bytes) {
     return DataLoss("record cut off in its key");
   }
   const ByteSpan key = bytes.substr(kRecordHeaderBytes, header.key_bytes);
   const std::uint32_t want = HeadCrc(bytes.substr(8, kRecordHeaderBytes - 8), key, salt, offset);
-  if (crc != want) return DataLoss("record header: crc {:08x}, want {:08x}", crc, want);
+  if (crc != want) return DataLoss("damaged record header: crc {:08x}, want {:08x}", crc, want);
   if (!IsRecordType(type)) return DataLoss("record of unknown type {}", type);
   if (header.value_bytes > kMaxRecordValueBytes) {
-    return DataLoss("record: value of {} bytes", header.value_bytes);
+    return DataLoss("damaged record: value of {} bytes is too large", header.value_bytes);
   }
   return header;
 }
@@ -137,7 +140,7 @@ bool BeginsLikeRecord(ByteSpan bytes) {
 
 StatusOr<RecordKey> SplitRecordKey(std::string_view record_key) {
   const std::size_t nul = record_key.find('\0');
-  if (nul == std::string_view::npos) return DataLoss("record key without a bucket");
+  if (nul == std::string_view::npos) return DataLoss("malformed record key without a bucket");
   return RecordKey{.bucket = record_key.substr(0, nul), .key = record_key.substr(nul + 1)};
 }
 
@@ -202,7 +205,7 @@ StatusOr<PartitionDrop> DecodePartitionDrop(ByteSpan bytes) {
   drop.first = decoder.Fixed<std::uint16_t>();
   drop.last = decoder.Fixed<std::uint16_t>();
   drop.below_sequence = decoder.Fixed<std::uint64_t>();
-  if (!decoder.Done()) return DataLoss("partition drop is malformed");
+  if (!decoder.Done()) return DataLoss("the log record of a partition drop is malformed");
   return drop;
 }
 
@@ -221,7 +224,7 @@ StatusOr<ClaimsValue> DecodeClaimsValue(ByteSpan bytes) {
   ClaimsValue value{.owner = ClaimOwner(TakeUuid(&decoder)), .decided = flags == kDecidedFlag};
   const auto ids = DecodeClaimIds(decoder.Take(decoder.remaining()));
   if (!decoder.Done() || flags > kDecidedFlag || !ids.ok() || ids->empty()) {
-    return DataLoss("claims are malformed");
+    return DataLoss("the log record of claimed event ids is malformed");
   }
   value.ids = *ids;
   return value;

@@ -54,16 +54,18 @@ StatusOr<std::optional<ScanItem>> SegmentScanner::ReadRecord(std::uint64_t offse
   item.key = Bytes(head_bytes.substr(kRecordHeaderBytes, head->key_bytes));
   if (!read_values_ && head->type == RecordType::kChunk) {
     if (head->value_bytes >= kSkipBytes) ahead_ = kLeastWindowBytes;
-    if (item.limit > *file_bytes_) item.value_status = DataLoss("value cut off");
+    if (item.limit > *file_bytes_)
+      item.value_status = DataLoss("the record is truncated: value cut off");
     return std::optional(std::move(item));
   }
   const std::uint64_t value_at = offset + kRecordHeaderBytes + head->key_bytes;
   ASSIGN_OR_RETURN(const ByteSpan value, Window(value_at, head->value_bytes));
   if (value.size() < head->value_bytes) {
-    item.value_status =
-        DataLoss("value cut off after {} of {} bytes", value.size(), head->value_bytes);
+    item.value_status = DataLoss("the record is truncated: value cut off after {} of {} bytes",
+                                 value.size(), head->value_bytes);
   } else if (const std::uint32_t crc = Crc32c(value); crc != head->value_crc) {
-    item.value_status = DataLoss("value crc {:08x}, want {:08x}", crc, head->value_crc);
+    item.value_status =
+        DataLoss("damaged record: value crc {:08x}, want {:08x}", crc, head->value_crc);
   } else {
     item.value = Bytes(value);
   }

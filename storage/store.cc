@@ -365,7 +365,8 @@ std::vector<SyncEntry> DiskStore::DamagedEntries(PartitionId partition) const {
   for (const auto& disk : disks_) {
     auto of_disk = disk->DamagedEntries(partition, kMaxDamagedEntries - damaged.size());
     if (!of_disk.ok()) {
-      LogError("damage of partition {}: {}", partition, ToString(of_disk.status()));
+      LogError("cannot list the damaged records of partition {}: {}", partition,
+               ToString(of_disk.status()));
       continue;
     }
     for (SyncEntry& entry : *of_disk) damaged.push_back(std::move(entry));

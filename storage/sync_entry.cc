@@ -29,7 +29,8 @@ StatusOr<EntryCursor> ParseEntryCursor(ByteSpan bytes) {
   EntryCursor cursor;
   if (bytes.empty()) return cursor;
   if (bytes[0] != kChunkLetter && bytes[0] != kManifestLetter) {
-    return InvalidArgument("cursor of {} bytes is none of ours", bytes.size());
+    return InvalidArgument("invalid cursor of {} bytes in a request to list a partition's entries",
+                           bytes.size());
   }
   cursor.kind = bytes[0] == kChunkLetter ? SyncEntry::Kind::kChunk : SyncEntry::Kind::kManifest;
   cursor.from = Bytes(bytes.substr(1));

@@ -76,18 +76,19 @@ struct Scratch {
 };
 
 Status Damaged(ByteSpan value, std::string_view why) {
-  return DataLoss("chunk value of {} bytes: {}", value.size(), why);
+  return DataLoss("invalid chunk value of {} bytes: {}", value.size(), why);
 }
 
 // One frame of zstd, not a skippable one, and nothing after it.
 Status CheckWholeFrame(ByteSpan value) {
   std::uint32_t magic = 0;
-  if (value.size() < sizeof(magic)) return Damaged(value, "too short for a zstd frame");
+  if (value.size() < sizeof(magic))
+    return Damaged(value, "the value is too short for a zstd frame");
   std::memcpy(&magic, value.data(), sizeof(magic));
   if (magic != ZSTD_MAGICNUMBER) return Damaged(value, "not a zstd frame");
   const std::size_t frame_bytes = ZSTD_findFrameCompressedSize(value.data(), value.size());
   if (ZSTD_isError(frame_bytes)) return Damaged(value, ZSTD_getErrorName(frame_bytes));
-  if (frame_bytes != value.size()) return Damaged(value, "bytes follow the zstd frame");
+  if (frame_bytes != value.size()) return Damaged(value, "unexpected bytes follow the zstd frame");
   return OkStatus();
 }
 
@@ -96,7 +97,8 @@ StatusOr<Bytes> DecodeSized(ByteSpan value, std::size_t raw_bytes, const Diction
   const std::size_t decoded = ZSTD_decompressDCtx(Decompressor(dictionary), raw.data(), raw.size(),
                                                   value.data(), value.size());
   if (ZSTD_isError(decoded)) return Damaged(value, ZSTD_getErrorName(decoded));
-  if (decoded != raw_bytes) return Damaged(value, "its frame states a wrong size");
+  if (decoded != raw_bytes)
+    return Damaged(value, "the zstd frame states a wrong size for its uncompressed data");
   return raw;
 }
 
@@ -108,14 +110,16 @@ StatusOr<Bytes> DecodeUnsized(ByteSpan value, std::size_t limit, const Dictionar
   ZSTD_inBuffer in{value.data(), value.size(), 0};
   for (std::size_t hint = 1; hint != 0;) {
     const std::size_t filled = raw.size();
-    if (filled == limit) return Damaged(value, fmt::format("holds more than {} bytes", limit));
+    if (filled == limit)
+      return Damaged(value, fmt::format("the uncompressed data holds more than {} bytes", limit));
     raw.resize(std::min(filled + step, limit));
     ZSTD_outBuffer out{raw.data() + filled, raw.size() - filled, 0};
     const std::size_t consumed = in.pos;
     hint = ZSTD_decompressStream(context, &out, &in);
     if (ZSTD_isError(hint)) return Damaged(value, ZSTD_getErrorName(hint));
     raw.resize(filled + out.pos);
-    if (hint != 0 && out.pos == 0 && in.pos == consumed) return Damaged(value, "is cut short");
+    if (hint != 0 && out.pos == 0 && in.pos == consumed)
+      return Damaged(value, "the zstd frame is cut short");
   }
   return raw;
 }
@@ -150,16 +154,20 @@ StatusOr<Bytes> DecodeChunkValue(ByteSpan value, const Dictionary* dictionary) {
   if (wanted == 0) {
     dictionary = nullptr;
   } else if (dictionary == nullptr || dictionary->id() != wanted) {
-    return FailedPrecondition("chunk value of {} bytes: needs the dictionary of id {}",
-                              value.size(), wanted);
+    return FailedPrecondition(
+        "chunk value of {} bytes: needs the dictionary of id {} to be decompressed", value.size(),
+        wanted);
   }
   const std::size_t possible = (value.size() / kMinBlockOnWire + 1) * kMaxBlockBytes;
   const std::size_t limit = std::min(possible, kMaxRawChunkBytes);
   const unsigned long long raw_bytes = ZSTD_getFrameContentSize(value.data(), value.size());
-  if (raw_bytes == ZSTD_CONTENTSIZE_ERROR) return Damaged(value, "its header is malformed");
+  if (raw_bytes == ZSTD_CONTENTSIZE_ERROR)
+    return Damaged(value, "the zstd frame header is malformed");
   if (raw_bytes == ZSTD_CONTENTSIZE_UNKNOWN) return DecodeUnsized(value, limit, dictionary);
   if (raw_bytes > limit) {
-    return Damaged(value, fmt::format("claims to hold {} bytes, at most {}", raw_bytes, limit));
+    return Damaged(value,
+                   fmt::format("the zstd frame claims to hold {} bytes, at most {} are allowed",
+                               raw_bytes, limit));
   }
   return DecodeSized(value, raw_bytes, dictionary);
 }
@@ -178,7 +186,8 @@ std::size_t ForEachEvent(ByteSpan ndjson, const std::function<bool(std::string_v
 Status CheckEvent(std::string_view event, std::size_t max_chunk_bytes) {
   if (event.empty()) return InvalidArgument("event is empty");
   if (event.size() > kMaxEventBytes) {
-    return ResourceExhausted("event of {} bytes, at most {}", event.size(), kMaxEventBytes);
+    return ResourceExhausted("event of {} bytes, at most {} bytes are allowed", event.size(),
+                             kMaxEventBytes);
   }
   if (event.find('\n') != std::string_view::npos) {
     return InvalidArgument("event of {} bytes has a newline in it", event.size());
@@ -186,8 +195,8 @@ Status CheckEvent(std::string_view event, std::size_t max_chunk_bytes) {
   if (ZSTD_compressBound(event.size() + 1) <= max_chunk_bytes) return OkStatus();
   const std::size_t value_bytes = EncodeChunkValue(Bytes(event) + '\n').size();
   if (value_bytes <= max_chunk_bytes) return OkStatus();
-  return ResourceExhausted("event of {} bytes, {} compressed: a chunk has at most {}", event.size(),
-                           value_bytes, max_chunk_bytes);
+  return ResourceExhausted("event of {} bytes, {} compressed: a chunk has at most {} bytes",
+                           event.size(), value_bytes, max_chunk_bytes);
 }
 
 namespace {

@@ -22,11 +22,14 @@ ChunkKey DictionaryKeyOf(const ChunkKey& chunk, std::string_view bucket, std::ui
 
 StatusOr<std::shared_ptr<const Dictionary>> Dictionary::Load(Bytes bytes) {
   if (bytes.size() > kMaxDictionaryBytes) {
-    return DataLoss("dictionary of {} bytes, at most {}", bytes.size(), kMaxDictionaryBytes);
+    return DataLoss("dictionary of {} bytes, at most {} bytes are allowed", bytes.size(),
+                    kMaxDictionaryBytes);
   }
   // Without the magic zstd would take any bytes for a dictionary; those have no id.
   const std::uint32_t id = ZSTD_getDictID_fromDict(bytes.data(), bytes.size());
-  if (id == 0) return DataLoss("{} bytes that are no zstd dictionary with an id", bytes.size());
+  if (id == 0)
+    return DataLoss("invalid dictionary: the {} bytes are not a zstd dictionary with an id",
+                    bytes.size());
   const std::shared_ptr<Dictionary> dictionary(new Dictionary(std::move(bytes)));
   dictionary->id_ = id;
   dictionary->decoder_ =

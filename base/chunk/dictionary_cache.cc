@@ -16,14 +16,16 @@ std::shared_ptr<const Dictionary> DictionaryCache::Find(const ChunkKey& key) {
 StatusOr<std::shared_ptr<const Dictionary>> DictionaryCache::Keep(const ChunkKey& key,
                                                                   StatusOr<Bytes> fetched) {
   const auto named = [&key](const Status& status) {
-    return Annotate(
-        status, fmt::format("its dictionary {} in bucket {}", ToString(key), kDictionaryBucket));
+    return Annotate(status, fmt::format("the chunk's compression dictionary {} in bucket {}",
+                                        ToString(key), kDictionaryBucket));
   };
   if (!fetched.ok()) return named(fetched.status());
   auto dictionary = Dictionary::Load(*std::move(fetched));
   if (!dictionary.ok()) return named(dictionary.status());
   if ((*dictionary)->id() != key.number) {
-    return named(DataLoss("it is the dictionary of id {}", (*dictionary)->id()));
+    return named(
+        DataLoss("the stored dictionary has the id {}, which differs from the id in its key",
+                 (*dictionary)->id()));
   }
   const std::lock_guard lock(mutex_);
   if (entries_.size() >= kMaxDictionaries) {

@@ -170,7 +170,7 @@ Status BodyUnpacker::Unpack(ContentCoding coding, std::string_view packed,
       return packed.starts_with(kSnappyStream) ? UnpackSnappyFrames(packed, most, out)
                                                : AppendSnappyBlock(packed, most, out);
   }
-  return Internal("a coding that is none");
+  return Internal("the Content-Encoding has no decompressor");
 }
 
 StatusOr<ContentCoding> ParseContentCoding(std::string_view header) {

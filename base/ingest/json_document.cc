@@ -30,7 +30,7 @@ std::string_view AdviceOn(std::string_view text) {
 
 Status CheckText(std::string_view text) {
   if (text.size() >= std::numeric_limits<std::uint32_t>::max()) {
-    return OutOfRange("JSON of {} bytes", text.size());
+    return OutOfRange("JSON of {} bytes is too large", text.size());
   }
   if (!simdjson::validate_utf8(text.data(), text.size())) {
     return InvalidArgument("JSON is not UTF-8{}", AdviceOn(text));

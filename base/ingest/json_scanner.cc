@@ -166,12 +166,13 @@ inline Status JsonScanner::TakeEscape(std::uint8_t* flags) {
   *flags |= JsonDocument::kEscaped;
   const char c = at_ + 1 < text_.size() ? text_[at_ + 1] : '\0';
   if (c != 'u') {
-    if (c == '\0' || std::strchr("\"\\/bfnrt", c) == nullptr) return Wrong("a bad escape");
+    if (c == '\0' || std::strchr("\"\\/bfnrt", c) == nullptr)
+      return Wrong("a bad escape sequence in a string");
     at_ += 2;
     return OkStatus();
   }
   const std::uint32_t unit = HexAt(at_ + 2);
-  if (unit == kNoHex) return Wrong("a bad escape");
+  if (unit == kNoHex) return Wrong("a bad escape sequence in a string");
   at_ += 6;
   if (unit < 0xd800 || unit > 0xdfff) return OkStatus();
   const bool low_follows = text_.substr(at_, 2) == "\\u";
@@ -232,7 +233,8 @@ inline Status JsonScanner::Open(JsonType type) {
 
 inline Status JsonScanner::Close() {
   JsonDocument::Node& node = nodes_[open_];
-  if (Peek() != (node.type == JsonType::kObject ? '}' : ']')) return Wrong("want ',' or the end");
+  if (Peek() != (node.type == JsonType::kObject ? '}' : ']'))
+    return Wrong("want ',' or the end of the array or object");
   ++at_;
   node.end = static_cast<std::uint32_t>(at_);
   open_ = node.next;

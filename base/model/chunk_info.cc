@@ -11,7 +11,8 @@ namespace {
 Status ValidateLine(const ChunkInfo& line) {
   if (!IsRemoval(line.key)) return Validate(line.key);
   if (line != RemovalLine(line.key)) {
-    return InvalidArgument("the removal of a chunk must have only its key");
+    return InvalidArgument(
+        "a manifest entry that records the removal of a chunk must have only its key");
   }
   return Validate(RemovedBy(line.key));
 }
@@ -29,11 +30,12 @@ Status Validate(const Commit& commit) {
     return InvalidArgument("a commit needs a chunk or a seal");
   }
   if (commit.chunks.size() > kMaxChunksPerCommit) {
-    return InvalidArgument("commit of {} chunks, at most {}", commit.chunks.size(),
+    return InvalidArgument("commit of {} chunks, at most {} are allowed", commit.chunks.size(),
                            kMaxChunksPerCommit);
   }
   if (commit.seal && commit.seal->epoch.value() > kMaxEpoch) {
-    return InvalidArgument("seal epoch {} is above {}", commit.seal->epoch, kMaxEpoch);
+    return InvalidArgument("seal epoch {} is above {}, the largest valid epoch", commit.seal->epoch,
+                           kMaxEpoch);
   }
   for (const ChunkInfo& chunk : commit.chunks) {
     RETURN_IF_ERROR(ValidateLine(chunk));
@@ -94,13 +96,16 @@ Status DecodeCommitValue(ByteSpan value, Commit* commit) {
     commit->seal = seal;
   }
   const std::uint64_t count = decoder.Varint();
-  if (count > kMaxChunksPerCommit) return DataLoss("manifest record of {} chunks", count);
+  if (count > kMaxChunksPerCommit)
+    return DataLoss("manifest record of {} chunks exceeds the limit of chunks in one record",
+                    count);
   commit->chunks.clear();
   for (std::uint64_t i = 0; i < count && !decoder.failed(); ++i) {
     commit->chunks.push_back(DecodeChunkInfo(*commit, &decoder));
   }
   if (!decoder.Done()) return DataLoss("manifest record of {} bytes is malformed", value.size());
-  return Validate(*commit).ok() ? OkStatus() : DataLoss("manifest record names a bad chunk");
+  return Validate(*commit).ok() ? OkStatus()
+                                : DataLoss("invalid commit: a manifest record names a bad chunk");
 }
 
 std::uint64_t RevisionOf(const std::vector<ChunkInfo>& chunks) {

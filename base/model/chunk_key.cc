@@ -27,7 +27,8 @@ std::string Quoted(std::string_view text) {
 
 Status CheckCharacters(std::string_view field, std::string_view name) {
   if (name.size() > kMaxNameBytes) {
-    return InvalidArgument("{} of {} characters, at most {}", field, name.size(), kMaxNameBytes);
+    return InvalidArgument("{} of {} characters, at most {} are allowed", field, name.size(),
+                           kMaxNameBytes);
   }
   for (const char c : name) {
     if (!IsNameCharacter(c)) {
@@ -88,14 +89,15 @@ ChunkKey RemovedBy(ChunkKey removal) {
 
 Status Validate(const ChunkKey& key) {
   if (key.epoch.value() > kMaxEpoch) {
-    return InvalidArgument("epoch {} is above {}", key.epoch, kMaxEpoch);
+    return InvalidArgument("epoch {} is above {}, the largest valid epoch", key.epoch, kMaxEpoch);
   }
   RETURN_IF_ERROR(CheckName("dc", key.dc));
   RETURN_IF_ERROR(CheckName("cell", key.cell));
   RETURN_IF_ERROR(CheckName("type", key.type));
   RETURN_IF_ERROR(CheckSubtype(key.subtype));
   if (key.number > kMaxChunkNumber) {
-    return InvalidArgument("chunk number {} is above {}", key.number, kMaxChunkNumber);
+    return InvalidArgument("chunk number {} is above {}, the largest valid number", key.number,
+                           kMaxChunkNumber);
   }
   return OkStatus();
 }
@@ -124,7 +126,8 @@ StatusOr<std::uint64_t> ParseDecimal(std::string_view field, std::string_view te
 
 StatusOr<ChunkKey> ParseChunkKey(std::string_view text) {
   if (text.size() > kMaxChunkKeyBytes) {
-    return InvalidArgument("key of {} bytes, at most {}", text.size(), kMaxChunkKeyBytes);
+    return InvalidArgument("chunk key of {} bytes, at most {} are allowed", text.size(),
+                           kMaxChunkKeyBytes);
   }
   std::array<std::string_view, 6> fields;
   std::size_t count = 0;

@@ -21,10 +21,12 @@ std::string_view ToString(ClaimVerdict verdict) {
 
 Status Validate(const ClaimOrder& order) {
   RETURN_IF_ERROR(CheckName("bucket", order.bucket));
-  if (order.owner.value().IsNil()) return InvalidArgument("the owner of a claim is all zeros");
-  if (order.ids.empty()) return InvalidArgument("no ids to claim");
+  if (order.owner.value().IsNil())
+    return InvalidArgument("invalid claim of event ids: the owner id is all zeros");
+  if (order.ids.empty()) return InvalidArgument("invalid deduplication request: no ids to claim");
   if (order.ids.size() > kMaxClaims) {
-    return InvalidArgument("{} ids in one claim, at most {}", order.ids.size(), kMaxClaims);
+    return InvalidArgument("{} ids in one claim, at most {} are allowed", order.ids.size(),
+                           kMaxClaims);
   }
   return OkStatus();
 }
@@ -46,10 +48,12 @@ Bytes EncodeClaimIds(const std::vector<ClaimId>& ids) {
 
 StatusOr<std::vector<ClaimId>> DecodeClaimIds(ByteSpan bytes) {
   if (bytes.size() % kClaimIdBytes != 0) {
-    return InvalidArgument("ids of {} bytes, not a multiple of {}", bytes.size(), kClaimIdBytes);
+    return InvalidArgument("malformed list of event ids of {} bytes, not a multiple of {}",
+                           bytes.size(), kClaimIdBytes);
   }
   if (bytes.size() / kClaimIdBytes > kMaxClaims) {
-    return InvalidArgument("{} ids, at most {}", bytes.size() / kClaimIdBytes, kMaxClaims);
+    return InvalidArgument("too many event ids in one request: {} ids, at most {}",
+                           bytes.size() / kClaimIdBytes, kMaxClaims);
   }
   std::vector<ClaimId> ids(bytes.size() / kClaimIdBytes);
   for (ClaimId& id : ids) {

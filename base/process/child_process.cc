@@ -31,7 +31,9 @@ StatusOr<pid_t> StartChild(std::vector<std::string> arguments, const ChildOption
       ::posix_spawnp(&child, arguments.front().c_str(), &files, &attributes, words.data(), environ);
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return Unavailable("cannot start: {}", std::generic_category().message(error));
+  if (error != 0)
+    return Unavailable("cannot start the child process: {}",
+                       std::generic_category().message(error));
   return child;
 }
 

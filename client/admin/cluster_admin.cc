@@ -187,11 +187,11 @@ StatusOr<RingStatus> ClusterAdmin::ViewWithProblems() {
 }
 
 StatusOr<std::map<std::string, std::uint64_t, std::less<>>> ClusterAdmin::BucketTtlSeconds() {
-  return Unimplemented("this ClusterAdmin lists no buckets");
+  return Unimplemented("this implementation of ClusterAdmin does not support listing buckets");
 }
 
 StatusOr<StateVersion> ClusterAdmin::Readmit(const std::string& /*node*/, bool /*accept_loss*/) {
-  return Unimplemented("this ClusterAdmin cannot readmit members");
+  return Unimplemented("this implementation of ClusterAdmin does not support readmitting nodes");
 }
 
 StatusOr<std::unique_ptr<ClusterAdmin>> ClusterAdmin::Connect(ClientOptions options) {

@@ -16,14 +16,18 @@ using Indexes = google::protobuf::RepeatedField<std::uint32_t>;
 
 StatusOr<NodeId> ParseNode(const std::string& text) {
   const auto uuid = ParseUuid(text);
-  if (!uuid.ok()) return Internal("the node named a node '{}'", text);
+  if (!uuid.ok())
+    return Internal("malformed response: the node sent the invalid node id '{}'", text);
   return NodeId(*uuid);
 }
 
 StatusOr<HomeList> FromMessage(const Indexes& list, std::size_t members) {
   HomeList homes;
   for (const std::uint32_t index : list) {
-    if (index >= members) return Internal("the node listed member {} of {}", index, members);
+    if (index >= members)
+      return Internal(
+          "malformed response: the node referred to member index {}, but listed only {} members",
+          index, members);
     homes.push_back(static_cast<std::uint16_t>(index));
   }
   return homes;
@@ -67,7 +71,10 @@ StatusOr<Member> FromMessage(const v1::Member& message) {
 StatusOr<StagedChange> FromMessage(const ClusterState& state, const v1::StagedChange& message) {
   StagedChange change;
   const auto kind = ParseChangeKind(message.kind());
-  if (!kind.ok()) return Internal("the node staged a '{}'", message.kind());
+  if (!kind.ok())
+    return Internal(
+        "malformed response: the node sent a staged ring change of the unknown type '{}'",
+        message.kind());
   change.kind = *kind;
   // A node that is no member any more is shown without its name.
   if (const auto node = FindMemberNamed(state, message.node()); node.ok()) change.node = *node;
@@ -158,7 +165,8 @@ HomeList Without(const HomeList& list, const HomeList& other) {
 StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
   ClusterView view;
   ASSIGN_OR_RETURN(auto known, carillon::FromMessage(message.state()));
-  if (!known) return Internal("the node's view has no placement");
+  if (!known)
+    return Internal("malformed response: the node's ring status has no placement of partitions");
   ClusterState state = *std::move(known);
   state.paused = message.paused();
   state.level = std::max(LevelOf(message.level()), kLevel1);
@@ -186,8 +194,9 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
     if (is_old) view.health.back().level = kLevel1;
   }
   if (view.health.size() != state.members.size()) {
-    return Internal("the node told the health of {} of {} members", view.health.size(),
-                    state.members.size());
+    return Internal(
+        "malformed response: the node reported the health of {} members, but the ring has {}",
+        view.health.size(), state.members.size());
   }
   for (const v1::Transfer& transfer : message.transfers()) {
     ASSIGN_OR_RETURN(PullView one, FromMessage(transfer));
@@ -245,8 +254,8 @@ StatusOr<PlannedChange> FromMessage(const v1::PlanChangesResponse& message) {
     plan.moves.push_back(std::move(one));
   }
   if (message.planned_members_size() != message.members_size()) {
-    return Internal("the node planned for {} of {} members", message.planned_members_size(),
-                    message.members_size());
+    return Internal("malformed response: the node's plan has figures for {} members, but lists {}",
+                    message.planned_members_size(), message.members_size());
   }
   for (int i = 0; i < message.planned_members_size(); ++i) {
     plan.members.push_back(

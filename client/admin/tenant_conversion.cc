@@ -7,7 +7,9 @@ namespace carillon {
 StatusOr<RingTenants> FromMessage(const v1::ListTenantsResponse& message) {
   RingTenants tenants;
   const auto cluster = ParseUuid(message.cluster_uuid());
-  if (!cluster.ok()) return Internal("the node named a cluster '{}'", message.cluster_uuid());
+  if (!cluster.ok())
+    return Internal("malformed response: the node sent the invalid cluster id '{}'",
+                    message.cluster_uuid());
   tenants.cluster = *cluster;
   tenants.generation = message.generation();
   TenantSection& section = tenants.section;
@@ -19,7 +21,9 @@ StatusOr<RingTenants> FromMessage(const v1::ListTenantsResponse& message) {
   for (const v1::WriteKey& key : message.keys()) {
     WriteKeyHash hash{};
     if (key.sha256().size() != hash.size()) {
-      return Internal("the node sent a hash of {} bytes", key.sha256().size());
+      return Internal(
+          "malformed response: the node sent a write key's hash of the wrong length, {} bytes",
+          key.sha256().size());
     }
     std::copy(key.sha256().begin(), key.sha256().end(), hash.begin());
     section.keys[hash] = {.tenant = key.tenant(),

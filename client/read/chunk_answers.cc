@@ -103,7 +103,7 @@ class FrameAnswers final : public ChunkAnswers {
       std::unique_lock lock(mutex_);
       awaited_ = place;
       if (!filled_.wait_for(lock, patience, [&] { return bodies_[place].has_value(); })) {
-        return DeadlineExceeded("nothing came for {} s",
+        return DeadlineExceeded("timed out reading chunks: nothing came for {} s",
                                 std::chrono::duration_cast<std::chrono::seconds>(patience).count());
       }
       return *std::exchange(bodies_[place], std::nullopt);

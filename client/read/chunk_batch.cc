@@ -75,7 +75,7 @@ StatusOr<ChunkAnswer> ChunkBatch::Next() {
     const std::shared_ptr<Stream> stream = stream_of_[next_];
     auto message = stream->call->Next(PatienceFor(*stream));
     if (message.ok() && !*message) {
-      return Internal("the node answered {} of {} keys", next_, chunks_.size());
+      return Internal("malformed response: the node answered {} of {} keys", next_, chunks_.size());
     }
     if (!message.ok()) {
       RETURN_IF_ERROR(HandleBreak(message.status()));
@@ -119,19 +119,24 @@ Status ChunkBatch::HandleBreak(const Status& status) {
 
 StatusOr<StatusOr<Bytes>> ChunkBatch::TakeAnswer(const wire::GetChunksResponse& answer) const {
   const std::string& key = texts_[next_];
-  if (answer.key != key) return Internal("asked for {}, the node answered '{}'", key, answer.key);
+  if (answer.key != key)
+    return Internal("malformed response: the client asked for chunk {}, the node answered '{}'",
+                    key, answer.key);
   if (answer.code != 0) {
     return StatusOr<Bytes>(MakeStatus(static_cast<StatusCode>(answer.code), answer.message));
   }
   const std::uint32_t crc = Crc32c(answer.value);
   if (crc != answer.value_crc) {
     return StatusOr<Bytes>(
-        DataLoss("chunk {}: crc {:08x}, the node says {:08x}", key, crc, answer.value_crc));
+        DataLoss("chunk {}: the received bytes have crc {:08x}, the node says {:08x}", key, crc,
+                 answer.value_crc));
   }
   const auto& listed = chunks_[next_].listed_crc;
   if (listed && crc != *listed) {
     return StatusOr<Bytes>(
-        DataLoss("chunk {} is listed with crc {:08x}, the node has {:08x}", key, *listed, crc));
+        DataLoss("chunk {} is listed with crc {:08x}, the node has {:08x}: the stored bytes differ "
+                 "from the manifest",
+                 key, *listed, crc));
   }
   return StatusOr<Bytes>(answer.value.Flatten());
 }

@@ -8,12 +8,12 @@ namespace carillon {
 
 Status CheckValue(const ChunkInfo& chunk, std::uint32_t crc, std::size_t bytes) {
   if (bytes != chunk.value_bytes) {
-    return DataLoss("chunk {}: value of {} bytes, its manifest says {}", ToString(chunk.key), bytes,
-                    chunk.value_bytes);
+    return DataLoss("chunk {}: received a value of {} bytes, its manifest says {}",
+                    ToString(chunk.key), bytes, chunk.value_bytes);
   }
   if (crc != chunk.value_crc) {
-    return DataLoss("chunk {}: crc {:08x}, its manifest says {:08x}", ToString(chunk.key), crc,
-                    chunk.value_crc);
+    return DataLoss("chunk {}: the received bytes have crc {:08x}, its manifest says {:08x}",
+                    ToString(chunk.key), crc, chunk.value_crc);
   }
   return OkStatus();
 }
@@ -30,11 +30,12 @@ RangeQuery RangeCursor::Remaining() const {
 
 Status RangeCursor::Enter(Epoch epoch) {
   if (epoch < query_.range.first || epoch >= query_.range.limit) {
-    return Internal("range [{}, {}): the node sent epoch {}", query_.range.first,
-                    query_.range.limit, epoch);
+    return Internal("range [{}, {}): the node sent epoch {}, which is outside that range",
+                    query_.range.first, query_.range.limit, epoch);
   }
   if (current_ && epoch < *current_) {
-    return Internal("range read: the node sent epoch {} after {}", epoch, *current_);
+    return Internal("range read: the node sent epoch {} after {}, which is out of order", epoch,
+                    *current_);
   }
   if (current_ == epoch) return OkStatus();
   current_ = epoch;

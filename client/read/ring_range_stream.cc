@@ -79,8 +79,10 @@ Status RingRangeStream::TakePage() {
   bool enough = false;
   for (Second& second : page.seconds) {
     if (second.epoch < asked_from || second.epoch >= query_.range.limit) {
-      return Internal("range [{}, {}): the node listed epoch {}", query_.range.first,
-                      query_.range.limit, second.epoch);
+      return Internal(
+          "range [{}, {}): the node listed epoch {}, which is out of order or outside the "
+          "requested range",
+          query_.range.first, query_.range.limit, second.epoch);
     }
     if (enough && seconds_.back().epoch != second.epoch) return OkStatus();
     for (const ChunkInfo& chunk : second.chunks) {
@@ -148,8 +150,8 @@ StatusOr<RangeItem> RingRangeStream::NextChunk(ChunkInfo chunk) {
     if (item.status.ok()) item.value = *std::move(answer.value);
   } else if (answer.value.status().code() == StatusCode::kNotFound &&
              !SaysRemoved(answer.value.status())) {
-    item.status =
-        DataLoss("chunk {} is listed in its manifest, and nobody stores it", ToString(chunk.key));
+    item.status = DataLoss("chunk {} is listed in its manifest, but no replica stores it",
+                           ToString(chunk.key));
   } else {
     item.status = answer.value.status();
   }

@@ -180,8 +180,9 @@ Status RingView::MaySend(const std::string& endpoint, const Aim& aim) {
   const double chance = static_cast<double>(random_.Below(kSteps)) / kSteps;
   const std::string name = LoadNameOf(endpoint, aim);
   if (throttle_.MaySend(name, chance, SystemClock().Now())) return OkStatus();
-  const Status held =
-      ResourceExhausted("{} refuses most requests: this one was held back", endpoint);
+  const Status held = ResourceExhausted(
+      "{} refuses most requests as overloaded: this one was held back by the client and not sent",
+      endpoint);
   const std::optional<Duration> hint = throttle_.HintOf(name);
   return hint ? WithRetryHint(held, *hint) : held;
 }

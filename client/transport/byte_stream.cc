@@ -40,7 +40,7 @@ class ByteStream::Reactor : public grpc::ClientBidiReactor<grpc::ByteBuffer, grp
 
   StatusOr<std::optional<Rope>> Next(Duration patience) {
     if (!WaitFor(patience)) {
-      return DeadlineExceeded("nothing came for {} s",
+      return DeadlineExceeded("timed out waiting for the response: nothing came for {} s",
                               std::chrono::duration_cast<std::chrono::seconds>(patience).count());
     }
     std::unique_lock lock(mutex_);

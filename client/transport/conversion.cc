@@ -59,7 +59,8 @@ StatusOr<Phase> FromMessage(v1::Phase phase) {
   if (phase == v1::PHASE_STABLE) return Phase::kStable;
   if (phase == v1::PHASE_DUAL) return Phase::kDual;
   if (phase == v1::PHASE_READ_NEW) return Phase::kReadNew;
-  return Internal("the node sent a partition of the phase {}", static_cast<int>(phase));
+  return Internal("malformed response: the node sent a partition in the unknown move phase {}",
+                  static_cast<int>(phase));
 }
 
 template <typename List>
@@ -67,7 +68,9 @@ StatusOr<std::vector<std::uint16_t>> IndexesFrom(const List& list, int members) 
   std::vector<std::uint16_t> indexes;
   for (const std::uint32_t index : list) {
     if (index >= static_cast<std::uint32_t>(members)) {
-      return Internal("the node sent a partition with the member {} of {}", index, members);
+      return Internal(
+          "malformed response: a partition refers to member index {}, but the ring has {} members",
+          index, members);
     }
     indexes.push_back(static_cast<std::uint16_t>(index));
   }
@@ -83,13 +86,15 @@ StatusOr<PartitionHomes> FromMessage(const v1::Partition& message, int members) 
   ASSIGN_OR_RETURN(homes.phase, FromMessage(message.phase()));
   homes.changed = StateVersion(message.changed());
   const bool has_next = homes.phase == Phase::kStable || !homes.next.empty();
-  if (homes.homes.empty() || !has_next) return Internal("the node sent a partition without homes");
+  if (homes.homes.empty() || !has_next)
+    return Internal("malformed response: the node sent a partition without replicas");
   return homes;
 }
 
 Status FillMembers(const v1::GetClusterStateResponse& message, ClusterState* state) {
   if (message.members_size() > static_cast<int>(kMaxMembers)) {
-    return Internal("the node sent {} members", message.members_size());
+    return Internal("malformed response: the node sent {} members, more than a ring can have",
+                    message.members_size());
   }
   for (const v1::Member& member : message.members()) {
     ASSIGN_OR_RETURN(const Uuid node, ParseUuid(member.node_uuid()));
@@ -206,7 +211,8 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
 StatusOr<std::vector<ClaimVerdict>> FromMessage(const v1::ClaimResponse& message,
                                                 std::size_t wanted) {
   if (static_cast<std::size_t>(message.verdicts_size()) != wanted) {
-    return Internal("{} verdicts for {} ids", message.verdicts_size(), wanted);
+    return Internal("malformed response to a duplicate check: {} verdicts for {} ids",
+                    message.verdicts_size(), wanted);
   }
   std::vector<ClaimVerdict> verdicts;
   verdicts.reserve(wanted);
@@ -243,8 +249,9 @@ StatusOr<std::optional<ClusterState>> FromMessage(const v1::GetClusterStateRespo
   const auto partitions = static_cast<std::uint32_t>(message.placement_size());
   if (partitions != message.partitions() || !std::has_single_bit(partitions) ||
       partitions > 1u << kMaxPartitionBits) {
-    return Internal("the node sent the placement of {} partitions, and says there are {}",
-                    partitions, message.partitions());
+    return Internal(
+        "malformed response: the node sent the placement of {} partitions, and says there are {}",
+        partitions, message.partitions());
   }
   ClusterState state;
   ASSIGN_OR_RETURN(state.cluster, ParseUuid(message.cluster_uuid()));

@@ -37,29 +37,29 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options) {
 
 StatusOr<SqlAnswer> Client::Query(const SqlQuestion& /*question*/,
                                   const SqlProgressCallback& /*progress*/) {
-  return Unimplemented("this client asks no questions");
+  return Unimplemented("this client implementation does not support SQL queries");
 }
 
 StatusOr<BatchAnswer> Client::TakeBatches(const BatchOrder& /*order*/) {
-  return Unimplemented("this client is no member of groups");
+  return Unimplemented("this client implementation does not support consumer groups");
 }
 
 StatusOr<HoursPage> Client::ListHours(const std::string& /*bucket*/, const EpochRange& /*range*/) {
-  return Unimplemented("this client lists no hours");
+  return Unimplemented("this client implementation does not support listing hours");
 }
 
 StatusOr<BucketChanges> Client::ListChanges(const std::string& /*bucket*/,
                                             const std::string& /*cursor*/) {
-  return Unimplemented("this client lists no changes");
+  return Unimplemented("this client implementation does not support listing changes");
 }
 
 Status Client::ReadChunks(const std::string& /*bucket*/, const std::vector<ChunkInfo>& /*chunks*/,
                           const EachValue& /*each*/) {
-  return Unimplemented("this client reads no listed chunks");
+  return Unimplemented("this client implementation does not support reading listed chunks");
 }
 
 StatusOr<Uuid> Client::GetClusterId() {
-  return Unimplemented("this client has no cluster");
+  return Unimplemented("this client implementation does not support cluster administration");
 }
 
 namespace {
@@ -369,7 +369,8 @@ StatusOr<Bytes> GrpcClient::GetChunk(const std::string& bucket, const ChunkKey& 
 Status GrpcClient::GetChunks(const std::string& bucket, const std::vector<ChunkKey>& keys,
                              const std::function<void(const ChunkKey&, StatusOr<Bytes>)>& each) {
   if (keys.size() > kMaxKeysPerGet) {
-    return InvalidArgument("{} keys in one call, at most {}", keys.size(), kMaxKeysPerGet);
+    return InvalidArgument("{} keys in one call, at most {} are allowed", keys.size(),
+                           kMaxKeysPerGet);
   }
   for (const ChunkKey& key : keys) RETURN_IF_ERROR(Validate(key));
   view_.WaitUntilReady();

@@ -39,7 +39,7 @@ StatusOr<std::optional<Rope>> RetryingStream::Await() {
     if (view_->IsFrozen(endpoint_)) return DeadlineExceeded("the node does not answer");
   }
   if (stream_->WaitFor(deadline - SystemClock().Now())) return stream_->Next(patience_);
-  return DeadlineExceeded("nothing came for {} s",
+  return DeadlineExceeded("timed out waiting for the node: nothing came for {} s",
                           std::chrono::duration_cast<std::chrono::seconds>(patience_).count());
 }
 

@@ -79,7 +79,7 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
     std::unique_lock lock(mutex_);
     if (refuses_until_ && SystemClock().Now() < *refuses_until_) {
       lock.unlock();
-      return put.done(Unimplemented("{} takes no commits in batches", endpoint_));
+      return put.done(Unimplemented("node {} does not support batched commits", endpoint_));
     }
     if (waiting_.empty() || !waiting_.back().HasRoomFor(target, put)) {
       waiting_.push_back({.bucket = put.bucket, .version = target.version});
@@ -122,7 +122,8 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
   void Send(std::shared_ptr<Batch> batch) {
     batch->sent = SystemClock().Now();
     NodeFrames* const frames = owner_->view_->FramesTo(endpoint_);
-    if (frames == nullptr) return End(*batch, Unimplemented("{} takes no batches", endpoint_));
+    if (frames == nullptr)
+      return End(*batch, Unimplemented("node {} does not support batched writes", endpoint_));
     const Rope message = MessageOf(*batch);
     const Aim aim{Aim::Kind::kWrite, batch->bucket, batch->puts.front().key};
     const Duration patience = owner_->view_->PatienceWith({.endpoint = endpoint_}, aim,
@@ -165,7 +166,7 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
         const std::lock_guard lock(mutex_);
         refuses_until_ = SystemClock().Now() + NodeFrames::kNoFramesFor;
       }
-      return Fail(batch.puts, Unimplemented("{} takes no commits in batches", endpoint_));
+      return Fail(batch.puts, Unimplemented("node {} does not support batched commits", endpoint_));
     }
     if (answers != batch.puts.size()) {
       return Fail(batch.puts, answers == 1 ? ReplyOf(outcomes.Get(0)).status()

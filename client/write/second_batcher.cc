@@ -46,9 +46,11 @@ Status SecondBatcher::Add(Epoch epoch, std::string_view type, std::string_view s
 StatusOr<SecondBatcher::Groups::value_type*> SecondBatcher::FindGroup(Epoch epoch, NameView name) {
   last_group_ = nullptr;
   if (sealed_ && epoch <= *sealed_) {
-    return FailedPrecondition("second {} is sealed: all up to {} are", epoch, *sealed_);
+    return FailedPrecondition("second {} is sealed: this writer has finished all seconds up to {}",
+                              epoch, *sealed_);
   }
-  if (epoch.value() > kMaxEpoch) return InvalidArgument("epoch {} is above {}", epoch, kMaxEpoch);
+  if (epoch.value() > kMaxEpoch)
+    return InvalidArgument("epoch {} is above {}, the largest valid epoch", epoch, kMaxEpoch);
   const auto second = seconds_.find(epoch);
   if (second != seconds_.end()) {
     const auto found = second->second.find(name);

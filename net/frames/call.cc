@@ -37,10 +37,11 @@ Rope EncodeCall(CallMethod method, const Rope& message) {
 }
 
 StatusOr<Call> DecodeCall(const SharedBytes& body) {
-  if (body.size() == 0) return InvalidArgument("a call without a method");
+  if (body.size() == 0)
+    return InvalidArgument("malformed request between nodes: a call without a method");
   const auto method = static_cast<std::uint8_t>(body.view().front());
   if (method == 0 || method > static_cast<std::uint8_t>(CallMethod::kFetchCounts)) {
-    return Unimplemented("no method {}", method);
+    return Unimplemented("the request between nodes names an unknown method: no method {}", method);
   }
   return Call{.method = static_cast<CallMethod>(method), .message = body.Slice(1, body.size() - 1)};
 }

@@ -57,12 +57,12 @@ StatusOr<FrameHead> DecodeFrameHead(ByteSpan bytes) {
   CHECK(bytes.size() == kFrameHeadBytes);
   if (LoadFixed<std::uint32_t>(bytes.data() + kCheckedHeadBytes) !=
       Crc32c(bytes.substr(0, kCheckedHeadBytes))) {
-    return DataLoss("the head of a frame is damaged");
+    return DataLoss("malformed message between nodes: the frame header is damaged");
   }
   const auto kind = LoadFixed<std::uint32_t>(bytes.data() + 4);
   if (kind < static_cast<std::uint32_t>(FrameKind::kRequest) ||
       kind > static_cast<std::uint32_t>(FrameKind::kLogin)) {
-    return DataLoss("a frame of kind {}", kind);
+    return DataLoss("malformed message between nodes: a frame of the unknown kind {}", kind);
   }
   return FrameHead{.kind = static_cast<FrameKind>(kind),
                    .id = LoadFixed<std::uint64_t>(bytes.data() + 8),
@@ -81,7 +81,8 @@ Status DecodeRefusal(ByteSpan body) {
   const std::uint64_t code = decoder.Varint();
   const std::string text(decoder.String());
   constexpr auto kLast = static_cast<std::uint64_t>(StatusCode::kUnauthenticated);
-  if (!decoder.Done() || code == 0 || code > kLast) return DataLoss("a malformed refusal");
+  if (!decoder.Done() || code == 0 || code > kLast)
+    return DataLoss("malformed message between nodes: an error reply cannot be decoded");
   return MakeStatus(static_cast<StatusCode>(code), text);
 }
 
@@ -120,7 +121,8 @@ Status FrameReader::Parse(std::vector<Frame>* frames) {
     ASSIGN_OR_RETURN(const FrameHead head,
                      DecodeFrameHead({lookahead_.data() + begin_, kFrameHeadBytes}));
     if (head.body_bytes > max_body_bytes_) {
-      return OutOfRange("a frame of {} bytes, at most {}", head.body_bytes, max_body_bytes_);
+      return OutOfRange("message between nodes is too large: a frame of {} bytes, at most {}",
+                        head.body_bytes, max_body_bytes_);
     }
     begin_ += kFrameHeadBytes;
     BeginBody(head);
@@ -136,8 +138,9 @@ Status FrameReader::CheckPreamble() {
   }
   const auto version = LoadFixed<std::uint32_t>(said.data() + kPreambleMarkBytes);
   if (version != kVersion) {
-    return Unimplemented("the other end speaks version {} of the frames, this one {}", version,
-                         kVersion);
+    return Unimplemented(
+        "the peer speaks version {} of the protocol between nodes, this program speaks version {}",
+        version, kVersion);
   }
   other_end_ = static_cast<NodeMark>(LoadFixed<std::uint32_t>(said.data() + kNodeOffset));
   greeted_ = true;

@@ -31,7 +31,7 @@ HostPort Split(const std::string& address) {
 }
 
 Status AnotherIsThere() {
-  return Unavailable("another node is at this address");
+  return Unavailable("another node is at this address: its id is not the expected one");
 }
 
 }  // namespace
@@ -85,7 +85,7 @@ void FrameLink::Ask(NodeMark wanted, FrameKind kind, Rope request, Instant now, 
   lock.lock();
   auto call = calls_.extract(id);  // empty: its end came from elsewhere
   lock.unlock();
-  if (call) call.mapped().done(Unavailable("the connection is closed or full"));
+  if (call) call.mapped().done(Unavailable("the connection is closed or its send queue is full"));
 }
 
 // Requires: the lock is held, idle.
@@ -160,7 +160,7 @@ void FrameLink::HandleGreeted(std::uint64_t attempt,
   if (ungreeted_ == connection) ungreeted_ = nullptr;
   std::unique_lock lock(mutex_);
   if (!connecting_ || attempt != attempt_) {
-    return connection->Close(Unavailable("connected too late"));
+    return connection->Close(Unavailable("connected too late: the attempt was already abandoned"));
   }
   connecting_ = false;
   rest_ = kFirstRest;
@@ -212,9 +212,10 @@ void FrameLink::HandleFrame(Frame frame) {
   lock.unlock();
   if (!call) return;
   if (frame.kind == FrameKind::kReply) return call.mapped().done(std::move(frame.body));
-  call.mapped().done(frame.kind == FrameKind::kRefusal
-                         ? DecodeRefusal(frame.body.view())
-                         : DataLoss("a request where a reply was due"));
+  call.mapped().done(
+      frame.kind == FrameKind::kRefusal
+          ? DecodeRefusal(frame.body.view())
+          : DataLoss("protocol error: the peer sent a request where a reply was due"));
 }
 
 void FrameLink::HandleClosed(std::uint64_t attempt, const Status& why) {
@@ -256,10 +257,10 @@ void FrameLink::Tick(Instant now) {
   const auto silent = stands ? connection_ : nullptr;
   const std::uint64_t slow = connecting_ && connect_until_ <= now ? attempt_ : 0;
   lock.unlock();
-  EndAll(std::move(late), DeadlineExceeded("no answer in time"));
+  EndAll(std::move(late), DeadlineExceeded("the peer sent no answer in time"));
   if (silent != nullptr) silent->Close(Unavailable("connected, but the peer does not respond"));
   if (slow != 0) {
-    Fail(slow, Unavailable("no connection in time"));
+    Fail(slow, Unavailable("timed out connecting to the peer: no connection in time"));
     AbandonAttempt(slow);
   }
 }

@@ -39,7 +39,8 @@ StatusOr<std::shared_ptr<FrameLink>> FrameLinks::LinkTo(const std::string& addre
   const std::pair key(address, lane);
   if (const auto found = links_.find(key); found != links_.end()) return found->second;
   if (links_.size() >= options_.max_links && !DropIdleLink()) {
-    return ResourceExhausted("{} connections to nodes are in use", links_.size());
+    return ResourceExhausted("too many connections: {} connections to nodes are in use",
+                             links_.size());
   }
   return links_
       .emplace(key, std::make_shared<FrameLink>(&loop_->io, address, options_.max_reply_bytes,

@@ -59,7 +59,9 @@ std::vector<CertificateFinding> CertificateWatch::Findings() const {
   if (!reload_.ok()) {
     findings.push_back(
         {.kind = "certificate_not_reloaded",
-         .text = fmt::format("the certificates stay as they were: {}", Message(reload_)),
+         .text =
+             fmt::format("cannot reload the TLS files, so the certificates stay as they were: {}",
+                         Message(reload_)),
          .next = "fix the files, which are tried again every few seconds"});
   }
   return findings;

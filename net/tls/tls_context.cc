@@ -77,7 +77,7 @@ Status TlsContext::Believe() {
   for (const x509::Certificate& one : trusted) {
     if (::X509_STORE_add_cert(store, one.get()) != 1 ||
         ::SSL_CTX_add_client_CA(context_, one.get()) != 1) {
-      return InvalidArgument("authority {}: {}", paths.authority, LastError());
+      return InvalidArgument("invalid certificate authority {}: {}", paths.authority, LastError());
     }
   }
   // An issuing authority is trusted without its root, as gRPC and curl do it.

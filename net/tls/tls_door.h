@@ -33,7 +33,7 @@ inline constexpr std::string_view kNodeCertificate = "node:";
 inline constexpr std::string_view kUserCertificate = "user:";
 
 inline constexpr std::string_view kTlsIsWanted =
-    "this port speaks TLS only: give the folder with the authority's certificate (--certs DIR)";
+    "this port speaks TLS only: give the directory with the authority's certificate (--certs DIR)";
 
 // The paths in a certificate folder: ca.crt for the authority, and NAME.crt and NAME.key for `name`
 // if they exist. FAILED_PRECONDITION: ca.crt is missing, or a certificate has no key.

@@ -96,8 +96,8 @@ Status CheckPlannable(const ClusterState& state, const PlanFacts& facts) {
   if (state.IsMoving())
     return FailedPrecondition("partitions are still moving: run carillon ring wait first");
   if (!facts.partition_bytes.empty() && facts.partition_bytes.size() != state.partitions()) {
-    return InvalidArgument("bytes of {} partitions, want {}", facts.partition_bytes.size(),
-                           state.partitions());
+    return InvalidArgument("the plan was given the sizes of {} partitions, but the ring has {}",
+                           facts.partition_bytes.size(), state.partitions());
   }
   return OkStatus();
 }

@@ -108,7 +108,9 @@ std::optional<ClusterState> NextStep(const ClusterState& state, std::size_t max_
 
 StatusOr<ClusterState> WithReady(const ClusterState& state, const NodeId& node,
                                  const std::vector<PartitionId>& partitions, Phase phase) {
-  if (phase == Phase::kStable) return InvalidArgument("nobody gets ready in a stable phase");
+  if (phase == Phase::kStable)
+    return InvalidArgument(
+        "a node cannot report a partition as ready in the stable phase, in which nothing moves");
   const auto index = state.IndexOf(node);
   if (!index) return NotFound("no node {} in the ring", node);
   const std::string& name = state.members[*index].name;
@@ -120,8 +122,9 @@ StatusOr<ClusterState> WithReady(const ClusterState& state, const NodeId& node,
     if (!Contains(partition.ready, *index)) fresh.push_back(id);
   }
   if (fresh.empty()) {
-    return FailedPrecondition("{} has no {} partition among the {} to be ready with", name,
-                              ToString(phase), partitions.size());
+    return FailedPrecondition(
+        "{} cannot report readiness: it awaits no partition in phase {} among the {} that it named",
+        name, ToString(phase), partitions.size());
   }
   ClusterState next = NextVersionOf(state, fmt::format("{} is ready: {}", name, ToString(phase)));
   for (const PartitionId id : fresh) {

@@ -48,7 +48,7 @@ void KeepThoseWhoOwn(ClusterState* state) {
 
 StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan& plan,
                                      const Uuid& id) {
-  if (id.IsNil()) return InvalidArgument("a plan without an id");
+  if (id.IsNil()) return InvalidArgument("a ring plan cannot be saved without an id");
   if (plan.made_from != state.version) {
     return Aborted(
         "the plan was made for version {} of the ring, which is now at version {}: run carillon "
@@ -95,7 +95,7 @@ StatusOr<ClusterState> WithPlanCommitted(const ClusterState& state, const Uuid& 
 
 StatusOr<ClusterState> WithPaused(const ClusterState& state, bool paused) {
   if (state.paused == paused) {
-    return FailedPrecondition("moves are {} already", paused ? "paused" : "not paused");
+    return FailedPrecondition("partition moves are {} already", paused ? "paused" : "not paused");
   }
   ClusterState next = NextVersionOf(state, paused ? "moves paused" : "moves resumed");
   next.paused = paused;

@@ -139,9 +139,10 @@ void AddMembers(const ClusterState& state, const PlanFacts& facts, const ChangeP
                       member.name, member.name));
     }
     if (missed > 0 && !sources[i]) {
-      risks->push_back(fmt::format(
-          "{} cannot be copied from: {} partitions have one replica fewer until they have moved",
-          member.name, missed));
+      risks->push_back(
+          fmt::format("data cannot be copied from {}: {} partitions have one replica fewer until "
+                      "they have moved",
+                      member.name, missed));
     }
   }
 }

@@ -68,7 +68,10 @@ StatusOr<ClusterState> WithHandedOff(const ClusterState& state, const NodeId& no
                                      StateVersion since) {
   const Member* const member = state.FindMember(node);
   if (member == nullptr || state.racks.since != since || !Contains(state.racks.waiting, node)) {
-    return FailedPrecondition("the racks do not wait for {} since version {}", node, since);
+    return FailedPrecondition(
+        "the cluster is not waiting for node {} to hand off its fallback data after the rack "
+        "change of version {}",
+        node, since);
   }
   ClusterState next =
       NextVersionOf(state, fmt::format("{} has handed off since {}", member->name, since));

@@ -37,7 +37,10 @@ StatusOr<ClusterState> WithSettled(const ClusterState& state, const NodeId& node
   if (!index) return NotFound("no node {} in the ring", node);
   if (!state.settling || state.settling->since != since ||
       Contains(state.settling->ready, *index)) {
-    return FailedPrecondition("rules of buckets do not wait for {} since version {}", node, since);
+    return FailedPrecondition(
+        "the cluster is not waiting for node {} to repair its replicas after the n_val or w change "
+        "of version {}",
+        node, since);
   }
   ClusterState next = NextVersionOf(
       state, fmt::format("{} has settled since {}", state.members[*index].name, since));
@@ -67,22 +70,35 @@ bool HaveAllSettled(const ClusterState& state) {
 Status CheckSettling(const ClusterState& state) {
   if (!state.settling) return OkStatus();
   const SettlingRules& settling = *state.settling;
-  if (settling.before.empty()) return InvalidArgument("rules of no bucket settle");
+  if (settling.before.empty())
+    return InvalidArgument(
+        "the cluster state records a pending change of n_val or w, but names no bucket");
   if (settling.since.value() == 0 || settling.since > state.version) {
-    return InvalidArgument("rules settle since version {} of {}", settling.since, state.version);
+    return InvalidArgument(
+        "a pending change of n_val or w has the invalid version {} in cluster state version {}",
+        settling.since, state.version);
   }
   for (const auto& [name, rule] : settling.before) {
     const BucketProperties* bucket = state.FindBucket(name);
-    if (bucket == nullptr) return InvalidArgument("the rule of '{}' settles, no bucket", name);
+    if (bucket == nullptr)
+      return InvalidArgument(
+          "a pending change of n_val or w names the bucket '{}', which does not exist", name);
     if (rule.n_val < 1 || rule.n_val > kMaxReplicas || rule.w < 1 || rule.w > rule.n_val) {
-      return InvalidArgument("bucket {} had n_val {} and w {}", name, rule.n_val, rule.w);
+      return InvalidArgument(
+          "bucket {} has invalid previous replication settings: n_val {} and w {}", name,
+          rule.n_val, rule.w);
     }
-    if (rule == RuleOf(*bucket)) return InvalidArgument("the rule of {} is as before", name);
+    if (rule == RuleOf(*bucket))
+      return InvalidArgument(
+          "bucket {} has a pending change of n_val or w, but the old and new values are equal",
+          name);
   }
   const std::vector<std::uint16_t>& ready = settling.ready;
   if (std::adjacent_find(ready.begin(), ready.end(), std::greater_equal<>()) != ready.end() ||
       (!ready.empty() && ready.back() >= state.members.size())) {
-    return InvalidArgument("those that have settled are not in order, or no members");
+    return InvalidArgument(
+        "the list of nodes that have applied a change of n_val or w is unsorted or names an "
+        "unknown node");
   }
   return OkStatus();
 }
@@ -98,30 +114,37 @@ Status CheckSettlingStep(const ClusterState& state, const ClusterState& next) {
   const bool new_rules = HasNewRules(state, next);
   const bool ends = !new_rules && state.settling && !next.settling;
   if (ends && !HaveAllSettled(state)) {
-    return InvalidArgument("rules of buckets cannot have settled: {} homes have not",
+    return InvalidArgument("a change of n_val or w cannot finish: {} nodes have not applied it yet",
                            WaitsToSettle(state).size());
   }
   for (const auto& [name, bucket] : next.buckets) {
     const bool is_new = state.FindBucket(name) == nullptr;
     const ReplicaRule wanted = is_new || ends ? RuleOf(bucket) : KeptBy(state, name);
     if (KeptBy(next, name) != wanted) {
-      return InvalidArgument("bucket {} is kept by n_val {} and w {}, not by what it says", name,
-                             wanted.n_val, wanted.w);
+      return InvalidArgument(
+          "bucket {} must keep n_val {} and w {} in effect, but the next cluster state has other "
+          "values",
+          name, wanted.n_val, wanted.w);
     }
   }
   if (!next.settling) return OkStatus();
   if (new_rules || !state.settling) {
     if (next.settling->since == next.version && next.settling->ready.empty()) return OkStatus();
-    return InvalidArgument("rules that have just changed settle since now, and nobody has");
+    return InvalidArgument(
+        "a new change of n_val or w must start at the new cluster state version, with no node "
+        "marked as finished");
   }
   if (next.settling->since != state.settling->since) {
-    return InvalidArgument("rules settle since version {}, not {}", state.settling->since,
-                           next.settling->since);
+    return InvalidArgument(
+        "the pending change of n_val or w began in version {}, but the next cluster state says {}",
+        state.settling->since, next.settling->since);
   }
   for (const std::uint16_t index : state.settling->ready) {
     const auto now = next.IndexOf(state.members[index].node);
     if (now && !Contains(next.settling->ready, *now)) {
-      return InvalidArgument("{} had settled", state.members[index].name);
+      return InvalidArgument(
+          "node {} had applied the change of n_val or w, but the next cluster state omits that",
+          state.members[index].name);
     }
   }
   return OkStatus();

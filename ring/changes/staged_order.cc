@@ -70,8 +70,8 @@ StatusOr<StagedChange> ParseChange(const ClusterState& state, std::string_view v
   StagedChange change;
   ASSIGN_OR_RETURN(change.kind, ParseChangeKind(verb));
   if (words.size() != WordsOf(change.kind)) {
-    return InvalidArgument("{} takes {}, not {}", verb, Counted(WordsOf(change.kind), "word"),
-                           words.size());
+    return InvalidArgument("the ring change {} takes {}, not {}", verb,
+                           Counted(WordsOf(change.kind), "word"), words.size());
   }
   if (words.empty()) return change;
   ASSIGN_OR_RETURN(change.node, FindMemberNamed(state, words.front()));

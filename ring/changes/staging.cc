@@ -16,12 +16,13 @@ using Kind = StagedChange::Kind;
 
 Status CheckAddress(const std::string& address) {
   if (!address.empty() && address.size() <= kMaxAddressBytes) return OkStatus();
-  return InvalidArgument("address of {} bytes, want 1..{}", address.size(), kMaxAddressBytes);
+  return InvalidArgument("invalid node address of {} bytes, want 1..{}", address.size(),
+                         kMaxAddressBytes);
 }
 
 Status CheckWeight(std::uint32_t weight) {
   if (weight <= kMaxWeight) return OkStatus();
-  return InvalidArgument("weight {}, want 0..{}", weight, kMaxWeight);
+  return InvalidArgument("invalid weight {}, want 0..{}", weight, kMaxWeight);
 }
 
 // What an admin does if the machine that asks to join is `known` with an empty disk.
@@ -171,7 +172,8 @@ bool IsMember(const ClusterState& state, const Member& member) {
 }
 
 StatusOr<ClusterState> WithJoining(const ClusterState& state, Member member) {
-  if (member.node.value().IsNil()) return InvalidArgument("a member without a node id");
+  if (member.node.value().IsNil())
+    return InvalidArgument("a node cannot join the ring without a node id");
   RETURN_IF_ERROR(CheckName("member name", member.name));
   RETURN_IF_ERROR(CheckName("rack", member.rack));
   RETURN_IF_ERROR(CheckAddress(member.address));

@@ -57,7 +57,7 @@ StatusOr<RecoveredState> ForceRecover(const ClusterState& state,
   std::vector<NodeId> nodes = survivors;
   std::sort(nodes.begin(), nodes.end());
   if (std::adjacent_find(nodes.begin(), nodes.end()) != nodes.end()) {
-    return InvalidArgument("a survivor is named twice");
+    return InvalidArgument("the list of surviving nodes is invalid: a survivor is named twice");
   }
   ClusterState next = NextVersionOf(state, fmt::format("recovered by {} survivors", nodes.size()));
   ++next.generation;

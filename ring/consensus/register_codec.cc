@@ -189,16 +189,16 @@ Bytes EncodeRegisterMessage(const RegisterMessage& message) {
 
 StatusOr<RegisterMessage> DecodeRegisterMessage(ByteSpan bytes) {
   if (bytes.size() > kMaxRegisterMessageBytes) {
-    return DataLoss("register message of {} bytes, at most {}", bytes.size(),
+    return DataLoss("consensus message of {} bytes, at most {} are allowed", bytes.size(),
                     kMaxRegisterMessageBytes);
   }
   Reader reader(bytes);
   if (reader.TakeByte(0xff) != kMessageFormat) {
-    return DataLoss("register message of an unknown format");
+    return DataLoss("consensus message of an unknown format");
   }
   const std::uint8_t kind = reader.TakeByte(std::variant_size_v<RegisterMessage> - 1);
   RegisterMessage message = TakeMessage(kind, &reader);
-  if (!reader.Done()) return DataLoss("register message of {} bytes is malformed", bytes.size());
+  if (!reader.Done()) return DataLoss("consensus message of {} bytes is malformed", bytes.size());
   return message;
 }
 
@@ -216,7 +216,7 @@ Bytes EncodeAcceptorState(const AcceptorState& state) {
 StatusOr<AcceptorState> DecodeAcceptorState(ByteSpan bytes) {
   Reader reader(bytes);
   if (reader.TakeFormat() != kAcceptorFormat) {
-    return DataLoss("acceptor state of an unknown format");
+    return DataLoss("the stored consensus (Paxos acceptor) state has an unknown format");
   }
   AcceptorState state;
   state.slot = reader.TakeVersion();
@@ -226,7 +226,8 @@ StatusOr<AcceptorState> DecodeAcceptorState(ByteSpan bytes) {
   state.accepted = reader.TakeState();
   if (!reader.Done() || state.promised < state.accepted_ballot ||
       (state.accepted && state.accepted->version != state.slot)) {
-    return DataLoss("acceptor state of {} bytes is malformed", bytes.size());
+    return DataLoss("the stored consensus (Paxos acceptor) state of {} bytes is malformed",
+                    bytes.size());
   }
   return state;
 }

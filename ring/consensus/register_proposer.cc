@@ -70,11 +70,12 @@ void RegisterProposer::BeginAccept(Instant now, std::vector<SendRegister>* sends
 
 void RegisterProposer::BeginPause(Instant now) {
   if (round_ >= options_.max_rounds) {
-    return End({.kind = ProposalOutcome::Kind::kFailed,
-                .status = Unavailable("version {}: {} of {} voters answered, {} must agree",
-                                      base_->version.value() + 1, answered_.size(), voters_.size(),
-                                      Majority()),
-                .unknown = own_sent_});
+    return End(
+        {.kind = ProposalOutcome::Kind::kFailed,
+         .status = Unavailable(
+             "cannot agree on cluster state version {}: {} of {} voters answered, {} must agree",
+             base_->version.value() + 1, answered_.size(), voters_.size(), Majority()),
+         .unknown = own_sent_});
   }
   const int doublings = std::min(round_ - 1, 20);
   const Duration most = std::min(options_.pause_most, options_.pause_first * (1 << doublings));

@@ -130,7 +130,8 @@ void RingRegister::Recover(ProposalId proposal, ClusterState recovered, Register
   const auto refuse = [&](Status why) {
     effects->push_back(ProposalAnswer{.proposal = proposal, .status = std::move(why)});
   };
-  if (saving_) return refuse(Unavailable("a save is under way"));
+  if (saving_)
+    return refuse(Unavailable("the cluster state is being written to disk: a save is under way"));
   const bool is_next = recovered.previous == committed().hash &&
                        recovered.generation == committed()->generation + 1 &&
                        recovered.version.value() == committed()->version.value() + 1;
@@ -401,8 +402,10 @@ void RingRegister::Conclude(const ProposalOutcome& outcome, RegisterEffects* eff
 
 void RingRegister::Alarm(const StateSummary& other, RegisterEffects* effects) {
   if (!keeper_.frozen().empty()) return;
-  keeper_.Freeze(fmt::format("another state of version {}, generation {} exists ({:016x}{:016x})",
-                             other.version, other.generation, other.hash.high, other.hash.low));
+  keeper_.Freeze(
+      fmt::format("conflicting cluster states: another state of version {}, generation {} exists "
+                  "({:016x}{:016x})",
+                  other.version, other.generation, other.hash.high, other.hash.low));
   effects->push_back(RegisterAlarm{.text = keeper_.frozen()});
 }
 

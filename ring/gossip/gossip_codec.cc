@@ -110,29 +110,35 @@ Bytes EncodeGossip(const Uuid& cluster, const GossipMessage& message) {
 
 StatusOr<GossipMessage> DecodeGossip(const Uuid& cluster, ByteSpan bytes) {
   if (bytes.size() > kMaxGossipMessageBytes) {
-    return InvalidArgument("gossip of {} bytes, at most {}", bytes.size(), kMaxGossipMessageBytes);
+    return InvalidArgument("gossip message of {} bytes, at most {} are allowed", bytes.size(),
+                           kMaxGossipMessageBytes);
   }
   Decoder decoder(bytes);
   const auto version = decoder.Fixed<std::uint8_t>();
   const auto lowest = decoder.Fixed<std::uint8_t>();
   const auto level = decoder.Fixed<RingLevel>();
   const auto kind = decoder.Fixed<std::uint8_t>();
-  if (decoder.failed()) return InvalidArgument("gossip of {} bytes", bytes.size());
+  if (decoder.failed())
+    return InvalidArgument("gossip message of {} bytes is truncated", bytes.size());
   if (version < kMinGossipVersion || version > kMaxGossipVersion) {
-    return Unimplemented("gossip of version {}; the sender reads {} and later, we {}..{}", version,
-                         lowest, kMinGossipVersion, kMaxGossipVersion);
+    return Unimplemented(
+        "unsupported gossip of version {}; the sender reads {} and later, this node reads {}..{}",
+        version, lowest, kMinGossipVersion, kMaxGossipVersion);
   }
   const Uuid theirs = TakeUuid(&decoder);
-  if (decoder.failed()) return InvalidArgument("gossip of {} bytes", bytes.size());
-  if (theirs != cluster) return FailedPrecondition("gossip of cluster {}", theirs);
+  if (decoder.failed())
+    return InvalidArgument("gossip message of {} bytes is truncated", bytes.size());
+  if (theirs != cluster)
+    return FailedPrecondition("received gossip of cluster {}, which is not this node's cluster",
+                              theirs);
   if (kind < static_cast<std::uint8_t>(GossipKind::kPing) ||
       kind > static_cast<std::uint8_t>(GossipKind::kSyncAnswer)) {
-    return InvalidArgument("gossip of kind {}", kind);
+    return InvalidArgument("malformed gossip message: unknown kind {}", kind);
   }
   GossipMessage message{.kind = static_cast<GossipKind>(kind)};
   message.level = level;
   if (!TakeBody(&decoder, &message)) {
-    return InvalidArgument("malformed gossip of {} bytes, a {}", bytes.size(),
+    return InvalidArgument("malformed gossip of {} bytes, in a message of kind {}", bytes.size(),
                            ToString(message.kind));
   }
   return message;

@@ -15,31 +15,32 @@ using Indexes = std::vector<std::uint16_t>;
 Status CheckHomes(std::string_view what, Indexes homes, std::size_t members) {
   std::sort(homes.begin(), homes.end());
   if (std::adjacent_find(homes.begin(), homes.end()) != homes.end()) {
-    return InvalidArgument("{} has a home twice", what);
+    return InvalidArgument("{} lists the same node twice as a replica", what);
   }
   if (!homes.empty() && homes.back() >= members) {
-    return InvalidArgument("{} has a home that is no member", what);
+    return InvalidArgument("{} has a replica that is not a node of the ring", what);
   }
   return OkStatus();
 }
 
 Status CheckPartition(std::size_t number, const PartitionHomes& partition, std::size_t members) {
   const std::string what = fmt::format("partition {}", number);
-  if (partition.homes.empty()) return InvalidArgument("{} has no home", what);
+  if (partition.homes.empty()) return InvalidArgument("{} has no replica", what);
   for (const Indexes* homes :
        {&partition.homes, &partition.next, &partition.ready, &partition.target}) {
     RETURN_IF_ERROR(CheckHomes(what, *homes, members));
   }
   if ((partition.phase == Phase::kStable) != partition.next.empty()) {
-    return InvalidArgument("{} is {} and has {} next homes", what, ToString(partition.phase),
-                           partition.next.size());
+    return InvalidArgument("{} is in phase {}, which does not fit its {} target replicas", what,
+                           ToString(partition.phase), partition.next.size());
   }
   if (!std::is_sorted(partition.ready.begin(), partition.ready.end())) {
-    return InvalidArgument("{}: those that are ready are not in order", what);
+    return InvalidArgument("{}: the list of target replicas that are ready is not sorted", what);
   }
   for (const std::uint16_t ready : partition.ready) {
     if (std::find(partition.next.begin(), partition.next.end(), ready) == partition.next.end()) {
-      return InvalidArgument("{}: one is ready that is no next home", what);
+      return InvalidArgument(
+          "{}: a node is marked as ready, but is not a target replica of the move", what);
     }
   }
   return OkStatus();
@@ -47,20 +48,22 @@ Status CheckPartition(std::size_t number, const PartitionHomes& partition, std::
 
 Status CheckMembers(const ClusterState& state) {
   if (state.members.empty() || state.members.size() > kMaxMembers) {
-    return InvalidArgument("{} members, want 1..{}", state.members.size(), kMaxMembers);
+    return InvalidArgument("the ring has {} members, want 1..{}", state.members.size(),
+                           kMaxMembers);
   }
   for (std::size_t i = 0; i < state.members.size(); ++i) {
     const Member& member = state.members[i];
     RETURN_IF_ERROR(CheckName("member name", member.name));
     RETURN_IF_ERROR(CheckName("rack", member.rack));
     if (member.address.size() > kMaxAddressBytes) {
-      return InvalidArgument("address of {} bytes", member.address.size());
+      return InvalidArgument("a node's address of {} bytes is too long", member.address.size());
     }
     if (member.weight > kMaxWeight) {
-      return InvalidArgument("weight {} of {}, want 0..{}", member.weight, member.name, kMaxWeight);
+      return InvalidArgument("invalid weight {} of node {}, want 0..{}", member.weight, member.name,
+                             kMaxWeight);
     }
     if (i > 0 && state.members[i - 1].node >= member.node) {
-      return InvalidArgument("members are not in order, or one is there twice");
+      return InvalidArgument("the ring's members are not sorted by id, or one is listed twice");
     }
   }
   if (VotersOf(state).empty()) return InvalidArgument("no member is a voter");
@@ -73,14 +76,16 @@ Status CheckStagedMembers(const ClusterState& state, const StagedChange& change)
   const bool of_two = change.kind == StagedChange::Kind::kReplace;
   if ((!of_ring && state.FindMember(change.node) == nullptr) ||
       (of_two && state.FindMember(change.other) == nullptr)) {
-    return InvalidArgument("staged {} names no member", ToString(change.kind));
+    return InvalidArgument("the staged change '{}' names a node that is not in the ring",
+                           ToString(change.kind));
   }
   return OkStatus();
 }
 
 Status CheckPlan(const ClusterState& state) {
   if (state.staged.size() > kMaxStagedChanges) {
-    return InvalidArgument("{} staged changes, at most {}", state.staged.size(), kMaxStagedChanges);
+    return InvalidArgument("{} staged changes, at most {} are allowed", state.staged.size(),
+                           kMaxStagedChanges);
   }
   for (const StagedChange& change : state.staged) {
     if (!change.rack.empty()) RETURN_IF_ERROR(CheckName("rack", change.rack));
@@ -89,10 +94,13 @@ Status CheckPlan(const ClusterState& state) {
   if (!state.plan) return OkStatus();
   const std::size_t planned = state.plan->targets.size();
   if (planned != state.partitions() && planned != 2 * state.partitions()) {
-    return InvalidArgument("a plan of {} partitions", planned);
+    return InvalidArgument(
+        "the saved plan has {} partitions, which is neither the ring's number nor twice that",
+        planned);
   }
   for (const Indexes& homes : state.plan->targets) {
-    if (homes.empty()) return InvalidArgument("a plan leaves a partition without a home");
+    if (homes.empty())
+      return InvalidArgument("the saved plan leaves a partition without a replica");
     RETURN_IF_ERROR(CheckHomes("a planned partition", homes, state.members.size()));
   }
   return OkStatus();
@@ -146,8 +154,10 @@ const PartitionHomes& Origin(const ClusterState& state, const ClusterState& next
 Status CheckSteps(const ClusterState& state, const ClusterState& next) {
   const bool split = next.partition_bits == state.partition_bits + 1;
   if (next.partition_bits != state.partition_bits && (!split || state.IsMoving())) {
-    return InvalidArgument("{} partitions cannot become {} now", state.partitions(),
-                           next.partitions());
+    return InvalidArgument(
+        "the ring's {} partitions cannot become {}: the number can only double, while no partition "
+        "moves",
+        state.partitions(), next.partitions());
   }
   const bool new_rules =
       HasNewRules(state, next) || ClosesBucket(state, next) || HasNewRacks(state, next);
@@ -155,7 +165,7 @@ Status CheckSteps(const ClusterState& state, const ClusterState& next) {
     const PartitionHomes& from = Origin(state, next, p);
     const PartitionHomes& to = next.placement[p];
     if (!IsLegalStep(state, from, next, to)) {
-      return InvalidArgument("partition {} cannot go from {} to {} like this", p,
+      return InvalidArgument("partition {} cannot go from phase {} to {} with these replicas", p,
                              ToString(from.phase), ToString(to.phase));
     }
     const bool moved = from.phase != to.phase ||
@@ -163,8 +173,9 @@ Status CheckSteps(const ClusterState& state, const ClusterState& next) {
                        Nodes(state, from.next) != Nodes(next, to.next);
     const StateVersion changed = moved || split || new_rules ? next.version : from.changed;
     if (to.changed != changed) {
-      return InvalidArgument("partition {} says it changed in {}, it did in {}", p, to.changed,
-                             changed);
+      return InvalidArgument(
+          "partition {} records its last change in version {}, but it changed in version {}", p,
+          to.changed, changed);
     }
   }
   return OkStatus();
@@ -173,21 +184,25 @@ Status CheckSteps(const ClusterState& state, const ClusterState& next) {
 }  // namespace
 
 Status Validate(const ClusterState& state) {
-  if (state.cluster.IsNil()) return InvalidArgument("cluster state without a cluster");
-  if (state.version.value() == 0) return InvalidArgument("cluster state of version 0");
+  if (state.cluster.IsNil()) return InvalidArgument("the cluster state has no cluster id");
+  if (state.version.value() == 0)
+    return InvalidArgument("the cluster state has the invalid version 0");
   if (state.level < kLevel1 || state.level > kNewestLevel) {
-    return InvalidArgument("level {}, want {}..{}", state.level, kLevel1, kNewestLevel);
+    return InvalidArgument("the cluster state has the unknown upgrade level {}, want {}..{}",
+                           state.level, kLevel1, kNewestLevel);
   }
   if (state.partition_bits < kMinPartitionBits || state.partition_bits > kMaxPartitionBits) {
-    return InvalidArgument("{} partitions, want {}..{}", state.partitions(),
+    return InvalidArgument("the ring has {} partitions, want {}..{}", state.partitions(),
                            1u << kMinPartitionBits, 1u << kMaxPartitionBits);
   }
   if (state.note.size() > kMaxNoteBytes) {
-    return InvalidArgument("note of {} bytes", state.note.size());
+    return InvalidArgument("the description of the last cluster state change is too long: {} bytes",
+                           state.note.size());
   }
   RETURN_IF_ERROR(CheckMembers(state));
   if (state.buckets.size() > kMaxBuckets) {
-    return InvalidArgument("{} buckets, at most {}", state.buckets.size(), kMaxBuckets);
+    return InvalidArgument("the cluster state has {} buckets, at most {} are allowed",
+                           state.buckets.size(), kMaxBuckets);
   }
   for (const auto& [name, properties] : state.buckets) {
     RETURN_IF_ERROR(CheckName("bucket", name));
@@ -199,12 +214,13 @@ Status Validate(const ClusterState& state) {
     const BucketProperties* const bucket = state.FindBucket(name);
     if (state.level < kLevel5 || bucket == nullptr || changes.empty() ||
         changes.back().ttl_seconds != bucket->ttl_seconds) {
-      return InvalidArgument("the changes of the ttl of '{}' do not end with its ttl", name);
+      return InvalidArgument(
+          "the ttl history of bucket '{}' does not end with the bucket's current ttl", name);
     }
   }
   if (state.placement.size() != state.partitions()) {
-    return InvalidArgument("placement of {} partitions, want {}", state.placement.size(),
-                           state.partitions());
+    return InvalidArgument("the cluster state has replicas for {} partitions, want {}",
+                           state.placement.size(), state.partitions());
   }
   for (std::size_t p = 0; p < state.placement.size(); ++p) {
     RETURN_IF_ERROR(CheckPartition(p, state.placement[p], state.members.size()));
@@ -212,7 +228,8 @@ Status Validate(const ClusterState& state) {
   RETURN_IF_ERROR(Validate(state.tenants, state.version));
   RETURN_IF_ERROR(Validate(state.users, state.version));
   if (state.level < kLevel2 && state.users.changed.value() != 0) {
-    return InvalidArgument("users on level {}", state.level);
+    return InvalidArgument(
+        "the cluster state has users, which its upgrade level {} does not support", state.level);
   }
   RETURN_IF_ERROR(CheckSettling(state));
   return CheckPlan(state);
@@ -220,22 +237,26 @@ Status Validate(const ClusterState& state) {
 
 Status ValidateStep(const ClusterState& state, const ClusterState& next) {
   if (next.cluster != state.cluster || next.generation != state.generation) {
-    return InvalidArgument("of another cluster or generation");
+    return InvalidArgument("the next cluster state belongs to another cluster or generation");
   }
   if (next.version.value() != state.version.value() + 1 || next.previous != HashOf(state)) {
-    return InvalidArgument("version {} does not follow version {}", next.version, state.version);
+    return InvalidArgument("cluster state version {} does not follow version {}", next.version,
+                           state.version);
   }
   RETURN_IF_ERROR(Validate(next));
   if (next.tenants.changed != next.version && next.tenants != state.tenants) {
-    return InvalidArgument("tenants say they changed in {}, they did in {}", next.tenants.changed,
-                           next.version);
+    return InvalidArgument(
+        "the tenants record their last change in version {}, but they changed in version {}",
+        next.tenants.changed, next.version);
   }
   if (next.users.changed != next.version && next.users != state.users) {
-    return InvalidArgument("users say they changed in {}, they did in {}", next.users.changed,
-                           next.version);
+    return InvalidArgument(
+        "the users record their last change in version {}, but they changed in version {}",
+        next.users.changed, next.version);
   }
   if (next.level < state.level) {
-    return InvalidArgument("level {} after level {}", next.level, state.level);
+    return InvalidArgument("the cluster's upgrade level cannot decrease: level {} after level {}",
+                           next.level, state.level);
   }
   RETURN_IF_ERROR(CheckSettlingStep(state, next));
   return CheckSteps(state, next);

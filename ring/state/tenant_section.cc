@@ -60,8 +60,8 @@ std::string KeyIdOf(const WriteKeyHash& hash) {
 Status CheckTenantDocument(std::string_view name, std::string_view text) {
   RETURN_IF_ERROR(CheckName("tenant", name));
   if (text.size() <= kMaxTenantDocumentBytes) return OkStatus();
-  return InvalidArgument("tenant '{}': {} bytes, at most {}", name, text.size(),
-                         kMaxTenantDocumentBytes);
+  return InvalidArgument("tenant '{}': its settings take {} bytes, at most {} are allowed", name,
+                         text.size(), kMaxTenantDocumentBytes);
 }
 
 Status CheckWriteKey(const WriteKeyRecord& key) {
@@ -71,7 +71,8 @@ Status CheckWriteKey(const WriteKeyRecord& key) {
                            kMaxKeyLabelBytes);
   }
   if (key.origins.size() > kMaxKeyOrigins) {
-    return InvalidArgument("{} origins, at most {}", key.origins.size(), kMaxKeyOrigins);
+    return InvalidArgument("the write key lists {} origins, at most {} are allowed",
+                           key.origins.size(), kMaxKeyOrigins);
   }
   for (const std::string& origin : key.origins) {
     const bool has_scheme = origin.find("://") != std::string::npos;
@@ -81,8 +82,8 @@ Status CheckWriteKey(const WriteKeyRecord& key) {
     }
   }
   if (key.requests_per_second > kMaxKeyRate) {
-    return InvalidArgument("{} requests a second, at most {}", key.requests_per_second,
-                           kMaxKeyRate);
+    return InvalidArgument("invalid rate limit: {} requests a second, at most {}",
+                           key.requests_per_second, kMaxKeyRate);
   }
   return OkStatus();
 }
@@ -101,27 +102,31 @@ std::size_t SectionBytes(const TenantSection& section) {
 
 Status Validate(const TenantSection& section, StateVersion version) {
   if (section.tenants.size() > kMaxRingTenants || section.keys.size() > kMaxRingKeys) {
-    return InvalidArgument("{} tenants and {} keys, at most {} and {}", section.tenants.size(),
-                           section.keys.size(), kMaxRingTenants, kMaxRingKeys);
+    return InvalidArgument("{} tenants and {} keys, at most {} and {} are allowed",
+                           section.tenants.size(), section.keys.size(), kMaxRingTenants,
+                           kMaxRingKeys);
   }
   if (const std::size_t bytes = SectionBytes(section); bytes > kMaxTenantSectionBytes) {
-    return InvalidArgument("tenants and keys of {} bytes, at most {}", bytes,
+    return InvalidArgument("tenants and keys of {} bytes, at most {} are allowed", bytes,
                            kMaxTenantSectionBytes);
   }
   if (section.changed > version) {
-    return InvalidArgument("tenants changed in version {} of {}", section.changed, version);
+    return InvalidArgument("the tenant data has the invalid version {} in cluster state version {}",
+                           section.changed, version);
   }
   for (const auto& [name, document] : section.tenants) {
     RETURN_IF_ERROR(CheckTenantDocument(name, document.text));
     if (document.changed > section.changed || document.changed.value() == 0) {
-      return InvalidArgument("tenant '{}' changed in version {}, all of them in {}", name,
-                             document.changed, section.changed);
+      return InvalidArgument(
+          "tenant '{}' has the invalid version {}: the tenant data last changed in version {}",
+          name, document.changed, section.changed);
     }
   }
   for (const auto& [hash, key] : section.keys) {
     RETURN_IF_ERROR(CheckWriteKey(key));
     if (!section.tenants.contains(key.tenant)) {
-      return InvalidArgument("key {} is of '{}', which is no tenant", KeyIdOf(hash), key.tenant);
+      return InvalidArgument("write key {} belongs to the tenant '{}', which does not exist",
+                             KeyIdOf(hash), key.tenant);
     }
   }
   return OkStatus();
@@ -143,7 +148,8 @@ Bytes EncodeTenantSection(const TenantSection& section) {
 
 StatusOr<TenantSection> DecodeTenantSection(ByteSpan bytes) {
   if (bytes.size() > kMaxTenantSectionBytes) {
-    return DataLoss("tenants of {} bytes, at most {}", bytes.size(), kMaxTenantSectionBytes);
+    return DataLoss("the tenant data has {} bytes, at most {} are allowed", bytes.size(),
+                    kMaxTenantSectionBytes);
   }
   Decoder decoder(bytes);
   TenantSection section;
@@ -168,7 +174,7 @@ StatusOr<TenantSection> DecodeTenantSection(ByteSpan bytes) {
   // Repeated names are one fewer than they say.
   if (!decoder.Done() || out_of_range || section.tenants.size() != tenants ||
       section.keys.size() != keys) {
-    return DataLoss("tenants of {} bytes are malformed", bytes.size());
+    return DataLoss("the tenant data of {} bytes is malformed", bytes.size());
   }
   return section;
 }

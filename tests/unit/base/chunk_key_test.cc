@@ -140,7 +140,7 @@ TEST(ChunkKeyTest, ValidateNamesTheField) {
   EXPECT_EQ(message([](ChunkKey* key) { key->cell = ""; }), "cell is empty");
   EXPECT_EQ(message([](ChunkKey* key) { key->type = ""; }), "type is empty");
   EXPECT_EQ(message([](ChunkKey* key) { key->subtype = std::string(65, 'a'); }),
-            "subtype of 65 characters, at most 64");
+            "subtype of 65 characters, at most 64 are allowed");
   EXPECT_TRUE(
       message([](ChunkKey* key) { key->epoch = Epoch(kMaxEpoch + 1); }).starts_with("epoch"));
   EXPECT_TRUE(message([](ChunkKey* key) {

@@ -131,7 +131,7 @@ TEST(ChangePlanTest, ADeadMemberIsRemovedWhenEnoughOthersHaveWhatItHad) {
   const ClusterState state = Staged(RingOf(4), {.kind = Kind::kRemove, .node = TestNode(20)});
   const auto plan = MakePlan(state, {.alive = AllBut(state, 20)});
   ASSERT_TRUE(plan.ok()) << Failure(plan);
-  EXPECT_TRUE(AnyContains(plan->risks, "n20 cannot be copied from: 6 partitions"));
+  EXPECT_TRUE(AnyContains(plan->risks, "data cannot be copied from n20: 6 partitions"));
 }
 
 TEST(ChangePlanTest, IsRefusedWhenTooFewCopiesCanBeReached) {

@@ -122,7 +122,8 @@ TEST(RingRegisterTest, FailsWithoutAMajorityAndSaysHowManyAnswered) {
   cluster.Wait(seconds(60));
   ASSERT_TRUE(cluster.answers.contains(id));
   EXPECT_EQ(cluster.answers[id].status.code(), StatusCode::kUnavailable);
-  EXPECT_EQ(Message(cluster.answers[id].status), "version 2: 1 of 3 voters answered, 2 must agree");
+  EXPECT_EQ(Message(cluster.answers[id].status),
+            "cannot agree on cluster state version 2: 1 of 3 voters answered, 2 must agree");
   EXPECT_EQ(cluster.answers[id].fate, Fate::kNotDone);  // it was never sent
 }
 
