@@ -19,7 +19,8 @@ StatusOr<std::unique_ptr<FileLock>> ClaimDataDirectory(FileSystem* files, const 
 Status SaveIdentity(FileSystem* files, const std::string& path, const StoreIdentity& identity,
                     const Uuid& new_directory);
 
-// A name in `path` that a new directory would not have, other than a cluster state; empty: none.
+// Returns the name of a file that shows that `path` is not a fresh data directory; empty: there is
+// none. A saved cluster state does not count.
 StatusOr<std::string> FindLeftover(FileSystem* files, const std::string& path);
 
 }  // namespace carillon

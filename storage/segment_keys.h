@@ -35,8 +35,8 @@ class SegmentKeyScanner {
 
   // The keys of the next records, until there are at least `least`. Empty: the segment has no more.
   SegmentKeys Next(std::size_t least);
-  // At the end: whether it has read all of the `records` that the segment had. If not, damage or a
-  // read error may hide keys.
+  // Call it after the last Next: whether the scanner has read all `records` records of the segment.
+  // If not, damage or a read error may hide keys.
   bool HasRead(std::uint64_t records) const { return !damaged_ && records_ >= records; }
 
  private:
@@ -56,7 +56,7 @@ StatusOr<SegmentKeys> FindKeysOf(SegmentId segment, const Index& index, Partitio
 // Takes whole records from the end of `keys`, until it has `least` keys or all of them.
 SegmentKeys TakeKeys(SegmentKeys* keys, std::size_t least);
 
-// Removes those of the entries that still point into `segment`.
+// Removes the index entries of `keys` that still point into `segment`.
 Status RemoveFromIndex(const SegmentKeys& keys, SegmentId segment, IndexUpdate* update);
 
 }  // namespace carillon

@@ -17,18 +17,21 @@
 // Removes or replaces committed chunks while other callers may do the same. This is the one
 // implementation behind the node's deletion jobs, the client's functions, and `carillon load`.
 //
-// The successor of a chunk has one key, the next on its NextChunkNumber chain. A key keeps the
-// first bytes that it gets, so the put to that key decides between rivals. Removing a whole chunk
-// removes that key too. Design: docs/design/0015-removal.md.
+// A chunk's *successor* is the chunk that replaces it; a *remainder* is a successor with the events
+// that a deletion left. The successor's key is fixed by NextChunkNumber. A key keeps the first
+// bytes that it gets, so the first put wins among concurrent deletions (*rivals*). Removing a whole
+// chunk removes that key too. Design: docs/design/0015-removal.md.
 namespace carillon {
 
-// BasicBucketStore::ListSeconds, for a caller that deletes. The events of a chunk would stay if a
-// listed removal were lost. So this function commits each unconfirmed removal again, with the
-// chunk's successor. Only a node's store reports such removals.
+// Lists seconds as BasicBucketStore::ListSeconds does, for a caller that deletes. A removal that
+// only some replicas have (an unconfirmed one) could be lost, and the deleted events would return.
+// So this function commits each such removal again, with the chunk that replaces the removed one.
+// Only a node's store reports such removals.
 StatusOr<SecondsAnswer> ListAndConfirm(BasicBucketStore* store, const std::string& bucket,
                                        const EpochRange& range, const ListFilter& filter);
 
-// Rules that can be broken, one at a time, to prove that a test notices. Only tests set any.
+// Switches that each inject one bug into deletion, to prove that a test detects it. Only tests set
+// any.
 struct DeletionMutations {
   // A deleted event never returns.
   bool leaves_successors = false;  // removing a whole chunk ignores what replaces it meanwhile
@@ -84,14 +87,16 @@ class ChunkRewrite {
   // Whether Run has nothing to do.
   bool empty() const { return items_.empty(); }
 
-  // Returns when the rule holds for every chunk that was added, or for its successor. After an
-  // error, call it again. ABORTED: rivals kept it from finishing.
+  // Stores and commits the replacements, until the Rule has been applied to every added chunk or to
+  // the chunk that replaced it. After an error, call it again. ABORTED: concurrent deletions kept
+  // it from finishing.
   Status Run();
 
-  // The counts so far. They include the events that this rewrite removed, even if a rival committed
-  // the change.
+  // The chunks and events deleted so far. They include the events that this rewrite filtered out,
+  // even if a concurrent deletion committed the change.
   const DeletedCounts& counts() const { return counts_; }
-  // The chunks in which the rule holds. A chunk that a rival removed entirely has none.
+  // The chunks that result from applying the Rule. There is no entry for a chunk that a concurrent
+  // deletion removed entirely.
   const std::vector<ChunkInfo>& results() const { return results_; }
 
  private:
@@ -143,8 +148,9 @@ class ChunkRewrite {
 // Whether `part` has only lines of `all`, in their order.
 bool HasOnlyLinesOf(ByteSpan part, ByteSpan all);
 
-// Replaces `remainder`, or its successor, by a chunk with all `lines` that a load once stored.
-// Returns the new chunk. NOT_FOUND: nothing of the chunk is left; store the lines anew.
+// Undoes a deletion when a file is loaded again: replaces `remainder` (what deletions left of a
+// chunk), or its later replacement, by a chunk with all the original `lines`. Returns the new
+// chunk. NOT_FOUND: nothing of the chunk is left; store the lines anew.
 StatusOr<ChunkInfo> RestoreChunk(ChunkOpener* opener, const std::string& bucket,
                                  const ChunkKey& remainder, ByteSpan lines,
                                  std::size_t max_chunk_bytes);

@@ -13,7 +13,7 @@ namespace carillon {
 
 inline constexpr EpochRange kDictionarySecond = {.first = Epoch(0), .limit = Epoch(1)};
 
-// The value of every mark.
+// The content of every retirement mark, the small chunk that records that a dictionary is retired.
 inline constexpr std::string_view kRetirementValue = "retired\n";
 // The key of the mark that retires `dictionary` at `now`, which is in seconds since 1970.
 ChunkKey RetirementKeyOf(ChunkKey dictionary, std::uint64_t now);
@@ -21,10 +21,10 @@ ChunkKey RetirementKeyOf(ChunkKey dictionary, std::uint64_t now);
 struct StoredDictionary {
   ChunkInfo chunk;
   std::vector<ChunkKey> marks = {};  // more than one if it was retired twice at once
-  // Of the first mark, rounded up to a minute.
+  // When it was first retired, in seconds since 1970, rounded up to a minute.
   std::optional<std::uint64_t> retired_at = {};
 };
-// By key.
+// Returns the dictionaries in a listing of kDictionaryBucket, ordered by key.
 std::vector<StoredDictionary> DictionariesOf(const std::vector<Second>& seconds);
 
 // Leaves only the dictionaries that are not retired.

@@ -11,8 +11,8 @@
 // Every way in uses these rules, so the same line means the same everywhere. Pure. Threads: any.
 namespace carillon {
 
-// The place of `name` among the names of a time field; of an event's fields, the one with the
-// lowest rank counts. Only letters and digits are compared, in any case, so "event_time" is
+// The priority of `name` among the known names of time fields; an event's time comes from its field
+// with the lowest rank. Only letters and digits are compared, in any case, so "event_time" is
 // "eventTime". nullopt: no such name.
 std::optional<std::size_t> RankOfTimeName(std::string_view name);
 
@@ -49,19 +49,20 @@ struct TimeField {
 // Cost: one pass over the members.
 std::optional<TimeField> FindTimeField(JsonValue event);
 
-// The time of an event whose protocol gives none, so that its time of arrival is the alternative.
-// That is better than a time without a zone. It is also better than `date`, `datetime`, or the like
-// in an event that is no log line, where they may be those of a booking.
+// Guesses an event's time from its fields, when its protocol gives none. nullopt: use the time of
+// arrival. A time without a zone is ignored. So are `date`, `datetime`, and similar fields unless
+// the event is a log line, because they may mean something else, such as a booking's date.
 std::optional<std::int64_t> GuessTimeOfSentEvent(JsonValue event);
 
-// Whether a program's logger wrote the event. That takes two of these three: a message, a level,
-// and no `type`.
+// Whether the event looks like a log line. At least two of these must hold: it has a message field,
+// it has a level field, it has no `type`.
 bool IsLogLine(JsonValue event);
 
 // The field in which a sender names an event, so that a retry is stored once.
 inline constexpr std::string_view kIdField = "id";
-// Whether the id may name a job or a request, so that only an equal event is a repeat. That takes a
-// message and a level, and neither `type` nor `subtype`. The id's value does not matter.
+// Whether different events may share this id, as the log lines of one request do. Deduplication
+// then drops only identical events. True if the event has a message and a level, and neither `type`
+// nor `subtype`. The id's value does not matter.
 bool IsSharedId(std::string_view id, JsonValue event);
 
 // The fields that hold the text of a log line; the first that an event has counts.

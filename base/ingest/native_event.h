@@ -27,7 +27,8 @@ struct NativeFields {
 // Cost: one pass over the members.
 NativeFields NativeFieldsOf(JsonValue event);
 
-// A repeated request must get the times of its first attempt, which an older node may have served.
+// Which version's rules find an event's time. A retried request must get the same times as its
+// first attempt, which a node of an older version may have served.
 enum class TimeRules : std::uint8_t {
   kOf03,     // as kOf04, and a number below 100,000,000 in `@timestamp` or `time` is a time
   kOf04,     // three names; a number or RFC 3339; any other `timestamp` rejects its event
@@ -36,7 +37,8 @@ enum class TimeRules : std::uint8_t {
 
 struct NativeTime {
   std::optional<std::int64_t> time_us;  // since 1970; nullopt: the event has none
-  // By GuessTimeOfSentEvent. The sender may not mean it, so it is no reason to reject the event.
+  // The time was guessed (GuessTimeOfSentEvent). The sender may not have meant it as the event's
+  // time, so a time out of range does not reject the event.
   bool is_guess = false;
 };
 
@@ -47,7 +49,7 @@ StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& field
 
 // Whether the event has a `timestamp` that is neither a time nor null.
 bool HasUnreadableTimestamp(const NativeFields& fields);
-// The warning for so many events that were filed under their time of arrival. `why` says what is
+// The warning that `events` events were stored under their time of arrival. `why` says what is
 // wrong with their time.
 std::string WarningOfReplacedTimes(std::size_t events, std::string_view why);
 inline constexpr std::string_view kTimeIsUnreadable = "cannot be read";

@@ -18,7 +18,8 @@ std::string_view ErrorReasonOf(const Status& status);
 inline constexpr std::string_view kStaleRouteMark = "stale route: ";
 inline constexpr std::string_view kNotStoredMark = " chunks are not stored, ";
 inline constexpr std::string_view kOtherBytesMark = ", the commit says ";
-// It has no reason of its own: only the product's own copies tell this refusal from others.
+// Marks the error for a commit that conflicts with a concurrent deletion. ErrorReasonOf has no name
+// for it, because only Carillon's own code needs to recognize it.
 inline constexpr std::string_view kRivalDeletionMark = "another deletion has changed";
 
 }  // namespace carillon

@@ -13,8 +13,8 @@ namespace carillon {
 struct EventOrigin {
   std::uint64_t source = 0;  // Hash64 of the input's name; 0: it cannot be read again
   std::uint64_t record = 0;  // the event's position in the input, from 0
-  // Events of different runs never share a chunk, because the events between the runs are already
-  // stored.
+  // Numbers a stretch of consecutive input events that are not stored yet. Events of different
+  // stretches never share a chunk, because the events between them are already stored.
   std::uint64_t run = 0;
 };
 

@@ -62,7 +62,8 @@ inline bool IsLongerTtl(std::uint64_t ttl_seconds, std::uint64_t before_seconds)
   return before_seconds != 0 && (ttl_seconds == 0 || ttl_seconds > before_seconds);
 }
 
-// The warning for a bucket that has events, and gets a longer ttl below kLevel5.
+// The warning that a longer ttl applies only to new events, because the cluster's upgrade to
+// kLevel5 is not finished.
 inline std::string WarningOfLongerTtl(std::string_view bucket, std::uint64_t ttl_seconds) {
   return fmt::format(
       "the stored events of {} keep their original ttl; only new events get {}, because the "
@@ -72,8 +73,8 @@ inline std::string WarningOfLongerTtl(std::string_view bucket, std::uint64_t ttl
 
 inline constexpr std::string_view kExpiredChunkSuffix = " has expired and was removed";
 
-// NOT_FOUND: the answer to a read of a chunk that is gone. SaysRemoved holds for it too, in the
-// clients of every release, so a reader that has the chunk from a list leaves it out.
+// The NOT_FOUND error for a read of an expired chunk. Clients of every release recognize it as a
+// removal (SaysRemoved), so a reader that has listed the chunk skips it.
 inline Status ChunkHasExpired(const ChunkKey& chunk) {
   return NotFound("chunk {}{}", ToString(chunk), kExpiredChunkSuffix);
 }

@@ -23,12 +23,13 @@ struct SecondsAnswer {
   std::vector<Second> seconds;
   std::optional<Epoch> next_from;
   std::vector<std::pair<std::string, Epoch>> watermarks;  // by dc
-  // Too few homes could be asked: acknowledged commits may be missing, and no second is complete.
+  // Too few replicas answered: acknowledged commits may be missing, and no second is complete.
   bool partial = false;
-  // What was removed of `seconds`, by time. Only that was deleted: a chunk that is not listed any
-  // more may also have expired, or been lost.
+  // The keys of the chunks that were deleted from `seconds`, ordered by time. A chunk that is
+  // neither listed nor named here may have expired, or been lost.
   std::vector<ChunkKey> removed = {};
-  // The dcs of `watermarks` and `seconds` without a live writer: a mark stands until one comes.
+  // The dcs of `watermarks` and `seconds` without a live writer. Their watermark does not advance
+  // until a writer appears.
   std::vector<std::string> idle_dcs = {};
   // Removals that some of the replicas that were asked do not have, by time. Their commit may not
   // be acknowledged, and the next list may show the chunk again.
@@ -46,14 +47,15 @@ inline bool IsOfSecond(const ChunkKey& key, const Second& second) {
   return key.epoch == second.epoch && key.dc == second.dc;
 }
 
-// By hours since 1970. An hour in which nothing is stored has no token.
+// A hash (*token*) of each hour's stored data, by hours since 1970. Readers compare tokens to find
+// the hours that have changed. An hour in which nothing is stored has no token.
 //
 // An hour's token changes with each acknowledged commit to the hour. It may also change without
 // one: it counts uncommitted and expired chunks, and replicas that differ. It is the same on every
 // node, and survives restarts and ring changes. Tokens of two clusters are not comparable.
 using HourTokens = std::map<std::uint64_t, Hash128Value>;
 
-// One page of a bucket's tokens.
+// One page of a bucket's hour tokens, the hashes that show which hours have changed.
 struct HoursAnswer {
   HourTokens tokens;
   std::optional<Epoch> next_from;  // the start of an hour

@@ -10,7 +10,7 @@
 // The errors for a chunk that was stored and then removed.
 namespace carillon {
 
-// NOT_FOUND.
+// The NOT_FOUND error for a read of a removed chunk.
 Status IsRemoved(const ChunkKey& chunk);
 // Whether a read failed because the chunk was removed. A reader that has listed the chunk skips it.
 bool SaysRemoved(const Status& status);

@@ -8,9 +8,10 @@
 #include "base/model/chunk_info.h"
 #include "base/model/event_origin.h"
 
-// A chunk that brings back deleted events has the key that a remainder would have. Its *restore
-// mark* tells the two apart: the removal of a key that no chunk has, committed with the chunk or
-// before it. Like any removal, the mark is listed, copied, and saved, and outlives the chunk.
+// Deleting some events of a chunk stores the others under a derived key. A chunk that restores
+// deleted events gets the same kind of key. A *restore mark* tells the two apart: a removal entry
+// in the manifest for a key that no chunk has, committed with the restoring chunk or before it.
+// Like any removal, the mark is listed, copied, and saved, and outlives the chunk.
 namespace carillon {
 
 inline ChunkKey RestoreMarkOf(ChunkKey chunk) {
@@ -21,8 +22,9 @@ inline ChunkKey RestoreMarkOf(ChunkKey chunk) {
   return chunk;
 }
 
-// Whether `chunk` is a successor of `earlier` that may have events which `earlier` lacks. It may
-// still have them after further deletions. `removed`: the removals of their second.
+// Whether `chunk` replaces `earlier`, directly or in several steps, and one of the steps restored
+// deleted events. `chunk` may then have events that `earlier` lacks. `removed`: the removed keys in
+// the manifest of their second.
 inline bool IsRestoredSince(const ChunkKey& chunk, const ChunkKey& earlier,
                             const std::set<ChunkKey>& removed) {
   if (!IsRemainderOf(chunk, earlier)) return false;

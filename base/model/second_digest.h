@@ -12,8 +12,9 @@ namespace carillon {
 // with the order of the seconds and with each revision. Stored keys of views contain it.
 std::uint64_t DigestWith(std::uint64_t digest, const Second& second);
 
-// A digest of what a list shows of a second; never 0. Unlike the revision, it does not count a
-// removed chunk's own line. So it is also the same in a copy that got only the chunk's removal.
+// A hash of a second's listed chunks and removals; never 0. Unlike the revision, it ignores the
+// original manifest entry of a removed chunk. So it is the same in a replicated bucket that
+// received only the removal, and never the chunk.
 std::uint64_t DigestOfListed(const std::vector<ChunkInfo>& chunks,
                              std::span<const ChunkKey> removed);
 

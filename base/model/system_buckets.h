@@ -27,7 +27,8 @@ inline constexpr std::uint64_t kCopyStatusTtlSeconds = std::uint64_t{15} * 86'40
 // "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
 inline constexpr std::string_view kClaimsBucketPrefix = "claims-";
 
-// Whether second 0 of the bucket has documents that only nodes may write. Such a bucket has no ttl.
+// Whether the bucket stores definitions, such as views or hooks, under epoch 0. Only nodes may
+// write them. Such a bucket has no ttl.
 constexpr bool HasDefinitions(std::string_view bucket) {
   return bucket == "views" || bucket == kHooksBucket || bucket == kGroupsBucket ||
          bucket == kJobsBucket || bucket == kAlertRulesBucket || bucket == kSavedItemsBucket;

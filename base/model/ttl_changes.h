@@ -20,20 +20,23 @@ struct TtlChange {
   friend bool operator==(const TtlChange&, const TtlChange&) = default;
 };
 
-// By bucket: its first raise, and every change since, oldest first. Never an empty list.
+// The ttl history of each bucket, oldest first: the first increase of its ttl, and every change
+// since. A bucket whose ttl was never increased has no entry.
 using TtlChanges = std::map<std::string, std::vector<TtlChange>, std::less<>>;
 
-// Of one bucket. A further change replaces the oldest.
+// The most changes that one bucket's history keeps. A further change drops the oldest.
 inline constexpr std::size_t kMaxTtlChanges = 64;
-// A raise keeps its records for this long after the next change, so that a shorter ttl that was
-// typed by mistake can be undone.
+// When a ttl in the history is replaced, it still protects the stored records for up to this long.
+// So an admin who shortens the ttl by mistake has a day to restore it without losing events.
 inline constexpr std::uint64_t kTtlUndoSeconds = 86'400;
 
-// Adds a change from `before_seconds` to the list of `bucket`, if it matters to any record.
+// Appends `change` to the history of `bucket`, whose ttl was `before_seconds`. Does nothing if the
+// ttl is unchanged, or if it is shortened and the bucket has no history.
 void AddTtlChange(const std::string& bucket, std::uint64_t before_seconds, TtlChange change,
                   TtlChanges* changes);
 
-// When a record of `epoch` expires that was written with `expire_at`. Never earlier than that. A
+// Returns the expiry time of a record of `epoch` that was written with the expiry `expire_at`,
+// after the bucket's ttl changes are applied. The result is never earlier than `expire_at`. A
 // record that had expired before a change stays expired.
 std::uint64_t ExtendedExpiry(const TtlChanges& changes, std::string_view bucket, Epoch epoch,
                              std::uint64_t expire_at);

@@ -35,8 +35,8 @@ class Budget {
   std::size_t limit() const { return options_.limit; }
   std::size_t used() const { return used_; }
   std::size_t peak() const { return peak_; }  // of used(); approximate if threads race
-  // Half is used, so the next Lease::Cover may be refused. Idle holders should release their
-  // leases.
+  // Whether at least half of the limit is used, so that the next Lease::Cover may be refused. Idle
+  // holders should release their leases.
   bool is_short() const { return used_ >= options_.limit / 2; }
   std::uint64_t refusals() const { return refusals_; }
 

@@ -10,7 +10,7 @@
 
 namespace carillon {
 
-// The row of proto/calls.h that has this request.
+// Describes the RPC that takes this request type, from the table in proto/calls.h.
 template <typename Request>
 struct CallOf;
 

@@ -22,7 +22,8 @@ class ClientBucketStore final : public BasicBucketStore {
   StatusOr<SecondsPage> List(const ListQuery& query) {
     return RefusePartial(client_->ListSeconds(query), query.allow_partial);
   }
-  // The tokens of all hours that `range` overlaps, as in HoursPage. A partial page is an error.
+  // Returns the change token (a hash of the hour's data) of each hour that `range` overlaps. A
+  // partial page is an error.
   StatusOr<std::map<Epoch, Bytes>> ListTokens(const std::string& bucket, EpochRange range);
 
   // Cost: one request for each value. Client::ReadChunks is faster for many.

@@ -60,7 +60,7 @@ class ServerHost {
     CountEnd();
   }
   std::size_t connections() const { return connections_.used(); }
-  // The same for `bytes` of requests.
+  // Reserves `bytes` of the memory limit for request bodies. False: they do not fit.
   bool TakeBodyBytes(std::size_t bytes) { return body_bytes_.Take(bytes).ok(); }
   void GiveBodyBytes(std::size_t bytes) { body_bytes_.Give(bytes); }
   std::size_t body_bytes() const { return body_bytes_.used(); }

@@ -61,7 +61,7 @@ class SocketLoop {
   // log.
   bool MayLog();
 
-  // Any thread: for work that comes from elsewhere.
+  // Lets other threads post work to this loop. Threads: any.
   const std::shared_ptr<LoopPoster>& poster() const { return poster_; }
   void Post(std::function<void()> work) { poster_->Post(std::move(work)); }
 

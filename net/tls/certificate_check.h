@@ -40,14 +40,16 @@ struct CertificateReport {
   std::vector<std::string> faults;
 };
 
-// `now` only chooses between an authority and its renewal. INVALID_ARGUMENT: a file is not PEM.
+// Reports the validity periods of the certificates, and why they do not fit the role. `now` is used
+// only to choose between a CA certificate and its renewed version. INVALID_ARGUMENT: a file is not
+// PEM.
 StatusOr<CertificateReport> InspectCertificates(const PemFiles& files, const CertificateRole& role,
                                                 WallTime now);
 
 // FAILED_PRECONDITION: a certificate has expired, or is not valid yet.
 Status CheckDates(const Validity& validity, WallTime now);
 Status CheckDates(const CertificateReport& report, WallTime now);
-// FAILED_PRECONDITION: the same, or the report has faults.
+// FAILED_PRECONDITION: a certificate has expired or is not valid yet, or the report has faults.
 Status CheckCertificates(const CertificateReport& report, WallTime now);
 
 // Whether new files may replace those in use: they must add no fault. Errors as CheckCertificates.

@@ -32,7 +32,7 @@ class CertificateWatch {
   // once a day. Call it every few seconds. Threads: one.
   void Poll();
 
-  // Reads no file. Threads: any.
+  // Returns the current problems of the certificates, without reading a file. Threads: any.
   std::vector<CertificateFinding> Findings() const;
 
  private:

@@ -35,8 +35,8 @@ inline constexpr std::string_view kUserCertificate = "user:";
 inline constexpr std::string_view kTlsIsWanted =
     "this port speaks TLS only: give the directory with the authority's certificate (--certs DIR)";
 
-// The paths in a certificate folder: ca.crt for the authority, and NAME.crt and NAME.key for `name`
-// if they exist. FAILED_PRECONDITION: ca.crt is missing, or a certificate has no key.
+// The paths in a certificate directory: ca.crt for the authority, and NAME.crt and NAME.key for
+// `name` if they exist. FAILED_PRECONDITION: ca.crt is missing, or a certificate has no key.
 StatusOr<TlsPaths> TlsPathsIn(const std::string& folder, const std::string& name);
 
 }  // namespace carillon

@@ -25,7 +25,7 @@ using Bio = std::unique_ptr<BIO, Freer<::BIO_free>>;
 using PrivateKey = std::unique_ptr<EVP_PKEY, Freer<::EVP_PKEY_free>>;
 using Certificate = std::unique_ptr<X509, Freer<::X509_free>>;
 
-// `text` outlives the result.
+// Returns an OpenSSL stream that reads `text`, which must outlive it.
 Bio Reader(const std::string& text);
 
 // Returns at least one certificate. INVALID_ARGUMENT, which names `path`: there is none, or one is
@@ -39,7 +39,7 @@ StatusOr<PrivateKey> ReadKey(const std::string& pem, const std::string& path);
 // Empty if the subject has none.
 std::string CommonName(const X509* certificate);
 
-// Since 1970. Certificates can end in the year 9999, which a WallTime cannot hold.
+// Returns seconds since 1970. Certificates can end in the year 9999, which a WallTime cannot hold.
 std::int64_t SecondsOf(const ASN1_TIME* time);
 
 }  // namespace carillon::x509

@@ -5,8 +5,9 @@
 
 #include "ring/state/cluster_state.h"
 
-// Keeps ClusterState::racks true: whether every commit of a bucket with `rack_quorum` is on w
-// different racks, so that a list can do without a whole rack (docs/design/0027-racks.md). Pure.
+// Maintains ClusterState::racks, which records whether every commit of a bucket with `rack_quorum`
+// is on w different racks, so that a list can do without a whole rack (docs/design/0027-racks.md).
+// Pure.
 namespace carillon {
 
 // Whether there are at least two replicas in `homes`, and no two of them share a rack.
@@ -15,14 +16,15 @@ bool AreOnDistinctRacks(const ClusterState& state, const std::vector<std::uint16
 // Whether a member of both states has another rack in `next`. False below kLevel4.
 bool HasNewRacks(const ClusterState& state, const ClusterState& next);
 
-// Rules that can be broken, to prove that the simulator notices. Only tests set any.
+// Switches that each inject one bug, to prove that the simulator detects it. Only tests set any.
 struct RackMutations {
   bool counts_shared_racks = false;  // although two replicas of a partition share a rack
   bool ignores_new_racks = false;    // commits use fallbacks right after a member's rack changed
   friend bool operator==(const RackMutations&, const RackMutations&) = default;
 };
 
-// Brings `next->racks` up to date with the step from `state`. Every proposal passes through here.
+// Updates `next->racks` for the change from `state` to `next`. It is called for every proposed
+// change of the cluster state.
 // Cost: O(partitions * homes + members + buckets).
 void FollowRacks(const ClusterState& state, ClusterState* next, RackMutations mutations = {});
 

@@ -18,10 +18,11 @@
 // Until step 2 the old member may return with its disk, and report its address. Pure.
 namespace carillon {
 
-// Whether the member waits for a successor.
+// Whether an admin has readmitted the member, so that a new node may join under its name.
 bool IsVacant(const ClusterState& state, const Member& member);
 
-// Step 1. Of `facts` it uses `alive` and `accept_loss`.
+// Step 1 of a readmission: frees a dead member's place for a new node. Of `facts` it uses `alive`
+// and `accept_loss`.
 // NOT_FOUND: no such member. ALREADY_EXISTS: its place is vacant. FAILED_PRECONDITION: the level is
 // below kLevel3; the member is not normal, is alive, or is staged to go; partitions move; a
 // partition has too few other replicas to copy from.
@@ -30,14 +31,16 @@ StatusOr<ClusterState> WithVacated(const ClusterState& state, const NodeId& node
 
 // The vacant member whose place a new node called `name` takes; nullptr: there is none.
 const Member* FindVacant(const ClusterState& state, const std::string& name);
-// Step 2, in a state in which `successor` has just been staged to join.
+// Step 2 of a readmission: renames the old member, and stages its replacement by `successor`.
+// Requires: `successor` has just been staged to join.
 void SeatSuccessor(ClusterState* state, const NodeId& vacant, const NodeId& successor);
 
-// Whether a successor has joined, and its replacement is not committed yet.
+// Whether a new node has joined in a readmitted member's place, and that replacement is not
+// committed yet.
 bool AwaitsSuccessor(const ClusterState& state);
-// Step 3, for a successor that is among `running`: it gets exactly the old member's partitions, and
-// the old member is given up. Other staged changes stay staged. nullopt: there is no such
-// successor, or partitions move.
+// Step 3 of a readmission: commits the replacement once the new node is among `running`. The new
+// node gets exactly the old member's partitions, and nothing is copied from the old member. Other
+// staged changes stay staged. nullopt: there is no such successor, or partitions move.
 std::optional<ClusterState> WithSuccessorCommitted(const ClusterState& state,
                                                    const std::set<NodeId>& running);
 

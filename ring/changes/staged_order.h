@@ -23,8 +23,9 @@ StatusOr<StagedChange> ParseChange(const ClusterState& state, std::string_view v
 // The nodes that are down according to `view`.
 std::set<NodeId> DeadMembersOf(const ClusterView& view);
 
-// The next cluster state, with `change` staged. A node in `dead` is given up when it is replaced,
-// and a node that owns no partition leaves at once when it is removed. Errors: as in staging.h.
+// The next cluster state, with `change` staged. A node in `dead` is replaced without copying its
+// data from it, and a node that owns no partition leaves at once when it is removed. Errors: as in
+// staging.h.
 StatusOr<ClusterState> WithOrder(const ClusterState& state, const StagedChange& change,
                                  const std::set<NodeId>& dead);
 

@@ -10,9 +10,9 @@ namespace carillon {
 // try of the same node. nullptr: there is none. WithJoining lets `member` take its place.
 const Member* FindUnfinished(const ClusterState& state, const Member& member);
 
-// What `carillon ring remove` does: the version after `state` in which a joining or a leaving
-// member is forgotten (WithMemberForgotten), or kRemove is staged for a normal one. Errors: as of
-// these.
+// Returns the next cluster state for `carillon ring remove`. A joining or leaving member is deleted
+// at once (WithMemberForgotten); for a normal member, kRemove is staged. Errors: those of these two
+// operations.
 StatusOr<ClusterState> WithRemoved(const ClusterState& state, const NodeId& node);
 
 }  // namespace carillon

@@ -13,7 +13,8 @@
 // an invalid field. RESOURCE_EXHAUSTED: a limit of user_section.h is exceeded.
 namespace carillon {
 
-// Checks these rules for a state whose users were changed by other code.
+// Checks the rules at the top of this file, such as that an admin remains, for a state whose users
+// were changed by other code.
 Status CheckChangedUsers(const ClusterState& next);
 
 // ALREADY_EXISTS: a user has this name.

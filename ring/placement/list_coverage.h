@@ -24,7 +24,7 @@
 // partial only while another member is missing too.
 namespace carillon {
 
-// From the worst to the best.
+// How complete a list is, given the replicas that have answered; from the worst to the best.
 enum class Coverage : std::uint8_t {
   kTooFewHomes,  // partial, and refused unless the caller accepts partial results
   kPartial,      // enough homes have answered, but fallbacks may hold other commits
@@ -39,16 +39,18 @@ enum class Presence : std::uint8_t {
 };
 Presence PresenceOf(const Member& member, bool is_up, bool has_answered);
 
-// What a reader has heard of one partition.
+// The replies that a reader has received for one partition.
 struct PartitionReplies {
   std::span<const Quorum> quorums;  // ReadQuorumsOf
   // Whether a home has answered with every commit that it has acknowledged.
   std::function<bool(MemberIndex)> has_answered;
-  // Fallbacks that were heard, but have lost commits of the partition or handed them off meanwhile.
+  // The number of fallbacks that have answered, but have lost commits of the partition or handed
+  // them off meanwhile.
   std::size_t gaps = 0;
 };
 
-// The rule for a reader that asks each partition of one bucket separately.
+// Decides whether a list is complete, for a reader that queries each partition of one bucket
+// separately.
 class ListCoverage {
  public:
   ListCoverage() = default;
@@ -60,7 +62,7 @@ class ListCoverage {
 
   void SetPresence(MemberIndex member, Presence presence);
 
-  // Cost: O(homes), in a ring of any size.
+  // Returns how complete the list of one partition is. Cost: O(replicas), in a ring of any size.
   Coverage Of(const PartitionReplies& replies) const;
   // As Of, for one of `replies.quorums`.
   Coverage OfQuorum(const PartitionReplies& replies, const Quorum& quorum) const;
@@ -73,8 +75,8 @@ class ListCoverage {
   std::size_t silent_members_ = 0;
 };
 
-// The rule for a reader to which each member answers for all partitions or for none. `presence` is
-// by member. Returns the coverage of each partition.
+// Decides whether a list is complete, for a reader to which each member answers for all its
+// partitions or for none. `presence` is by member. Returns the coverage of each partition.
 std::vector<Coverage> CoverageOfPartitions(const ClusterState& state, const BucketRules& rules,
                                            std::span<const std::string> removed_racks,
                                            std::span<const Presence> presence);

@@ -5,10 +5,11 @@
 
 #include "ring/report/problem.h"
 
-// Which problems leave a cluster well. Pure.
+// Tells problems that are only advice from those that make a cluster unhealthy. Pure.
 namespace carillon {
 
-// Nodes report all faults of a clock as one kind. The text of a small one has this part.
+// All clock problems have the same `kind`. This substring of the text identifies a clock error that
+// is small enough to be harmless.
 inline constexpr char kSmallClockErrorMark[] = "differ as much";
 
 // Whether a problem only advises on the setup: gossip has no key, or a clock is wrong by less than

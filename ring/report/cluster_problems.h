@@ -13,7 +13,8 @@ namespace carillon {
 inline constexpr std::array<std::string_view, 9> kRingWarningKinds = {
     "refused", "clock", "duplicate", "suspect", "degraded", "away", "moves", "few_homes", "frozen"};
 
-// The problems of the node whose view this is: it must not act as that node, or its clock is wrong.
+// The problems of the node that produced `view`: the cluster rejects its identity (it is a
+// duplicate, for example), or its clock is wrong.
 ClusterProblems ProblemsOfViewer(const ClusterView& view);
 
 // The problems of the ring, those that members have `reported` of themselves, and what follows from

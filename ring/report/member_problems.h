@@ -63,7 +63,8 @@ struct SolitudeFacts {
   bool hears_strangers = false;   // nodes of another cluster keep gossiping to it
   bool since_start = false;       // they have done so ever since the node started
 };
-// Empty unless the node is the only member of `state`.
+// Reports a node that has founded its own cluster but seems to belong to another. Empty unless the
+// node is the only member of `state`.
 ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,
                                    const SolitudeFacts& facts);
 

@@ -20,7 +20,7 @@ struct Turnover {
   std::size_t gained = 0;
   std::size_t lost = 0;
 };
-// By member.
+// The partitions that each member gains and loses, by member index.
 std::vector<Turnover> TurnoversOf(const PlannedChange& planned);
 
 std::string PlanJson(const PlannedChange& planned);

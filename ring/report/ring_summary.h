@@ -14,7 +14,7 @@ struct MemberShare {
   std::size_t primaries = 0;
   std::size_t copies = 0;  // partitions of which it is a replica
 };
-// By member.
+// Each member's share of the partitions, by member index.
 std::vector<MemberShare> SharesOf(const ClusterState& state);
 
 // The moving partitions by stage: waiting, written to old and new replicas, and being verified.

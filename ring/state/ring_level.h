@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string_view>
 
-// What the members of a ring may use of formats, sections of the cluster state, and calls between
-// nodes. A newer program uses none of them before an admin has finished the upgrade of the ring
-// (`carillon ring upgrade --finish`): so long every member can go back to the version before.
+// A ring's *level* says which formats, sections of the cluster state, and calls between nodes its
+// members may use. A newer program uses none of them before an admin has finished the upgrade of
+// the ring (`carillon ring upgrade --finish`): until then, every member can be downgraded.
 //
 // Code asks one question, of the cluster state in force: `state.level >= kLevelX`. Fields that old
 // programs skip need no level. docs/design/0013-upgrades.md says how to add one.
@@ -15,7 +15,7 @@ using RingLevel = std::uint8_t;
 
 inline constexpr RingLevel kLevelUnknown = 0;  // of a member that was not heard yet
 
-// Version 0.1: all that has no level of its own.
+// The level of version 0.1: all features that no later level introduces.
 inline constexpr RingLevel kLevel1 = 1;
 
 // Version 0.2 switches on:
@@ -41,7 +41,7 @@ inline constexpr RingLevel kLevel4 = 4;
 // - the total in SyncDigests; the shared rules for times in posts with an Idempotency-Key
 inline constexpr RingLevel kLevel5 = 5;
 
-// What this program knows. It works in a ring of any level up to it.
+// The highest level that this program supports. It also works in a ring of any lower level.
 inline constexpr RingLevel kNewestLevel = kLevel5;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
