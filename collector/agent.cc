@@ -134,7 +134,7 @@ void Agent::Believe(const IntakeRequest& request) {
 void Agent::SavePositions() {
   Status saved = positions_ == nullptr ? OkStatus() : positions_->Save();
   if (journal_position_ != nullptr) saved.Update(journal_position_->Save());
-  if (!saved.ok()) LogWarning("tail: positions are not saved: {}", ToString(saved));
+  if (!saved.ok()) LogWarning("tail: the read positions are not saved: {}", ToString(saved));
 }
 
 void Agent::Start(const Reception* reception, CollectorMetrics* metrics) {
@@ -147,13 +147,15 @@ void Agent::Start(const Reception* reception, CollectorMetrics* metrics) {
   if (config_.journal.has_value()) {
     journal_ = std::make_unique<JournalFollower>(*config_.journal, config_.host_name,
                                                  journal_position_.get(), KeepLinesBy(reception));
-    metrics->AddNumber("journal_entries_total", "Entries of the journal that were kept.",
+    metrics->AddNumber("journal_entries_total",
+                       "Entries of systemd's journal that were written to the spool.",
                        [this] { return static_cast<double>(journal_->entries()); });
   }
   if (config_.host.every_seconds > 0) {
     reporter_ = std::make_unique<HostReporter>(config_.host, config_.host_name,
                                                LocalSource(reception, &SystemClock()));
-    metrics->AddNumber("host_events_left_out_total", "Events of the host that could not be kept.",
+    metrics->AddNumber("host_events_left_out_total",
+                       "Events with host metrics that could not be written to the spool.",
                        [this] { return static_cast<double>(reporter_->left_out()); });
   }
 }
@@ -166,21 +168,25 @@ void Agent::AddNumbers(CollectorMetrics* metrics) {
   const TailCounts& counts = tailer_->counts();
   add("tail_files", "Files that are followed.", counts.files);
   add("tail_lag_bytes", "Unread bytes of the followed files.", counts.behind);
-  add("tail_lines_total", "Lines that were kept.", counts.lines);
-  add("tail_bytes_total", "Bytes that were read and kept.", counts.bytes);
+  add("tail_lines_total", "Lines of followed files that were written to the spool.", counts.lines);
+  add("tail_bytes_total", "Bytes of followed files that were read and written to the spool.",
+      counts.bytes);
   add("tail_cut_lines_total", "Lines that were too long, and cut off.", counts.cut);
   add("tail_unparsed_lines_total", "Lines that are not valid JSON, or have no time.",
       counts.no_json);
-  add("tail_refused_lines_total", "Lines that no chunk can hold, or a rule blocks.",
+  add("tail_refused_lines_total",
+      "Lines that were dropped: too large for a chunk, or blocked by a tenant's rule.",
       counts.refused);
   add("tail_replaced_files_total", "Files that were truncated.", counts.replaced);
   add("tail_copied_files_total", "Copies of files that were skipped: their lines were read before.",
       counts.copies);
-  add("tail_lost_files_total", "Files that were truncated or removed, with no copy to be found.",
+  add("tail_lost_files_total",
+      "Followed files that were truncated or removed, and whose rotated copy was not found.",
       counts.lost);
   add("tail_packed_files_total",
       "Compressed files with unread lines that could not be decompressed.", counts.packed);
-  add("tail_unfollowed_files_total", "Times that the limit of followed files left a file out.",
+  add("tail_unfollowed_files_total",
+      "Times that a file was not followed because the limit on followed files was reached.",
       counts.too_many);
 }
 

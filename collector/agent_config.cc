@@ -36,7 +36,7 @@ Status ReadPaths(const toml::node& node, std::vector<std::string>* paths) {
     }
   }
   if (paths->empty() || paths->size() > kMaxPatterns) {
-    return InvalidArgument("want a path, or 1..{} of them", kMaxPatterns);
+    return InvalidArgument("want a path, or an array of 1..{} paths", kMaxPatterns);
   }
   for (const std::string& path : *paths) {
     if (!path.starts_with('/')) return InvalidArgument("'{}' is not an absolute path", path);
@@ -138,7 +138,8 @@ Status ReadAgentKey(std::string_view key, const toml::node& value, AgentConfig* 
   }
   const toml::array* tails = value.as_array();
   if (tails == nullptr) {
-    return InvalidArgument("line {}: want [[tail]]", value.source().begin.line);
+    return InvalidArgument("line {}: want [[tail]] sections, with double brackets",
+                           value.source().begin.line);
   }
   for (const toml::node& tail : *tails)
     RETURN_IF_ERROR(ReadTail(tail, &agent->tails.emplace_back()));
@@ -152,7 +153,8 @@ TailOptions SimpleTail(const std::string& paths) {
 
 Status CheckAgent(const AgentConfig& agent, const std::string& tenant) {
   if (agent.tails.size() > kMaxTails) {
-    return InvalidArgument("{} tails, at most {}", agent.tails.size(), kMaxTails);
+    return InvalidArgument("the configuration has {} tails, at most {} are allowed",
+                           agent.tails.size(), kMaxTails);
   }
   const auto check_tenant = [&](std::string_view what, const std::string& own) {
     const std::string& whose = own.empty() ? tenant : own;

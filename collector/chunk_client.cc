@@ -7,15 +7,19 @@ namespace carillon {
 namespace {
 
 Status NotHere() {
-  return Unimplemented("a collector that receives chunks does not support this call");
+  return Unimplemented(
+      "this call needs a cluster, but the chunks are sent to another collector, which does not "
+      "support this call");
 }
 
 }  // namespace
 
 Status ChunkClient::CheckTaken(const ChunkKey& key, std::string_view value) {
   if (DictionaryIdOf(value) == 0) return OkStatus();
-  return Unimplemented("{} needs a dictionary of the cluster, so it cannot be sent to a collector",
-                       ToString(key));
+  return Unimplemented(
+      "{} needs a dictionary of the cluster to be decompressed, so it cannot be sent to a "
+      "collector",
+      ToString(key));
 }
 
 void ChunkClient::Log(PeerNews::Line line, const std::string& url, const Status& status) {

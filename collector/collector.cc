@@ -230,7 +230,8 @@ class Collector {
       const StatusOr<bool> read =
           received == SIGHUP ? StatusOr<bool>(ReloadNow()) : tenants_->ReloadIfChanged();
       if (!read.ok()) {
-        LogError("the tenants stay as they were: {}", Message(read.status()));
+        LogError("cannot reload the tenants file, so the tenants stay as they were: {}",
+                 Message(read.status()));
       } else if (*read) {
         LogInfo("tenants read again: {}", tenants_->Current()->table->size());
       }
@@ -253,7 +254,7 @@ class Collector {
     const Status drained = pipeline_->Drain(grace);
     if (archiver_ != nullptr) {
       if (const Status written = archiver_->Drain(grace); !written.ok()) {
-        LogWarning("archive: {}, which the next start writes", Message(written));
+        LogWarning("archive: {}; they are written after the next start", Message(written));
       }
     }
     replica_->Stop();
@@ -396,12 +397,15 @@ class Collector {
                             .spool_limit_bytes = config_.spool_mib * kMiB,
                             .version = CARILLON_VERSION},
         SystemClock().Now());
-    metrics_.AddNumber("ring_reachable", "1: the ring has answered in the last seconds.",
+    metrics_.AddNumber("ring_reachable",
+                       "1 if the cluster has answered in the last few seconds, otherwise 0.",
                        [this] { return Contact().reachable ? 1.0 : 0.0; });
     metrics_.AddNumber("tenants", "Tenants that the collector knows.",
                        [this] { return static_cast<double>(tenants_->Current()->table->size()); });
-    metrics_.AddNumber("tenants_refused", "Tenants and keys of the ring that cannot be used.",
-                       [this] { return static_cast<double>(tenants_->Current()->refused.size()); });
+    metrics_.AddNumber(
+        "tenants_refused",
+        "Tenants and write keys defined in the cluster that this collector cannot use.",
+        [this] { return static_cast<double>(tenants_->Current()->refused.size()); });
     return OkStatus();
   }
 
@@ -500,7 +504,7 @@ Status CreateKey(const std::string& tenant) {
   RETURN_IF_ERROR(CheckName("tenant", tenant));
   std::string random(kWriteKeyBytes, '\0');
   if (::getrandom(random.data(), random.size(), 0) != static_cast<ssize_t>(random.size())) {
-    return Unavailable("the system has no random bytes");
+    return Unavailable("cannot create a key: the system's random number generator failed");
   }
   const std::string key = WriteKeyText(random);
   std::printf("key %s\n", key.c_str());

@@ -53,7 +53,8 @@ Status StatusOfAnswer(const HttpAnswer& answer) {
     case 429:
       return ResourceExhausted("{}", text);
     default:
-      return Unavailable("status {}: {}", answer.status, text);
+      return Unavailable("the receiving collector returned HTTP status {}: {}", answer.status,
+                         text);
   }
 }
 

@@ -100,7 +100,7 @@ Status RunDead(const DeadCommand& command, const CollectorConfig& config) {
     case DeadCommand::Verb::kDrop:
       return Take(command, path);
   }
-  return Internal("a verb that is none");
+  return Internal("internal error: unknown `dead` subcommand");
 }
 
 }  // namespace carillon

@@ -41,7 +41,8 @@ Status DrainUntilStopped(Pipeline* pipeline, const sigset_t& signals) {
 }  // namespace
 
 Status DrainCopy(const CollectorConfig& config) {
-  if (config.spool.empty()) return InvalidArgument("no copy: give --spool SPOOL/copies/NAME/N");
+  if (config.spool.empty())
+    return InvalidArgument("no copy of a spool to drain: give --spool SPOOL/copies/NAME/N");
   StartLogging({.level = *ParseLogLevel(config.log_level), .json = config.log_json});
   const sigset_t signals = BlockSignals();
   const std::string spool = std::filesystem::absolute(config.spool).lexically_normal();

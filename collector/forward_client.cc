@@ -43,7 +43,8 @@ StatusOr<std::string> ReceiveValue(DialedSocket* socket, Duration timeout) {
     RETURN_IF_ERROR(socket->Receive(&buffer, deadline - SystemClock().Now()));
     ASSIGN_OR_RETURN(const std::optional<std::size_t> size, framer.Find(buffer));
     if (!size) continue;
-    if (*size != buffer.size()) return InvalidArgument("forward: more than one answer");
+    if (*size != buffer.size())
+      return InvalidArgument("forward: the server sent more than one answer to a message");
     return buffer;
   }
 }
@@ -131,7 +132,7 @@ ForwardClient::~ForwardClient() {
     for (DialedSocket& socket : worker->sockets) socket.Cancel();
   }
   for (const auto& worker : workers_) worker->thread.join();
-  for (const Job& job : jobs_) job.done(Unavailable("it stops"));
+  for (const Job& job : jobs_) job.done(Unavailable("the collector is stopping"));
 }
 
 ForwardClient::Contact ForwardClient::contact() const {
@@ -205,7 +206,8 @@ void ForwardClient::KeepAcknowledged(const std::string& id, std::size_t messages
 
 Status ForwardClient::Deliver(const Job& job, Worker* worker) {
   const auto lines = DecodeChunkValue(job.value.view());
-  if (!lines.ok()) return InvalidArgument("the value: {}", Message(lines.status()));
+  if (!lines.ok())
+    return InvalidArgument("cannot decode the chunk's value: {}", Message(lines.status()));
   const std::string id = ChunkId(job.bucket, job.key, job.value.view());
   ForwardWriter writer(
       {.id = id,

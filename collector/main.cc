@@ -37,7 +37,7 @@ Status Do(const CollectorCommand& command) {
     case CollectorCommand::Kind::kDrain:
       return DrainCopy(command.config);
   }
-  return Internal("a command that is none");
+  return Internal("internal error: unknown command");
 }
 
 int Main(int argc, char** argv) {

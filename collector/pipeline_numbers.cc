@@ -8,15 +8,17 @@ PipelineNumbers::PipelineNumbers(const Pipeline* pipeline, CollectorMetrics* met
     metrics->AddNumber(name, help, [this, read] { return static_cast<double>(read(Stats())); });
   };
   using Stats = PipelineStats;
-  add("spool_bytes", "On the disk: intake, outbox, dead letters, archive.",
+  add("spool_bytes",
+      "Size of the spool on disk: accepted requests, unsent chunks, dead letters, and chunks to "
+      "archive.",
       [](const Stats& stats) { return stats.spool_bytes(); });
-  add("intake_bytes", "Size of the intake log.",
+  add("intake_bytes", "Size of the intake log, the spool's log of accepted requests.",
       [](const Stats& stats) { return stats.intake_bytes; });
-  add("outbox_bytes", "Size of the outbox log.",
+  add("outbox_bytes", "Size of the outbox log, the spool's log of chunks to send.",
       [](const Stats& stats) { return stats.outbox_bytes; });
   add("dead_letter_bytes", "Bytes of the chunks that the ring refused permanently.",
       [](const Stats& stats) { return stats.dead_letter_bytes; });
-  add("waiting_bytes", "Accepted bytes that are in no batch yet.",
+  add("waiting_bytes", "Bytes of accepted requests that are not yet batched into chunks.",
       [](const Stats& stats) { return stats.waiting_bytes; });
   add("unpacked_events",
       "Accepted events in no chunk yet. The spool is drained if this and chunks_waiting are 0.",
@@ -25,12 +27,12 @@ PipelineNumbers::PipelineNumbers(const Pipeline* pipeline, CollectorMetrics* met
       [](const Stats& stats) { return std::chrono::duration<double>(stats.oldest).count(); });
   add("chunks_waiting", "Chunks that are not committed.",
       [](const Stats& stats) { return stats.chunks_waiting; });
-  add("chunks_committed_total", "Chunks in the ring.",
+  add("chunks_committed_total", "Chunks that this collector has committed to the cluster.",
       [](const Stats& stats) { return stats.chunks_committed; });
-  add("events_committed_total", "Events in the ring.",
+  add("events_committed_total", "Events that this collector has committed to the cluster.",
       [](const Stats& stats) { return stats.events_committed; });
   add("commits_total", "Commits.", [](const Stats& stats) { return stats.commits; });
-  add("live_bytes_sent_total", "Bytes sent in chunks of the last seconds.",
+  add("live_bytes_sent_total", "Bytes sent in chunks of recent events, as opposed to the backlog.",
       [](const Stats& stats) { return stats.live_bytes_sent; });
   add("stale_bytes_sent_total", "Bytes sent in chunks of the backlog.",
       [](const Stats& stats) { return stats.stale_bytes_sent; });
@@ -38,7 +40,7 @@ PipelineNumbers::PipelineNumbers(const Pipeline* pipeline, CollectorMetrics* met
       [](const Stats& stats) { return stats.failures; });
   add("dead_letter_events_total", "Events in the chunks that the ring refused permanently.",
       [](const Stats& stats) { return stats.dead_letter_events; });
-  add("spool_damaged_total", "Stretches of the spool that were unreadable.",
+  add("spool_damaged_total", "Damaged byte ranges found in the spool's files.",
       [](const Stats& stats) { return stats.damaged; });
   add("requests_watched", "Requests whose response waits until the ring has stored them.",
       [](const Stats& stats) { return stats.requests_watched; });
@@ -72,11 +74,12 @@ void PipelineNumbers::AddDeduplication(CollectorMetrics* metrics) {
       [](const ClaimCounts& counts) { return counts.checked; });
   add("dedup_duplicates_total", "Events dropped as duplicates, by tenant.",
       [](const ClaimCounts& counts) { return counts.duplicates; });
-  add("dedup_ratio", "Duplicates of the events checked, by tenant.", [](const ClaimCounts& counts) {
-    return counts.checked == 0
-               ? 0.0
-               : static_cast<double>(counts.duplicates) / static_cast<double>(counts.checked);
-  });
+  add("dedup_ratio", "Share of duplicates among the events whose id was checked, by tenant.",
+      [](const ClaimCounts& counts) {
+        return counts.checked == 0
+                   ? 0.0
+                   : static_cast<double>(counts.duplicates) / static_cast<double>(counts.checked);
+      });
   metrics->AddFamily(
       "dedup_unchecked_total",
       "Events with an id that were stored unchecked, by tenant and reason.", [this] {
@@ -93,13 +96,14 @@ void PipelineNumbers::AddDeduplication(CollectorMetrics* metrics) {
                      [this] { return static_cast<double>(Stats().repeats); });
   metrics->AddNumber("dedup_waiting_requests", "Requests that wait for the check for duplicates.",
                      [this] { return static_cast<double>(Stats().deduplicated.waiting_requests); });
-  metrics->AddHistogram("claim_seconds", "How long the ring took to answer a claim.", [this] {
-    const ClaimCallTimes times = Stats().deduplicated.calls;
-    return MetricHistogram{.bounds = {kCallSeconds.begin(), kCallSeconds.end()},
-                           .within = {times.within.begin(), times.within.end()},
-                           .count = times.calls,
-                           .sum = times.seconds};
-  });
+  metrics->AddHistogram(
+      "claim_seconds", "How long the cluster took to check event ids for duplicates.", [this] {
+        const ClaimCallTimes times = Stats().deduplicated.calls;
+        return MetricHistogram{.bounds = {kCallSeconds.begin(), kCallSeconds.end()},
+                               .within = {times.within.begin(), times.within.end()},
+                               .count = times.calls,
+                               .sum = times.seconds};
+      });
 }
 
 void PipelineNumbers::AddDictionaries(CollectorMetrics* metrics) {
@@ -125,17 +129,19 @@ void PipelineNumbers::AddCopies(CollectorMetrics* metrics) {
   using Stats = CopierStats;
   add("replica_in_step", "1 while a peer has a current copy of the spool.",
       [](const Stats& stats) { return stats.state == CopyState::kInStep ? 1 : 0; });
-  add("replica_alone", "1 while the collector goes on without a peer.",
+  add("replica_alone",
+      "1 while the collector runs without replicating its spool, because no peer is available.",
       [](const Stats& stats) { return stats.state == CopyState::kAlone ? 1 : 0; });
-  add("replica_alone_total", "Times that the collector went on without a peer.",
+  add("replica_alone_total", "Times that spool replication stopped because no peer was available.",
       [](const Stats& stats) { return stats.times_alone; });
-  add("replica_behind_seconds", "Age of the oldest change that no copy has.",
+  add("replica_behind_seconds",
+      "Age of the oldest write to the spool that is not yet replicated to a peer.",
       [](const Stats& stats) { return std::chrono::duration<double>(stats.behind).count(); });
   add("replica_waiting_bytes", "Bytes of the spool that no peer has yet.",
       [](const Stats& stats) { return stats.waiting_bytes; });
   add("replica_shipped_bytes_total", "Bytes of the spool that were sent to a peer.",
       [](const Stats& stats) { return stats.shipped_bytes; });
-  add("replica_failures_total", "Calls that no peer answered with OK.",
+  add("replica_failures_total", "Spool replication calls to peers that failed.",
       [](const Stats& stats) { return stats.failures; });
   add("replica_copies_total", "Copies of the spool that were begun on a peer.",
       [](const Stats& stats) { return stats.copies; });

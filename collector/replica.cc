@@ -119,7 +119,9 @@ Status Replica::Restore() {
           "permanently lost, remove it from `to` in [replica]",
           Message(report.status()));
     }
-    if (WaitASecond()) return Cancelled("stopped while it waited for its peers");
+    if (WaitASecond())
+      return Cancelled(
+          "the collector was stopped while it waited for its peers to restore its spool");
   }
 }
 

@@ -38,7 +38,7 @@ TomlReader TextsOf(std::vector<std::string>* out, std::size_t most) {
       }
     }
     if (out->empty() || out->size() > most) {
-      return InvalidArgument("want a string, or 1..{} of them", most);
+      return InvalidArgument("want a string, or an array of 1..{} strings", most);
     }
     return OkStatus();
   };

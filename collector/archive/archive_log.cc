@@ -21,7 +21,8 @@ Status ArchiveLog::Recover(SpoolItem item) {
   const StatusOr<OutboxRecord> record = DecodeOutboxRecord(item.value);
   if (record.status().code() == StatusCode::kUnimplemented) return record.status();
   if (!record.ok()) {
-    LogWarning("archive: a chunk is lost: {}", ToString(record.status()));
+    LogWarning("archive: a chunk is lost because its record in the spool is damaged: {}",
+               ToString(record.status()));
     return OkStatus();
   }
   slots_[item.place.number] = {.bucket = record->chunk.bucket,
@@ -87,7 +88,9 @@ StatusOr<SharedBytes> ArchiveLog::ReadValue(std::uint64_t number) const {
   {
     const std::lock_guard lock(mutex_);
     const auto slot = slots_.find(number);
-    if (slot == slots_.end()) return NotFound("archive: no record {}", number);
+    if (slot == slots_.end())
+      return NotFound("archive: no record {} in the log of chunks that wait to be archived",
+                      number);
     location = slot->second.location;
   }
   ASSIGN_OR_RETURN(const SharedBytes bytes, log_->Read(location));

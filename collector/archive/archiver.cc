@@ -104,8 +104,8 @@ void Archiver::WarnOfBlankDirectory() {
   if (!is_blank.ok() || is_known != *is_blank) return;
   if (*is_blank) {
     LogWarning(
-        "archive: the earlier files have gone from {}; if nobody has moved them, its disk "
-        "is not mounted",
+        "archive: the earlier files have gone from {}; unless they were moved, check that the disk "
+        "is mounted",
         place());
   }
   // Best effort: only the warning depends on the file.

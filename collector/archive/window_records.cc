@@ -50,7 +50,8 @@ StatusOr<GroupWindow> WindowRecords::Read(const ArchiveWindow& window) const {
   ASSIGN_OR_RETURN(const Bytes bytes, ReadWholeFile(files_, path, kMostBytes));
   const ByteSpan all = bytes;
   if (!all.starts_with(kMagic) || all.size() < kMagic.size() + kCrcBytes) {
-    return DataLoss("{}: not a window record", path);
+    return DataLoss(
+        "{}: not a window record (the list of archive files of a time window): wrong header", path);
   }
   const ByteSpan covered = all.substr(0, all.size() - kCrcBytes);
   Decoder end(all.substr(covered.size()));

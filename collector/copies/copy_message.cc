@@ -16,7 +16,8 @@ void PutFile(Bytes* out, const CopyFile& file) {
 
 Status TakeFile(Decoder* in, CopyFile* file) {
   const auto part = in->Fixed<std::uint8_t>();
-  if (part >= kSpoolParts) return DataLoss("copy: part {} of a spool", part);
+  if (part >= kSpoolParts)
+    return DataLoss("invalid spool replication message: unknown spool part {}", part);
   *file = {static_cast<SpoolPart>(part), in->Varint()};
   return OkStatus();
 }
@@ -28,27 +29,34 @@ Bytes Sealed(Bytes bytes) {
 
 // What is before the checksum and behind the version.
 StatusOr<Decoder> Unsealed(ByteSpan bytes) {
-  if (bytes.size() < sizeof(std::uint32_t) + 1) return DataLoss("copy: {} bytes", bytes.size());
+  if (bytes.size() < sizeof(std::uint32_t) + 1)
+    return DataLoss("invalid spool replication message: only {} bytes long", bytes.size());
   const ByteSpan body = bytes.substr(0, bytes.size() - sizeof(std::uint32_t));
   if (Crc32c(body) != LoadFixed<std::uint32_t>(bytes.data() + body.size())) {
-    return DataLoss("copy: a message of {} bytes with a wrong checksum", bytes.size());
+    return DataLoss("invalid spool replication message: {} bytes with a wrong checksum",
+                    bytes.size());
   }
   Decoder decoder(body);
   const auto version = decoder.Fixed<std::uint8_t>();
   if (version != kVersion) {
-    return Unimplemented("copy: a message of version {}, this build knows {}", version, kVersion);
+    return Unimplemented(
+        "the spool replication message has version {}, but this build supports version {}", version,
+        kVersion);
   }
   return decoder;
 }
 
 Status TakePieces(Decoder* in, std::vector<CopyPiece>* pieces) {
   const std::uint64_t count = in->Varint();
-  if (count > kMaxCopyPieces) return DataLoss("copy: {} pieces, at most {}", count, kMaxCopyPieces);
+  if (count > kMaxCopyPieces)
+    return DataLoss("invalid spool replication message: {} file updates, at most {} are allowed",
+                    count, kMaxCopyPieces);
   std::size_t bytes = 0;
   for (std::uint64_t i = 0; i < count && !in->failed(); ++i) {
     CopyPiece piece;
     const auto kind = in->Fixed<std::uint8_t>();
-    if (kind < 1 || kind > 3) return DataLoss("copy: a step of kind {}", kind);
+    if (kind < 1 || kind > 3)
+      return DataLoss("invalid spool replication message: unknown file update type {}", kind);
     piece.kind = static_cast<CopyStepKind>(kind);
     RETURN_IF_ERROR(TakeFile(in, &piece.file));
     piece.offset = in->Varint();
@@ -56,12 +64,16 @@ Status TakePieces(Decoder* in, std::vector<CopyPiece>* pieces) {
     bytes += piece.bytes.size();
     pieces->push_back(piece);
   }
-  if (bytes > kMaxCopyBytes) return DataLoss("copy: {} bytes, at most {}", bytes, kMaxCopyBytes);
+  if (bytes > kMaxCopyBytes)
+    return DataLoss("invalid spool replication message: {} bytes of data, at most {} are allowed",
+                    bytes, kMaxCopyBytes);
   return OkStatus();
 }
 
 Status Ended(const Decoder& in) {
-  return in.Done() ? OkStatus() : DataLoss("copy: a message that does not end where it should");
+  return in.Done()
+             ? OkStatus()
+             : DataLoss("invalid spool replication message: truncated, or has trailing bytes");
 }
 
 }  // namespace
@@ -106,7 +118,8 @@ StatusOr<CopyAsk> DecodeCopyAsk(ByteSpan bytes) {
   ASSIGN_OR_RETURN(Decoder in, Unsealed(bytes));
   CopyAsk ask;
   const auto kind = in.Fixed<std::uint8_t>();
-  if (kind < 1 || kind > 5) return Unimplemented("copy: a question of kind {}", kind);
+  if (kind < 1 || kind > 5)
+    return Unimplemented("unsupported spool replication request type {}", kind);
   ask.kind = static_cast<CopyAskKind>(kind);
   ask.name = in.String();
   ask.generation = in.Varint();
@@ -118,7 +131,9 @@ StatusOr<CopyAsk> DecodeCopyAsk(ByteSpan bytes) {
   RETURN_IF_ERROR(TakePieces(&in, &ask.pieces));
   RETURN_IF_ERROR(Ended(in));
   if (ask.range.bytes > kMaxCopyBytes) {
-    return DataLoss("copy: {} bytes wanted, at most {}", ask.range.bytes, kMaxCopyBytes);
+    return DataLoss(
+        "invalid spool replication request: it asks for {} bytes, at most {} are allowed",
+        ask.range.bytes, kMaxCopyBytes);
   }
   return ask;
 }
@@ -148,7 +163,9 @@ StatusOr<CopyReply> DecodeCopyReply(ByteSpan bytes) {
   reply.session = in.Fixed<std::uint64_t>();
   reply.generation = in.Varint();
   const std::uint64_t files = in.Varint();
-  if (files > kMaxCopyFiles) return DataLoss("copy: {} files, at most {}", files, kMaxCopyFiles);
+  if (files > kMaxCopyFiles)
+    return DataLoss("invalid spool replication reply: it lists {} files, at most {} are allowed",
+                    files, kMaxCopyFiles);
   for (std::uint64_t i = 0; i < files && !in.failed(); ++i) {
     SizedCopyFile sized;
     RETURN_IF_ERROR(TakeFile(&in, &sized.file));

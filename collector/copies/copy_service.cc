@@ -49,7 +49,7 @@ void CopyService::Handle(Bytes ask, std::function<void(Bytes)> done) {
       return;
     }
   }
-  done(EncodedRefusal(Unavailable("too many requests for copies; retry later")));
+  done(EncodedRefusal(Unavailable("too many spool replication requests; retry later")));
 }
 
 CopyStoreStats CopyService::stats() const {

@@ -127,12 +127,14 @@ StatusOr<std::map<CopyFile, std::uint64_t>> FilesOfCopy(FileSystem* files,
 
 Status BeginDraining(FileSystem* files, const std::string& slot) {
   if (files->Exists(slot + "/" + kDrainingName)) return OkStatus();
-  if (!files->Exists(slot + "/" + kCopyName)) return NotFound("{} is not a complete copy", slot);
+  if (!files->Exists(slot + "/" + kCopyName))
+    return NotFound("{} is not a complete copy of a collector's spool", slot);
   return ReplaceFile(files, slot, kDrainingName, {});
 }
 
 Status RemoveDrainedCopy(FileSystem* files, const std::string& slot) {
-  if (!files->Exists(slot + "/" + kDrainingName)) return NotFound("{} is not a drained copy", slot);
+  if (!files->Exists(slot + "/" + kDrainingName))
+    return NotFound("{} is not a drained copy of a spool, so it is not removed", slot);
   // The mark last: as long as it is there, nobody takes this for a copy, or for room.
   if (files->Exists(slot + "/" + kCopyName)) {
     RETURN_IF_ERROR(files->Remove(slot + "/" + kCopyName));

@@ -19,7 +19,9 @@ CopyReply Refusal(Status status) {
 // A directory's name is one, and no way out of it.
 Status CheckCopyName(std::string_view name) {
   RETURN_IF_ERROR(CheckName("name", name));
-  return name.front() == '.' ? InvalidArgument("name '{}' begins with a dot", name) : OkStatus();
+  return name.front() == '.'
+             ? InvalidArgument("invalid collector name: name '{}' begins with a dot", name)
+             : OkStatus();
 }
 
 }  // namespace
@@ -99,7 +101,9 @@ StatusOr<std::optional<std::size_t>> CopyStore::FreeSlot(const std::string& name
 
 Status CopyStore::ClearSlot(const std::string& name, std::size_t number, Slot* slot) {
   ASSIGN_OR_RETURN(const bool drained, IsDrained(name, number));
-  if (drained) return Unavailable("{} is being drained", SlotPath(name, number));
+  if (drained)
+    return Unavailable("the spool copy {} is being drained to the cluster; retry later",
+                       SlotPath(name, number));
   *slot = {};
   return ClearCopySlot(options_.files, SlotPath(name, number));
 }
@@ -128,7 +132,7 @@ CopyReply CopyStore::Do(const CopyAsk& ask) {
     case CopyAskKind::kRead:
       return Read(ask);
   }
-  return Refusal(Internal("a question that is none"));
+  return Refusal(Internal("internal error: unknown spool replication request type"));
 }
 
 StatusOr<std::size_t> CopyStore::Newest(const std::string& name, const Copies& copies) const {
@@ -156,20 +160,28 @@ CopyReply CopyStore::Begin(const CopyAsk& ask) {
   const std::string name(ask.name);
   const auto known = copies_.find(name);
   if (known == copies_.end() && copies_.size() >= options_.max_names) {
-    return Refusal(ResourceExhausted("copies of {} collectors are kept already", copies_.size()));
+    return Refusal(ResourceExhausted(
+        "spool copies of {} collectors are kept already, which is the limit", copies_.size()));
   }
   Copies& copies = copies_[name];
   std::uint64_t newest = 0;
   for (const Slot& slot : copies.slots) newest = std::max(newest, slot.generation);
   if (ask.generation <= newest) {
-    CopyReply reply = Refusal(AlreadyExists("a copy of generation {} is there", newest));
+    CopyReply reply =
+        Refusal(AlreadyExists("this collector already has generation {} of the spool copy; a new "
+                              "copy needs a higher generation",
+                              newest));
     reply.generation = newest;
     return reply;
   }
   copies.session = {};
   const auto free = FreeSlot(name, copies);
   if (!free.ok()) return Refusal(free.status());
-  if (!*free) return Refusal(ResourceExhausted("copies of {} wait to be drained", name));
+  if (!*free)
+    return Refusal(
+        ResourceExhausted("no room for a new spool copy: older copies of {} wait to be drained "
+                          "(`carillon-collector drain`)",
+                          name));
   const std::size_t number = **free;
   Slot& slot = copies.slots[number];
   Status status = ClearSlot(name, number, &slot);
@@ -185,19 +197,22 @@ CopyReply CopyStore::Begin(const CopyAsk& ask) {
 
 CopyReply CopyStore::Ship(const CopyAsk& ask) {
   const auto found = copies_.find(ask.name);
-  if (found == copies_.end()) return Refusal(FailedPrecondition("there is no such copy"));
+  if (found == copies_.end())
+    return Refusal(FailedPrecondition("this collector has no copy of the sender's spool"));
   Copies& copies = found->second;
   Session& session = copies.session;
   const auto drained = IsDrained(found->first, session.slot);
   if (!drained.ok()) return Refusal(drained.status());
   if (*drained) session = {};
   if (session.id == 0 || session.id != ask.session) {
-    return Refusal(FailedPrecondition("there is no such session"));
+    return Refusal(FailedPrecondition(
+        "unknown or ended spool replication session; the sender must start a new one"));
   }
   if (ask.sequence == session.sequence && ask.sequence != 0) return {};
   if (ask.sequence != session.sequence + 1) {
     session = {};
-    return Refusal(FailedPrecondition("an update of the copy is missing"));
+    return Refusal(FailedPrecondition(
+        "an update of the spool copy is missing: the sequence numbers have a gap"));
   }
   Status status;
   for (const CopyPiece& piece : ask.pieces) {
@@ -207,7 +222,7 @@ CopyReply CopyStore::Ship(const CopyAsk& ask) {
   if (!status.ok()) {
     // What of it is on the disk is not known.
     session = {};
-    LogWarning("copy of {}: {}", found->first, ToString(status));
+    LogWarning("cannot update the spool copy of {}: {}", found->first, ToString(status));
     return Refusal(status);
   }
   session.sequence = ask.sequence;
@@ -223,7 +238,7 @@ Status CopyStore::Apply(const std::string& name, Copies* copies, const CopyPiece
     case CopyStepKind::kComplete:
       return Complete(name, copies);
   }
-  return Internal("a step that is none");
+  return Internal("internal error: unknown file update type in spool replication");
 }
 
 Status CopyStore::Append(const std::string& name, Copies* copies, const CopyPiece& piece) {
@@ -232,13 +247,17 @@ Status CopyStore::Append(const std::string& name, Copies* copies, const CopyPiec
   const auto known = slot.files.find(piece.file);
   const std::uint64_t size = known == slot.files.end() ? 0 : known->second;
   if (piece.offset != size) {
-    return DataLoss("bytes at {} of a file that has {}", piece.offset, size);
+    return DataLoss("cannot append to the spool copy at offset {}: the file has {} bytes",
+                    piece.offset, size);
   }
   if (known == slot.files.end() && slot.files.size() >= kMaxCopyFiles) {
-    return ResourceExhausted("{} files in a copy", slot.files.size());
+    return ResourceExhausted("the spool copy already has {} files, which is the limit",
+                             slot.files.size());
   }
   if (bytes() + piece.bytes.size() > options_.max_bytes) {
-    return ResourceExhausted("copies have {} bytes, at most {}", bytes(), options_.max_bytes);
+    return ResourceExhausted(
+        "no room for more data: the spool copies have {} bytes, at most {} are allowed", bytes(),
+        options_.max_bytes);
   }
   RETURN_IF_ERROR(OpenFile(SlotPath(name, session.slot), &session, piece));
   WritableFile* writer = session.writers[static_cast<std::size_t>(piece.file.part)].get();
@@ -346,7 +365,8 @@ CopyReply CopyStore::Read(const CopyAsk& ask) {
   if (!number.ok()) return Refusal(number.status());
   if (*number == kSlots || found->second.slots[*number].generation != ask.generation ||
       !found->second.slots[*number].files.contains(ask.range.file)) {
-    return Refusal(NotFound("there is no such file of generation {}", ask.generation));
+    return Refusal(
+        NotFound("the requested file is not in generation {} of the spool copy", ask.generation));
   }
   const auto file =
       options_.files->OpenReadable(CopyFilePath(SlotPath(found->first, *number), ask.range.file));

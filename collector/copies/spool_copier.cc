@@ -83,7 +83,9 @@ Status SpoolCopier::Reserve() {
   if (plan_.state() == CopyState::kAlone) {
     return Unavailable("no other collector has a copy of this one's spool at present");
   }
-  if (reserved_ >= kMaxAcks) return ResourceExhausted("{} requests wait for a copy", reserved_);
+  if (reserved_ >= kMaxAcks)
+    return ResourceExhausted(
+        "{} requests already wait to be replicated to another collector; retry later", reserved_);
   ++reserved_;
   return OkStatus();
 }
@@ -208,7 +210,8 @@ StatusOr<CopyReply> SpoolCopier::Ship(const CopyCall& call) {
       Bytes& bytes = read.emplace_back(step.to - step.from, '\0');
       ASSIGN_OR_RETURN(const std::size_t got,
                        reader->file().ReadAt(step.from, bytes.size(), bytes.data()));
-      if (got != bytes.size()) return DataLoss("the spool's own file is too short");
+      if (got != bytes.size())
+        return DataLoss("cannot replicate the spool: a local spool file is shorter than expected");
       piece.bytes = bytes;
     }
     ask.pieces.push_back(piece);
@@ -225,7 +228,7 @@ void SpoolCopier::TakeDue(Instant now, Calls* calls) {
     if (state == CopyState::kAlone) {
       LogWarning("no other collector has a copy of the spool: {}", ToString(last_failure_));
     } else {
-      LogInfo("the copy of the spool at {}: {}", options_.peers[plan_.peer()].name,
+      LogInfo("new state of the copy of the spool at {}: {}", options_.peers[plan_.peer()].name,
               ToString(state));
     }
   }

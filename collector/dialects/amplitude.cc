@@ -37,7 +37,8 @@ class AmplitudeDialect final : public Dialect {
     JsonDocument document;
     RETURN_IF_ERROR(document.Parse(request.body));
     const JsonValue list = document.root()["events"];
-    if (!list.IsArray()) return InvalidArgument("events: want an array");
+    if (!list.IsArray())
+      return InvalidArgument("events: want an array of events in this field of the body");
     const DeviceClock clock(TimeOf(document.root()["client_upload_time"], TimeUnit::kMilliseconds),
                             request.received_us);
     EventWriter writer("events", events);

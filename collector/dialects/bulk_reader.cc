@@ -43,7 +43,8 @@ StatusOr<bool> BulkReader::Next() {
   RETURN_IF_ERROR(ReadAction(line));
   document_ = {};
   if (action_ != BulkAction::kDelete && !NextLine(&document_)) {
-    return InvalidArgument("line {}: {} without its document", line_, BulkActionName(action_));
+    return InvalidArgument("line {}: bulk action {} without its document on the next line", line_,
+                           BulkActionName(action_));
   }
   return true;
 }

@@ -70,7 +70,8 @@ StatusOr<std::vector<BinaryAttribute>> AttributesOf(const EdgeRequest& request) 
   for (const std::string_view name : kRequired) {
     attributes.push_back(
         {std::string(name), Attribute(request.Header(fmt::format("{}{}", kPrefix, name)))});
-    if (attributes.back().value.empty()) return InvalidArgument("ce-{}: not there", name);
+    if (attributes.back().value.empty())
+      return InvalidArgument("ce-{}: this required header is missing", name);
   }
   for (const auto& [header, value] : request.Headers()) {
     std::string name = LowerCase(header);
@@ -132,7 +133,8 @@ Status AddBinary(const EdgeRequest& request, EventWriter* writer) {
 Status AddStructured(JsonValue event, EventWriter* writer) {
   for (const std::string_view name : kRequired) {
     if (!event.IsObject()) break;
-    if (event[name].Text().empty()) return writer->Reject(fmt::format("{}: not there", name));
+    if (event[name].Text().empty())
+      return writer->Reject(fmt::format("{}: this required attribute is missing", name));
   }
   const std::string id = fmt::format("{} {}", event["source"].Text(), event["id"].Text());
   std::string stream;

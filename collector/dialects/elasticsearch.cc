@@ -233,7 +233,7 @@ class ElasticsearchDialect : public Dialect {
       if (!more) break;
       RETURN_IF_ERROR(Add(actions, &document, &writer));
     }
-    return events->empty() ? InvalidArgument("body: no actions") : OkStatus();
+    return events->empty() ? InvalidArgument("body: no actions in the bulk request") : OkStatus();
   }
 
   EdgeAnswer Answer(const EdgeRequest& request, const EdgeOutcome& outcome) const override {

@@ -10,7 +10,8 @@ namespace carillon {
 
 Status EventWriter::CheckRoom() const {
   if (batch_->HasRoomFor(0)) return OkStatus();
-  return OutOfRange("{}: more than {} bytes as events", list_, kMaxBatchBytes);
+  return OutOfRange("{}: more than {} bytes as events after decoding; send smaller requests", list_,
+                    kMaxBatchBytes);
 }
 
 std::string_view ScopedId(std::string_view id, std::string_view scope, std::string* out) {
@@ -21,16 +22,17 @@ std::string_view ScopedId(std::string_view id, std::string_view scope, std::stri
 
 Status EventWriter::Keep(EventFields event) {
   if (event.stream.size() > kMaxStreamBytes) {
-    return Reject(fmt::format("its stream's name has more than {} bytes", kMaxStreamBytes));
+    return Reject(fmt::format("the event's stream name has more than {} bytes", kMaxStreamBytes));
   }
   if (event.id.size() > kMaxEventIdBytes) {
-    return Reject(fmt::format("its id has more than {} bytes", kMaxEventIdBytes));
+    return Reject(fmt::format("the event's id has more than {} bytes", kMaxEventIdBytes));
   }
   if (event.json.size() > kMaxEventBytes) {
-    return Reject(fmt::format("more than {} bytes", kMaxEventBytes));
+    return Reject(fmt::format("the event has more than {} bytes", kMaxEventBytes));
   }
   if (!batch_->HasRoomFor(event.json.size())) {
-    return OutOfRange("{}: more than {} bytes as events", list_, kMaxBatchBytes);
+    return OutOfRange("{}: more than {} bytes as events after decoding; send smaller requests",
+                      list_, kMaxBatchBytes);
   }
   if (!event.id.empty() && !event.id_scope.empty()) {
     event.id = ScopedId(event.id, event.id_scope, &id_);
@@ -41,14 +43,14 @@ Status EventWriter::Keep(EventFields event) {
 
 Status EventWriter::CheckPart(JsonValue value, std::size_t levels) const {
   if (value.height() + levels > kMaxEventDepth) {
-    return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
+    return InvalidArgument("the event is nested deeper than {} levels", kMaxEventDepth);
   }
   return OkStatus();
 }
 
 Status EventWriter::Add(const EventFields& where, JsonValue object,
                         std::span<const std::string_view> without) {
-  if (!object.IsObject()) return Reject("no JSON object");
+  if (!object.IsObject()) return Reject("the event is not a JSON object");
   if (const Status status = CheckPart(object, 0); !status.ok()) return Reject(status);
   RETURN_IF_ERROR(CheckRoom());
   EventFields event = where;
@@ -70,7 +72,7 @@ JsonObjectWriter EventWriter::Begin() {
 
 Status EventWriter::Finish(const EventFields& where, JsonObjectWriter* writer, std::size_t levels) {
   if (levels > kMaxEventDepth) {
-    return Reject(fmt::format("nested deeper than {} levels", kMaxEventDepth));
+    return Reject(fmt::format("the event is nested deeper than {} levels", kMaxEventDepth));
   }
   RETURN_IF_ERROR(CheckRoom());
   writer->End();
@@ -91,7 +93,8 @@ Status AddFormFields(std::string_view query, std::initializer_list<std::string_v
   FormReader fields(query);
   std::size_t count = 0;
   while (fields.Next()) {
-    if (++count > kMaxFormFields) return OutOfRange("more than {} parameters", kMaxFormFields);
+    if (++count > kMaxFormFields)
+      return OutOfRange("the request has more than {} parameters", kMaxFormFields);
     const std::string_view name = fields.name();
     if (std::find(without.begin(), without.end(), name) != without.end()) continue;
     out->AddText(name, fields.value());

@@ -65,7 +65,7 @@ StatusOr<std::string> DecodeBase64(std::string_view field, std::string_view text
   }
   plain.append((4 - plain.size() % 4) % 4, '=');
   std::optional<std::string> bytes = FromBase64(plain);
-  if (!bytes) return InvalidArgument("{} is no base64", field);
+  if (!bytes) return InvalidArgument("{} is not valid base64", field);
   return *std::move(bytes);
 }
 

@@ -77,15 +77,17 @@ Status ForwardHandshake::TakePing(std::string_view message, std::string* answer)
   MsgpackReader reader(message);
   const auto head = reader.Next();
   if (!head || head->type != MsgpackType::kArray || head->number != 6) {
-    return InvalidArgument("handshake: want a PING of 6 parts");
+    return InvalidArgument("handshake: the client's PING must be an array of 6 elements");
   }
   std::string_view parts[6];
   for (std::string_view& part : parts) {
     const auto item = reader.Next();
-    if (!item || !item->IsBytes()) return InvalidArgument("handshake: want a PING of texts");
+    if (!item || !item->IsBytes())
+      return InvalidArgument("handshake: all elements of the client's PING must be strings");
     part = item->bytes;
   }
-  if (parts[0] != "PING") return InvalidArgument("handshake: want a PING");
+  if (parts[0] != "PING")
+    return InvalidArgument("handshake: want a PING as the client's first message");
   const Ping ping{.client_host = parts[1],
                   .salt = parts[2],
                   .digest = parts[3],

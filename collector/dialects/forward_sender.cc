@@ -57,7 +57,7 @@ std::int64_t MicrosIn(std::uint64_t second, JsonValue timestamp) {
 
 Status CheckForwardTag(std::string_view pattern) {
   if (pattern.empty() || pattern.size() > kMaxForwardTagBytes) {
-    return InvalidArgument("want 1..{} characters", kMaxForwardTagBytes);
+    return InvalidArgument("want 1..{} characters in the tag pattern", kMaxForwardTagBytes);
   }
   while (!pattern.empty()) {
     std::size_t known = IsTagLetter(pattern.front()) ? 1 : 0;
@@ -65,8 +65,10 @@ Status CheckForwardTag(std::string_view pattern) {
       if (pattern.starts_with(place)) known = place.size();
     }
     if (known == 0) {
-      return InvalidArgument("'{}': want {{bucket}}, {{type}}, {{subtype}}, and [A-Za-z0-9_.-]",
-                             pattern);
+      return InvalidArgument(
+          "'{}': a tag pattern may contain only {{bucket}}, {{type}}, {{subtype}}, and "
+          "[A-Za-z0-9_.-]",
+          pattern);
     }
     pattern.remove_prefix(known);
   }
@@ -91,7 +93,7 @@ std::string ForwardTag(std::string_view pattern, const ForwardNames& names) {
 Status ForwardWriter::AppendEntry(std::string_view line) {
   RETURN_IF_ERROR(document_.Parse(line));
   const JsonValue event = document_.root();
-  if (!event.IsObject()) return InvalidArgument("no object");
+  if (!event.IsObject()) return InvalidArgument("the event is not a JSON object");
   const std::int64_t micros = MicrosIn(chunk_.second, event["timestamp"]);
   AppendMsgpackArray(2, &entries_);
   AppendMsgpackEventTime(chunk_.second, static_cast<std::uint32_t>(micros * 1000), &entries_);
@@ -106,7 +108,8 @@ StatusOr<std::optional<ForwardMessage>> ForwardWriter::Next() {
     const std::string_view line = TakeLine(&rest_);
     if (line.empty()) continue;
     if (const Status status = AppendEntry(line); !status.ok()) {
-      return InvalidArgument("message {}, event {}: {}", messages_, events, Message(status));
+      return InvalidArgument("cannot encode forward message {}, event {}: {}", messages_, events,
+                             Message(status));
     }
     ++events;
   }
@@ -143,33 +146,36 @@ Status CheckForwardAck(std::string_view answer, std::string_view id) {
   if (BeginsWith("HELO", 2, &helo)) return NotAuthenticated("the server asks for a shared key");
   MsgpackReader reader(answer);
   const auto head = reader.Next();
-  if (!head || head->type != MsgpackType::kMap) return InvalidArgument("forward: want an ack");
+  if (!head || head->type != MsgpackType::kMap)
+    return InvalidArgument("forward: the server's reply is not an ack");
   for (std::uint64_t i = 0; i < head->number; ++i) {
     const auto name = reader.Next();
     if (!name || !name->IsBytes()) break;
     if (name->bytes == "ack") {
       const auto value = reader.Next();
       if (value && value->IsBytes() && value->bytes == id) return OkStatus();
-      return InvalidArgument("forward: an ack of another chunk");
+      return InvalidArgument("forward: the server sent an ack of another chunk");
     }
     if (!reader.Skip()) break;
   }
-  return InvalidArgument("forward: want an ack");
+  return InvalidArgument("forward: the server's reply is not an ack");
 }
 
 StatusOr<std::string> AnswerHelo(std::string_view helo, const ForwardLogin& login,
                                  std::string* nonce) {
   MsgpackReader reader(helo);
-  if (!BeginsWith("HELO", 2, &reader)) return InvalidArgument("forward: want a HELO");
+  if (!BeginsWith("HELO", 2, &reader))
+    return InvalidArgument("forward: want a HELO as the server's first handshake message");
   const auto options = reader.Next();
   if (!options || options->type != MsgpackType::kMap) {
-    return InvalidArgument("forward: a HELO without options");
+    return InvalidArgument("forward: the server sent a HELO without options");
   }
   std::string_view user_salt;
   for (std::uint64_t i = 0; i < options->number; ++i) {
     const auto name = reader.Next();
     const std::size_t value_at = reader.at();
-    if (!name || !name->IsBytes() || !reader.Skip()) return InvalidArgument("forward: a bad HELO");
+    if (!name || !name->IsBytes() || !reader.Skip())
+      return InvalidArgument("forward: the server's HELO has malformed options");
     const std::size_t after = reader.at();
     reader.Seek(value_at);
     const auto value = reader.Next();
@@ -192,20 +198,21 @@ StatusOr<std::string> AnswerHelo(std::string_view helo, const ForwardLogin& logi
 
 Status CheckPong(std::string_view pong, const ForwardLogin& login, std::string_view nonce) {
   MsgpackReader reader(pong);
-  if (!BeginsWith("PONG", 5, &reader)) return InvalidArgument("forward: want a PONG");
+  if (!BeginsWith("PONG", 5, &reader))
+    return InvalidArgument("forward: want a PONG as the server's reply to the handshake's PING");
   const auto good = reader.Next();
   const auto reason = reader.Next();
   const auto host = reader.Next();
   const auto digest = reader.Next();
   if (!good || !reason || !host || !digest || !host->IsBytes() || !digest->IsBytes()) {
-    return InvalidArgument("forward: a bad PONG");
+    return InvalidArgument("forward: the server's PONG is malformed");
   }
   if (good->type != MsgpackType::kBool || good->number == 0) {
     const std::string_view why = reason->IsBytes() ? reason->bytes : std::string_view();
     return NotAuthenticated(fmt::format("refused: {}", why.substr(0, kMaxShownBytes)));
   }
   if (digest->bytes != Sha512Hex({login.salt, host->bytes, nonce, login.shared_key})) {
-    return NotAuthenticated("the server has another shared key");
+    return NotAuthenticated("the server has another shared key than this collector");
   }
   return OkStatus();
 }

@@ -29,13 +29,13 @@ StatusOr<Options> ReadOptions(MsgpackReader* reader) {
   const auto head = reader->Next();
   if (!head) return Malformed("malformed option");
   if (head->type == MsgpackType::kNil) return Options{};
-  if (head->type != MsgpackType::kMap) return Malformed("option: want a map");
+  if (head->type != MsgpackType::kMap) return Malformed("the message's options must be a map");
   Options options;
   for (std::uint64_t i = 0; i < head->number; ++i) {
     const auto name = reader->Next();
     if (!name) return Malformed("malformed option");
     if (name->type == MsgpackType::kArray || name->type == MsgpackType::kMap) {
-      return Malformed("option: a name that is no text");
+      return Malformed("an option name is not a string");
     }
     const bool chunk = name->IsBytes() && name->bytes == "chunk";
     const bool compressed = name->IsBytes() && name->bytes == "compressed";
@@ -50,11 +50,13 @@ StatusOr<Options> ReadOptions(MsgpackReader* reader) {
       continue;
     }
     const auto value = reader->Next();
-    if (!value || !value->IsBytes()) return Malformed("option: chunk or compressed is no text");
+    if (!value || !value->IsBytes())
+      return Malformed("the options `chunk` and `compressed` must be strings");
     (chunk ? options.chunk : options.compressed) = value->bytes;
   }
   if (options.chunk.size() > kMaxForwardChunkIdBytes) {
-    return Malformed(fmt::format("chunk: more than {} bytes", kMaxForwardChunkIdBytes));
+    return Malformed(
+        fmt::format("the option `chunk` has more than {} bytes", kMaxForwardChunkIdBytes));
   }
   return options;
 }
@@ -111,7 +113,7 @@ class EntryWriter {
   Status Take(MsgpackReader* reader) {
     const auto head = reader->Next();
     if (!head || head->type != MsgpackType::kArray || head->number < 2) {
-      return Malformed("an entry that is no [time, record]");
+      return Malformed("an entry is not an array of [time, record]");
     }
     RETURN_IF_ERROR(TakePair(reader));
     for (std::uint64_t i = 2; i < head->number; ++i) {
@@ -135,7 +137,7 @@ class EntryWriter {
         return reader->Skip() ? OkStatus() : Malformed("malformed record");
       }
     } else if (time->type == MsgpackType::kMap && time->number > 0) {
-      return Malformed("a time that is a map");
+      return Malformed("an entry's time is a map, not an integer or EventTime");
     }
     return TakeRecord(MsgpackTime(*time), reader);
   }
@@ -168,7 +170,7 @@ class EntryWriter {
     const std::size_t begin = reader->at();
     json_.clear();
     Status status = reader->AppendJson(&json_);
-    if (status.ok() && !json_.starts_with('{')) status = OutOfRange("a record that is no map");
+    if (status.ok() && !json_.starts_with('{')) status = OutOfRange("the record is not a map");
     if (status.code() == StatusCode::kInvalidArgument) return Annotate(status, "forward: record");
     if (!status.ok()) {
       reader->Seek(begin);
@@ -222,7 +224,8 @@ StatusOr<std::string_view> Unpack(std::string_view packed, std::string_view comp
                                   std::string* unpacked) {
   if (compressed.empty() || compressed == "text") return packed;
   const bool is_gzip = compressed == "gzip";
-  if (!is_gzip && compressed != "zstd") return Malformed("compressed: want gzip, zstd, or text");
+  if (!is_gzip && compressed != "zstd")
+    return Malformed("the option `compressed` must be gzip, zstd, or text");
   unpacked->clear();
   const Status status =
       BodyUnpacker().Unpack(is_gzip ? ContentCoding::kGzip : ContentCoding::kZstd, packed,
@@ -276,7 +279,7 @@ Status ForwardSession::TakeMessage(std::string_view message, std::vector<StreamE
   // Heartbeats are lone numbers or nils.
   if (head->type == MsgpackType::kNil || head->type == MsgpackType::kUnsigned) return OkStatus();
   if (head->type != MsgpackType::kArray || head->number < 2 || head->number > 4) {
-    return Malformed("a message that is no array of 2 to 4");
+    return Malformed("the message is not an array of 2 to 4 elements");
   }
   return TakeEvents(message, effects);
 }
@@ -285,9 +288,9 @@ Status ForwardSession::TakeEvents(std::string_view message, std::vector<StreamEf
   MsgpackReader reader(message);
   const auto head = reader.Next();
   const auto tag = reader.Next();
-  if (!tag || !tag->IsBytes()) return Malformed("tag: want a text");
+  if (!tag || !tag->IsBytes()) return Malformed("the message's tag must be a string");
   if (tag->bytes.size() > kMaxStreamBytes) {
-    return Malformed(fmt::format("tag: more than {} bytes", kMaxStreamBytes));
+    return Malformed(fmt::format("the message's tag has more than {} bytes", kMaxStreamBytes));
   }
   // The chunk's id comes last and is wanted first.
   const std::size_t begin = reader.at();
@@ -295,7 +298,8 @@ Status ForwardSession::TakeEvents(std::string_view message, std::vector<StreamEf
   if (!second) return Malformed("malformed message");
   const bool single = !second->IsBytes() &&
                       (second->type != MsgpackType::kArray || IsTimeWithMetadata(reader, *second));
-  if (single && head->number < 3) return Malformed("a message without a record");
+  if (single && head->number < 3)
+    return Malformed("the message has a tag and a time, but no record");
   const std::size_t first_entry = single || second->IsBytes() ? begin : reader.at();
   const std::uint64_t parts_before_option = single ? 3 : 2;
   reader.Seek(begin);

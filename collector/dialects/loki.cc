@@ -34,7 +34,7 @@ Status AddValue(std::string_view stream, JsonValue labels, JsonValue value, Even
     ++count;
   }
   if (count < 2 || count > 3 || !parts[1].IsString()) {
-    return writer->Reject("want [\"time\", \"line\"]");
+    return writer->Reject("want [\"time\", \"line\"] for each entry of `values`");
   }
   for (const JsonValue part : {parts[1], parts[2], labels}) {
     if (const Status status = writer->CheckPart(part, 1); !status.ok()) {
@@ -54,10 +54,12 @@ Status DecodeJson(std::string_view body, EventWriter* writer) {
   JsonDocument document;
   RETURN_IF_ERROR(document.Parse(body));
   const JsonValue streams = document.root()["streams"];
-  if (!streams.IsArray()) return InvalidArgument("streams: want an array");
+  if (!streams.IsArray())
+    return InvalidArgument("streams: want an array in this field of the body");
   for (const JsonValue stream : streams.items()) {
     const JsonValue values = stream["values"];
-    if (!values.IsArray()) return InvalidArgument("values: want an array");
+    if (!values.IsArray())
+      return InvalidArgument("values: want an array in this field of each stream");
     const std::string name = StreamOf(stream["stream"]);
     for (const JsonValue value : values.items()) {
       RETURN_IF_ERROR(AddValue(name, stream["stream"], value, writer));
@@ -95,13 +97,14 @@ StatusOr<std::string> UnpackedPush(const EdgeRequest& request) {
   if (!request.Header("Content-Encoding").empty()) return std::string(request.body);
   std::size_t size = 0;
   if (!snappy::GetUncompressedLength(request.body.data(), request.body.size(), &size)) {
-    return InvalidArgument("body: no snappy");
+    return InvalidArgument("body: invalid snappy data");
   }
   if (size > kMaxBatchBytes) {
-    return OutOfRange("body: {} bytes unpacked, at most {}", size, kMaxBatchBytes);
+    return OutOfRange("body: {} bytes after decompression, at most {} are allowed", size,
+                      kMaxBatchBytes);
   }
   if (!snappy::IsValidCompressedBuffer(request.body.data(), request.body.size())) {
-    return InvalidArgument("body: no snappy");
+    return InvalidArgument("body: invalid snappy data");
   }
   std::string unpacked;
   snappy::Uncompress(request.body.data(), request.body.size(), &unpacked);
@@ -112,7 +115,7 @@ Status DecodeProtobuf(const EdgeRequest& request, EventWriter* writer) {
   ASSIGN_OR_RETURN(const std::string body, UnpackedPush(request));
   loki::PushRequest push;
   if (!push.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return InvalidArgument("body: no protobuf of PushRequest");
+    return InvalidArgument("body: not a valid protobuf PushRequest");
   }
   JsonDocument labels;
   for (const loki::Stream& stream : push.streams()) {

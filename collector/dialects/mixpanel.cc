@@ -35,7 +35,7 @@ StatusOr<std::string> Payload(const EdgeRequest& request) {
   if (LooksLikeJson(request.body)) return std::string(request.body);
   auto data = FormField(request.body, "data");
   if (!data) data = FormField(request.query, "data");
-  if (!data) return InvalidArgument("data: not there");
+  if (!data) return InvalidArgument("data: this required parameter is missing");
   if (LooksLikeJson(*data)) return *std::move(data);
   return DecodeBase64Text("data", *data);
 }
@@ -53,7 +53,7 @@ std::optional<std::int64_t> EventTime(JsonValue value) {
 }
 
 Status AddEvent(JsonValue event, const DeviceClock& clock, EventWriter* writer) {
-  if (!event.IsObject()) return writer->Reject("no JSON object");
+  if (!event.IsObject()) return writer->Reject("the event is not a JSON object");
   if (const Status status = writer->CheckPart(event, 0); !status.ok()) {
     return writer->Reject(status);
   }

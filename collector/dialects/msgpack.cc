@@ -106,7 +106,7 @@ Status Malformed() {
 
 Status CheckSize(const std::string& json) {
   if (json.size() <= kMaxEventBytes) return OkStatus();
-  return OutOfRange("more than {} bytes", kMaxEventBytes);
+  return OutOfRange("the record, converted to JSON, has more than {} bytes", kMaxEventBytes);
 }
 
 // Of a length or a count.
@@ -132,7 +132,7 @@ void AppendCount(std::size_t count, const CountHeads& heads, std::string* out) {
 }
 
 Status TooDeep() {
-  return OutOfRange("nested deeper than {} levels", kMaxEventDepth);
+  return OutOfRange("the event is nested deeper than {} levels", kMaxEventDepth);
 }
 
 }  // namespace
@@ -275,7 +275,7 @@ Status MsgpackReader::AppendName(std::string* out) {
     return OkStatus();
   }
   if (item->type == MsgpackType::kArray || item->type == MsgpackType::kMap) {
-    return OutOfRange("a name that is an array or a map");
+    return OutOfRange("a msgpack map key is an array or a map, which JSON cannot represent");
   }
   std::string name;
   AppendScalar(*item, &name);
@@ -320,7 +320,7 @@ StatusOr<std::optional<std::size_t>> MsgpackFramer::Find(std::string_view buffer
   constexpr std::size_t kMaxHeadBytes = 6;
   while (pending_ > 0) {
     if (at_ + pending_ > max_bytes_) {
-      return OutOfRange("a message of more than {} bytes", max_bytes_);
+      return OutOfRange("the msgpack message is too large: more than {} bytes", max_bytes_);
     }
     if (at_ >= buffer.size()) return std::nullopt;
     const auto head = static_cast<std::uint8_t>(buffer[at_]);
@@ -339,7 +339,7 @@ StatusOr<std::optional<std::size_t>> MsgpackFramer::Find(std::string_view buffer
       length.Seek(at_ + 1);
       const auto size = length.Fixed(std::size_t{1} << length_bytes);
       if (size && length_bytes > 0 && at_ + *size > max_bytes_) {
-        return OutOfRange("a message of more than {} bytes", max_bytes_);
+        return OutOfRange("the msgpack message is too large: more than {} bytes", max_bytes_);
       }
       return std::nullopt;
     }
@@ -348,7 +348,8 @@ StatusOr<std::optional<std::size_t>> MsgpackFramer::Find(std::string_view buffer
     if (item->type == MsgpackType::kArray) pending_ += item->number;
     if (item->type == MsgpackType::kMap) pending_ += 2 * item->number;
   }
-  if (at_ > max_bytes_) return OutOfRange("a message of more than {} bytes", max_bytes_);
+  if (at_ > max_bytes_)
+    return OutOfRange("the msgpack message is too large: more than {} bytes", max_bytes_);
   return at_;
 }
 

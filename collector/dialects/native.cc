@@ -47,7 +47,9 @@ class Reader {
   // `stays`: the event's document is parsed anew only for the next request.
   Status Add(JsonValue event, bool stays) {
     if (!events_->HasRoomFor(event.raw().size())) {
-      return OutOfRange("more than {} bytes as events", kMaxBatchBytes);
+      return OutOfRange(
+          "the request has more than {} bytes as events after decoding; send smaller requests",
+          kMaxBatchBytes);
     }
     EventFields fields;
     const Status wrong = ReadNativeEvent(event, &id_, &line_, &fields);
@@ -78,7 +80,9 @@ class Reader {
     const auto add = [this](std::size_t /*line*/, const StatusOr<JsonValue>& value) {
       if (value.ok()) return Add(*value, /*stays=*/false);
       if (!events_->HasRoomFor(0))
-        return OutOfRange("more than {} bytes as events", kMaxBatchBytes);
+        return OutOfRange(
+            "the request has more than {} bytes as events after decoding; send smaller requests",
+            kMaxBatchBytes);
       events_->AddRejected({value.status().code(), std::string(Message(value.status()))});
       return OkStatus();
     };
@@ -173,7 +177,8 @@ Status ReadNativeEvent(JsonValue event, std::string* id_text, std::string* line,
   const JsonValue id = event[kIdField];
   if (id.IsString() || id.type() == JsonType::kNumber) fields->id = id.Text(id_text);
   if (fields->id.size() > kMaxNativeIdBytes) {
-    return InvalidArgument("id of {} bytes, at most {}", fields->id.size(), kMaxNativeIdBytes);
+    return InvalidArgument("the event has an id of {} bytes, at most {} are allowed",
+                           fields->id.size(), kMaxNativeIdBytes);
   }
   fields->json = event.Line(line);
   return OkStatus();

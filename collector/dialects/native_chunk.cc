@@ -21,7 +21,9 @@ class Chunk final : public Dialect {
   }
 
   Status Decode(const EdgeRequest& /*request*/, SentEvents* /*events*/) const override {
-    return InvalidArgument("a chunk is kept as it is");
+    return InvalidArgument(
+        "internal error: an uploaded chunk is stored unchanged, and cannot be decoded as a request "
+        "of events");
   }
 
   EdgeAnswer Answer(const EdgeRequest& /*request*/, const EdgeOutcome& outcome) const override {

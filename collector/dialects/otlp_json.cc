@@ -160,7 +160,7 @@ StatusOr<JsonValue> List(JsonValue parent, std::string_view name) {
 Status DecodeOtlpJson(std::string_view body, SentEvents* events) {
   JsonDocument document;
   RETURN_IF_ERROR(document.Parse(body));
-  if (!document.root().IsObject()) return InvalidArgument("body: no JSON object");
+  if (!document.root().IsObject()) return InvalidArgument("body: not a JSON object");
   ASSIGN_OR_RETURN(const JsonValue resources, List(document.root(), "resourceLogs"));
   EventWriter writer("logRecords", events);
   OtlpRecord record;
@@ -175,7 +175,7 @@ Status DecodeOtlpJson(std::string_view body, SentEvents* events) {
       ASSIGN_OR_RETURN(const JsonValue records, List(scope_logs, "logRecords"));
       for (const JsonValue json : records.items()) {
         if (!json.IsObject()) {
-          RETURN_IF_ERROR(writer.Reject("no JSON object"));
+          RETURN_IF_ERROR(writer.Reject("the log record is not a JSON object"));
           continue;
         }
         ReadRecord(json, &record);

@@ -116,9 +116,10 @@ void ReadRecord(const otlp::LogRecord& log, OtlpRecord* record) {
 
 Status DecodeOtlpProtobuf(std::string_view body, SentEvents* events) {
   otlp::ExportLogsServiceRequest request;
-  if (body.size() > kMaxBatchBytes) return OutOfRange("body: {} bytes", body.size());
+  if (body.size() > kMaxBatchBytes)
+    return OutOfRange("body: {} bytes is too large; send smaller requests", body.size());
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return InvalidArgument("body: no protobuf of ExportLogsServiceRequest");
+    return InvalidArgument("body: not a valid protobuf ExportLogsServiceRequest");
   }
   EventWriter writer("logRecords", events);
   OtlpRecord record;

@@ -41,7 +41,8 @@ StatusOr<std::string> Payload(const EdgeRequest& request) {
   // A page that is being left sends nothing around it.
   if (first == std::string_view::npos) return InvalidArgument("body: empty");
   auto bare = DecodeBase64Text("body", request.body);
-  return bare.ok() ? std::move(bare) : InvalidArgument("body: no JSON, no data, and no base64");
+  return bare.ok() ? std::move(bare)
+                   : InvalidArgument("body: expected JSON, a form with a `data` field, or base64");
 }
 
 std::string TokenOf(JsonValue object) {
@@ -86,7 +87,7 @@ std::optional<std::int64_t> TimeOfOffset(JsonValue offset, std::int64_t received
 
 Status AddEvent(JsonValue event, const DeviceClock& clock, std::int64_t received_us,
                 EventWriter* writer) {
-  if (!event.IsObject()) return writer->Reject("no JSON object");
+  if (!event.IsObject()) return writer->Reject("the event is not a JSON object");
   if (const Status status = writer->CheckPart(event, 0); !status.ok()) {
     return writer->Reject(status);
   }

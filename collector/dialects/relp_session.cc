@@ -81,11 +81,12 @@ StatusOr<std::optional<Head>> ReadHead(std::string_view bytes) {
   const auto command = number ? TakeWord(&rest) : number;
   const auto length = command ? TakeWord(&rest) : command;
   if (!length) {
-    if (bytes.size() > kMaxHeadBytes) return Malformed("want TXNR COMMAND LENGTH");
+    if (bytes.size() > kMaxHeadBytes)
+      return Malformed("want TXNR COMMAND LENGTH as the header of a frame");
     return std::nullopt;
   }
   if (!IsNumber(*number) || command->empty() || command->size() > 32 || !IsNumber(*length)) {
-    return Malformed("want TXNR COMMAND LENGTH");
+    return Malformed("want TXNR COMMAND LENGTH as the header of a frame");
   }
   return Head{.number = *number,
               .command = *command,
@@ -126,7 +127,8 @@ Status RelpSession::Feed(std::string_view bytes, std::vector<StreamEffect>* effe
 Status RelpSession::BeginLong(std::string_view number, std::string_view command,
                               std::size_t length) {
   if (command != kSyslog) {
-    return OutOfRange("relp: {} of {} bytes, at most {}", command, length, kMaxSyslogBytes);
+    return OutOfRange("relp: command {} of {} bytes, at most {} are allowed", command, length,
+                      kMaxSyslogBytes);
   }
   long_ = LongFrame{.number = std::string(number), .data = {}, .left = length};
   return OkStatus();
@@ -150,14 +152,15 @@ Status RelpSession::TakeLong(std::string_view* bytes, Batch* batch) {
 }
 
 Status RelpSession::TakeFrame(const Frame& frame, Batch* batch) {
-  if (state_ == State::kClosed) return Malformed("a frame behind close");
+  if (state_ == State::kClosed)
+    return Malformed("the client sent a frame after the `close` command");
   if (frame.command == "open") {
-    if (state_ == State::kOpen) return Malformed("open comes twice");
+    if (state_ == State::kOpen) return Malformed("the client sent the `open` command twice");
     state_ = State::kOpen;
     batch->Answer(frame.number, kOffer);
     return OkStatus();
   }
-  if (state_ == State::kNew) return Malformed("want open first");
+  if (state_ == State::kNew) return Malformed("the client's first command must be `open`");
   if (frame.command == kSyslog) {
     RETURN_IF_ERROR(batch->Add(frame.data));
     batch->Answer(frame.number, "200 OK");

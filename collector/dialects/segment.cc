@@ -74,7 +74,7 @@ class SegmentDialect final : public Dialect {
     if (source.empty()) source = document.root()["writeKey"].Text();
     const JsonValue sent = document.root()["sentAt"];
     if (!call->type.empty()) {
-      if (!document.root().IsObject()) return InvalidArgument("body: no JSON object");
+      if (!document.root().IsObject()) return InvalidArgument("body: not a JSON object");
       return AddMessage(document.root(), call->type, source, ClockOf(sent, request), &writer);
     }
     const JsonValue list = document.root()[kBatch];

@@ -51,7 +51,8 @@ StatusOr<std::string_view> TakePayload(JsonValue header, std::string_view* rest)
   const auto result = std::from_chars(digits.data(), digits.data() + digits.size(), size);
   if (result.ec != std::errc{} || result.ptr != digits.data() + digits.size() ||
       size > rest->size()) {
-    return InvalidArgument("length: {} of {} bytes left", digits.substr(0, 32), rest->size());
+    return InvalidArgument("length: {} is not a valid item length; the envelope has {} bytes left",
+                           digits.substr(0, 32), rest->size());
   }
   const std::string_view payload = rest->substr(0, size);
   rest->remove_prefix(size);
@@ -163,7 +164,7 @@ class SentryDialect final : public Dialect {
       ItemWriter writer(target.project, DeviceClock({}, request.received_us), events);
       JsonDocument document;
       RETURN_IF_ERROR(document.Parse(request.body));
-      if (!document.root().IsObject()) return InvalidArgument("body: no JSON object");
+      if (!document.root().IsObject()) return InvalidArgument("body: not a JSON object");
       return writer.Add("event", "", document.root().raw());
     }
     std::string_view rest = request.body;

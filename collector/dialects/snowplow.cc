@@ -43,7 +43,8 @@ class SnowplowDialect : public Dialect {
     JsonDocument document;
     RETURN_IF_ERROR(document.Parse(request.body));
     const JsonValue list = document.root()["data"];
-    if (!list.IsArray()) return InvalidArgument("data: want an array");
+    if (!list.IsArray())
+      return InvalidArgument("data: want an array of events in this field of the body");
     std::string stream;
     std::string id;
     std::string scope;

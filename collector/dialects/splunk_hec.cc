@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kRoot = "/services/collector";
 constexpr std::string_view kNoEvent = "no `event`";
-constexpr std::string_view kBlankEvent = "a blank `event`";
+constexpr std::string_view kBlankEvent = "the `event` field is blank";
 constexpr std::string_view kMetadata[] = {"host", "source", "sourcetype", "index"};
 
 std::string_view PathBelow(const EdgeRequest& request) {
@@ -173,7 +173,7 @@ class SplunkEventsDialect final : public Dialect {
   }
 
   static Status AddEnvelope(JsonValue object, EventWriter* writer) {
-    if (!object.IsObject()) return writer->Reject("no JSON object");
+    if (!object.IsObject()) return writer->Reject("the event is not a JSON object");
     const Envelope envelope = Read(object);
     const JsonValue event = envelope.event;
     if (const auto wrong = WrongEvent(envelope); !wrong.empty()) return writer->Reject(wrong);

@@ -25,7 +25,8 @@ StatusOr<std::optional<Frame>> CountedFrame(std::string_view bytes) {
     count = count * 10 + static_cast<std::size_t>(bytes[digits++] - '0');
   }
   if (digits == bytes.size()) return std::nullopt;
-  if (bytes[digits] != ' ') return InvalidArgument("syslog: want a space behind the count");
+  if (bytes[digits] != ' ')
+    return InvalidArgument("syslog: want a space after the message length (octet counting)");
   const std::string_view rest = bytes.substr(digits + 1);
   // One byte more than is taken shows whether a character is cut in two.
   if (rest.size() < std::min(count, kMaxSyslogBytes + 1)) return std::nullopt;

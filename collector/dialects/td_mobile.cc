@@ -18,7 +18,7 @@ Status CheckStream(std::string_view stream) {
 
 // The record without its control members and keys.
 Status AddRecord(std::string_view stream, JsonValue record, EventWriter* writer) {
-  if (!record.IsObject()) return writer->Reject("no JSON object");
+  if (!record.IsObject()) return writer->Reject("the record is not a JSON object");
   if (const Status status = writer->CheckPart(record, 0); !status.ok()) {
     return writer->Reject(status);
   }
@@ -50,11 +50,12 @@ class TreasureDataMobileDialect final : public Dialect {
   Status Decode(const EdgeRequest& request, SentEvents* events) const override {
     JsonDocument document;
     RETURN_IF_ERROR(document.Parse(request.body));
-    if (!document.root().IsObject()) return InvalidArgument("body: want an object of arrays");
+    if (!document.root().IsObject())
+      return InvalidArgument("body: want an object of arrays of records, keyed by database.table");
     EventWriter writer("records", events);
     for (const JsonMember table : document.root().members()) {
       const std::string stream = table.name.Text();
-      if (!table.value.IsArray()) return InvalidArgument("'{}': want an array", stream);
+      if (!table.value.IsArray()) return InvalidArgument("'{}': want an array of records", stream);
       const Status good = CheckStream(stream);
       for (const JsonValue record : table.value.items()) {
         if (!good.ok()) {

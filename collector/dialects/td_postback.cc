@@ -44,7 +44,7 @@ class TreasureDataPostbackDialect final : public Dialect {
     if (const Status status = document.Parse(request.body); !status.ok()) {
       return Annotate(status, "record");
     }
-    if (!document.root().IsObject()) return InvalidArgument("record: no JSON object");
+    if (!document.root().IsObject()) return InvalidArgument("record: not a JSON object");
     const std::string stream = table.Stream();
     EventWriter writer("record", events);
     return AddTdRecord(request, {.stream = stream, .time_us = RecordTime(request, document.root())},

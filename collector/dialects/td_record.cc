@@ -42,7 +42,8 @@ Status CheckName(std::string_view what, std::string_view name) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
   });
   if (good && name.size() >= 3 && name.size() <= 255) return OkStatus();
-  return InvalidArgument("{}: want 3 to 255 of a-z, 0-9, _ in the path", what);
+  return InvalidArgument(
+      "{}: this name in the URL path must have 3 to 255 characters of a-z, 0-9, _", what);
 }
 
 std::string CookieOf(const EdgeRequest& request, std::string_view name) {

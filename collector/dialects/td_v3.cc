@@ -63,13 +63,13 @@ class TreasureDataV3Dialect final : public Dialect {
     std::string_view text = request.body;
     if (text.empty()) {
       const auto data = FormField(request.query, "data");
-      if (!data) return InvalidArgument("neither a body nor a parameter data");
+      if (!data) return InvalidArgument("the request has neither a body nor a `data` parameter");
       ASSIGN_OR_RETURN(decoded, DecodeBase64Text("data", *data));
       text = decoded;
     }
     JsonDocument document;
     if (const Status status = document.Parse(text); !status.ok()) return Annotate(status, "record");
-    if (!document.root().IsObject()) return InvalidArgument("record: no JSON object");
+    if (!document.root().IsObject()) return InvalidArgument("record: not a JSON object");
     const std::string stream = table.Stream();
     EventWriter writer("record", events);
     return AddTdRecord(request,

@@ -136,7 +136,8 @@ void CollectorMetrics::AskAll(std::vector<prometheus::MetricFamily>* out) const 
 
 std::string CollectorMetrics::Render() const {
   std::vector<MetricFamily> families;
-  MetricFamily requests = Family("requests_total", "Requests answered, by dialect and outcome.");
+  MetricFamily requests =
+      Family("requests_total", "Requests answered, by protocol (dialect) and outcome.");
   for (std::size_t row = 0; row <= dialects_.size(); ++row) {
     const std::string dialect(row < dialects_.size() ? dialects_[row] : kNoDialect);
     for (std::size_t code = 0; code < kCodes; ++code) {
@@ -147,7 +148,8 @@ std::string CollectorMetrics::Render() const {
     }
   }
   families.push_back(std::move(requests));
-  MetricFamily refusals = Family("refusals_total", "Requests not read to their end, by status.");
+  MetricFamily refusals =
+      Family("refusals_total", "Requests refused before they were fully read, by HTTP status.");
   for (std::size_t i = 0; i < refusals_.size(); ++i) {
     if (Read(refusals_[i]) == 0) continue;
     const int status = static_cast<int>(i) + kFirstRefusal;
@@ -173,7 +175,8 @@ std::string CollectorMetrics::Render() const {
       Family("tenant_bytes_total", "Decompressed bytes of request bodies, by tenant.");
   MetricFamily over = Family("over_quota_total", "Requests refused for a quota, by tenant.");
   MetricFamily replaced =
-      Family("times_replaced_total", "Events filed under their time of arrival, by tenant.");
+      Family("times_replaced_total",
+             "Events stored under their time of arrival instead of their own time, by tenant.");
   for (const auto& [name, counters] : tenants_) {
     Add(&replaced, {{"tenant", name}}, Read(counters->times_replaced));
     Add(&tenant_requests, {{"tenant", name}}, Read(counters->requests));

@@ -29,13 +29,13 @@ Status DialedSocket::Wait(short events, Instant deadline) const {
   while (!cancelled_) {
     const auto left =
         std::chrono::duration_cast<std::chrono::milliseconds>(deadline - SystemClock().Now());
-    if (left.count() <= 0) return Unavailable("it took too long");
+    if (left.count() <= 0) return Unavailable("the connection timed out");
     pollfd poll{.fd = descriptor_, .events = events, .revents = 0};
     const int ready = ::poll(&poll, 1, static_cast<int>(std::min<long>(left.count() + 1, kLookMs)));
     if (ready > 0) return OkStatus();
     if (ready < 0 && errno != EINTR) return Unavailable("poll: {}", std::strerror(errno));
   }
-  return Unavailable("it stops");
+  return Unavailable("the collector is stopping");
 }
 
 template <typename Call>
@@ -91,7 +91,7 @@ Status DialedSocket::Dial(const DialAddress& address, Duration timeout) {
   const Instant end = SystemClock().Now() + timeout;
   std::ptrdiff_t left = 0;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) ++left;
-  Status status = Unavailable("no address");
+  Status status = Unavailable("the host name resolves to no address");
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next, --left) {
     // Each its share: the first may be one that never answers.
     const Instant now = SystemClock().Now();
@@ -122,7 +122,7 @@ Status DialedSocket::Connect(const addrinfo& where, Instant deadline) {
 
 Status DialedSocket::ShakeHands(const DialAddress& address, Instant deadline) {
   ssl_ = address.trust->Connect(descriptor_, address.host);
-  if (ssl_ == nullptr) return Unavailable("TLS: no memory");
+  if (ssl_ == nullptr) return Unavailable("TLS: out of memory for a new connection");
   const auto done = Until(deadline, [this] { return Done(::SSL_connect(ssl_), 0); });
   if (!done.ok()) return done.status();
   return *done > 0 ? OkStatus() : Unavailable("TLS: the connection was closed");

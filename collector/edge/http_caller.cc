@@ -26,10 +26,10 @@ StatusOr<Bytes> HttpCopyLink::Ask(ByteSpan ask) {
   if (answer.status == 200) return std::move(answer.body);
   if (answer.status == 401) {
     return MakeStatus(StatusCode::kPermissionDenied,
-                      "it refuses this collector's key: check key_file");
+                      "the peer refuses this collector's key: check key_file");
   }
   if (answer.status == 404)
-    return Unimplemented("it does not keep copies at this address: check [replica]");
+    return Unimplemented("the peer does not keep copies at this address: check [replica]");
   return Unavailable("status {}", answer.status);
 }
 

@@ -226,8 +226,11 @@ void Reception::CountLost(const Admission& admission, std::size_t events) const 
 StatusOr<ChunkInfo> Reception::CheckChunk(const Tenant& tenant, const EventSource& source,
                                           const SentChunk& sent) const {
   if (!tenant.packed_chunks || chunks_ == nullptr) {
-    return MakeStatus(StatusCode::kPermissionDenied,
-                      fmt::format("tenant '{}' may not send packed chunks", tenant.name));
+    return MakeStatus(
+        StatusCode::kPermissionDenied,
+        fmt::format(
+            "tenant '{}' may not send packed chunks (chunks built by the sender), only events",
+            tenant.name));
   }
   return CheckSentChunk(sent, tenant, source.received_us);
 }

@@ -23,7 +23,8 @@ void LogRefused(const TenantSnapshot* before, const std::vector<std::string>& re
         before != nullptr &&
         std::find(before->refused.begin(), before->refused.end(), one) != before->refused.end();
     if (is_known) continue;
-    if (++logged > kMaxRefusedLogged) return LogWarning("and more that are refused");
+    if (++logged > kMaxRefusedLogged)
+      return LogWarning("more tenants or keys of the cluster cannot be used; they are not logged");
     LogWarning("{}", one);
   }
 }

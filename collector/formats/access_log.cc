@@ -149,22 +149,25 @@ Status AppendAccessLogEvent(std::string_view line, std::string* json, std::strin
   const auto written = TakeUntil(&rest, "] ");
   const auto client = before.has_value() ? SplitClient(*before) : std::nullopt;
   if (!client || !written) {
-    return InvalidArgument("no access log line: want host ident user [time] \"request\" ...");
+    return InvalidArgument("invalid access log line: want host ident user [time] \"request\" ...");
   }
   const auto request = TakeQuoted(&rest);
   if (!request || !rest.starts_with(' ')) {
-    return InvalidArgument("no access log line: no quoted request behind the time");
+    return InvalidArgument("invalid access log line: no quoted request after the time");
   }
   rest.remove_prefix(1);
   std::string_view status = TakeWord(&rest);
   // nginx writes 000 and 009.
   if (status.size() == 3)
     status.remove_prefix(std::min<std::size_t>(status.find_first_not_of('0'), 2));
-  if (!IsCount(status)) return InvalidArgument("no access log line: status '{}'", status);
-  if (!rest.starts_with(' ')) return InvalidArgument("no access log line: ends at the status");
+  if (!IsCount(status))
+    return InvalidArgument("invalid access log line: status '{}' is not a number", status);
+  if (!rest.starts_with(' '))
+    return InvalidArgument("invalid access log line: no byte count after the status");
   rest.remove_prefix(1);
   const std::string_view bytes = TakeWord(&rest);
-  if (!IsCount(bytes)) return InvalidArgument("no access log line: bytes '{}'", bytes);
+  if (!IsCount(bytes))
+    return InvalidArgument("invalid access log line: bytes '{}' is not a number", bytes);
 
   json->push_back('{');
   if (!client->vhost.empty()) AppendText("vhost", client->vhost, json);

@@ -135,7 +135,7 @@ class PatternPart {
     regex_ = std::make_unique<RE2>(expression, options);
     if (!regex_->ok()) return InvalidArgument("{}", regex_->error());
     if (regex_->NumberOfCapturingGroups() > kMaxGroups) {
-      return InvalidArgument("more than {} groups", kMaxGroups);
+      return InvalidArgument("the regular expression has more than {} groups", kMaxGroups);
     }
     for (const auto& [index, name] : regex_->CapturingGroupNames())
       names_.emplace_back(index, name);

@@ -333,9 +333,10 @@ std::vector<std::string> TimeReader::Warnings() const {
         *guessed_year_));
   }
   if (unclear_hours_ > 0) {
-    warnings.push_back(fmt::format(
-        "times in an hour that the clocks repeat or skip: {}; the order of the file decided",
-        unclear_hours_));
+    warnings.push_back(
+        fmt::format("times in an hour that the clocks repeat or skip: {}; the order of the file's "
+                    "lines decided which daylight saving offset applies",
+                    unclear_hours_));
   }
   if (central_times_ > 0) {
     warnings.push_back(fmt::format(

@@ -20,7 +20,9 @@ struct Taken {
 };
 
 StatusOr<Taken> Decode(ByteSpan bytes) {
-  if (bytes.size() != kFileBytes) return DataLoss("{} bytes, want {}", bytes.size(), kFileBytes);
+  if (bytes.size() != kFileBytes)
+    return DataLoss("the file of chunk numbers has {} bytes, expected {}", bytes.size(),
+                    kFileBytes);
   Decoder decoder(bytes);
   if (decoder.Take(kMagic.size()) != kMagic) return DataLoss("wrong magic");
   Taken taken;
@@ -28,9 +30,10 @@ StatusOr<Taken> Decode(ByteSpan bytes) {
   taken.limit = decoder.Fixed<std::uint64_t>();
   const auto crc = decoder.Fixed<std::uint32_t>();
   const std::uint32_t want = Crc32c(bytes.substr(0, kFileBytes - 4));
-  if (crc != want) return DataLoss("crc {:08x}, want {:08x}", crc, want);
+  if (crc != want)
+    return DataLoss("the file of chunk numbers is damaged: crc {:08x}, expected {:08x}", crc, want);
   if (taken.writer == 0 || taken.writer > ChunkNumbers::kMaxWriter) {
-    return DataLoss("writer {}", taken.writer);
+    return DataLoss("the file of chunk numbers has the invalid writer number {}", taken.writer);
   }
   return taken;
 }
@@ -47,7 +50,9 @@ StatusOr<ChunkNumbers> ChunkNumbers::Open(FileSystem* files, std::string directo
     const StatusOr<Taken> decoded = Decode(bytes);
     if (decoded.ok()) taken = *decoded;
     if (!decoded.ok())
-      LogWarning("{}: {}: choosing a new writer number", path, ToString(decoded.status()));
+      LogWarning(
+          "{}: {}: choosing a new writer number, which keeps this collector's chunk keys unique",
+          path, ToString(decoded.status()));
   }
   if (writer == 0) writer = taken ? taken->writer : numbers.RandomWriter();
   numbers.writer_ = writer;

@@ -28,7 +28,7 @@ bool ClaimBuckets::Make(std::uint64_t seconds) {
   const Status made = store_->CreateBucket(name, {.ttl_seconds = seconds});
   if (made.code() == StatusCode::kAlreadyExists) return true;
   if (made.ok()) {
-    LogInfo("created bucket {} for claims", name);
+    LogInfo("created bucket {} for claims of event ids (deduplication)", name);
   } else {
     LogWarning("cannot create bucket {}: {}", name, ToString(made));
   }

@@ -14,8 +14,9 @@ constexpr ClaimId kNoId{};
 Status CommitWatch::Reserve(std::size_t events) {
   const std::lock_guard lock(mutex_);
   if (reserved_requests_ >= limits_.requests || reserved_events_ + events > limits_.events) {
-    return ResourceExhausted("{} requests of {} events wait to be stored", reserved_requests_,
-                             reserved_events_);
+    return ResourceExhausted(
+        "{} requests with {} events already wait to be stored in the cluster; retry later",
+        reserved_requests_, reserved_events_);
   }
   ++reserved_requests_;
   reserved_events_ += events;

@@ -32,7 +32,8 @@ Status DeadLetters::Bury(const ChunkToBury& burial, OutboxLog* outbox) {
                  ToString(decoded->chunk.info.key), ToString(burial.reason));
     }
   } else if (record.status().code() == StatusCode::kDataLoss) {
-    LogWarning("outbox: a chunk is lost: {}", ToString(record.status()));
+    LogWarning("outbox: a chunk is lost because its record in the spool is damaged: {}",
+               ToString(record.status()));
     ++lost_;
   } else {
     return record.status();
@@ -44,7 +45,10 @@ Status DeadLetters::Bury(const ChunkToBury& burial, OutboxLog* outbox) {
 // `record`: as it is in the outbox.
 Status DeadLetters::Add(std::string_view reason, const SharedBytes& record, std::uint64_t events) {
   if (log_->bytes() + record.size() > max_bytes_) {
-    return ResourceExhausted("{} bytes of dead letters, at most {}", log_->bytes(), max_bytes_);
+    return ResourceExhausted(
+        "no room for another dead letter: the spool has {} bytes of dead letters, at most {} are "
+        "allowed",
+        log_->bytes(), max_bytes_);
   }
   Rope value(EncodeDeadLetterHead(reason.substr(0, kMaxReasonBytes)));
   value.Append(record);

@@ -107,7 +107,9 @@ void IntakeLog::TrimStopped() {
   if (log_->broken()) return;
   if (CountCoveredSegments() == log_->segments().size()) {
     const Status status = log_->Seal();
-    if (!status.ok()) LogWarning("intake: cannot seal: {}", ToString(status));
+    if (!status.ok())
+      LogWarning("intake: cannot seal the current segment of the spool's request log: {}",
+                 ToString(status));
   }
   Trim();
 }
@@ -169,7 +171,7 @@ void IntakeLog::Refuse(std::vector<Waiting> batch, const Status& status) {
     const std::lock_guard lock(mutex_);
     if (log_->broken() && failure_.ok()) {
       failure_ = Unavailable("intake: {}", Message(status));
-      LogError("intake: stopped: {}", ToString(status));
+      LogError("intake: stopped: the spool's request log cannot be written: {}", ToString(status));
     }
   }
   const Status answer = status.code() == StatusCode::kResourceExhausted
@@ -256,7 +258,8 @@ void IntakeLog::Trim() {
   const std::lock_guard lock(mutex_);
   while (usage_.size() > left) usage_.pop_front();
   if (!status.ok()) {
-    LogWarning("intake: cannot trim: {}", ToString(status));
+    LogWarning("intake: cannot remove old segments of the spool's request log: {}",
+               ToString(status));
     return;
   }
   first_number_ = usage_.empty() ? log_->next_number() : usage_.front().first_number;

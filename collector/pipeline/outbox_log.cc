@@ -38,7 +38,8 @@ Status OutboxLog::HandleItem(SpoolItem item, std::uint64_t first_request,
   } else if (item.kind == SpoolKind::kDropped) {
     status = HandleDropped(item, first_request, recovery);
   } else {
-    status = DataLoss("a record of kind {}", static_cast<int>(item.kind));
+    status =
+        DataLoss("the spool's outbox has a record of unknown type {}", static_cast<int>(item.kind));
   }
   if (status.code() != StatusCode::kDataLoss) return status;
   LogWarning("outbox: {}", ToString(status));
@@ -182,7 +183,8 @@ void OutboxLog::Done(OutboxId id) {
 StatusOr<std::uint64_t> OutboxLog::NumberOf(OutboxId id) const {
   const std::lock_guard lock(mutex_);
   const auto slot = slots_.find(id);
-  if (slot == slots_.end()) return NotFound("chunk {} does not wait", id);
+  if (slot == slots_.end())
+    return NotFound("chunk {} is not among the unsent chunks in the outbox", id);
   return slot->second.chunk->info.key.number;
 }
 
@@ -255,7 +257,8 @@ Status OutboxLog::RewriteOldest() {
   for (const OutboxId id : WaitingOfOldest()) {
     const Status status = Rewrite(id, std::nullopt).status();
     if (status.code() == StatusCode::kDataLoss) {
-      LogWarning("outbox: a chunk is lost: {}", ToString(status));
+      LogWarning("outbox: a chunk is lost because its record in the spool is damaged: {}",
+                 ToString(status));
       ++damaged_;
       Done(id);
       continue;
@@ -270,7 +273,8 @@ StatusOr<SharedBytes> OutboxLog::Read(OutboxId id) const {
   {
     const std::lock_guard lock(mutex_);
     const auto slot = slots_.find(id);
-    if (slot == slots_.end()) return NotFound("chunk {} does not wait", id);
+    if (slot == slots_.end())
+      return NotFound("chunk {} is not among the unsent chunks in the outbox", id);
     location = slot->second.place.location;
   }
   return log_->Read(location);

@@ -40,7 +40,8 @@ StatusOr<OutboxWrite> OutboxWriter::Write(bool also_dropped_alone) {
   StatusOr<std::vector<WaitingChunk>> waiting = Append();
   if (!waiting.ok()) {
     if (outbox_->broken()) return waiting.status();
-    LogWarning("outbox: {}; retrying", ToString(waiting.status()));
+    LogWarning("outbox: cannot write chunks to the spool: {}; retrying",
+               ToString(waiting.status()));
     retry_at_ = clock_->Now() + kRetryAfter;
     return written;
   }

@@ -133,7 +133,7 @@ BatchTime Packer::Time() const {
 }
 
 void Packer::Fail(const Status& status) {
-  LogError("outbox: stopped: {}", ToString(status));
+  LogError("outbox: stopped: chunks cannot be written to the spool: {}", ToString(status));
   {
     const std::lock_guard lock(mutex_);
     if (failure_.ok()) failure_ = Unavailable("outbox: {}", Message(status));
@@ -339,7 +339,7 @@ void Packer::Archive() {
     if (parts_.archive != nullptr) {
       if (const Status kept = KeepInArchive(ids); !kept.ok()) {
         if (parts_.archive->broken()) return Fail(kept);
-        LogWarning("archive: {}: tried again", ToString(kept));
+        LogWarning("archive: cannot queue chunks for archiving: {}; retrying", ToString(kept));
         archive_at_ = options_.clock->Now() + kUpkeepEvery;
         break;
       }
@@ -355,7 +355,8 @@ Status Packer::KeepInArchive(std::span<const OutboxId> ids) {
   for (const OutboxId id : ids) {
     StatusOr<SharedBytes> record = parts_.outbox->Read(id);
     if (record.status().code() == StatusCode::kDataLoss) {
-      LogWarning("archive: the events of a chunk are in no file: {}", ToString(record.status()));
+      LogWarning("archive: a chunk in the spool is damaged, so its events are not archived: {}",
+                 ToString(record.status()));
       continue;
     }
     RETURN_IF_ERROR(record.status());
@@ -381,7 +382,8 @@ void Packer::Upkeep() {
   Status status = parts_.outbox->Trim(parts_.intake->first_number(), all && flushed.ok());
   if (status.ok()) status = flushed;
   if (!status.ok() && parts_.outbox->broken()) Fail(status);
-  if (!status.ok()) LogWarning("outbox: upkeep: {}", ToString(status));
+  if (!status.ok())
+    LogWarning("outbox: periodic cleanup of the spool failed: {}", ToString(status));
   const std::lock_guard lock(mutex_);
   if (all) trim_all_ = false;
 }
@@ -406,7 +408,8 @@ Status Packer::Recover(IntakeReplay* replay, SpoolItem item) {
   const std::uint64_t number = item.place.number;
   StatusOr<ReplayedRequest> read = replay->Read(std::move(item));
   if (!read.ok()) {
-    LogWarning("intake: request {} is lost: {}", number, ToString(read.status()));
+    LogWarning("intake: request {} is lost because its record in the spool is unreadable: {}",
+               number, ToString(read.status()));
     ++damaged_;
     return OkStatus();
   }

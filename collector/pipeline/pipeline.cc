@@ -38,7 +38,8 @@ constexpr int kAwaitedTries = 3;
 
 Status Validate(const PipelineOptions& options) {
   if (options.store == nullptr || options.files == nullptr || options.clock == nullptr) {
-    return InvalidArgument("pipeline: no store, file system, or clock");
+    return InvalidArgument(
+        "internal error: the pipeline's options lack a store, file system, or clock");
   }
   if (!options.directory.starts_with('/')) {
     return InvalidArgument("spool: '{}' is not an absolute path", options.directory);
@@ -46,24 +47,30 @@ Status Validate(const PipelineOptions& options) {
   RETURN_IF_ERROR(CheckName("dc", options.dc));
   RETURN_IF_ERROR(CheckName("cell", options.cell));
   if (options.max_spool_bytes < kMinSpoolBytes) {
-    return InvalidArgument("spool: {} bytes, at least {}", options.max_spool_bytes, kMinSpoolBytes);
+    return InvalidArgument("spool: the size limit is {} bytes, but must be at least {}",
+                           options.max_spool_bytes, kMinSpoolBytes);
   }
   if (options.stale_percent < 1 || options.stale_percent > 99) {
-    return InvalidArgument("stale share of {} %, want 1..99", options.stale_percent);
+    return InvalidArgument("the backlog's share of the sent bytes is {} %, but must be 1..99",
+                           options.stale_percent);
   }
   if (options.max_chunk_bytes < 1 || options.max_chunk_bytes > kMaxChunkBytesLimit) {
-    return InvalidArgument("chunks of {} bytes, want 1..{}", options.max_chunk_bytes,
-                           kMaxChunkBytesLimit);
+    return InvalidArgument("the maximum chunk size is {} bytes, but must be 1..{}",
+                           options.max_chunk_bytes, kMaxChunkBytesLimit);
   }
-  if (options.max_in_flight < 1) return InvalidArgument("0 puts at once");
+  if (options.max_in_flight < 1)
+    return InvalidArgument("the number of chunks sent at once must be at least 1");
   if (options.lateness < Duration(0) || options.max_backlog_age <= Duration(0)) {
-    return InvalidArgument("a negative time");
+    return InvalidArgument(
+        "the wait for late events must not be negative, and the backlog's maximum age must be "
+        "positive");
   }
   if (options.copies && options.copies->peers.empty()) {
-    return InvalidArgument("copies of the spool, and nobody to keep them");
+    return InvalidArgument("spool replication is enabled, but no peer collector is configured");
   }
   if (options.writer > ChunkNumbers::kMaxWriter) {
-    return InvalidArgument("writer {}, at most {}", options.writer, ChunkNumbers::kMaxWriter);
+    return InvalidArgument("the writer number for chunk keys is {}, but must be at most {}",
+                           options.writer, ChunkNumbers::kMaxWriter);
   }
   return OkStatus();
 }
@@ -150,7 +157,11 @@ SpoolPipeline::~SpoolPipeline() {
   if (sealer_) sealer_->Stop();
   if (packer_ && !outbox_->broken()) {
     const Status saved = SaveOutboxEnd(options_.files, options_.directory, outbox_->last_number());
-    if (!saved.ok()) LogWarning("outbox: its end is not noted: {}", ToString(saved));
+    if (!saved.ok())
+      LogWarning(
+          "outbox: cannot save the last record number, so the next start cannot detect truncation: "
+          "{}",
+          ToString(saved));
   }
   watch_.FailAll(Unavailable("the collector is stopping"));
 }
@@ -233,8 +244,8 @@ Status SpoolPipeline::CheckOutboxEnd() {
   if (last >= noted && !is_gone) return OkStatus();
   if (last < noted) ++damaged_;
   LogWarning(
-      "{}/outbox: {} while no collector ran. Its events that the cluster already has are stored "
-      "again, unless they have ids; packed chunks that it had not sent are lost",
+      "{}/outbox: {} while no collector ran. Events that the cluster already has are stored again, "
+      "unless they have ids; unsent chunks that clients had uploaded ready-made are lost",
       options_.directory, last == 0 ? "it was emptied" : "its end was cut off");
   return OkStatus();
 }
@@ -353,8 +364,8 @@ void SpoolPipeline::Keep(const IntakeRequest& request, std::function<void(Status
   if (status.ok()) {
     value = EncodeRequest(request);
     if (value.size() > kMaxRecordValueBytes) {
-      status =
-          InvalidArgument("a request of {} bytes, at most {}", value.size(), kMaxRecordValueBytes);
+      status = InvalidArgument("cannot spool a request of {} bytes, at most {} are allowed",
+                               value.size(), kMaxRecordValueBytes);
     }
   }
   if (status.ok()) status = CheckSpace(value.size());
@@ -441,12 +452,13 @@ Status SpoolPipeline::AdmitChunk(const PackedChunk& chunk) {
   if (draining_) return Unavailable("the collector is stopping");
   RETURN_IF_ERROR(packer_->failure());
   if (chunk.info.key.dc != options_.dc) {
-    return InvalidArgument("dc '{}': this collector commits seconds of dc '{}'", chunk.info.key.dc,
-                           options_.dc);
+    return InvalidArgument(
+        "the chunk's key has dc '{}': this collector accepts only chunks of dc '{}'",
+        chunk.info.key.dc, options_.dc);
   }
   if (chunk.value.size() > options_.max_chunk_bytes) {
-    return InvalidArgument("a chunk of {} bytes, at most {}", chunk.value.size(),
-                           options_.max_chunk_bytes);
+    return InvalidArgument("cannot accept a chunk of {} bytes, at most {} are allowed",
+                           chunk.value.size(), options_.max_chunk_bytes);
   }
   RETURN_IF_ERROR(CheckSpace(chunk.value.size()));
   RETURN_IF_ERROR(counts_.Reserve(chunk.tenant, chunk.value.size()));
@@ -489,7 +501,8 @@ Status SpoolPipeline::Drain(Duration grace) {
   draining_ = true;
   intake_->Stop();
   if (copier_ != nullptr && !copier_->WaitUntilPassed(grace)) {
-    return DeadlineExceeded("some events wait to be copied: they stay in the spool");
+    return DeadlineExceeded(
+        "some events wait to be copied to another collector: they stay in the spool");
   }
   const bool checked = deduplicator_->WaitUntilIdle(grace);
   RETURN_IF_ERROR(packer_->Drain(grace));

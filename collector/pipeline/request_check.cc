@@ -15,7 +15,8 @@ Status CheckPlace(const PreparedEvent& event) {
 Status CheckPrepared(const PreparedEvent& event, std::size_t max_chunk_bytes) {
   const bool in_range =
       event.time_us >= 0 && static_cast<std::uint64_t>(event.time_us) / 1'000'000 <= kMaxEpoch;
-  if (!in_range) return InvalidArgument("a time of {} us since 1970", event.time_us);
+  if (!in_range)
+    return InvalidArgument("a time of {} us since 1970 is out of range", event.time_us);
   const Status status = CheckEvent(event.json, max_chunk_bytes);
   if (status.ok()) return status;
   return InvalidArgument("{}",
@@ -31,7 +32,7 @@ bool SamePlace(const PreparedEvent& a, const PreparedEvent& b) {
 Status CheckRequest(const IntakeRequest& request, std::size_t max_chunk_bytes) {
   RETURN_IF_ERROR(CheckName("tenant", request.tenant));
   if (request.events.empty() || request.events.size() > kMaxRequestEvents) {
-    return InvalidArgument("a request of {} events, want 1..{}", request.events.size(),
+    return InvalidArgument("the request has {} events, but must have 1..{}", request.events.size(),
                            kMaxRequestEvents);
   }
   const PreparedEvent* before = nullptr;

@@ -54,7 +54,9 @@ Status CheckVersion(Decoder* decoder, std::string_view what) {
   const auto version = decoder->Fixed<std::uint8_t>();
   if (decoder->failed()) return DataLoss("{}: empty", what);
   if (version == kSpoolFormatVersion) return OkStatus();
-  return Unimplemented("{} of version {}, this build knows {}", what, version, kSpoolFormatVersion);
+  return Unimplemented(
+      "the spool record '{}' has format version {}, but this build supports version {}", what,
+      version, kSpoolFormatVersion);
 }
 
 }  // namespace
@@ -131,14 +133,18 @@ Status DecodeRequest(ByteSpan value, IntakeRequest* request) {
   request->received_us = static_cast<std::int64_t>(decoder.Fixed<std::uint64_t>());
   const std::uint64_t events = decoder.Varint();
   if (events > std::min(decoder.remaining(), kMaxRequestEvents)) {
-    return DataLoss("request of {} events", events);
+    return DataLoss("invalid request record in the spool: impossible event count {}", events);
   }
   request->events.reserve(events);
   std::vector<std::size_t> firsts;
   for (std::uint64_t i = 0; i < events && !decoder.failed(); ++i) {
     PreparedEvent event;
     const std::uint64_t stream = decoder.Varint();
-    if (stream > firsts.size()) return DataLoss("request: stream {} of {}", stream, firsts.size());
+    if (stream > firsts.size())
+      return DataLoss(
+          "invalid request record in the spool: an event refers to stream {}, but only {} are "
+          "defined",
+          stream, firsts.size());
     if (stream == 0) {
       event.bucket = decoder.String();
       event.type = decoder.String();
@@ -154,7 +160,8 @@ Status DecodeRequest(ByteSpan value, IntakeRequest* request) {
     event.json = decoder.String();
     request->events.push_back(event);
   }
-  if (!decoder.Done()) return DataLoss("request of {} bytes is malformed", value.size());
+  if (!decoder.Done())
+    return DataLoss("a request record of {} bytes in the spool is malformed", value.size());
   return OkStatus();
 }
 
@@ -200,7 +207,9 @@ StatusOr<std::vector<CoveredEvent>> DecodeCovered(ByteSpan bytes) {
     const std::uint64_t distance = tag / 2;
     // A distance of 0 is of the first one alone: else its events would not ascend.
     if (distance > ~request || (distance == 0 && !covered.empty())) {
-      return DataLoss("covered: {} requests after {}", distance, request);
+      return DataLoss(
+          "invalid event list in a spool record: impossible gap of {} after request number {}",
+          distance, request);
     }
     request += distance;
     if (tag % 2 == 1) covered.push_back({request, 0});
@@ -211,17 +220,24 @@ StatusOr<std::vector<CoveredEvent>> DecodeCovered(ByteSpan bytes) {
       const std::uint64_t length = decoder.Varint();
       if (length > kMaxCoveredEvents || gap > kMaxCoveredEvents ||
           place + gap > kMaxCoveredEvents) {
-        return DataLoss("covered: {} places {} after {}", length, gap, place);
+        return DataLoss(
+            "invalid event list in a spool record: a run of {} events, {} positions after index "
+            "{}, is out of range",
+            length, gap, place);
       }
       place += gap;
       for (std::uint64_t i = 0; i < length; ++i, ++place) {
         covered.push_back({request, static_cast<std::uint32_t>(place)});
       }
-      if (covered.size() > kMaxCoveredEvents) return DataLoss("covered: too many events");
+      if (covered.size() > kMaxCoveredEvents)
+        return DataLoss("invalid event list in a spool record: too many events");
     }
-    if (covered.size() > kMaxCoveredEvents) return DataLoss("covered: too many events");
+    if (covered.size() > kMaxCoveredEvents)
+      return DataLoss("invalid event list in a spool record: too many events");
   }
-  if (!decoder.Done()) return DataLoss("covered: {} malformed bytes", bytes.size());
+  if (!decoder.Done())
+    return DataLoss("invalid event list in a spool record: its {} bytes are malformed",
+                    bytes.size());
   return covered;
 }
 
@@ -260,9 +276,11 @@ StatusOr<OutboxRecord> DecodeOutboxRecord(ByteSpan bytes) {
   const std::uint64_t value_bytes = decoder.Varint();
   record.value = decoder.Take(value_bytes);
   chunk.info.value_bytes = static_cast<std::uint32_t>(record.value.size());
-  if (!decoder.Done()) return DataLoss("chunk record of {} bytes is malformed", bytes.size());
+  if (!decoder.Done())
+    return DataLoss("a chunk record of {} bytes in the spool is malformed", bytes.size());
   const StatusOr<ChunkKey> parsed = ParseChunkKey(key);
-  if (!parsed.ok()) return DataLoss("chunk record: {}", Message(parsed.status()));
+  if (!parsed.ok())
+    return DataLoss("invalid key in a chunk record of the spool: {}", Message(parsed.status()));
   chunk.info.key = *parsed;
   return record;
 }
@@ -279,10 +297,14 @@ StatusOr<std::vector<std::uint64_t>> DecodeDone(ByteSpan bytes) {
   Decoder decoder(bytes);
   RETURN_IF_ERROR(CheckVersion(&decoder, "done"));
   const std::uint64_t count = decoder.Varint();
-  if (count > decoder.remaining()) return DataLoss("done: {} numbers", count);
+  if (count > decoder.remaining())
+    return DataLoss("invalid spool record of finished chunks: too short for its {} chunk numbers",
+                    count);
   std::vector<std::uint64_t> numbers(count);
   for (std::uint64_t& number : numbers) number = decoder.Varint();
-  if (!decoder.Done()) return DataLoss("done: {} malformed bytes", bytes.size());
+  if (!decoder.Done())
+    return DataLoss("invalid spool record of finished chunks: its {} bytes are malformed",
+                    bytes.size());
   return numbers;
 }
 

@@ -62,7 +62,7 @@ Status SpoolLog::RecoverSegment(SegmentId id, const Visit& visit) {
   const std::string path = directory_.SegmentPath(id);
   auto opened = SegmentReader::Open(options_.files, path);
   if (opened.status().code() == StatusCode::kDataLoss) {
-    LogWarning("{}: set aside: {}", path, ToString(opened.status()));
+    LogWarning("{}: this damaged spool segment is set aside: {}", path, ToString(opened.status()));
     ++damaged_;
     return SetAside(id);
   }
@@ -82,7 +82,9 @@ Status SpoolLog::RecoverSegment(SegmentId id, const Visit& visit) {
                      return visit(std::move(item));
                    }));
   for (const std::string& reason : scan.damage) LogWarning("{}: damaged: {}", path, reason);
-  if (!scan.torn.empty()) LogInfo("{}: its end is torn, and cut off: {}", path, scan.torn);
+  if (!scan.torn.empty())
+    LogInfo("{}: the last write to this spool segment is torn, and was cut off: {}", path,
+            scan.torn);
   damaged_ += scan.damage.size();
   segment.damaged = !scan.damage.empty();
   segment.bytes = scan.end;
@@ -215,7 +217,7 @@ std::function<Status(const SpoolLog::Visit&)> SpoolLog::Reader() const {
 
 StatusOr<SharedBytes> SpoolLog::Read(const RecordLocation& location) const {
   const auto reader = table_.Reader(location.segment);
-  if (reader == nullptr) return NotFound("segment {} was removed", location.segment);
+  if (reader == nullptr) return NotFound("spool segment {} was removed", location.segment);
   ASSIGN_OR_RETURN(const StoredRecord record, reader->Read(location));
   return record.value;
 }

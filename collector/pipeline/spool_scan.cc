@@ -19,7 +19,7 @@ class Scan {
       : segment_(header.id), visit_(visit) {}
 
   void AddBad(std::uint64_t offset, const std::string& reason) {
-    bad_.push_back({offset, fmt::format("at {}: {}", offset, reason)});
+    bad_.push_back({offset, fmt::format("bad record at offset {}: {}", offset, reason)});
   }
 
   // A record whose header is right.
@@ -39,7 +39,8 @@ class Scan {
     }
     if (item.header.type != RecordType::kChunk) return OkStatus();
     if (item.key.size() != 1) {
-      AddDamage(fmt::format("at {}: a key of {} bytes", item.offset, item.key.size()));
+      AddDamage(fmt::format("the record at offset {} has a key of {} bytes, expected 1",
+                            item.offset, item.key.size()));
       return OkStatus();
     }
     const auto bytes = static_cast<std::uint32_t>(item.limit - item.offset);

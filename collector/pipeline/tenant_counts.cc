@@ -20,8 +20,9 @@ Status TenantCounts::Reserve(std::string_view tenant, std::uint64_t bytes) {
   if (!fits || before + bytes > limits_.tenant_bytes) {
     ++all_.refused;
     ++Find(tenant)->refused;
-    return ResourceExhausted("{} bytes wait for the spool, {} of them of {}", waiting_bytes_,
-                             before, tenant);
+    return ResourceExhausted(
+        "too much data in progress: {} bytes wait for the spool, {} of them from tenant {}",
+        waiting_bytes_, before, tenant);
   }
   waiting_bytes_ += bytes;
   if (found == waiting_.end()) {

@@ -228,7 +228,7 @@ void FileTailer::TellNotes() {
 bool FileTailer::Save() {
   store_->Set(files_.state());
   const Status saved = store_->Save();
-  if (!saved.ok()) LogWarning("tail: positions are not saved: {}", ToString(saved));
+  if (!saved.ok()) LogWarning("tail: the read positions are not saved: {}", ToString(saved));
   return saved.ok();
 }
 
@@ -536,7 +536,8 @@ void FileTailer::Finish(Batch* batch) {
   }
   LogPace& pace = retry_warnings_.try_emplace(batch->tail->name, 1, kWarnEvery).first->second;
   if (pace.Take(clock_->Now())) {
-    LogWarning("tail: {}: tried again: {}", batch->tail->name, ToString(status));
+    LogWarning("tail: {}: cannot store its lines, retrying: {}", batch->tail->name,
+               ToString(status));
   }
   retry_ = std::max(retry_, std::clamp(batch->outcome.retry_after, kLeastRetry, kMostRetry));
 }

@@ -81,8 +81,9 @@ struct Unpacking {
     const std::uint64_t skipped = std::min<std::uint64_t>(from - std::min(from, at), bytes.size());
     if (status.ok()) status = file.Write(at + skipped, bytes.substr(skipped));
     if (status.ok() && seen->size > from + PackedFiles::kMaxUnpackedBytes) {
-      status = ResourceExhausted("the file has more than {} unread bytes",
-                                 PackedFiles::kMaxUnpackedBytes);
+      status = ResourceExhausted(
+          "the compressed file is too large to recover: it has more than {} unread bytes",
+          PackedFiles::kMaxUnpackedBytes);
     }
     return status.ok();
   }

@@ -91,17 +91,20 @@ Bytes EncodeTailState(const TailState& state) {
 StatusOr<TailState> DecodeTailState(ByteSpan bytes) {
   constexpr std::size_t kCrcBytes = 4;
   if (bytes.size() < kMagic.size() + 1 + kCrcBytes || !bytes.starts_with(kMagic)) {
-    return DataLoss("positions of files: {} bytes, and no '{}' at their start", bytes.size(),
-                    kMagic);
+    return DataLoss(
+        "invalid file of read positions: its {} bytes are too few, or do not start with '{}'",
+        bytes.size(), kMagic);
   }
   const ByteSpan body = bytes.substr(0, bytes.size() - kCrcBytes);
   const auto crc = LoadFixed<std::uint32_t>(bytes.data() + body.size());
   if (crc != Crc32c(body)) {
-    return DataLoss("positions of files: crc {:08x}, want {:08x}", crc, Crc32c(body));
+    return DataLoss("invalid file of read positions: crc {:08x}, expected {:08x}", crc,
+                    Crc32c(body));
   }
   Decoder decoder(body.substr(kMagic.size()));
   const auto version = decoder.Fixed<std::uint8_t>();
-  if (version != kVersion) return Unimplemented("positions of files: version {}", version);
+  if (version != kVersion)
+    return Unimplemented("the file of read positions has the unsupported version {}", version);
   TailState state;
   state.salt = decoder.Fixed<std::uint64_t>();
   state.next_number = decoder.Varint();
@@ -114,7 +117,7 @@ StatusOr<TailState> DecodeTailState(ByteSpan bytes) {
     TailFile file = TakeFile(&decoder);
     state.files[file.number] = std::move(file);
   }
-  if (!decoder.Done()) return DataLoss("positions of files: truncated");
+  if (!decoder.Done()) return DataLoss("invalid file of read positions: truncated");
   return state;
 }
 

@@ -140,7 +140,7 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
     const Status parsed = document_.Parse(event_.json);
     root_ = document_.root();
     if (!parsed.ok() || !root_.IsObject()) {
-      return batch->Reject(place, {StatusCode::kInvalidArgument, "no JSON object"});
+      return batch->Reject(place, {StatusCode::kInvalidArgument, "the event is not a JSON object"});
     }
   }
   Place(tenant, fields);
@@ -151,7 +151,8 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
       ++dropped_;
       return;
     case RuleVerdict::kBlock:
-      return batch->Reject(place, {StatusCode::kPermissionDenied, "blocked by a rule"});
+      return batch->Reject(place,
+                           {StatusCode::kPermissionDenied, "blocked by a rule of the tenant"});
   }
   if (!tenant.rules.empty()) root_ = document_.root();  // they may have changed it
   RemoveReserved();

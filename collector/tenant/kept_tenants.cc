@@ -24,7 +24,9 @@ StatusOr<ByteSpan> Unsealed(ByteSpan bytes, std::string_view magic) {
   const ByteSpan covered = bytes.substr(0, bytes.size() - kCrcBytes);
   const auto crc = LoadFixed<std::uint32_t>(bytes.data() + covered.size());
   const std::uint32_t want = Crc32c(covered);
-  if (crc != want) return DataLoss("crc {:08x}, want {:08x}", crc, want);
+  if (crc != want)
+    return DataLoss("the saved file of tenants or quotas is damaged: crc {:08x}, expected {:08x}",
+                    crc, want);
   return covered.substr(magic.size());
 }
 
@@ -45,7 +47,9 @@ StatusOr<RingTenants> DecodeKeptTenants(ByteSpan bytes) {
   tenants.cluster = TakeUuid(&decoder);
   tenants.generation = decoder.Fixed<std::uint64_t>();
   const ByteSpan section = decoder.String();
-  if (!decoder.Done()) return DataLoss("{} bytes are malformed", bytes.size());
+  if (!decoder.Done())
+    return DataLoss("the saved file of tenants or quotas is damaged: its {} bytes are malformed",
+                    bytes.size());
   ASSIGN_OR_RETURN(tenants.section, DecodeTenantSection(section));
   return tenants;
 }
@@ -67,7 +71,9 @@ StatusOr<DayUses> DecodeKeptQuotas(ByteSpan bytes) {
   Decoder decoder(inside);
   DayUses uses;
   const std::uint64_t count = decoder.Varint();
-  if (count > kMaxTenants) return DataLoss("quotas of {} tenants", count);
+  if (count > kMaxTenants)
+    return DataLoss("the saved file of quotas is damaged: it lists {} tenants, more than the limit",
+                    count);
   for (std::uint64_t i = 0; i < count && !decoder.failed(); ++i) {
     DayUse& day = uses[std::string(decoder.String())];
     day.day = decoder.Varint();
@@ -75,7 +81,9 @@ StatusOr<DayUses> DecodeKeptQuotas(ByteSpan bytes) {
     day.use.events = decoder.Varint();
     day.use.bytes = decoder.Varint();
   }
-  if (!decoder.Done()) return DataLoss("{} bytes are malformed", bytes.size());
+  if (!decoder.Done())
+    return DataLoss("the saved file of tenants or quotas is damaged: its {} bytes are malformed",
+                    bytes.size());
   return uses;
 }
 

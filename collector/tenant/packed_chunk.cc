@@ -47,12 +47,12 @@ StatusOr<std::size_t> CheckEvents(std::string_view lines) {
   const std::size_t events = ForEachEvent(lines, [&](std::string_view line) {
     wrong = document.Parse(line);
     if (wrong.ok() && (!document.root().IsObject() || document.root().height() > kMaxEventDepth)) {
-      wrong = InvalidArgument("no object, or nested deeper than {} levels", kMaxEventDepth);
+      wrong = InvalidArgument("not a JSON object, or nested deeper than {} levels", kMaxEventDepth);
     }
     return wrong.ok();
   });
   if (!wrong.ok()) return InvalidArgument("event {}: {}", events - 1, Message(wrong));
-  if (events == 0) return InvalidArgument("a chunk without events");
+  if (events == 0) return InvalidArgument("cannot accept a chunk without events");
   return events;
 }
 
@@ -67,7 +67,8 @@ StatusOr<ChunkInfo> CheckSentChunk(const SentChunk& sent, const Tenant& tenant,
   info.value_crc = Crc32c(sent.value);
   if (!sent.crc.empty()) RETURN_IF_ERROR(CheckCrc(sent.crc, info.value_crc));
   const auto lines = DecodeChunkValue(sent.value);
-  if (!lines.ok()) return InvalidArgument("the value: {}", Message(lines.status()));
+  if (!lines.ok())
+    return InvalidArgument("cannot decode the chunk's value: {}", Message(lines.status()));
   ASSIGN_OR_RETURN(info.events, CheckEvents(*lines));
   info.raw_bytes = lines->size();
   return info;

@@ -67,7 +67,9 @@ MergedTenants TenantMerger::Merge(const std::vector<Tenant>& of_file, const Tena
     Tenant& tenant = tenants[place->second];
     TenantKey key = ToKey(hash, record);
     if (hashes.contains(key.hash)) {
-      refuse(tenant.name, fmt::format("the file has its key {}, too", KeyIdOf(hash)));
+      refuse(tenant.name,
+             fmt::format("its write key {} is also defined in the collector's tenants file",
+                         KeyIdOf(hash)));
     } else if (tenant.keys.size() >= kMaxKeysOfTenant) {
       refuse(tenant.name, fmt::format("key {}: too many keys: the limit is {}", KeyIdOf(hash),
                                       tenant.keys.size()));

@@ -20,10 +20,11 @@ Status CheckTenant(const Tenant& tenant) {
   RETURN_IF_ERROR(CheckName("bucket", tenant.bucket));
   RETURN_IF_ERROR(CheckName("type", tenant.type));
   if (tenant.keys.size() > kMaxKeysOfTenant) {
-    return InvalidArgument("{} keys, at most {}", tenant.keys.size(), kMaxKeysOfTenant);
+    return InvalidArgument("{} keys, at most {} are allowed per tenant", tenant.keys.size(),
+                           kMaxKeysOfTenant);
   }
   if (tenant.rules.size() + tenant.streams.size() > kMaxRulesOfTenant) {
-    return InvalidArgument("{} rules and streams, at most {}",
+    return InvalidArgument("{} rules and streams, at most {} are allowed per tenant",
                            tenant.rules.size() + tenant.streams.size(), kMaxRulesOfTenant);
   }
   for (const EventRule& rule : tenant.rules) RETURN_IF_ERROR(CheckRule(rule));
@@ -36,7 +37,7 @@ Status CheckTenant(const Tenant& tenant) {
 
 StatusOr<std::shared_ptr<const TenantTable>> TenantTable::Make(std::vector<Tenant> tenants) {
   if (tenants.size() > kMaxTenants) {
-    return InvalidArgument("{} tenants, at most {}", tenants.size(), kMaxTenants);
+    return InvalidArgument("{} tenants, at most {} are allowed", tenants.size(), kMaxTenants);
   }
   auto table = std::make_shared<TenantTable>();
   table->tenants_ = std::move(tenants);

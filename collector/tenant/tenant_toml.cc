@@ -147,7 +147,8 @@ StatusOr<TenantKey> ReadKey(const toml::node& node) {
                                       return OkStatus();
                                     }}}));
   if (!has_hash) {
-    return InvalidArgument("line {}: a key without sha256", node.source().begin.line);
+    return InvalidArgument("line {}: a key without sha256: each write key needs its hash",
+                           node.source().begin.line);
   }
   return key;
 }
@@ -198,8 +199,9 @@ StatusOr<FieldTest> ReadTest(const toml::node& node) {
                                       return OkStatus();
                                     }}}));
   if (test.field.empty() || conditions != 1) {
-    return InvalidArgument("line {}: want a field, and one of equals, prefix, exists",
-                           node.source().begin.line);
+    return InvalidArgument(
+        "line {}: want a field, and one of equals, prefix, exists in a rule's condition",
+        node.source().begin.line);
   }
   return test;
 }
@@ -226,11 +228,11 @@ Status CheckAction(const EventRule& rule) {
     case EventRule::Action::kRename:
     case EventRule::Action::kSet:
       return rule.fields.size() != 1 || rule.text.empty()
-                 ? InvalidArgument("want one field, and `to` or `value`")
+                 ? InvalidArgument("want one field, and `to` (for rename) or `value` (for set)")
                  : OkStatus();
     case EventRule::Action::kRoute:
       return rule.bucket.empty() && rule.type.empty() && rule.subtype.empty()
-                 ? InvalidArgument("want a bucket, type, or subtype")
+                 ? InvalidArgument("want a bucket, type, or subtype to route the events to")
                  : OkStatus();
   }
   return OkStatus();
@@ -326,7 +328,8 @@ Status ReadUserAgent(const toml::node& node, bool* parse, std::vector<std::strin
   *parse = true;
   RETURN_IF_ERROR(Texts(fields)(node));
   return fields->size() > kMaxUserAgentFields
-             ? InvalidArgument("{} fields, at most {}", fields->size(), kMaxUserAgentFields)
+             ? InvalidArgument("{} fields, at most {} can be parsed as user agents", fields->size(),
+                               kMaxUserAgentFields)
              : OkStatus();
 }
 
@@ -342,8 +345,10 @@ Status ReadLifetime(const toml::node& node, std::uint64_t* seconds) {
   const bool is_good = parsed.ok() && *parsed > 0 && *parsed <= kMaxDeduplicateSeconds;
   if (is_good) *seconds = *parsed;
   return is_good ? OkStatus()
-                 : InvalidArgument("want 'off', or up to {}: '36h', or seconds",
-                                   FormatTtl(kMaxDeduplicateSeconds));
+                 : InvalidArgument(
+                       "want 'off', or a duration of up to {}, written like '36h' or as a number "
+                       "of seconds",
+                       FormatTtl(kMaxDeduplicateSeconds));
 }
 
 Status ReadAck(const toml::node& node, std::optional<AckLevel>* ack) {
@@ -424,10 +429,11 @@ StatusOr<Tenant> ParseTenant(std::string_view name, std::string_view document) {
   ASSIGN_OR_RETURN(const toml::table parsed, ParseToml(document));
   for (const auto& [key, node] : parsed) {
     if (key.str() != "tenants" && key.str() != "keys") continue;
-    return InvalidArgument("line {}: {}", node.source().begin.line,
-                           key.str() == "keys"
-                               ? "keys of a tenant in the ring are made by `carillon key create`"
-                               : "want one tenant: what stands in [tenants.NAME], alone");
+    return InvalidArgument(
+        "line {}: {}", node.source().begin.line,
+        key.str() == "keys"
+            ? "keys of a tenant in the ring are made by `carillon key create`"
+            : "want one tenant: give only the settings of [tenants.NAME], without that header");
   }
   ASSIGN_OR_RETURN(Tenant tenant, ReadTenant(name, parsed));
   RETURN_IF_ERROR(CheckTenant(tenant));

@@ -73,7 +73,8 @@ class UserAgentParser::RuleList {
   // Throws what yaml-cpp throws.
   static StatusOr<std::unique_ptr<RuleList>> Make(const YAML::Node& rules,
                                                   const std::vector<const char*>& fields) {
-    if (!rules.IsSequence()) return InvalidArgument("no list of rules");
+    if (!rules.IsSequence())
+      return InvalidArgument("invalid uap-core file: a list of user agent rules is missing");
     auto list = std::make_unique<RuleList>();
     for (const YAML::Node& node : rules) {
       auto rule = std::make_unique<Rule>();
@@ -86,7 +87,9 @@ class UserAgentParser::RuleList {
       }
       list->rules_.push_back(std::move(rule));
     }
-    if (!list->set_.Compile()) return InvalidArgument("{} rules are too many", list->rules_.size());
+    if (!list->set_.Compile())
+      return InvalidArgument("cannot compile the user agent rules: {} rules are too many",
+                             list->rules_.size());
     return list;
   }
 
@@ -138,7 +141,8 @@ UserAgentParser::~UserAgentParser() = default;
 StatusOr<std::shared_ptr<const UserAgentParser>> UserAgentParser::Make(const std::string& yaml) {
   try {
     const YAML::Node root = YAML::Load(yaml);
-    if (!root.IsMap()) return InvalidArgument("no rules of uap-core");
+    if (!root.IsMap())
+      return InvalidArgument("the file has no rules of uap-core: expected a YAML map");
     std::shared_ptr<UserAgentParser> parser(new UserAgentParser());
     ASSIGN_OR_RETURN(parser->browsers_, RuleList::Make(root["user_agent_parsers"],
                                                        {"family_replacement", "v1_replacement",

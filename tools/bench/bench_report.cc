@@ -52,7 +52,8 @@ StatusOr<Shown> ShownOf(const dom::element& run) {
   Shown shown;
   const std::string workload = TextOf(run, "workload");
   if (workload.empty() || !run["latency_ms"].is_object()) {
-    return InvalidArgument("no run of `carillon bench WORKLOAD --format json`");
+    return InvalidArgument(
+        "the input is not the output of `carillon bench WORKLOAD --format json`");
   }
   shown.title =
       Escaped(fmt::format("{}, {} at {} at once, n_val {}, w {}, sync {}", workload,

@@ -50,7 +50,8 @@ TcpPair Connect() {
 
 StatusOr<Measurement> LoopbackTcp(double seconds) {
   const TcpPair pair = Connect();
-  if (pair.a < 0 || pair.b < 0) return Unavailable("no loopback connection");
+  if (pair.a < 0 || pair.b < 0)
+    return Unavailable("cannot open a loopback TCP connection to measure its speed");
   std::uint64_t received = 0;
   std::thread reader([&] {
     std::string buffer(256 * 1024, '\0');

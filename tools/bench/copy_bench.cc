@@ -191,7 +191,8 @@ class CopyBench {
 
   Status CheckMoved(std::uint64_t bytes) const {
     return bytes == value_bytes_ ? OkStatus()
-                                 : DataLoss("moved {} of {} bytes", bytes, value_bytes_);
+                                 : DataLoss("the benchmark transferred {} bytes, but expected {}",
+                                            bytes, value_bytes_);
   }
 
   Status ReadAll() const {

@@ -67,7 +67,7 @@ StatusOr<Measurement> MeasureRead(Client* client, std::uint64_t first_epoch, std
     result.operations += ForEachEvent(ndjson, [](std::string_view) { return true; });
   }
   if (result.operations != events) {
-    return DataLoss("{} events were written, {} read", events, result.operations);
+    return DataLoss("the benchmark wrote {} events, but read back {}", events, result.operations);
   }
   result.cost = watch.Read();
   return result;

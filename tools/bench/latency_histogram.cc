@@ -75,7 +75,8 @@ std::string LatencyHistogram::Encode() const {
 
 StatusOr<LatencyHistogram> LatencyHistogram::Decode(std::string_view text) {
   LatencyHistogram result;
-  const Status bad = InvalidArgument("no histogram: '{}'", text.substr(0, 40));
+  const Status bad =
+      InvalidArgument("cannot parse the latency histogram: '{}'", text.substr(0, 40));
   while (!text.empty() && text.front() != ';') {
     std::uint64_t bucket = 0, count = 0;
     if (!TakeNumber(&text, ':', &bucket) || !TakeNumber(&text, ',', &count)) return bad;

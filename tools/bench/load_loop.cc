@@ -86,7 +86,9 @@ class Loop {
         const Instant now = SystemClock().Now();
         if (now - due > kLate) ++result_.late;
         if (pace_.patience > Duration() && now - due > pace_.patience) {
-          Count(due, now, {.status = DeadlineExceeded("given up: it could not begin in time")});
+          Count(due, now,
+                {.status = DeadlineExceeded("the operation was skipped: the load generator is too "
+                                            "far behind its schedule")});
           continue;
         }
         ++under_way_;
@@ -198,7 +200,7 @@ StatusOr<LoadSecond> DecodeSecond(const simdjson::dom::element& one) {
   if (one["operations"].get(second.operations) != simdjson::SUCCESS ||
       one["failed"].get(second.failed) != simdjson::SUCCESS ||
       one["latency"].get(latency) != simdjson::SUCCESS) {
-    return InvalidArgument("no second of a load");
+    return InvalidArgument("cannot parse the per-second results of a load generator process");
   }
   ASSIGN_OR_RETURN(second.latency, LatencyHistogram::Decode(latency));
   return second;
@@ -209,7 +211,8 @@ StatusOr<LoadSecond> DecodeSecond(const simdjson::dom::element& one) {
 StatusOr<LoadResult> DecodeLoadResult(const std::string& text) {
   simdjson::dom::parser parser;
   simdjson::dom::object object;
-  const Status bad = InvalidArgument("no result of a load: '{}'", text.substr(0, 80));
+  const Status bad = InvalidArgument("cannot parse the result of a load generator process: '{}'",
+                                     text.substr(0, 80));
   if (parser.parse(text).get(object) != simdjson::SUCCESS) return bad;
   LoadResult result;
   std::uint64_t microseconds = 0, cpu_microseconds = 0;

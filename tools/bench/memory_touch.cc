@@ -14,12 +14,13 @@ StatusOr<double> TouchMemory(std::uint64_t bytes) {
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const auto all = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * page;
   if (bytes > all - all / 8) {
-    return ResourceExhausted("{} MB of memory to touch: this machine has {} MB", bytes / 1'000'000,
-                             all / 1'000'000);
+    return ResourceExhausted("cannot pre-fault {} MB of memory: this machine has {} MB",
+                             bytes / 1'000'000, all / 1'000'000);
   }
   void* const memory =
       ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (memory == MAP_FAILED) return ResourceExhausted("no {} MB of memory", bytes / 1'000'000);
+  if (memory == MAP_FAILED)
+    return ResourceExhausted("cannot allocate {} MB of memory", bytes / 1'000'000);
   const Instant began = SystemClock().Now();
   // In a process of its own: the peak of this one's memory is a figure of the benchmark, and
   // children inherit it.
@@ -32,7 +33,9 @@ StatusOr<double> TouchMemory(std::uint64_t bytes) {
   int status = 1;
   const bool done = child > 0 && ::waitpid(child, &status, 0) == child && status == 0;
   (void)::munmap(memory, bytes);
-  if (!done) return ResourceExhausted("{} MB of memory could not be touched", bytes / 1'000'000);
+  if (!done)
+    return ResourceExhausted("the process that pre-faults {} MB of memory failed",
+                             bytes / 1'000'000);
   const double seconds = std::chrono::duration<double>(SystemClock().Now() - began).count();
   return static_cast<double>(bytes) / 1e6 / seconds;
 }
@@ -42,7 +45,7 @@ Status DropPageCache() {
   ::sync();
   std::ofstream file(kPath);
   if (file << "3\n" << std::flush) return OkStatus();
-  return FailedPrecondition("the page cache stays: {} cannot be written, root may", kPath);
+  return FailedPrecondition("cannot drop the page cache: {} cannot be written; run as root", kPath);
 }
 
 }  // namespace carillon

@@ -109,7 +109,9 @@ Status EvictSegments(const std::vector<std::string>& directories) {
 Status RemoveExpired(Store* store) {
   while (store->Expire(0)) {
   }
-  return store->stats().segments_expired > 0 ? OkStatus() : Internal("no segment has expired");
+  return store->stats().segments_expired > 0
+             ? OkStatus()
+             : Internal("cannot measure segment removal: no segment has expired");
 }
 
 // As a node has done in all those hours.

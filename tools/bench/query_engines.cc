@@ -142,7 +142,7 @@ class ShellEngine : public QueryEngine {
  protected:
   StatusOr<double> AskNumber(const std::string& sql) {
     ASSIGN_OR_RETURN(const TextRows rows, Ask(sql));
-    if (rows.empty()) return DataLoss("no answer to {}", sql);
+    if (rows.empty()) return DataLoss("the query engine returned no answer to {}", sql);
     return std::strtod(rows[0][0].c_str(), nullptr);
   }
 

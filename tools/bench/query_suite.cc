@@ -179,14 +179,17 @@ std::string SqlOf(const BenchQuery& query, SqlDialect dialect, const QueryTarget
 }
 
 Status CompareAnswers(const BenchQuery& query, const TextRows& ours, const TextRows& theirs) {
-  if (ours.size() != theirs.size()) return DataLoss("{} rows, not {}", theirs.size(), ours.size());
+  if (ours.size() != theirs.size())
+    return DataLoss("the query results differ: {} rows, not {}", theirs.size(), ours.size());
   for (std::size_t row = 0; row < ours.size(); ++row) {
     if (ours[row].size() != theirs[row].size()) {
-      return DataLoss("{} columns, not {}", theirs[row].size(), ours[row].size());
+      return DataLoss("the query results differ: {} columns, not {}", theirs[row].size(),
+                      ours[row].size());
     }
     for (std::size_t i = query.first_checked; i < ours[row].size(); ++i) {
       if (AreSameCells(ours[row][i], theirs[row][i], query.tolerance)) continue;
-      return DataLoss("row {} has '{}', not '{}'", row + 1, theirs[row][i], ours[row][i]);
+      return DataLoss("the query results differ: row {} has '{}', not '{}'", row + 1,
+                      theirs[row][i], ours[row][i]);
     }
   }
   return OkStatus();

@@ -32,7 +32,7 @@ StatusOr<Workload> WorkloadOf(std::string_view name) {
   if (name == "get") return Workload::kGet;
   if (name == "range") return Workload::kRange;
   if (name == "tail") return Workload::kTail;
-  return InvalidArgument("no workload '{}'", name);
+  return InvalidArgument("unknown workload '{}'", name);
 }
 
 // A bucket of these properties, shared by all benchmarks that want them.
@@ -73,7 +73,8 @@ Status TellChildren(const Login& login) {
   if (login.user.empty()) return OkStatus();
   const int file = ::memfd_create("password", 0);  // not closed: the children open it
   if (::write(file, login.password.data(), login.password.size()) < 0) {
-    return Unavailable("no memory for the login");
+    return Unavailable(
+        "cannot create the in-memory password file for the load generator processes");
   }
   ::setenv("CARILLON_USER", login.user.c_str(), 1);
   ::setenv("CARILLON_PASSWORD_FILE", fmt::format("/proc/{}/fd/{}", ::getpid(), file).c_str(), 1);
@@ -145,7 +146,7 @@ StatusOr<BenchRun> RunOnce(const RingBenchOptions& options, const std::string& e
   }
   LoadSpec stored = order.spec;
   if (options.workload == "mixed") stored.workload = Workload::kRange;
-  ShowBenchProgress("storing what is read");
+  ShowBenchProgress("storing the chunks that the benchmark will read");
   RETURN_IF_ERROR(Preload(stored, client));
   ASSIGN_OR_RETURN(const std::vector<NodeUsage> before, meter->Read());
   ShowBenchProgress(fmt::format("{} for {} s", options.workload, options.seconds));

@@ -94,7 +94,9 @@ class RangeLoad final : public RingLoad {
             .dc = "p0", .cell = "", .type = "BENCH", .subtype = fmt::format("{:x}", spec_.run)}};
     ASSIGN_OR_RETURN(const RangeSize read, ReadWholeRange(client_, query));
     const std::uint64_t stored = spec_.range_seconds * spec_.chunks * spec_.value_bytes;
-    if (read.bytes != stored) return DataLoss("{} bytes stored, {} read", stored, read.bytes);
+    if (read.bytes != stored)
+      return DataLoss("the range read is wrong: {} bytes were stored, but {} were read", stored,
+                      read.bytes);
     return stored;
   }
 

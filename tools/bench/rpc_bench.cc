@@ -135,7 +135,7 @@ Status ServeEcho() {
   builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
   builder.RegisterCallbackGenericService(&service);
   const auto server = builder.BuildAndStart();
-  if (server == nullptr) return Unavailable("the echo server does not start");
+  if (server == nullptr) return Unavailable("cannot start the benchmark's gRPC echo server");
   fmt::print("grpc 127.0.0.1:{}\nready\n", port);
   std::fflush(stdout);
   int received = 0;

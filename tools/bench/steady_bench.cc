@@ -44,8 +44,8 @@ Status CheckSteadySpace(const SteadyOptions& options) {
                        std::max(expiring, options.seconds * options.bytes_per_second));
   ASSIGN_OR_RETURN(const DiskSpace space, MachineFileSystem()->Space(options.directory));
   if (needed + (needed / 20) <= space.free_bytes) return OkStatus();
-  return ResourceExhausted("the run needs {} in {}, and {} are free", FormatBytes(needed),
-                           options.directory, FormatBytes(space.free_bytes));
+  return ResourceExhausted("not enough disk space: the run needs {} in {}, and {} are free",
+                           FormatBytes(needed), options.directory, FormatBytes(space.free_bytes));
 }
 
 void AddCalls(BenchFigures* figures, const std::string& key, const std::string& text,
@@ -197,7 +197,7 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   ASSIGN_OR_RETURN(const auto cluster,
                    LocalCluster::Start(options.nodes, options.directory,
                                        {.config = kSteadyConfig, .tls = options.tls}));
-  ShowBenchProgress("writing the old store");
+  ShowBenchProgress("writing historical data to the nodes' directories");
   ASSIGN_OR_RETURN(const OldStore old, AgeCluster(options, cluster.get()));
   BenchFigures figures;
   AddCount(&figures, "history_chunks", "chunks of the history on each node", old.events);
@@ -215,7 +215,7 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   ASSIGN_OR_RETURN(const auto client, Client::Connect(patient));
   RETURN_IF_ERROR(client->SetBucket(kSteadyBucket, {.ttl_seconds = old.ttl_seconds}).status());
 
-  ShowBenchProgress("counting the history");
+  ShowBenchProgress("counting the historical events");
   RETURN_IF_ERROR(AddFirstCounts(&figures, patient));
 
   ShowBenchProgress(fmt::format("running the workload for {} s", options.seconds));

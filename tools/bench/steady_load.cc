@@ -39,7 +39,8 @@ StatusOr<std::uint64_t> ReadWholeSecond(Client* client, Epoch epoch) {
   ASSIGN_OR_RETURN(const RangeSize read,
                    ReadWholeRange(client, {.bucket = kSteadyBucket, .range = range}));
   if (read.chunks == kSteadyChunksPerSecond) return read.bytes;
-  return DataLoss("second {} has {} chunks", epoch, read.chunks);
+  return DataLoss("reading second {} returned {} chunks, which is not the number written", epoch,
+                  read.chunks);
 }
 
 // Its methods are the actors; each runs on a thread of its own. Second i is first_ + i.
@@ -83,7 +84,8 @@ class SteadyActors {
     for (std::uint64_t i = 0; i < options_.seconds; ++i) {
       if (!AwaitCommit(i)) continue;
       if (SystemClock().WallNow() > EndOf(options_.seconds + kReaderPatienceSeconds)) {
-        NoteRead(&load_.new_reads, DeadlineExceeded("the reader is too far behind"), EndOf(i));
+        NoteRead(&load_.new_reads,
+                 DeadlineExceeded("the benchmark's reader is too far behind the writer"), EndOf(i));
         continue;
       }
       const WallTime began = SystemClock().WallNow();

@@ -239,7 +239,7 @@ tenant = "later"
             file.write("\n".join(lines) + "\n")
         running = self.start_agent(f'spool_mib = 16\n[[tail]]\npaths = "{log}"\n'
                                    'start = "beginning"\n')
-        self.wait_until(lambda: "tried again" in running.log(), running.log)
+        self.wait_until(lambda: "cannot store its lines" in running.log(), running.log)
         self.assertGreater(running.metric("tail_lag_bytes"), 10_000_000)
         self.assertLess(running.metric("spool_bytes"), 32 << 20)
         self.node = self.start()

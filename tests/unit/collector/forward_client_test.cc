@@ -265,7 +265,8 @@ TEST_F(ForwardClientTest, AServerThatSaysNothingIsNotWaitedForWithoutEnd) {
   intake_.Hold();
   const Status silent = Put("{}\n");
   EXPECT_EQ(silent.code(), StatusCode::kUnavailable);
-  EXPECT_THAT(std::string(Message(silent)), HasSubstr("no acknowledgement: it took too long"));
+  EXPECT_THAT(std::string(Message(silent)),
+              HasSubstr("no acknowledgement: the connection timed out"));
 }
 
 TEST_F(ForwardClientTest, WhoGoesWhileSomethingIsUnderWaySaysSo) {

@@ -120,7 +120,7 @@ TEST_F(MixpanelTest, TakesAFormOfABrowser) {
   ASSERT_TRUE(Send(request).ok());
   EXPECT_EQ(key_, "t");
   EXPECT_EQ(Time(0), 1700000000123000);
-  EXPECT_EQ(Why(1), "events[1]: no JSON object");
+  EXPECT_EQ(Why(1), "events[1]: the event is not a JSON object");
   EXPECT_EQ(Answer(request).body, R"({"status":1,"error":null})");
 }
 
@@ -140,7 +140,7 @@ TEST_F(MixpanelTest, AnswersWhatItDoesNotTake) {
   EXPECT_TRUE(events_.empty());
   EXPECT_EQ(Answer(profile).body, "1");
   const TestRequest nothing("POST /track");
-  EXPECT_EQ(Message(Send(nothing)), "data: not there");
+  EXPECT_EQ(Message(Send(nothing)), "data: this required parameter is missing");
   EXPECT_EQ(Answer(nothing).body, "0");
   EXPECT_EQ(Answer(nothing).status, 400);
 }

@@ -63,7 +63,7 @@ TEST_F(ElasticsearchTest, AnswersEachItemThatItCannotTake) {
   EXPECT_EQ(Why(0), "items[0]: delete is not supported: events are never changed");
   EXPECT_EQ(Why(1), "items[1]: update is not supported: events are never changed");
   EXPECT_EQ(Why(2), "items[2]: JSON: want the name of a member at byte 1");
-  EXPECT_EQ(Why(3), "items[3]: no JSON object");
+  EXPECT_EQ(Why(3), "items[3]: the event is not a JSON object");
   events_.Reject(4, {.code = StatusCode::kResourceExhausted, .text = "quota"});
   const std::string body = Answer(request).body;
   EXPECT_TRUE(body.starts_with(R"({"took":0,"errors":true,"items":[{"delete":{"_index":"i",)"
@@ -73,8 +73,9 @@ TEST_F(ElasticsearchTest, AnswersEachItemThatItCannotTake) {
 }
 
 TEST_F(ElasticsearchTest, RefusesWhatIsNoBulk) {
-  EXPECT_EQ(Message(Send(Bulk(""))), "body: no actions");
-  EXPECT_EQ(Message(Send(Bulk("{\"index\":{}}\n"))), "line 1: index without its document");
+  EXPECT_EQ(Message(Send(Bulk(""))), "body: no actions in the bulk request");
+  EXPECT_EQ(Message(Send(Bulk("{\"index\":{}}\n"))),
+            "line 1: bulk action index without its document on the next line");
   EXPECT_EQ(Message(Send(Bulk("{\"index\":{}}\n{}\n\n{}\n"))),
             "line 4: want an action: index, create, update, or delete");
   const TestRequest request = Bulk("{\"index\":{}}\n{}\n{\"a\":");

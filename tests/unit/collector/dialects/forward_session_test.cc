@@ -269,8 +269,8 @@ TEST_F(ForwardSessionTest, RejectsOneRecordAndTakesTheOthers) {
       Feed(Array(2) + Text("t") + Array(4) + Entry(1, 1) + deep + number + Entry(2, 2)).ok());
   const SentEvents& events = Stored().events;
   EXPECT_EQ(events.rejected(), 2u);
-  EXPECT_EQ(events.rejection(1)->text, "entries[1]: nested deeper than 64 levels");
-  EXPECT_EQ(events.rejection(2)->text, "entries[2]: a record that is no map");
+  EXPECT_EQ(events.rejection(1)->text, "entries[1]: the event is nested deeper than 64 levels");
+  EXPECT_EQ(events.rejection(2)->text, "entries[2]: the record is not a map");
   EXPECT_EQ(events.event(3).json, R"({"n":2})");
 }
 

@@ -72,7 +72,8 @@ TEST(MsgpackTest, RefusesWhatIsMalformed) {
     EXPECT_EQ(Json(bytes), "INVALID_ARGUMENT: malformed msgpack");
     EXPECT_FALSE(MsgpackReader(bytes).Skip());
   }
-  EXPECT_EQ(Json(Map(1) + Map(0) + "\x01"), "OUT_OF_RANGE: a name that is an array or a map");
+  EXPECT_EQ(Json(Map(1) + Map(0) + "\x01"),
+            "OUT_OF_RANGE: a msgpack map key is an array or a map, which JSON cannot represent");
 }
 
 TEST(MsgpackTest, LimitsNestingAndSize) {

@@ -145,13 +145,13 @@ TEST_F(OtlpTest, SaysHowManyWereRejected) {
   EXPECT_EQ(events_.rejected(), 2u);
   EXPECT_EQ(Answer(request).body,
             R"({"partialSuccess":{"rejectedLogRecords":"2",)"
-            R"("errorMessage":"logRecords[1]: nested deeper than 64 levels"}})");
+            R"("errorMessage":"logRecords[1]: the event is nested deeper than 64 levels"}})");
 }
 
 TEST_F(OtlpTest, RefusesWhatIsNoExport) {
   const TestRequest request = JsonLogs("[]");
-  EXPECT_EQ(Message(Send(request)), "body: no JSON object");
-  EXPECT_EQ(Answer(request).body, R"({"code":3,"message":"body: no JSON object"})");
+  EXPECT_EQ(Message(Send(request)), "body: not a JSON object");
+  EXPECT_EQ(Answer(request).body, R"({"code":3,"message":"body: not a JSON object"})");
   EXPECT_EQ(Message(Send(JsonLogs(R"({"resourceLogs":1})"))), "resourceLogs: want an array");
   const TestRequest broken = Protobuf("\x0a\xff");
   EXPECT_FALSE(Send(broken).ok());

@@ -51,7 +51,7 @@ TEST_F(SegmentTest, RejectsAMessageWithAnEndlessId) {
   ASSERT_TRUE(Send(TestRequest("POST /v1/batch", {},
                                R"({"batch":[{"messageId":")" + id + R"("},{"messageId":"ok"}]})"))
                   .ok());
-  EXPECT_EQ(Why(0), "batch[0]: its id has more than 512 bytes");
+  EXPECT_EQ(Why(0), "batch[0]: the event's id has more than 512 bytes");
   EXPECT_EQ(Id(1), "ok");
 }
 

@@ -54,7 +54,7 @@ TEST_F(SentryTest, TakesTheReportsOfBrowsers) {
                   .ok());
   EXPECT_EQ(Json(0), R"({"type":"csp-violation","age":1000,"body":{}})");
   EXPECT_EQ(Time(0), 1'700'000'099'000'000);
-  EXPECT_EQ(Why(1), "reports[1]: no JSON object");
+  EXPECT_EQ(Why(1), "reports[1]: the event is not a JSON object");
 }
 
 TEST_F(SentryTest, FindsTheKeyElsewhere) {
@@ -74,8 +74,10 @@ TEST_F(SentryTest, RefusesWhatIsNoEnvelope) {
   EXPECT_EQ(Message(Send(TestRequest(kTarget, {}, ""))),
             "envelope header: JSON ends too early, at byte 0");
   const TestRequest too_long(kTarget, {}, "{}\n{\"type\":\"event\",\"length\":9}\n{}\n");
-  EXPECT_EQ(Message(Send(too_long)), "item 1: length: 9 of 3 bytes left");
-  EXPECT_EQ(Answer(too_long).body, R"({"detail":"item 1: length: 9 of 3 bytes left"})");
+  EXPECT_EQ(Message(Send(too_long)),
+            "item 1: length: 9 is not a valid item length; the envelope has 3 bytes left");
+  EXPECT_EQ(Answer(too_long).body, R"({"detail":"item 1: length: 9 is not a valid item length; )"
+                                   R"(the envelope has 3 bytes left"})");
   EXPECT_FALSE(Send(TestRequest(kTarget, {}, "{}\n{\"type\":\"event\",\"length\":-1}\n{}\n")).ok());
   EXPECT_FALSE(Send(TestRequest(kTarget, {}, "{}\nnot a header\n{}\n")).ok());
   ASSERT_TRUE(Send(TestRequest(kTarget, {}, "{}\n{\"type\":\"event\"}\n{broken\n")).ok());

@@ -43,10 +43,11 @@ TEST_F(LokiTest, RejectsAValueThatIsNone) {
       Loki(R"({"streams":[{"stream":{},"values":[["1"],["1","x"],7,["1",2],["1","\ud800"]]}]})");
   ASSERT_TRUE(Send(request).ok());
   EXPECT_EQ(events_.rejected(), 3u);
-  EXPECT_EQ(Why(0), "values[0]: want [\"time\", \"line\"]");
+  EXPECT_EQ(Why(0), "values[0]: want [\"time\", \"line\"] for each entry of `values`");
   EXPECT_EQ(Answer(request).status, 204);
-  EXPECT_EQ(Message(Send(Loki(R"({"streams":[{"stream":{}}]})"))), "values: want an array");
-  EXPECT_EQ(Message(Send(Loki("[]"))), "streams: want an array");
+  EXPECT_EQ(Message(Send(Loki(R"({"streams":[{"stream":{}}]})"))),
+            "values: want an array in this field of each stream");
+  EXPECT_EQ(Message(Send(Loki("[]"))), "streams: want an array in this field of the body");
 }
 
 // As Promtail, Alloy, and winston-loki push it: nothing but the type says how it is packed.
@@ -127,7 +128,7 @@ TEST_F(CollectdTest, TakesValueLists) {
   EXPECT_EQ(Stream(0), "cpu");
   EXPECT_EQ(Time(0), 1280959128123000);
   EXPECT_NE(Json(0).find(R"("interval":10.000)"), std::string::npos);
-  EXPECT_EQ(Why(1), "values[1]: no JSON object");
+  EXPECT_EQ(Why(1), "values[1]: the event is not a JSON object");
   EXPECT_EQ(Answer(request).status, 204);
   EXPECT_FALSE(Send(TestRequest("POST /collectd", {}, "PUTVAL h/cpu/idle 1:2\n")).ok());
 }
@@ -193,7 +194,8 @@ TEST_F(CloudEventsTest, TakesDataOfAnyKind) {
   EXPECT_FALSE(Send(TestRequest("POST /", Binary("application/json"), "{")).ok());
   auto headers = Binary("text/plain");
   headers.erase(headers.begin());
-  EXPECT_EQ(Message(Send(TestRequest("POST /", headers, "x"))), "ce-id: not there");
+  EXPECT_EQ(Message(Send(TestRequest("POST /", headers, "x"))),
+            "ce-id: this required header is missing");
 }
 
 TEST_F(CloudEventsTest, TakesStructuredEventsAndBatches) {
@@ -206,8 +208,8 @@ TEST_F(CloudEventsTest, TakesStructuredEventsAndBatches) {
                           "[" + event + R"(,{"id":"8"},5])");
   ASSERT_TRUE(Send(batch).ok());
   EXPECT_EQ(Stream(0), "t");
-  EXPECT_EQ(Why(1), "events[1]: specversion: not there");
-  EXPECT_EQ(Why(2), "events[2]: no JSON object");
+  EXPECT_EQ(Why(1), "events[1]: specversion: this required attribute is missing");
+  EXPECT_EQ(Why(2), "events[2]: the event is not a JSON object");
 }
 
 }  // namespace

@@ -54,8 +54,9 @@ TEST_F(SplunkTest, TellsWhichEventIsNone) {
             R"({"text":"Event field is required","code":12,"invalid-event-number":1})");
   TestRequest deep = Hec(R"({"event":{"a":)" + Nested(63) + "}}");
   ASSERT_TRUE(Send(deep).ok());
-  EXPECT_EQ(Answer(deep).body, R"({"text":"events[0]: nested deeper than 64 levels","code":6,)"
-                               R"("invalid-event-number":0})");
+  EXPECT_EQ(Answer(deep).body,
+            R"({"text":"events[0]: the event is nested deeper than 64 levels","code":6,)"
+            R"("invalid-event-number":0})");
   EXPECT_TRUE(Send(Hec(R"({"event":{"a":)" + Nested(62) + "}}")).ok());
   EXPECT_EQ(events_.rejected(), 0u);
 }

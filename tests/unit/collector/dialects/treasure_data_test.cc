@@ -46,11 +46,11 @@ TEST_F(TreasureDataTest, V4TakesAPhonesEventsByTheirUuids) {
   EXPECT_EQ(Id(0), "a-1");
   EXPECT_EQ(Time(0), 1700000000000000);
   EXPECT_EQ(Id(3), "a-4");
-  EXPECT_EQ(Why(2), "events[2]: no JSON object");
+  EXPECT_EQ(Why(2), "events[2]: the event is not a JSON object");
   EXPECT_EQ(Answer(request).body,
             R"({"created":true,"receipts":[{"success":true},{"success":true},)"
             R"({"success":false,"error":{"name":"InvalidPropertyValueError",)"
-            R"("description":"events[2]: no JSON object"}},{"success":true}]})");
+            R"("description":"events[2]: the event is not a JSON object"}},{"success":true}]})");
 }
 
 TEST_F(TreasureDataTest, PhoneKeepsWhatMayBeTakenLater) {
@@ -128,7 +128,8 @@ TEST_F(TreasureDataTest, RefusesWhatIsNoBatch) {
   EXPECT_EQ(Message(Send(Browser("[]"))), "events: want an array of records");
   EXPECT_EQ(Message(Send(Browser(R"({"events":[{)"))), "JSON ends too early, at byte 12");
   const TestRequest bad_name = Browser(R"({"events":[{}]})", "POST /ab/page_views");
-  EXPECT_EQ(Message(Send(bad_name)), "database: want 3 to 255 of a-z, 0-9, _ in the path");
+  EXPECT_EQ(Message(Send(bad_name)),
+            "database: this name in the URL path must have 3 to 255 characters of a-z, 0-9, _");
   EXPECT_EQ(Answer(bad_name).status, 400);
   EXPECT_FALSE(Send(Browser("{}", "POST /abc/Def")).ok());
   EXPECT_FALSE(Send(Browser("{}", "POST /abc/..%2f")).ok());
@@ -139,7 +140,7 @@ TEST_F(TreasureDataTest, RejectsOneBadEventAndTakesTheOthers) {
                                       Nested(64) + R"(},{"s":"\ud800"},{"b":1e999}]})");
   ASSERT_TRUE(Send(request).ok());
   EXPECT_EQ(events_.rejected(), 1u);
-  EXPECT_EQ(Why(1), "events[1]: nested deeper than 64 levels");
+  EXPECT_EQ(Why(1), "events[1]: the event is nested deeper than 64 levels");
   EXPECT_EQ(Json(2), R"({"s":"\ufffd"})");
   EXPECT_EQ(Json(3), R"({"b":1e999})");
   EXPECT_EQ(Answer(request).status, 200);
@@ -167,7 +168,7 @@ TEST_F(TreasureDataTest, V3TakesARecord) {
   EXPECT_EQ(Time(0), 1700000000000000);
   EXPECT_EQ(Answer(request).body, R"({"created":true})");
   EXPECT_EQ(Message(Send(TestRequest("POST /js/v3/event/web_db/clicks", {}, "[1]"))),
-            "record: no JSON object");
+            "record: not a JSON object");
 }
 
 TEST_F(TreasureDataTest, V2AnswersAsAScript) {
@@ -190,7 +191,7 @@ TEST_F(TreasureDataTest, V2LinkClickIsAPostWithoutABody) {
   EXPECT_EQ(Json(0), R"({"a":1})");
   EXPECT_FALSE(Send(TestRequest("POST /js/v3/event/web_db/clicks?api_key=k")).ok());
   EXPECT_EQ(Message(Send(TestRequest("GET /js/v3/event/web_db/clicks?data=*"))),
-            "data is no base64");
+            "data is not valid base64");
 }
 
 TEST_F(TreasureDataTest, V2CallsNothingButAName) {
@@ -216,7 +217,8 @@ TEST_F(TreasureDataTest, OldPhonesSendTablesOfRecords) {
   EXPECT_EQ(Why(2), "records[2]: 'bad': want database.table");
   EXPECT_EQ(Answer(request).body,
             R"({"app_db.taps":[{"success":true},{"success":false,"error":{"name":)"
-            R"("InvalidPropertyValueError","description":"records[1]: no JSON object"}}],)"
+            R"("InvalidPropertyValueError","description":)"
+            R"("records[1]: the record is not a JSON object"}}],)"
             R"("bad":[{"success":false,"error":{"name":"InvalidPropertyValueError",)"
             R"("description":"records[2]: 'bad': want database.table"}}]})");
   EXPECT_TRUE(Send(TestRequest("POST /ios/v3/event", {}, "{}")).ok());

@@ -71,7 +71,7 @@ TEST(Base64Test, TakesBothAlphabets) {
   EXPECT_EQ(*DecodeBase64("x", "+/8"), "\xfb\xff");
   EXPECT_EQ(*DecodeBase64("x", "aGVs\nbG8="), "hello");
   EXPECT_EQ(*DecodeBase64("x", ""), "");
-  EXPECT_EQ(Message(DecodeBase64("data", "a*b").status()), "data is no base64");
+  EXPECT_EQ(Message(DecodeBase64("data", "a*b").status()), "data is not valid base64");
   EXPECT_FALSE(DecodeBase64("x", "a").ok());
   EXPECT_EQ(ToBase64("hello"), "aGVsbG8=");
   EXPECT_EQ(ToBase64(""), "");

@@ -96,7 +96,8 @@ TEST_F(TenantMergeTest, RefusesAKeyThatTheFileHasToo) {
   const TenantTable& table = Merge();
   EXPECT_EQ(table.tenant(table.Authenticate("k", "", 0)->tenant).name, "acme");
   EXPECT_EQ(table.tenant(table.Authenticate("mine", "", 0)->tenant).name, "globex");
-  EXPECT_THAT(merged_.refused, ElementsAre(HasSubstr("the file has its key")));
+  EXPECT_THAT(merged_.refused,
+              ElementsAre(HasSubstr("is also defined in the collector's tenants file")));
 }
 
 TEST_F(TenantMergeTest, TheOpenTenantIsThereWhoeverHasIt) {
@@ -151,7 +152,7 @@ TEST(ParseTenantTest, SaysWhatIsWrongAndWhere) {
   EXPECT_THAT(error("bucket = "), HasSubstr("line 1"));
   EXPECT_THAT(error("type = 'a'\nbukket = 'x'"), HasSubstr("line 2: unknown key 'bukket'"));
   EXPECT_THAT(error("[[keys]]\nsha256 = ''"), HasSubstr("carillon key create"));
-  EXPECT_THAT(error("[tenants.acme]\n"), HasSubstr("alone"));
+  EXPECT_THAT(error("[tenants.acme]\n"), HasSubstr("want one tenant"));
   EXPECT_THAT(error("bucket = 'a:b'"), HasSubstr("bucket"));
   EXPECT_FALSE(ParseTenant("a b", "").ok());
 }

@@ -215,7 +215,7 @@ TEST(InputReaderTest, KeepsTheSourceOfABadAccessLogLine) {
   const auto events = ReadEvents(FromText("nonsense\n"), InputFormat::kClf, {});
   ASSERT_THAT(events, SizeIs(1));
   EXPECT_EQ(events[0].source, "nonsense");
-  EXPECT_THAT(events[0].problem, HasSubstr("no access log line"));
+  EXPECT_THAT(events[0].problem, HasSubstr("invalid access log line"));
 }
 
 }  // namespace
