@@ -26,11 +26,11 @@ class CollectorCertificates {
   // nullptr: the ports have no TLS.
   const TlsFiles* of_ports() const { return of_ports_.get(); }
 
-  // This outlives the last reading of `metrics`.
+  // Adds the certificates' expiry times to `metrics`. This object must outlive the last scrape.
   void Register(CollectorMetrics* metrics) const;
-  // As CertificateWatch::Poll.
+  // Calls CertificateWatch::Poll for each certificate. Call it periodically.
   void Poll();
-  // Threads: any.
+  // Returns the certificates' current problems, such as expiry. Threads: any.
   ClusterProblems Problems() const;
 
  private:

@@ -13,7 +13,7 @@ namespace carillon {
 // the token's file is unusable.
 StatusOr<ClientOptions> RingOptions(const CollectorConfig& config);
 
-// The ring as the store of a pipeline. Threads: any, at once.
+// The ChunkStore that sends a collector's chunks to the cluster. Threads: any, at once.
 class RingStore final : public ChunkStore {
  public:
   explicit RingStore(std::unique_ptr<Client> client) : client_(std::move(client)) {}

@@ -7,7 +7,7 @@
 
 namespace carillon {
 
-// What a process may use (base/process/resource_limits.h).
+// The cores and memory available to the process (base/process/resource_limits.h).
 struct CollectorResources {
   std::size_t cores = 1;
   std::uint64_t memory_bytes = 0;

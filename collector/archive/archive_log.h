@@ -54,12 +54,12 @@ class ArchiveLog final : public ChunkArchive {
   void Done(std::span<const std::uint64_t> numbers);
   // Closes the current segment, and removes the segments before the first waiting chunk.
   Status Trim();
-  // Some record of `bucket` in `range` is on the disk, whether it is done or not.
+  // Whether the log has a chunk of `bucket` in `range` on the disk, archived or not.
   bool Holds(const std::string& bucket, const EpochRange& range) const;
 
   // When the oldest waiting chunk was created, in seconds since 1970; nullopt: no chunk waits.
   std::optional<std::uint64_t> oldest() const;
-  // Chunks whose events are not kept, since Open.
+  // The number of chunks since Open whose events were dropped because the log was full.
   std::uint64_t left_out() const { return left_out_; }
 
  private:

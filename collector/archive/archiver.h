@@ -21,10 +21,10 @@ namespace carillon {
 
 struct ArchiverOptions {
   std::string directory;                     // created if missing; not shared
-  std::string host;                          // in the names of its files
+  std::string host;                          // part of the archive files' names
   std::uint64_t window = 600;                // seconds per file
   Duration settle{0};                        // wait after a window's end for events in flight
-  std::optional<std::uint64_t> spare_bytes;  // as ArchiveLog::Open
+  std::optional<std::uint64_t> spare_bytes;  // size limit of the log; see ArchiveLog::Open
   decltype(WindowWriterOptions::decode) decode;
   FileSystem* files = MachineFileSystem();
   const Clock* clock = &SystemClock();
@@ -34,7 +34,7 @@ struct ArchiverStats {
   std::uint64_t files = 0;  // written since Open
   std::uint64_t events = 0;
   std::uint64_t left_out = 0;  // chunks that are in no file
-  std::uint64_t failures = 0;  // tries that did not write everything
+  std::uint64_t failures = 0;  // attempts that did not write all files
   Status trouble;              // the error of the last attempt
   Duration oldest{0};          // the age of the oldest chunk that is in no file yet
 };

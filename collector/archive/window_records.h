@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-// A window of time whose files have a record.
+// A time window of one bucket. Its record lists the window's archive files and their chunks.
 struct ArchiveWindow {
   std::string bucket;
   std::uint64_t first = 0;   // its first second
@@ -38,9 +38,9 @@ class WindowRecords {
       : files_(files), directory_(std::move(directory)) {}
 
   StatusOr<std::vector<ArchiveWindow>> List() const;
-  // NOT_FOUND: there is none. DATA_LOSS: damaged.
+  // Reads a window's record. NOT_FOUND: the window has no record. DATA_LOSS: the record is damaged.
   StatusOr<GroupWindow> Read(const ArchiveWindow& window) const;
-  // Durable on return.
+  // Replaces a window's record, which is on the disk when the call returns.
   Status Write(const ArchiveWindow& window, const GroupWindow& record);
   Status Remove(const ArchiveWindow& window);
 

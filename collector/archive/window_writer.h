@@ -18,7 +18,7 @@
 namespace carillon {
 
 struct WindowWriterOptions {
-  // All outlive it.
+  // These three objects must outlive the WindowWriter.
   ArchiveLog* log = nullptr;
   WindowRecords* records = nullptr;
   Destination* destination = nullptr;
@@ -58,7 +58,7 @@ class WindowWriter {
   };
   using Chunks = std::map<std::string, Waiting>;  // by key, so by time
 
-  // Of one bucket.
+  // Resumes the windows of `bucket` that already have a record (`known`).
   Status GoOn(const std::string& bucket, const std::vector<ArchiveWindow>& known, Chunks* chunks);
   Status WriteNew(const ArchiveWindow& window, const Chunks& chunks, Epoch until);
   Status MakeFiles(const ArchiveWindow& window, GroupWindow* record, const Chunks& chunks);

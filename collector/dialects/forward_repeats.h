@@ -26,7 +26,7 @@ class ForwardRepeats {
 
   // Returns the number for a received chunk. `content`: equal for equal chunks of one client.
   std::uint64_t Take(const Hash128Value& content);
-  // The chunk that got `number` is lost.
+  // Records that the chunk with `number` was not acknowledged, so that its retry gets that number.
   void HandleLost(const Hash128Value& content, std::uint64_t number);
 
  private:

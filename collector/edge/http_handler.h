@@ -11,7 +11,7 @@
 namespace carillon {
 
 // Answers HTTP requests. It serves the collector's own pages, and passes other requests to their
-// protocol (Dialect) and then to the reception.
+// protocol (Dialect) and then to the Reception, which checks their events and spools them.
 //
 // Threads: as HttpService.
 class HttpHandler final : public HttpService {

@@ -11,10 +11,10 @@
 #include "base/status.h"
 #include "collector/formats/time_reader.h"
 
-// The lines of logs as events, by a table of patterns. Pure.
+// Parses log lines into events with regular expressions. Pure.
 namespace carillon {
 
-// Lines stop joining an entry of this size.
+// A multi-line log entry takes no further lines once it has this many bytes.
 inline constexpr std::size_t kMaxEntryBytes = 64 << 10;
 
 // A line of a log, taken apart, with the lines that continue it.
@@ -32,7 +32,7 @@ struct LogEntry {
   void AddString(std::string_view name, std::string_view value);
   // Adds a line to the message, such as one of a stack trace.
   void Continue(std::string_view line);
-  // Becomes an entry with the same time, and with nothing else but `line` as its message.
+  // Clears the entry except for its time, and makes `line` its message.
   void Restart(std::string_view line);
   // Appends the event: the fields, and "message" unless it is empty.
   void AppendJson(std::string* json) const;
@@ -66,7 +66,7 @@ class LinePattern {
   // The known pattern that fits these lines of a file best; nullopt: none fits.
   static std::optional<LinePattern> Choose(std::span<const std::string_view> lines,
                                            const TimeFormat& format);
-  // "access, alb, ...".
+  // The names of the built-in patterns, as a list for messages: "access, alb, ...".
   static std::string KnownNames();
 
   // Replaces `entry` with that of `line`. After kContinues, `entry` is unspecified. The fields
@@ -74,7 +74,7 @@ class LinePattern {
   LineFit Read(std::string_view line, const TimeFormat& format, LogEntry* entry,
                std::span<const std::string> strings = {}) const;
 
-  // Empty for a user's expression.
+  // The name of the built-in pattern; empty for a user's own expression.
   std::string_view name() const;
   // The type of its events: "access" or "log".
   std::string_view type() const;

@@ -10,12 +10,12 @@
 #include "base/status.h"
 #include "collector/formats/local_zone.h"
 
-// The times of one file, as microseconds since 1970. Pure.
+// Parses the timestamps in an input file into microseconds since 1970. Pure.
 namespace carillon {
 
 enum class TimeKind { kAuto, kUnix, kUnixMs, kUnixUs, kRfc3339, kClf, kExcel, kStrptime };
 
-// What the user has said about the times of a file.
+// The user's options for parsing the timestamps of a file.
 struct TimeFormat {
   TimeKind kind = TimeKind::kAuto;
   std::string pattern;                            // of kStrptime
@@ -26,7 +26,7 @@ struct TimeFormat {
 
 // "auto", "unix", "unix_ms", "rfc3339", "clf", "excel", "strptime:PATTERN". INVALID_ARGUMENT.
 StatusOr<TimeFormat> ParseTimeFormat(std::string_view text);
-// "dmy", "mdy", "ymd". INVALID_ARGUMENT.
+// Parses "dmy", "mdy", or "ymd". INVALID_ARGUMENT: any other text.
 StatusOr<DateOrder> ParseDateOrder(std::string_view text);
 
 // The size of the date and time of day that `text` begins with; 0: none. The values may be invalid.
@@ -48,19 +48,20 @@ class TimeReader {
   void Learn(std::string_view text);
   // Whether the order of day, month, and year in `text` depends on the file's other times.
   bool IsUnordered(std::string_view text) const;
-  // Whether `text` has more than one meaning after all that was learnt.
+  // Whether the date in `text` is still ambiguous, given the times passed to Learn.
   bool IsAmbiguous(std::string_view text) const;
   // Whether `text` is spelled like a time. A number must be one of the years 2000 to 2099.
   bool IsTime(std::string_view text) const;
 
-  // kAuto takes what ScanWholeTime takes, and a number whose size shows its unit.
+  // Parses a time into microseconds since 1970. kAuto accepts the forms that ScanWholeTime knows,
+  // and a Unix time whose magnitude shows its unit.
   // INVALID_ARGUMENT quotes the text: no time, an ambiguous one, or outside 0..kMaxEpoch seconds.
   StatusOr<std::int64_t> Read(std::string_view text);
   StatusOr<std::int64_t> ReadInteger(std::int64_t number);
 
   // Whether the last time that was read names no zone.
   bool was_local() const { return was_local_; }
-  // "day first" and the like, if Learn has decided; else empty.
+  // The date order that Learn has inferred, such as "day first"; empty if it is undecided.
   std::string_view learnt_order() const;
   // A sentence for each kind of guess that Read has made, with the option that avoids the guess.
   std::vector<std::string> Warnings() const;

@@ -8,7 +8,8 @@
 
 namespace carillon {
 
-// Where chunks go once they are committed, before the outbox forgets them.
+// Receives committed chunks for archiving, before the outbox (the spool's log of chunks to send)
+// deletes them.
 //
 // Threads: Keep has one caller at a time; any thread may call bytes().
 class ChunkArchive {

@@ -41,7 +41,7 @@ class ChunkEncoder {
  public:
   explicit ChunkEncoder(ChunkEncoderOptions options);
 
-  // At least one chunk. Each event is in one of them.
+  // Encodes a batch of events as one or more chunks. Each event is in exactly one of them.
   std::vector<NewChunk> Encode(const EventsOfChunk& events);
 
   // Logs a line if reading or storing a dictionary has failed since the last call. At most one line

@@ -14,7 +14,7 @@
 
 namespace carillon {
 
-// What the pipeline asks of the store that its chunks go to.
+// The interface through which a collector's pipeline stores chunks, normally in the cluster.
 //
 // Threads: any, at once. Each `done` is called once, on any thread, perhaps before the call
 // returns; it must not block.
@@ -32,8 +32,8 @@ class ChunkStore {
   virtual void Claim(const ClaimOrder& order, Duration timeout,
                      std::function<void(StatusOr<std::vector<ClaimVerdict>>)> done) = 0;
 
-  // These two wait for the store.
-  // ALREADY_EXISTS: the bucket is there.
+  // The next two calls block until the store answers.
+  // Creates a bucket. ALREADY_EXISTS: a bucket with this name exists.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
   // The last second up to which the bucket is complete in this dc; Seal::kNothing: none is known.
   virtual Epoch CompleteUpTo(const std::string& bucket, const std::string& dc) = 0;

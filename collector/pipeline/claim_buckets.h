@@ -8,7 +8,8 @@
 
 namespace carillon {
 
-// Creates missing buckets for claims, one for each claim lifetime. It uses a thread of its own,
+// Creates missing buckets for claims, the records of event ids by which the cluster detects
+// duplicates. There is one bucket for each claim lifetime. It uses a thread of its own,
 // because the cluster needs time to agree on a new bucket.
 //
 // Threads: any, at once.
@@ -22,7 +23,7 @@ class ClaimBuckets {
   void Start() {
     thread_.Start([this] { Loop(); });
   }
-  // Waits for a bucket that is being made.
+  // Stops the thread, after any bucket creation in progress has ended.
   void Stop() { thread_.Stop(); }
 
   // A mailbox for the lifetimes, in seconds, whose buckets are missing. Duplicates are harmless.

@@ -12,16 +12,16 @@
 
 namespace carillon {
 
-// What an earlier process left in the intake.
+// The requests that an earlier process left in the intake, the spool's log of accepted requests.
 struct IntakeRecovery {
   std::function<Status(const SpoolLog::Visit&)> reader;
   std::vector<CoveredEvent> covered;  // ascending: in the outbox already
   std::vector<CoveredEvent> dropped;  // the covered events that are in no chunk; ascending
 };
 
-// A request of an earlier process.
+// A request that was accepted before the restart, as read back from the spool.
 struct ReplayedRequest {
-  KeptRequest kept;                       // with the fates of its events
+  KeptRequest kept;                       // with whether each event is stored or dropped
   std::size_t left = 0;                   // the number of its events that the outbox lacks
   std::vector<ClaimId> stored_ids;        // of events that are in a chunk of the outbox
   std::optional<ClaimOwner> ended_group;  // the previous claim owner, if this request has another
@@ -33,7 +33,7 @@ struct ReplayedRequest {
 // Pure. One caller at a time.
 class IntakeReplay {
  public:
-  // As of IntakeRecovery.
+  // `covered` and `dropped` are the fields of IntakeRecovery with these names.
   IntakeReplay(std::vector<CoveredEvent> covered, std::vector<CoveredEvent> dropped)
       : covered_(std::move(covered)), dropped_(std::move(dropped)) {}
 

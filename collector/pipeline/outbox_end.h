@@ -11,7 +11,7 @@
 // would otherwise look intact.
 namespace carillon {
 
-// `last_number`: of the last record.
+// Writes the file OUTBOX. `last_number` is the number of the outbox's last record.
 Status SaveOutboxEnd(FileSystem* files, const std::string& directory, std::uint64_t last_number);
 
 // Returns the saved number, and removes the file, which is outdated once the collector runs. 0: the

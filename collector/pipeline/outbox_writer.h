@@ -11,7 +11,7 @@
 
 namespace carillon {
 
-// A chunk that is on the disk now.
+// A chunk that was just written to the outbox, the spool's log of chunks to send.
 struct WrittenChunk {
   WaitingChunk waiting;
   SharedBytes value;
@@ -31,7 +31,7 @@ struct OutboxWrite {
 // Threads: one caller at a time; any thread may call renumbered(). Memory: the held chunks.
 class OutboxWriter {
  public:
-  // All outlive this.
+  // All three arguments must outlive this object.
   OutboxWriter(OutboxLog* outbox, ChunkNumbers* numbers, const Clock* clock)
       : outbox_(outbox), numbers_(numbers), clock_(clock) {}
 

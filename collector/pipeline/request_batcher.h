@@ -22,8 +22,8 @@ class RequestBatcher {
   // `batches` outlives this.
   explicit RequestBatcher(ChunkBatcher* batches) : batches_(batches) {}
 
-  // `request` is what `kept` holds. Appends the batches that are full to `closed`, and the events
-  // that no chunk will hold to `dropped`.
+  // Adds the events of a spooled request to batches. `request` is the decoded form of `kept`.
+  // Appends full batches to `closed`, and events that will not be stored to `dropped`.
   void Add(const KeptRequest& kept, const IntakeRequest& request, const BatchTime& time,
            std::vector<EventsOfChunk>* closed, std::vector<CoveredEvent>* dropped);
 

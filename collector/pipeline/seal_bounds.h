@@ -23,9 +23,9 @@ class SealBounds {
   explicit SealBounds(std::int64_t lateness_ms) : lateness_ms_(lateness_ms) {}
 
   using Token = std::multiset<std::int64_t>::const_iterator;
-  // A request has come.
+  // Records that a request has arrived and is in flight. Pass the token to End or HandleKept.
   Token Begin(std::int64_t now_ms) { return on_the_way_.insert(now_ms); }
-  // The request was refused, or needs nothing more but its commit.
+  // Stops tracking a request, because it was refused or now waits only for its commit.
   void End(Token token) { on_the_way_.erase(token); }
   // The request is in the intake under `number`, and is in flight until HandlePacked(number).
   // HandlePacked ignores an unknown number.

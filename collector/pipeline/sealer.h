@@ -21,7 +21,7 @@ struct SealerOptions {
   const Clock* clock = nullptr;
   std::string dc;
   Duration lateness{0};
-  std::uint64_t number = 0;  // as Seal::number: of this process alone
+  std::uint64_t number = 0;  // identifies this process in its seals (Seal::number)
 };
 
 // Tells the cluster which seconds this collector has committed, so that they become complete
@@ -33,11 +33,11 @@ struct SealerOptions {
 // Threads: any, at once; one of its own. The store outlives it.
 class Sealer {
  public:
-  // How long Stop waits for the commit that signs off.
+  // How long Stop waits for the last commit, which tells the cluster that this collector has left.
   static constexpr Duration kGoodbyeTime = std::chrono::seconds(2);
 
   struct Progress {
-    std::int64_t written_ms = 0;   // as SealBounds::Advance
+    std::int64_t written_ms = 0;   // the argument of SealBounds::Advance
     std::optional<Epoch> waiting;  // likewise
     bool ready = false;            // the requests that an earlier process left are packed
   };
@@ -54,7 +54,7 @@ class Sealer {
   void HandleKept(SealBounds::Token token, std::uint64_t number);
   void HandlePacked(std::uint64_t number);
 
-  // ChunkStore::CommitSecond, after the collector is known in the commit's bucket.
+  // Calls ChunkStore::CommitSecond, once this collector is announced as a writer of the bucket.
   void Commit(const carillon::Commit& commit, std::function<void(Status)> done);
 
  private:

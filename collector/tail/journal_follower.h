@@ -37,9 +37,9 @@ class JournalFollower {
   JournalFollower(JournalOptions options, std::string host, JournalStore* store, KeepLines keep);
   ~JournalFollower();  // Stop
 
-  // Waits for the events that are being kept, ends journalctl, and saves the position.
+  // Waits for the events that are being spooled, ends journalctl, and saves the position.
   void Stop();
-  // Entries that were kept since the start.
+  // The number of journal entries written to the spool since the start.
   std::uint64_t entries() const { return entries_; }
 
  private:

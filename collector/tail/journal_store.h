@@ -14,7 +14,7 @@ namespace carillon {
 
 inline constexpr char kJournalFileName[] = "JOURNAL";
 
-// How far the journal is stored.
+// The position in systemd's journal up to which entries are stored.
 struct JournalPosition {
   std::uint64_t salt = 0;      // a secret random part of this spool's event ids
   std::uint64_t since_us = 0;  // where reading begins while there is no cursor
@@ -40,7 +40,7 @@ class JournalStore {
   // Advances the position to the stored event with this id. Ignores ids from other sources, and
   // those of earlier entries.
   void Believe(std::string_view id);
-  // Cost: nothing, or a write with an fdatasync. Errors: as ReplaceFile.
+  // Writes the position to the file, with an fdatasync, if it has changed. Errors: as ReplaceFile.
   Status Save();
 
  private:

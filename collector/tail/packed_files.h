@@ -18,8 +18,9 @@ using UnpackedBytes = std::function<bool(std::string_view bytes)>;
 Status Unpack(const std::string& path, const UnpackedBytes& take);
 
 // Recovers rotated files that were compressed before all of their lines were read. A compressed
-// file that begins like a missed file (tail_files.h) is decompressed into an unnamed temporary
-// file, which is then read like any other. Bytes that were already read take no space in that file.
+// file that begins like a missed file (one that has vanished or was truncated; see tail_files.h) is
+// decompressed into an unnamed temporary file, which is then read like any other. Bytes that were
+// already read take no space in that file.
 //
 // Threads: one caller at a time.
 class PackedFiles {
@@ -36,7 +37,7 @@ class PackedFiles {
   bool Look(const std::vector<const TailFile*>& missed, SeenFile* seen);
   // The decompressed content of a file; nullptr: Look has not decompressed it.
   const OpenFile* Find(const FileIdentity& identity) const;
-  // The same, for the caller to keep. Requires: Find(identity) is not null.
+  // Like Find, but passes ownership to the caller. Requires: Find(identity) is not null.
   OpenFile Take(const FileIdentity& identity);
   // Closes the decompressed files that were not taken. Look will try again those that continue a
   // file in `missed`.

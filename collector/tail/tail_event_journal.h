@@ -10,7 +10,7 @@
 
 #include "collector/tail/tail_event_trace.h"
 
-// Entries of systemd's journal as events. Pure.
+// Converts entries of systemd's journal to events. Pure.
 namespace carillon {
 
 // Longer values are cut. An entry takes no further fields when it has so many bytes, except those
@@ -51,7 +51,8 @@ class JournalParser {
   JournalEntry entry_;
 };
 
-// `entry` as the line at `position` for JoinTraces. Only printed lines join.
+// Converts `entry` to a line at `position` for JoinTraces, which joins stack traces. Only entries
+// from a service's standard output or error can be joined.
 StreamLine LineOfEntry(const JournalEntry& entry, std::uint64_t position);
 
 // Replaces `json` with the event of `joined`, whose first entry is `entry`. It has `message`,

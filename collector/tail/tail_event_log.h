@@ -9,7 +9,7 @@
 #include "collector/tail/line_cutter.h"
 #include "collector/tail/tail_event_trace.h"
 
-// The lines of a log with their own times and fields, as `carillon load` reads them. Pure.
+// Parses the lines of a followed log into times and fields, as `carillon load` does. Pure.
 namespace carillon {
 
 struct TailLogOptions {
@@ -27,7 +27,7 @@ struct LogEvent {
 
 struct JoinedLog {
   std::vector<LogEvent> events;
-  Duration wait{0};  // as JoinedLines::wait
+  Duration wait{0};  // how long to wait for more lines; see JoinedLines::wait
 };
 
 // Joins the lines of one file into events. Threads: one caller at a time.

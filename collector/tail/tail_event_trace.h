@@ -18,8 +18,9 @@ namespace carillon {
 inline constexpr Duration kErrorLineWait = std::chrono::seconds(3);
 inline constexpr Duration kTraceWait = std::chrono::seconds(5);
 
-// Follows the lines of one writer. A trace belongs to the line before it if that line reports an
-// error. A JSON object joins only as source code. Threads: one caller at a time.
+// Recognizes stack traces in the lines of one output stream. A trace joins the line before it if
+// that line reports an error. A line with a JSON object joins a trace only where the trace quotes
+// source code. Threads: one caller at a time.
 class TraceMatcher {
  public:
   // Whether `line` belongs to the event of the previous line. Keeps the view until the next call.
@@ -79,8 +80,8 @@ struct JoinedLines {
   std::deque<std::string> texts;  // of the events with several lines
 };
 
-// `lines` are ordered by `end`. The result keeps their views. The lines between an exception and
-// its first frame join too: they are the rest of its message.
+// Joins the lines of each stack trace into one event, including the lines between an exception
+// and its first frame. `lines` must be ordered by `end`. The result points into their text.
 JoinedLines JoinTraces(const std::vector<StreamLine>& lines, const JoinOptions& options);
 
 }  // namespace carillon

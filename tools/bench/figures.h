@@ -20,9 +20,9 @@ struct BenchFigure {
 };
 using BenchFigures = std::vector<BenchFigure>;
 
-// One JSON object on a line.
+// Formats the figures as one JSON object on one line.
 std::string FiguresInJson(const BenchFigures& figures);
-// An array with an object for each row.
+// Writes a JSON array with an object for each row of figures.
 void WriteFigureRows(std::span<const BenchFigures> rows, JsonWriter* json);
 
 // A table with a line for each figure.

@@ -47,7 +47,7 @@ class OtherProgram {
   int output_ = -1;
 };
 
-// Starts a program, and finishes it.
+// Runs a program to its end, and returns its output and CPU time.
 StatusOr<ProgramResult> RunProgram(const std::vector<std::string>& arguments,
                                    const std::string& log);
 

@@ -32,7 +32,7 @@ class QueryEngine {
                                       std::uint64_t /*variation*/) const {
     return sql;
   }
-  // Does now what the program would do to a loaded table in the background.
+  // Runs the engine's background work on a loaded table, such as merges, at once.
   virtual Status Optimize(const std::string& table) = 0;
   // Whether it is writing a file in the background. CPU time does not show that for a starved
   // thread.

@@ -29,7 +29,7 @@ class ShopEvents {
   Status Write(const std::string& path, const EpochRange& seconds, std::uint64_t events,
                EventShape shape = EventShape::kShop);
 
-  // Of the last event that was written.
+  // The id and the user of the last event that was written.
   const std::string& last_id() const { return last_id_; }
   const std::string& last_user() const { return last_user_; }
 

@@ -34,15 +34,15 @@ struct QueryTarget {
   std::string user;
 };
 
-// `variation` becomes a condition that is always true and reads no field. Carillon finds no cached
-// result for a number that it has not seen.
+// Returns the SQL of `query` in `dialect`. `variation` goes into a condition that is always true
+// and reads no field, so a new value bypasses Carillon's result cache.
 std::string SqlOf(const BenchQuery& query, SqlDialect dialect, const QueryTarget& target,
                   std::uint64_t variation);
 
-// Null is empty, and a time is its milliseconds since 1970.
+// A query's result as strings. NULL is an empty string, and a time is milliseconds since 1970.
 using TextRows = std::vector<std::vector<std::string>>;
 
-// DATA_LOSS names the first difference.
+// Compares two engines' results of `query`. DATA_LOSS: they differ; the message says where.
 Status CompareAnswers(const BenchQuery& query, const TextRows& ours, const TextRows& theirs);
 
 }  // namespace carillon

@@ -2,7 +2,7 @@
 
 #include "base/model/chunk_info.h"
 
-// `carillon bench steady`: the workload that Carillon is made for, on an old store that expires.
+// `carillon bench steady`: constant writes, reads, and queries, while old data expires.
 namespace carillon {
 
 inline constexpr char kSteadyBucket[] = "steady";

@@ -23,8 +23,8 @@ class SteadyChunks {
 
   explicit SteadyChunks(const SteadyOptions& options);
 
-  // The chunk at `place` of SteadySecond, in the second `second` of the run. The chunks of one
-  // second all differ.
+  // Returns the chunk for index `place` of SteadySecond's commit, in second `second` of the run.
+  // The chunks of one second all differ.
   const Chunk& At(std::uint64_t second, std::uint64_t place) const;
 
  private:

@@ -13,7 +13,7 @@
 
 namespace carillon {
 
-// The calls of one kind.
+// The latencies and failures of one type of call in `carillon bench steady`.
 struct SteadyCalls {
   LatencyHistogram took;  // of those that succeeded
   std::uint64_t failed = 0;

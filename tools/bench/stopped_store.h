@@ -18,7 +18,8 @@ struct StoppedStore {
   std::unique_ptr<Store> store;
 };
 
-// The write that a node makes of a put. `crc` is the CRC32C of `value`.
+// Builds the storage request that a node issues for a put of a chunk. `crc` is the CRC32C of
+// `value`.
 WriteRequest ChunkWriteOf(const std::string& bucket, const ChunkKey& key, const SharedBytes& value,
                           std::uint32_t crc, std::uint64_t ttl_seconds, SyncMode sync);
 
