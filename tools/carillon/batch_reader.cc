@@ -35,7 +35,7 @@ Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor&
           failure = each(key, *std::move(value));
         } else if (code == StatusCode::kDataLoss || code == StatusCode::kNotFound) {
           ++*damaged;
-          PrintError(fmt::format("skipped {}: {}", ToString(key), Explain(value.status())));
+          PrintError(fmt::format("skipped chunk {}: {}", ToString(key), Explain(value.status())));
         } else {
           failure = value.status();
         }
@@ -52,7 +52,11 @@ Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each,
   std::vector<ChunkKey> remainders;
   for (const Second& second : page.seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
-      if (chunk.key == key) return Unavailable("{}: not found", ToString(key));
+      if (chunk.key == key) {
+        return Unavailable(
+            "chunk {}: not found on its replicas, although its second's manifest lists it",
+            ToString(key));
+      }
       if (IsRemainderOf(chunk.key, key)) remainders.push_back(chunk.key);
     }
   }

@@ -34,14 +34,18 @@ StatusOr<std::string> AwaitReady(int descriptor) {
   std::string text;
   while (text.find("ready\n") == std::string::npos) {
     pollfd watched{descriptor, POLLIN, 0};
-    if (::poll(&watched, 1, kReadyTimeoutMs) <= 0) return Unavailable("not ready in 30 s");
+    if (::poll(&watched, 1, kReadyTimeoutMs) <= 0) {
+      return Unavailable("carillond was not ready in 30 s");
+    }
     std::array<char, 512> buffer;
     const ssize_t got = ::read(descriptor, buffer.data(), buffer.size());
-    if (got <= 0) return Unavailable("it ended before it was ready");
+    if (got <= 0) return Unavailable("carillond ended before it was ready");
     text.append(buffer.data(), static_cast<std::size_t>(got));
   }
   const std::size_t grpc = text.find("grpc ");
-  if (grpc == std::string::npos) return Unavailable("it named no port");
+  if (grpc == std::string::npos) {
+    return Unavailable("carillond did not print its gRPC address at startup");
+  }
   return text.substr(grpc + 5, text.find('\n', grpc) - grpc - 5);
 }
 
@@ -50,7 +54,9 @@ StatusOr<std::string> AwaitReady(int descriptor) {
 StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(
     const std::vector<std::string>& arguments, const std::string& log) {
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return Unavailable("no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) {
+    return Unavailable("cannot create a pipe for the output of carillond");
+  }
   std::vector<char*> argv;
   for (const std::string& argument : arguments) argv.push_back(const_cast<char*>(argument.c_str()));
   argv.push_back(nullptr);
@@ -58,7 +64,7 @@ StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(
   const pid_t pid = ::fork();
   if (pid == 0) Become(argv.data(), ends[1], log.c_str(), parent);
   (void)::close(ends[1]);
-  StatusOr<std::string> address = Unavailable("cannot be started");
+  StatusOr<std::string> address = Unavailable("the carillond process cannot be started");
   if (pid > 0) address = AwaitReady(ends[0]);
   if (address.ok()) {
     // The pipe stays open: the child would be killed by the next line it prints.

@@ -11,7 +11,9 @@ StatusOr<std::string> HttpGet(const std::string& url, Duration timeout) {
   CurlClient client;
   CurlResponse response =
       client.Call({.url = url, .max_answer_bytes = kMaxGetBytes, .timeout = timeout});
-  if (response.is_cut()) return ResourceExhausted("{}: more than {} bytes", url, kMaxGetBytes);
+  if (response.is_cut()) {
+    return ResourceExhausted("{}: the response has more than {} bytes", url, kMaxGetBytes);
+  }
   if (response.code != CURLE_OK) {
     const std::string_view why = client.error_detail();
     return Unavailable("{}: {}", url, why.empty() ? response.error() : why);

@@ -26,7 +26,8 @@ Outcome CreateIfAbsent(const Command::Run& create, const CheckAbsent& check_abse
 
 void OnCreate(Command* command, Command::Run create, CheckAbsent check_absent) {
   auto is_given = std::make_shared<bool>(false);
-  command->Flag("--if-not-exists", is_given.get(), "if it exists, change nothing and exit with 0");
+  command->Flag("--if-not-exists", is_given.get(),
+                "if the object to create already exists, change nothing and exit with 0");
   command->OnRun([is_given, create = std::move(create), check_absent = std::move(check_absent)] {
     return *is_given ? CreateIfAbsent(create, check_absent) : create();
   });

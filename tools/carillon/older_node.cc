@@ -45,8 +45,9 @@ Status CheckUnusedOnOlderNode(Session* session, const std::string& bucket) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   const auto refusal = [&](std::string_view user) {
     return FailedPrecondition(
-        "{} may use bucket {}, and the node is too old to tell: use a node of version 0.3.0", user,
-        bucket);
+        "{} may use bucket {}, and the contacted node is too old to check that: use a node of "
+        "version 0.3.0 or later",
+        user, bucket);
   };
   if (IsSystemBucket(bucket)) return refusal("the system");
   ASSIGN_OR_RETURN(const auto tenants, admin->Tenants());

@@ -21,13 +21,14 @@ constexpr std::size_t kFirstCapacity = 64 << 10;
 
 Status NotJson(simdjson::error_code error) {
   if (error == simdjson::DEPTH_ERROR) {
-    return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
+    return InvalidArgument("the event's JSON is nested deeper than {} levels", kMaxEventDepth);
   }
   if (error == simdjson::UTF8_ERROR) {
     return InvalidArgument(
         "not in UTF-8: convert the file first, as with iconv -f WINDOWS-1252 -t UTF-8 FILE");
   }
-  return InvalidArgument("no JSON: {}", simdjson::error_message(error));
+  return InvalidArgument("no JSON: the record cannot be parsed: {}",
+                         simdjson::error_message(error));
 }
 
 // False: `value` is neither a string nor a number.
@@ -59,7 +60,8 @@ Status NameOf(const element& value, std::string_view pointer, std::string* name)
   } else if (value.get_bool().get(boolean) == simdjson::SUCCESS) {
     *name = boolean ? "true" : "false";
   } else {
-    return InvalidArgument("{} is no text", pointer);
+    return InvalidArgument(
+        "the field {} must be a string, a number, or a boolean to name a type or subtype", pointer);
   }
   return OkStatus();
 }
@@ -177,7 +179,9 @@ struct EventParser::State {
       error = parser.parse(blanked.data(), size, false).get(root);
     }
     if (error != simdjson::SUCCESS) return NotJson(error);
-    if (root.type() != element_type::OBJECT) return InvalidArgument("no JSON object");
+    if (root.type() != element_type::OBJECT) {
+      return InvalidArgument("no JSON object: each input record must be an object");
+    }
     return root;
   }
 
@@ -217,7 +221,7 @@ struct EventParser::State {
     const bool is_integer =
         source->clock_pointer.empty() && value.get_int64().get(number) == simdjson::SUCCESS;
     if (!is_integer && !SetTimeText(root, *source, value)) {
-      return InvalidArgument("{} is neither a string nor a number", source->written);
+      return InvalidArgument("the time field {} is neither a string nor a number", source->written);
     }
     const StatusOr<std::int64_t> us =
         is_integer ? times.ReadInteger(number) : times.Read(time_text);
@@ -238,7 +242,7 @@ struct EventParser::State {
                              rules.type_pointer);
     }
     RETURN_IF_ERROR(NameOf(value, rules.type_pointer, &type));
-    if (type.empty()) return InvalidArgument("{} is empty", rules.type_pointer);
+    if (type.empty()) return InvalidArgument("the type field {} is empty", rules.type_pointer);
     return OkStatus();
   }
 

@@ -399,7 +399,7 @@ class Planner {
     return InvalidArgument(
         "no line has a time in a known place and form: {}; for a table, give --input csv",
         has_times ? "give --time-format strptime:PATTERN, or --pattern with a group (?P<time>...)"
-                  : "--time now gives all events one");
+                  : "--time now gives all events one time, the current one");
   }
 
   InputSample sample_;

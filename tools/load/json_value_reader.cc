@@ -105,7 +105,10 @@ class JsonValueReader final : public RecordReader {
     if (!found) return End();
     if (std::exchange(lacks_list_, false)) {
       Consume(1);
-      return Record{{}, {}, line_, InvalidArgument("an object has no list {}", list_)};
+      return Record{{},
+                    {},
+                    line_,
+                    InvalidArgument("a JSON object has no list {} to take the events from", list_)};
     }
     ValueScanner scanner;
     const std::uint64_t line = line_;
@@ -187,7 +190,8 @@ class JsonValueReader final : public RecordReader {
   static Record TooLarge(std::string_view beginning, std::uint64_t line) {
     beginning = beginning.substr(0, kMaxEventBytes);
     return {beginning, beginning, line,
-            InvalidArgument("a JSON value of more than {} bytes", kMaxEventBytes)};
+            InvalidArgument("a JSON value of more than {} bytes is too large for an event",
+                            kMaxEventBytes)};
   }
 
   // Reads on to the end of the value with only its beginning kept.

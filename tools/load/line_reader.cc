@@ -27,7 +27,8 @@ class LineReader final : public RecordReader {
       if (line->too_long) {
         const std::string_view beginning = text.substr(0, kMaxEventBytes);
         return Record{beginning, beginning, line_,
-                      InvalidArgument("a line of more than {} bytes", kMaxEventBytes)};
+                      InvalidArgument("a line of more than {} bytes is too long for an event",
+                                      kMaxEventBytes)};
       }
       if (!text.empty()) return Record{text, text, line_, OkStatus(), line->ended};
     }

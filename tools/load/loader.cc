@@ -13,7 +13,8 @@ constexpr std::uint64_t kEventsBetweenProgress = 1024;
 StatusOr<Epoch> Shifted(Epoch epoch, std::int64_t seconds) {
   const std::int64_t moved = static_cast<std::int64_t>(epoch.value()) + seconds;
   if (moved < 0 || moved > static_cast<std::int64_t>(kMaxEpoch)) {
-    return InvalidArgument("{} moved by {} s is out of range", FormatTime(epoch), seconds);
+    return InvalidArgument("the event time {} moved by {} s is out of range (--shift-to)",
+                           FormatTime(epoch), seconds);
   }
   return Epoch{static_cast<std::uint64_t>(moved)};
 }
@@ -24,8 +25,8 @@ Status Admit(const LoadRules& rules, InputEvent* event) {
   ASSIGN_OR_RETURN(event->place.epoch, Shifted(event->place.epoch, rules.shift_seconds));
   const Epoch epoch = event->place.epoch;
   if (epoch < rules.oldest) {
-    return OutOfRange("{} is older than the bucket keeps ({}a longer ttl)", FormatTime(epoch),
-                      rules.shift_seconds == 0 ? "--shift-to now, or " : "");
+    return OutOfRange("{} is older than the bucket keeps events (use {}a longer ttl)",
+                      FormatTime(epoch), rules.shift_seconds == 0 ? "--shift-to now, or " : "");
   }
   if (event->may_be_day && rules.shift_seconds == 0) {
     return InvalidArgument("the time {} is in 1970: give --time-format excel or unix", epoch);

@@ -211,8 +211,9 @@ StatusOr<bool> StoredBefore::FindOtherForm(const Stream& stream, const Held& hel
       if (CountStoredForms(text.source, text.json, events) == 0) continue;
       if (events.front() != text.json) {
         return FailedPrecondition(
-            "an earlier load stored the lines of second {} as other JSON, and some were deleted "
-            "since, so they would be stored twice: put the new lines into a file of their own",
+            "an earlier load converted the lines of second {} to different JSON, and some of those "
+            "events were deleted since, so this load cannot tell which lines are new: put the new "
+            "lines into a file of their own",
             stream.first);
       }
       events.pop_front();

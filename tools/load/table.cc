@@ -78,7 +78,7 @@ class TableReader final : public RecordReader {
     std::vector<std::string> warnings;
     for (const auto& [key, odd] : odd_cells_) {
       warnings.push_back(fmt::format(
-          "column {}: values that are no numbers and {}: {}, the first is '{}' in line {}",
+          "column {}: values that are not numbers and {}: {}, the first is '{}' in line {}",
           key.first, key.second ? "are left out" : "stay strings", odd.count, odd.first, odd.line));
     }
     return warnings;

@@ -60,7 +60,7 @@ std::string Advise(std::span<const FieldText> fields, const std::vector<std::str
   }
   auto odd = std::ranges::find_if(fields, HasTimeOfDay);
   if (odd == fields.end()) odd = std::ranges::find_if(fields, ResemblesTime);
-  if (odd == fields.end()) return "--time now gives all events one";
+  if (odd == fields.end()) return "--time now gives all events one time, the current one";
   return fmt::format("for '{}', give --time-field {} and --time-format {}", odd->text, odd->pointer,
                      IsSpreadsheetDay(odd->text) ? "excel" : "strptime:PATTERN");
 }

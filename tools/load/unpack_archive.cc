@@ -86,7 +86,7 @@ class ArchiveSource final : public ByteSource {
     is_broken_ = true;
     if (!failure_.ok()) return failure_;
     const char* why = ::archive_error_string(archive_.get());
-    return DataLoss("cannot be unpacked before byte {}: {}", position(),
+    return DataLoss("the input cannot be unpacked before byte {}: {}", position(),
                     why != nullptr ? why : "damaged");
   }
 

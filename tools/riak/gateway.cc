@@ -217,7 +217,8 @@ StatusOr<std::uint32_t> Gateway::ReplicaCount() {
 StatusOr<Bytes> Gateway::GetOnce(const ChunkKey& key) {
   const Instant began = SystemClock().Now();
   if (const std::lock_guard lock(mutex_); began < lists_decide_until_) {
-    return Unavailable("a node hangs");
+    return Unavailable(
+        "skipped the direct read of the key, because a node recently did not answer in time");
   }
   StatusOr<Bytes> value = single_attempts_->GetChunk(options_.bucket, key);
   const Instant now = SystemClock().Now();
@@ -281,8 +282,9 @@ Status Gateway::StoreEvents(const Request& request, const Events& events) {
     ASSIGN_OR_RETURN(const Bytes stored, client_->GetChunk(options_.bucket, key));
     ASSIGN_OR_RETURN(const Bytes lines, decoder_.Decode(key, stored));
     if (!IsRepeatedPut(lines, request.content, events.lines)) {
-      return AlreadyExists("{} has other events, which cannot be changed; use another chunk number",
-                           ToString(key));
+      return AlreadyExists(
+          "the key {} already has other events, which cannot be changed; use another chunk number",
+          ToString(key));
     }
     NoteStored(InfoOfChunk(key, stored, lines), events.why_wrapped);
     return OkStatus();
@@ -354,8 +356,9 @@ Status Gateway::PutMetadata(const Request& request) {
 Status Gateway::DeleteMetadata(const Request& request) {
   ASSIGN_OR_RETURN(const std::vector<ChunkKey> keys, ListedKeys(request.key));
   if (keys.empty()) return OkStatus();
-  return FailedPrecondition("{} lists {}; delete those keys of data first, or use carillon delete",
-                            request.KeyText(), Counted(keys.size(), "key"));
+  return FailedPrecondition(
+      "the metadata key {} lists {}; delete those keys of data first, or use carillon delete",
+      request.KeyText(), Counted(keys.size(), "key"));
 }
 
 // A key that was not put here lately is fetched and counted: count(*) trusts the commit.
@@ -368,8 +371,10 @@ Status Gateway::Describe(const std::vector<ChunkKey>& keys, std::vector<ChunkInf
     const StatusOr<Bytes> value = client_->GetChunk(options_.bucket, key);
     if (SaysRemoved(value.status())) continue;
     if (SaysNoSuchChunk(value.status())) {
-      return FailedPrecondition("the list names {}, which is not stored; put it into data first",
-                                ToString(key));
+      return FailedPrecondition(
+          "the metadata value lists the key {}, which is not stored; put it into the Riak bucket "
+          "data first",
+          ToString(key));
     }
     const StatusOr<Bytes> lines = value.ok() ? decoder_.Decode(key, *value) : value;
     if (!lines.ok()) return Annotate(lines.status(), ToString(key));
@@ -400,8 +405,9 @@ void Gateway::NoteStored(const ChunkInfo& chunk, const std::string& why_wrapped)
   const std::uint64_t wrapped = ++wrapped_;
   if (!wrapped_warnings_.Take(now)) return;
   lock.unlock();
-  options_.warn(fmt::format("SQL cannot look into {}: {} ({} wrapped so far)", ToString(chunk.key),
-                            why_wrapped, Counted(wrapped, "value")));
+  options_.warn(fmt::format(
+      "SQL cannot look into {}: {} ({} wrapped so far, each stored as one event in base64)",
+      ToString(chunk.key), why_wrapped, Counted(wrapped, "value")));
 }
 
 }  // namespace carillon::riak

@@ -308,7 +308,8 @@ HttpReply ReplyTo(const Request& request, Response response) {
     case Kind::kListKeys:
       break;
   }
-  return ErrorReply(Internal("the request has no single reply"));
+  return ErrorReply(Internal(
+      "internal error: this kind of Riak request cannot be answered with a single HTTP response"));
 }
 
 HttpReply ErrorReply(const Status& status) {

@@ -54,7 +54,8 @@ StatusOr<Fields> FieldsOf(ByteSpan message) {
   if (fields.ParseFromArray(message.data() + 1, static_cast<int>(message.size() - 1))) {
     return fields;
   }
-  return InvalidArgument("malformed message with code {}", static_cast<std::uint8_t>(message[0]));
+  return InvalidArgument("malformed message with code {} in Riak's Protocol Buffers API",
+                         static_cast<std::uint8_t>(message[0]));
 }
 
 StatusOr<Request> ParsePut(ByteSpan message) {
@@ -174,7 +175,9 @@ Bytes PreflistFrame(const Response& response) {
 
 StatusOr<Request> ParseMessage(ByteSpan message) {
   using Kind = Request::Kind;
-  if (message.empty()) return InvalidArgument("a message has no code");
+  if (message.empty()) {
+    return InvalidArgument("the Riak request is empty: it lacks the message code");
+  }
   const auto code = static_cast<std::uint8_t>(message.front());
   switch (code) {
     case kCodePing:
@@ -265,7 +268,7 @@ Bytes ResponseFrame(const Request& request, Response response) {
     case Kind::kPreflist:
       return PreflistFrame(response);
   }
-  return ErrorFrame(Internal("unknown request"));
+  return ErrorFrame(Internal("internal error: unknown kind of Riak request"));
 }
 
 Bytes ErrorFrame(const Status& status) {

@@ -77,7 +77,7 @@ Status Unsupported(Feature feature) {
     case Feature::kTimeSeries:
       return refuse("the tables of Riak TS", "carillon sql");
   }
-  return Internal("unknown feature");
+  return Internal("internal error: unknown Riak feature");
 }
 
 }  // namespace carillon::riak

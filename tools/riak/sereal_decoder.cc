@@ -35,7 +35,7 @@ Status ChargeMore(std::size_t bytes, Lease* memory) {
 }
 
 Status TooLargeBody() {
-  return InvalidArgument("its body has more than {} bytes", kMaxSerealBytes);
+  return InvalidArgument("the Sereal body has more than {} bytes", kMaxSerealBytes);
 }
 
 StatusOr<Bytes> FromSnappy(ByteSpan packed, Lease* memory) {
@@ -48,7 +48,7 @@ StatusOr<Bytes> FromSnappy(ByteSpan packed, Lease* memory) {
   Bytes body;
   if (!snappy::IsValidCompressedBuffer(packed.data(), packed.size()) ||
       !snappy::Uncompress(packed.data(), packed.size(), &body)) {
-    return InvalidArgument("its Snappy data is malformed");
+    return InvalidArgument("the Sereal body's Snappy data is malformed");
   }
   return body;
 }
@@ -61,7 +61,9 @@ StatusOr<Bytes> FromZlib(ByteSpan packed, std::uint64_t size, Lease* memory) {
   uLongf written = body.size();
   const int result = uncompress(reinterpret_cast<Bytef*>(body.data()), &written,
                                 reinterpret_cast<const Bytef*>(packed.data()), packed.size());
-  if (result != Z_OK || written != size) return InvalidArgument("its zlib data is malformed");
+  if (result != Z_OK || written != size) {
+    return InvalidArgument("the Sereal body's zlib data is malformed");
+  }
   return body;
 }
 
@@ -69,7 +71,7 @@ StatusOr<Bytes> FromZstd(ByteSpan packed, Lease* memory) {
   const std::size_t size = ZSTD_getFrameContentSize(packed.data(), packed.size());  // unknown: huge
   RETURN_IF_ERROR(ChargeMore(std::min(size, kMaxRawChunkBytes), memory));
   StatusOr<Bytes> body = DecodeChunkValue(packed);  // one frame, as in a chunk
-  if (!body.ok()) return InvalidArgument("its zstd data is malformed or too large");
+  if (!body.ok()) return InvalidArgument("the Sereal body's zstd data is malformed or too large");
   if (body->size() > kMaxSerealBytes) return TooLargeBody();
   return body;
 }
@@ -85,11 +87,14 @@ StatusOr<Bytes> BodyOf(unsigned compression, ByteSpan rest, Lease* memory) {
   Decoder input(rest);
   const std::uint64_t size = compression == sereal::kZlib ? input.Varint() : 0;
   const ByteSpan packed = input.String();
-  if (!input.Done()) return InvalidArgument("its compressed body has another length than stated");
+  if (!input.Done()) {
+    return InvalidArgument(
+        "the compressed Sereal body does not have the length that the document states");
+  }
   if (compression == sereal::kSnappy) return FromSnappy(packed, memory);
   if (compression == sereal::kZlib) return FromZlib(packed, size, memory);
   if (compression == sereal::kZstd) return FromZstd(packed, memory);
-  return InvalidArgument("its compression {} is unknown", compression);
+  return InvalidArgument("the Sereal compression {} is unknown", compression);
 }
 
 // Writes the value of a body as JSON. A tag that refers to an earlier one reads that one again.
@@ -107,7 +112,7 @@ class SerealReader {
     Decoder input(body_);
     RETURN_IF_ERROR(ReadValue(&input, 0));
     if (input.Take(input.remaining()).find_first_not_of(sereal::kPad) != ByteSpan::npos) {
-      return InvalidArgument("bytes follow its value");
+      return InvalidArgument("extra bytes follow the Sereal document's value");
     }
     return std::move(json_);
   }
@@ -130,7 +135,7 @@ class SerealReader {
     const std::size_t tag_at = body_.size() - input->remaining() - 1;
     const std::uint64_t offset = input->Varint();
     if (offset < first_offset_ || offset - first_offset_ >= tag_at) {
-      return InvalidArgument("the tag at {} refers to no earlier value", tag_at);
+      return InvalidArgument("the Sereal tag at offset {} refers to no earlier value", tag_at);
     }
     return Decoder(body_.substr(offset - first_offset_));
   }
@@ -154,7 +159,7 @@ class SerealReader {
       name = StringOf(ReadTag(&earlier), &earlier);
       is_cut = earlier.failed();
     }
-    if (!name || is_cut) return InvalidArgument("a key or a class is not a string");
+    if (!name || is_cut) return InvalidArgument("a Sereal hash key or class name is not a string");
     return *name;
   }
 
@@ -173,7 +178,10 @@ class SerealReader {
 
   template <typename Number>
   Status WriteNumber(Number number) {
-    if (!std::isfinite(number)) return InvalidArgument("it has the number {}", number);
+    if (!std::isfinite(number)) {
+      return InvalidArgument("the Sereal document has the number {}, which JSON cannot represent",
+                             number);
+    }
     fmt::format_to(std::back_inserter(json_), "{}", number);
     return OkStatus();
   }
@@ -185,13 +193,15 @@ class SerealReader {
 
   Status ReadValue(Decoder* input, int depth) {
     if (depth > kMaxSerealDepth) {
-      return InvalidArgument("it has a cycle, or more than {} levels", kMaxSerealDepth);
+      return InvalidArgument("the Sereal document has a cycle, or more than {} levels of nesting",
+                             kMaxSerealDepth);
     }
     const std::uint8_t tag = ReadTag(input);
     RETURN_IF_ERROR(ReadTagged(tag, input, depth + 1));
-    if (input->failed()) return InvalidArgument("it is cut short");
+    if (input->failed()) return InvalidArgument("the Sereal document is cut short");
     if (json_.size() > max_bytes_ || work_ > kWorkPerJsonByte * max_bytes_) {
-      return InvalidArgument("it stands for more than {} bytes of JSON", max_bytes_);
+      return InvalidArgument("the Sereal document expands to more than {} bytes of JSON",
+                             max_bytes_);
     }
     if (json_.size() <= charged_bytes_) return OkStatus();
     const std::size_t before = std::exchange(charged_bytes_, json_.size() + kJsonBytesPerCharge);
@@ -209,7 +219,7 @@ class SerealReader {
     if (tag >= sereal::kShortArray) return ReadArray(tag - sereal::kShortArray, input, depth);
     switch (tag) {
       case sereal::kUtf8:
-        return InvalidArgument("it has a character that is not Unicode");
+        return InvalidArgument("a Sereal string has a character that is not Unicode");
       case sereal::kVarint:
         return WriteNumber(input->Varint());
       case sereal::kZigzag: {
@@ -249,7 +259,8 @@ class SerealReader {
         return ReadValue(&earlier, depth);
       }
       default:
-        return InvalidArgument("it has the tag {:#04x}, for which JSON has no value", tag);
+        return InvalidArgument(
+            "the Sereal document has the tag {:#04x}, for which JSON has no value", tag);
     }
   }
 
@@ -290,7 +301,7 @@ class SerealReader {
     };
     std::ranges::sort(members, {}, name_of);
     if (std::ranges::adjacent_find(members, {}, name_of) != members.end()) {
-      return InvalidArgument("a hash has a key twice");
+      return InvalidArgument("a Sereal hash has a key twice");
     }
     sorted_.clear();
     for (const Member& member : members) {
@@ -320,17 +331,17 @@ bool LooksLikeSereal(ByteSpan bytes) {
 }
 
 StatusOr<std::string> SerealToJson(ByteSpan document, Lease* memory) {
-  if (!LooksLikeSereal(document)) return InvalidArgument("it is not Sereal");
+  if (!LooksLikeSereal(document)) return InvalidArgument("the value is not Sereal");
   Decoder input(document.substr(sereal::kOldMagic.size()));
   const unsigned version_and_compression = input.Fixed<std::uint8_t>();
   const unsigned version = version_and_compression & 0xf;
   const ByteSpan suffix = input.String();
-  if (input.failed()) return InvalidArgument("its header is cut short");
+  if (input.failed()) return InvalidArgument("the Sereal header is cut short");
   if (version < 1 || version > kNewestSerealVersion) {
-    return InvalidArgument("its version {} is unknown", version);
+    return InvalidArgument("the Sereal version {} is unknown", version);
   }
   if (version > 1 && !suffix.empty() && (suffix.front() & 1) != 0) {
-    return InvalidArgument("its header has user data");
+    return InvalidArgument("the Sereal header has user data, which is not supported");
   }
   const std::size_t header_bytes = document.size() - input.remaining();
   ASSIGN_OR_RETURN(const Bytes body,

@@ -33,7 +33,7 @@ std::string_view Trimmed(std::string_view text) {
 StatusOr<Events> SplitArray(std::string_view json, std::string_view line_end = "}\n") {
   JsonDocument document;
   RETURN_IF_ERROR(document.Parse(json));
-  if (!document.root().IsArray()) return InvalidArgument("it is not a list");
+  if (!document.root().IsArray()) return InvalidArgument("the value is not a list of events");
   Events events;
   events.lines.reserve(json.size());
   for (const JsonValue item : document.root().items()) {
@@ -84,7 +84,9 @@ std::string Latin1OfBytes(ByteSpan bytes) {
 StatusOr<Events> SplitQuotedArray(std::string_view text) {
   StatusOr<Events> events = SplitArray(BytesOfLatin1(text).value_or(""), kEndOfQuotedBytes);
   if (!events.ok()) events = SplitArray(text, kEndOfQuotedText);
-  if (events.ok() && events->count == 0) return InvalidArgument("it is an empty list in a string");
+  if (events.ok() && events->count == 0) {
+    return InvalidArgument("the value is an empty list in a JSON string");
+  }
   return events;
 }
 
@@ -97,11 +99,11 @@ StatusOr<Events> OwnEvents(ByteSpan value, bool reads_sereal, Lease* memory) {
   const std::optional<Bytes> unquoted = quoted ? BytesOfLatin1(*quoted) : std::nullopt;
   if (unquoted) value = *unquoted;
   if (!LooksLikeSereal(value)) {
-    return InvalidArgument("it is neither a JSON array nor Sereal");
+    return InvalidArgument("the value is neither a JSON array nor Sereal");
   }
-  if (!reads_sereal) return InvalidArgument("it is Sereal, which needs --sereal");
+  if (!reads_sereal) return InvalidArgument("the value is Sereal, which needs --sereal");
   const StatusOr<std::string> json = SerealToJson(value, memory);
-  if (!json.ok()) return Annotate(json.status(), "it is Sereal that cannot become JSON");
+  if (!json.ok()) return Annotate(json.status(), "the value is Sereal that cannot become JSON");
   return SplitArray(*json);
 }
 
@@ -150,7 +152,8 @@ StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal, Leas
   StatusOr<Events> events = OwnEvents(content.value, reads_sereal, memory);
   if (events.status().code() == StatusCode::kResourceExhausted) return events;
   if (events.ok() && Unwrap(events->lines)) {
-    events = InvalidArgument("its only event looks like a wrapped value");
+    events = InvalidArgument(
+        "the value's only event has the fields in which the gateway wraps opaque values");
   }
   if (!events.ok()) {
     events = Events{
@@ -224,9 +227,9 @@ StatusOr<std::vector<ChunkKey>> ParseKeyList(std::string_view value, const Chunk
                              JsonString(text.substr(0, kMaxChunkKeyBytes)), Message(key.status()));
     }
     if (key->epoch != second.epoch || key->dc != second.dc) {
-      return InvalidArgument("the list {} names {}; put that key into the list {}",
-                             ManifestKey(second.epoch, second.dc), text,
-                             ManifestKey(key->epoch, key->dc));
+      return InvalidArgument(
+          "wrong second or dc: the metadata list {} names {}; put that key into the list {}",
+          ManifestKey(second.epoch, second.dc), text, ManifestKey(key->epoch, key->dc));
     }
     keys.push_back(*std::move(key));
   }

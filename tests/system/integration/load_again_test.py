@@ -222,7 +222,7 @@ class OtherFormTest(support.NodeTest):
         rows = self.rows(["1,50"] * 8)
         self.load_as_json(rows)
         self.node.output("delete", "--from", "-1h", "--to", "now", "--where", "n = 4", "--yes")
-        self.assertIn(b"stored twice", self.load(self.table(rows), code=1))
+        self.assertIn(b"which lines are new", self.load(self.table(rows), code=1))
         self.assertEqual(self.stored("n"), [0, 1, 2, 3, 5, 6, 7])
 
     def test_stack_traces_that_were_stored_line_by_line(self):

@@ -204,7 +204,7 @@ class DirectoryTest(Scenarios):
         self.delete(node, "--from", past_hour(6), "--to", past_hour(5), "--where", "n = 1")
         node.output("bucket", "set", "events", "--ttl", "2h")
         self.back_up(node, destination)
-        self.assertIn("brings 24 events older than the ttl", self.run_on(
+        self.assertIn("back 24 events older than the ttl", self.run_on(
             node, destination, "restore", "--bucket", "events", "--into", "old", "--ttl", "30d"))
 
     def test_a_longer_chain_of_remainders_in_the_backup_undoes_no_deletion_of_the_target(self):

@@ -186,7 +186,7 @@ class ClientsTest(RiakTest):
             {"shared": shared, "latin": "café", "yes": True, "no": False},
             {"shared": shared, "scalar": 5}])
         self.assertEqual([client.get("data", key) for key in keys[1:]], others)
-        self.assertIn("it has a cycle", self.gateway.log())
+        self.assertIn("has a cycle", self.gateway.log())
 
 
 class RulesTest(RiakTest):
@@ -396,7 +396,7 @@ class RulesTest(RiakTest):
             with self.refused(advice):
                 self.client.call(code, fields)
         too_long = (20 << 20) + 1
-        for message, why in ((b"", "no code"), (b"\x09\xff", "malformed"),
+        for message, why in ((b"", "is empty"), (b"\x09\xff", "malformed"),
                              (bytes(too_long), "the limit is")):
             self.client.socket.sendall(struct.pack(">I", len(message)) + message)
             with self.refused(why):

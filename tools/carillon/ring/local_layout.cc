@@ -13,7 +13,8 @@ namespace {
 constexpr std::uint64_t kMaxPort = std::numeric_limits<std::uint16_t>::max();
 
 Status Damaged() {
-  return DataLoss("local.json is not what `carillon local` wrote");
+  return DataLoss(
+      "local.json is damaged: it is not the list of nodes and ports that `carillon local` wrote");
 }
 
 }  // namespace
@@ -24,11 +25,13 @@ std::string LocalNode::grpc_address() const {
 
 StatusOr<std::vector<LocalNode>> MakeLocalNodes(std::uint64_t count, std::uint64_t base_port) {
   if (count == 0 || count > kMaxLocalNodes) {
-    return InvalidArgument("{} nodes: want 1 to {}", count, kMaxLocalNodes);
+    return InvalidArgument("cannot run {} nodes: a local cluster has 1 to {}", count,
+                           kMaxLocalNodes);
   }
   if (base_port == 0 || base_port > kMaxPort || base_port + 2 * count - 1 > kMaxPort) {
-    return InvalidArgument("{} nodes from port {} on need ports beyond {}", count, base_port,
-                           kMaxPort);
+    return InvalidArgument(
+        "{} nodes that start at port {} need ports beyond {}: choose a lower first port", count,
+        base_port, kMaxPort);
   }
   std::vector<LocalNode> nodes;
   for (std::uint64_t i = 0; i < count; ++i) {

@@ -247,12 +247,16 @@ Outcome RunAlertRemove(Session* session, const std::string& name) {
 
 void AddAlertSource(Command* command, AlertOptions* options) {
   command->Positional("NAME", &options->name, "name of the alert", Names::kOther);
-  command->OptionalPositional("SQL", &options->sql, "a SELECT; each row is one alert");
+  command->OptionalPositional("SQL", &options->sql,
+                              "a SELECT; each row of its result is one alert");
   command->Flag("--anomalies", &options->anomalies,
-                "in place of SQL: lasting changes of the count, errors, or durations in --bucket");
-  command->Value("--where", &options->where, "with --anomalies: only these events, in SQL");
+                "instead of a query: alert on sustained changes of the event count, error share, "
+                "or durations in --bucket");
+  command->Value("--where", &options->where,
+                 "with --anomalies: a SQL condition that selects the events to watch");
   command->Value("--by", &options->by, "with --anomalies: also evaluate each value of this field");
-  command->Value("--errors", &options->errors, "with --anomalies: what an error is, in SQL");
+  command->Value("--errors", &options->errors,
+                 "with --anomalies: the SQL condition for an event to count as an error");
   command->Value("--duration", &options->duration, "with --anomalies: the field with the duration");
 }
 
@@ -272,16 +276,19 @@ void AddAlert(CommandParser* parser, Session* session) {
        "  carillon alert create countries --anomalies --by country"});
   AddAlertSource(&create, created.get());
   create.TimeSpan("--every", &created->every, "time between two runs of the query");
-  create.TimeSpan("--for", &created->wait, "a row fires when it has been there for this long");
+  create.TimeSpan("--for", &created->wait,
+                  "an alert fires when its row has been in the query's result for this long");
   create.Value("--to", &created->url, "URL of Alertmanager's /api/v2/alerts, or of a webhook");
   create.Choice("--as", &created->format, {"alertmanager", "webhook"},
                 "format of the requests; by default the URL decides");
   create.Value("--summary", &created->summary, "a sentence for the people who are notified");
-  create.Value("--link", &created->link, "URL of a board or a runbook");
-  create.Values("--also-to", &created->more_urls, "URL of a further Alertmanager");
+  create.Value("--link", &created->link,
+               "URL of a dashboard or a runbook, sent with the notifications");
+  create.Values("--also-to", &created->more_urls, "URL of an additional Alertmanager to notify");
   create.Value("--delay", &created->delay, "wait this long for late events; default: 6s");
   create.Value("--resolve-after", &created->resolve_after,
-               "a row ends when it has been gone for this long; default: 0, for anomalies 5m");
+               "an alert resolves when its row has been absent from the result for this long; "
+               "default: 0, for anomalies 5m");
   create.Flag("--replace", &created->replace, "change the alert if it exists");
   OnCreate(&create, [=] { return RunAlertCreate(session, *created); });
 
@@ -308,7 +315,7 @@ void AddAlert(CommandParser* parser, Session* session) {
   Command mute = alert.AddVerb({"mute", "", "Stop the notifications of an alert for a while",
                                 "  carillon alert mute quiet --for 2h"});
   mute.Positional("NAME", &muted->name, "the alert", Names::kOther);
-  mute.TimeSpan("--for", &muted->wait, "how long; 0 ends a mute");
+  mute.TimeSpan("--for", &muted->wait, "how long to mute the alert; 0 unmutes it");
   mute.OnRun([=] { return RunAlertMute(session, *muted); });
 
   auto removed = std::make_shared<std::string>();

@@ -69,7 +69,7 @@ std::string TroubleOfPass(const Session& session, const BackupPassResult& pass) 
   if (!pass.failure.ok()) return session.ExplainFailure(pass.failure);
   if (pass.incomplete_hours > 0) return Explain(pass.last_left_out);
   if (!pass.conflicts.empty()) {
-    return fmt::format("the backup has {} with other bytes, such as {}",
+    return fmt::format("the backup has {} whose saved chunk differs from the cluster's, such as {}",
                        Counted(pass.conflicts.size(), "key"), ToString(pass.conflicts.front()));
   }
   if (pass.damage.empty()) return "";

@@ -267,7 +267,8 @@ Outcome RunBackupPrune(Session* session, backup::Repository* repository,
     return ExitCode::kPartial;
   }
   if (pruned.damage.empty() || options.damaged) return ExitCode::kDone;
-  PrintWarning("the hours with these files were not pruned: see --damaged");
+  PrintWarning(
+      "the hours of the backup that have damaged or missing files were not pruned: see --damaged");
   return ExitCode::kPartial;
 }
 
@@ -292,13 +293,15 @@ void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* sess
       .Flag("--read", &options->read, "also read every value, and check its CRC");
 
   Command prune = add(kBackupPruneText, RunBackupPrune);
-  prune.Value("--keep", &options->keep, "remove the hours that are older: 400d");
+  prune.Value("--keep", &options->keep,
+              "remove the hours of events that are older than this, such as 400d");
   prune.TimeSpan("--keep-deleted", &options->keep_deleted,
                  "how long a deletion can be undone: 7d; then its events are erased");
   prune.TimeSpan("--keep-unfinished", &options->keep_unfinished,
-                 "how long the packs of a killed run stay: 1d; less only while no backup runs");
+                 "how long to keep the data files (packs) of an interrupted backup run: 1d; give "
+                 "less only while no backup runs");
   prune.Flag("--damaged", &options->damaged,
-             "read everything, and give up what is damaged or missing");
+             "read the whole backup, and drop the data that is damaged or missing");
   prune.Flag("--dry-run", &options->dry_run, "only count what would be removed");
 
   Command forget = backup->AddVerb(kBackupForgetText);

@@ -76,18 +76,21 @@ Status Check(Options* options) {
   if (!options->per_second.empty()) {
     char* end = nullptr;
     bench.per_second = std::strtod(options->per_second.c_str(), &end);
-    if (*end != '\0' || !(bench.per_second > 0)) return InvalidArgument("--rate: a number above 0");
+    if (*end != '\0' || !(bench.per_second > 0)) {
+      return InvalidArgument("--rate must be a number above 0");
+    }
   }
   if (bench.workload == "tail" && bench.per_second == 0) bench.per_second = 10;
   if (bench.at_once == 0 || bench.processes == 0 || bench.chunks == 0 || bench.range_seconds == 0 ||
       bench.keys == 0 || bench.seconds == 0) {
-    return InvalidArgument("a count of 0");
+    return InvalidArgument(
+        "the numbers of connections, processes, chunks, keys, and seconds must be at least 1");
   }
   if (bench.value_bytes == 0 || bench.value_bytes > kMaxChunkBytesLimit) {
-    return InvalidArgument("--size: 1 to {} bytes", kMaxChunkBytesLimit);
+    return InvalidArgument("--size must be 1 to {} bytes", kMaxChunkBytesLimit);
   }
   if (bench.chunks > kMaxChunksPerCommit) {
-    return InvalidArgument("--chunks: at most {}", kMaxChunksPerCommit);
+    return InvalidArgument("--chunks must be at most {}", kMaxChunksPerCommit);
   }
   return OkStatus();
 }
@@ -106,25 +109,27 @@ void AddWorkload(Command* bench, const BenchRunner& run, const Text& text) {
   verb.Value("--local", &to->local, "start a temporary cluster of this many nodes on this machine");
   verb.Size("--size", &to->value_bytes, "bytes of a chunk: 4000, 100k, 8MiB");
   verb.Value("--n-val", &options->n_val, "replicas of a chunk");
-  verb.Value("--w", &options->w, "acknowledgements wanted; 0: a majority of them");
+  verb.Value("--w", &options->w, "replicas that must acknowledge a write; 0: a majority");
   verb.Choice("--sync", &options->sync, {"always", "interval", "os"}, "the bucket's sync mode");
-  verb.Value("--connections", &to->at_once, "operations at once, in each process");
+  verb.Value("--connections", &to->at_once, "concurrent operations in each process");
   verb.Value("--processes", &to->processes, "processes that make the load");
   verb.TimeSpan("--seconds,--duration", &to->seconds, "how long");
   verb.Value("--rate", &options->per_second,
-             "operations due a second, in all (as fast as it goes)");
+             "operations to start per second, over all processes (default: as fast as possible)");
   verb.Value("--runs", &to->runs, "number of runs; the median is reported");
   verb.Value("--touch-memory", &to->touch_gb,
-             "GB to write to before each run: where a host hands out memory late");
+             "GB of memory to touch before each run, for virtual machines whose host allocates "
+             "memory on first use");
   verb.Flag("--drop-caches", &to->drop_caches,
-            "empty the page cache of the machine before each run: as root");
-  verb.Value("--dir", &to->directory, "the disk for --local, and to calibrate by");
+            "empty the page cache of the machine before each run; needs root");
+  verb.Value("--dir", &to->directory,
+             "directory for the data of --local, and for measuring the raw speed of the disk");
   if (name != "put" && name != "get") verb.Value("--chunks", &to->chunks, "chunks in each second");
   if (name == "range" || name == "mixed") {
-    verb.TimeSpan("--range-seconds", &to->range_seconds, "seconds of a range");
+    verb.TimeSpan("--range-seconds", &to->range_seconds, "length of each range read, in seconds");
   }
   if (name == "get") verb.Value("--keys", &to->keys, "chunks that are stored first, and then read");
-  if (name == "mixed") verb.Value("--readers", &to->readers, "ranges read at once");
+  if (name == "mixed") verb.Value("--readers", &to->readers, "number of concurrent range reads");
   verb.OnRun([=] {
     const Status valid = Check(options.get());
     return valid.ok() ? run(*to) : UsageError(valid);
@@ -137,7 +142,8 @@ void AddBenchWorkloads(Command* bench, const BenchRunner& run) {
   Command verb = bench->AddVerb({"report", "", "A page of plots from runs in JSON",
                                  "  carillon bench put --local 3 --format json > put.json\n"
                                  "  carillon bench report put.json --output put.html"});
-  verb.Positionals("FILE", &options->files, "what --format json printed");
+  verb.Positionals("FILE", &options->files,
+                   "files with the output of carillon bench --format json");
   verb.Value("--output", &options->output, "the page");
   verb.OnRun([=] { return run(*options); });
 }
@@ -164,13 +170,16 @@ void AddBenchQuery(Command* bench, const BenchRunner& run) {
        "The queries end with semicolons, and read the file's name without an alias: FROM hits.\n"
        "Their answers are not compared, because rows that tie may differ."});
   verb.Value("--events", &options->events, "number of events, each about 550 bytes");
-  verb.Value("--users", &options->users, "number of users; 0: one for 14 events");
+  verb.Value("--users", &options->users,
+             "number of distinct users in the generated events; 0: one for every 14 events");
   verb.Value("--parts", &options->parts, "the parts to run, separated by commas");
   verb.Value("--save", &options->save,
-             "only write the events of closed, wide, or deep to this file, and print the queries");
+             "only write the generated events of the part closed, wide, or deep to this file, and "
+             "print the queries");
   verb.Value("--file", &options->file, "a file of your own events, as JSON lines");
-  verb.Value("--queries", &options->queries, "a file of SQL queries about those events");
-  verb.Value("--time-field", &options->time_field, "JSON pointer to the time of those events");
+  verb.Value("--queries", &options->queries, "a file of SQL queries about the events of --file");
+  verb.Value("--time-field", &options->time_field,
+             "JSON pointer to the time field in the events of --file");
   verb.Value("--local", &options->nodes, "number of nodes");
   verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {
@@ -229,7 +238,8 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   verb.Value("--readers", &options->readers, "number of readers; each reads twice the rate");
   verb.Flag("--tls", &options->tls, "encrypt all connections");
   verb.Value("--local", &options->nodes, "number of nodes, 1 to 3; each has all data");
-  verb.Value("--chunks", &options->chunks, "chunks of the history; an hour has 720,000");
+  verb.Value("--chunks", &options->chunks,
+             "number of chunks stored before the workload starts; an hour has 720,000");
   verb.TimeSpan("--expire-every", &options->expire_every_seconds,
                 "how often a segment expires on each node");
   verb.Size("--segment-size", &options->segment_bytes, "size of the segments that expire");
@@ -266,7 +276,7 @@ void AddBenchScale(Command* bench, const BenchRunner& run) {
   auto options = std::make_shared<ScaleOptions>();
   Command verb = bench->AddVerb(kBenchScaleText);
   verb.Value("--nodes", &options->nodes, "number of nodes");
-  verb.TimeSpan("--seconds", &options->seconds, "length of each period");
+  verb.TimeSpan("--seconds", &options->seconds, "how long each phase is measured");
   verb.Value("--buckets", &options->buckets, "number of quiet buckets, each with a day of events");
   verb.Value("--views", &options->views, "number of views on those buckets, and of alerts");
   verb.Value("--tenants", &options->tenants, "number of tenants");
@@ -304,13 +314,15 @@ Status CheckCopyBenchOptions(const CopyBenchOptions& options) {
 void AddBenchCopy(Command* bench, const BenchRunner& run) {
   auto options = std::make_shared<CopyBenchOptions>();
   Command verb = bench->AddVerb(kBenchCopyText);
-  verb.Size("--bytes", &options->bytes, "bytes of all values");
-  verb.Size("--size", &options->chunk_bytes, "bytes of one value");
-  verb.Value("--hours", &options->hours, "stored hours of the larger idle pass");
+  verb.Size("--bytes", &options->bytes, "total bytes of the chunks to copy");
+  verb.Size("--size", &options->chunk_bytes, "bytes of one chunk");
+  verb.Value("--hours", &options->hours,
+             "hours of stored data in the larger measurement of a pass that has nothing to copy");
   verb.Flag("--drop-caches", &options->drop_caches,
-            "empty the page cache of the machine before each move: as root");
+            "empty the page cache of the machine before each measured copy; needs root");
   verb.Value("--touch-memory", &options->touch_gb,
-             "GB to write to before each move: where a host hands out memory late");
+             "GB of memory to touch before each measured copy, for virtual machines whose host "
+             "allocates memory on first use");
   verb.Value("--dir", &options->directory, "directory for temporary data");
   verb.OnRun([=]() -> Outcome {
     if (const Status valid = CheckCopyBenchOptions(*options); !valid.ok()) return UsageError(valid);
@@ -341,12 +353,13 @@ void AddBenchCommands(CommandParser* parser, const BenchRunner& run) {
   Command verb = parser->root().AddVerb(kBenchText);
   verb.Value("--dir", &options->directory, "temporary data goes here: the disk to measure");
   verb.TimeSpan("--seconds", &options->seconds, "length of each measurement");
-  verb.Choice("--only", &options->only,
-              {"all", "machine", "log", "rpc", "events", "many", "echo-server"},
-              "a part of it. many: a node with --chunks small chunks (not in all); echo-server:\n"
-              "serve the bare echo that rpc is compared with");
-  verb.Value("--chunks", &options->chunks, "how many chunks `many` makes");
-  verb.Value("--load", &options->load, "the task of one process of a benchmark");
+  verb.Choice(
+      "--only", &options->only, {"all", "machine", "log", "rpc", "events", "many", "echo-server"},
+      "run only this benchmark. many: a node with --chunks small chunks (not part of all);\n"
+      "echo-server: run the plain echo server that rpc is compared with");
+  verb.Value("--chunks", &options->chunks, "number of chunks that --only many stores");
+  verb.Value("--load", &options->load,
+             "internal: the encoded workload that a benchmark passes to its child process");
   AddBenchWorkloads(&verb, run);
   AddBenchQuery(&verb, run);
   AddBenchSteady(&verb, run);

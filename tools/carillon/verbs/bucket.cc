@@ -159,7 +159,9 @@ StatusOr<Sizes> AskSizes(Session* session) {
     return Unimplemented("the node is older than 0.4.0, and does not report sizes");
   }
   RETURN_IF_ERROR(response.status());
-  if (response->partial()) PrintError("the sizes are too low: not all chunks could be counted");
+  if (response->partial()) {
+    PrintError("the bucket sizes are too low: not all chunks could be counted");
+  }
   Sizes sizes;
   for (const v1::BucketSize& size : response->sizes()) sizes[size.name()] = size;
   return sizes;
@@ -316,8 +318,9 @@ void AddProperties(Command* verb, BucketOptions* options) {
   verb->Value("--rack-quorum", &options->rack_quorum,
               "on or off: a commit needs w racks, and reads survive a lost rack");
   verb->Value("--columns", &options->columns, "on or off: build column files for faster queries");
-  verb->Value("--pinned-fields", &options->pinned_fields,
-              "fields that new column files always have: url,user.name; '': none");
+  verb->Value(
+      "--pinned-fields", &options->pinned_fields,
+      "event fields that always get a column in new column files, such as url,user.name; '': none");
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 

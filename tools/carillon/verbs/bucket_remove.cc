@@ -22,7 +22,10 @@ StatusOr<std::uint64_t> CountStoredEvents(Client* client, const std::string& buc
   };
   ClientBucketStore store(client);
   RETURN_IF_ERROR(ForEachPage(&store, bucket, kEveryEpoch, {.takes_partial = true}, count));
-  if (is_partial) PrintWarning(fmt::format("the count may be too low: {}", kPartialWarning));
+  if (is_partial) {
+    PrintWarning(
+        fmt::format("the count of the bucket's events may be too low: {}", kPartialWarning));
+  }
   return events;
 }
 

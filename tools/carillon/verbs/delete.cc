@@ -243,11 +243,17 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
       if (!is_in_preview) PrintError(warning);
     }
   } else {
-    PrintError("the node is older than 0.3.0 and cannot name the copies that outlive a deletion");
+    PrintError(
+        "the node is older than 0.3.0 and cannot name the copies, such as backups and exports, "
+        "that keep the events after a deletion");
   }
   // A replica may have matches that have expired here, and learns of the deletion from its job.
   const bool starts = events || (options.yes && !is_older);
-  if (!starts && !is_older) PrintError("replications learn of this deletion only with --yes");
+  if (!starts && !is_older) {
+    PrintError(
+        "no event matches here, but a cluster that replicates this one may have matches: "
+        "replications learn of this deletion only with --yes");
+  }
   if (starts && !options.yes) {
     if (!IsTerminal(0)) return FailedPrecondition("nothing was deleted: add --yes to delete this");
     const std::string question = fmt::format("Permanently delete {} of {} {}?", events.value_or(""),
@@ -274,8 +280,8 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
 void AddDelete(CommandParser* parser, Session* session) {
   auto options = std::make_shared<DeleteOptions>();
   Command verb = parser->root().AddVerb(kDeleteText);
-  verb.Value("--from", &options->from, "first second; required");
-  verb.Value("--to", &options->to, "second to stop before; required");
+  verb.Value("--from", &options->from, "start of the time range; required");
+  verb.Value("--to", &options->to, "end of the time range (exclusive); required");
   verb.Value("--dc", &options->filter.dc, "only events of this data centre");
   verb.Value("--cell", &options->filter.cell, "only events of this cell");
   verb.Value("--type", &options->filter.type, "only events of this type, or of several: web,api");

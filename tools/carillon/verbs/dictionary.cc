@@ -141,9 +141,11 @@ void AddDictionary(CommandParser* parser, Session* session) {
        "  carillon dictionary remove --bucket shop --type WEB\n"
        "  carillon dictionary remove --bucket shop --recompress --force"});
   AddDictionaryFilter(&remove, options.get());
-  remove.Flag("--recompress", &options->recompress, "first rewrite the chunks that need them");
+  remove.Flag("--recompress", &options->recompress,
+              "first recompress the chunks that need these dictionaries");
   remove.Flag("--force", &options->force,
-              "do not wait 8 days; the unsent chunks of an unreachable collector are lost");
+              "remove the dictionaries without the wait of 8 days; the unsent chunks of an "
+              "unreachable collector are lost");
   remove.OnRun([=] { return RunDictionaryRemove(session, *options); });
 }
 

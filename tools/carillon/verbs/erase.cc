@@ -194,12 +194,11 @@ void WarnOfRemains(const ErasureTarget& target, const EraseOptions& options) {
   };
   for (const std::string& failure : found.failures) warn("not erased: " + failure);
   if (found.hours_with_dictionaries > 0) {
-    warn(fmt::format(
-        "compression dictionaries, which can contain frequent values, stay in {}: {}",
-        Counted(found.hours_with_dictionaries, "hour"),
-        options.dictionaries
-            ? "run carillon dictionary remove --recompress and the backup, and repeat this"
-            : "add --dictionaries"));
+    warn(fmt::format("compression dictionaries, which can contain frequent values, stay in {}: {}",
+                     Counted(found.hours_with_dictionaries, "hour"),
+                     options.dictionaries ? "run carillon dictionary remove --recompress and the "
+                                            "backup, and repeat this erase command"
+                                          : "add --dictionaries"));
   }
   if (found.unfinished_packs > 0) {
     warn(

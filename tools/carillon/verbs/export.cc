@@ -123,7 +123,9 @@ Status CheckTablePlan(const Group& group) {
     return InvalidArgument("a table has a directory for each hour, so --every must divide 1h");
   }
   if (!group.bucket.starts_with('.') && !group.bucket.starts_with('_')) return OkStatus();
-  return InvalidArgument("engines would skip a table with the name {}", group.bucket);
+  return InvalidArgument(
+      "query engines would skip a table with the name {}, because it begins with '.' or '_'",
+      group.bucket);
 }
 
 StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& options,
@@ -249,7 +251,9 @@ bool ForgetRangeExports(Catalog* catalog, const std::string& bucket, const std::
     const bool is_idle = group.since() == Group::kNever && group.status().members().empty();
     if (group.purpose() != place || !is_idle || !catalog->RemoveGroup(group.name()).ok()) continue;
     PrintError(
-        fmt::format("the files in {} are gone; removed their group {}", place, group.name()));
+        fmt::format("the exported files in {} are gone; removed their group {}, the consumer group "
+                    "that tracked the export",
+                    place, group.name()));
     has_removed = true;
   }
   return has_removed;
@@ -353,7 +357,7 @@ void AddExport(CommandParser* parser, Session* session) {
   verb.Value("--parallel", &options->parallel, "number of files to write in parallel (2)");
   verb.Flag("--with-key", &options->with_key, "add the second and the chunk's key to each event");
   verb.Flag("--overwrite", &options->overwrite,
-            "replace files that this export has not written, in whole windows");
+            "replace files that this export has not written, a whole time window at a time");
   verb.OnRun([=] { return RunExport(session, *options); });
 }
 

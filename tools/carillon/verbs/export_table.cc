@@ -79,8 +79,10 @@ StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
         fmt::join(left_out, ", ")));
   }
   if (const Status checked = WidenForFractions(client, range, &columns); !checked.ok()) {
-    PrintWarning(fmt::format("only a sample shows that the integer columns have no fractions: {}",
-                             Message(checked)));
+    PrintWarning(
+        fmt::format("only a sample shows that the integer columns have no fractions, because the "
+                    "query that checks all events failed: {}",
+                    Message(checked)));
   }
   return columns;
 }

@@ -132,7 +132,8 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
     const Status logged = logger->LogSecond(epoch, clock.Now());
     if (!logged.ok()) {
       if (logger->counts().seconds == 0) return logged;
-      PrintError(fmt::format("second {} is lost: {}", epoch, Explain(logged)));
+      PrintError(fmt::format("the machine statistics of second {} could not be stored: {}", epoch,
+                             Explain(logged)));
     } else if (terminal) {
       PrintStatus(epoch, logger->counts());
     }
@@ -176,7 +177,8 @@ void AddHost(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kHostText);
   verb.Value("--dc", &options->dc, "data centre of this machine");
   verb.Value("--cell", &options->cell, "its cell");
-  verb.Value("--host", &options->host, "its name in the events (the host name)");
+  verb.Value("--host", &options->host,
+             "this machine's name in the events (default: the host name)");
   verb.Value("--for", &options->run_for, "stop after this many seconds");
   verb.Value("--proc", &options->proc, "where /proc is");
   verb.OnRun([=] { return RunHost(session, *options); });

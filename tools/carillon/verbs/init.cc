@@ -54,7 +54,7 @@ void AddInit(CommandParser* parser, Session* /*session*/) {
   Command verb = parser->root().AddVerb(kInitText);
   verb.Value("--data", &options->data, "the data directory to make");
   verb.Value("--name", &options->name, "name of the node (node1)");
-  verb.Value("--rack", &options->rack, "its failure domain (rack1)");
+  verb.Value("--rack", &options->rack, "the node's rack, or failure domain (rack1)");
   verb.Value("--partitions", &options->partitions, "partitions of the ring, a power of two (64)");
   verb.OnRun([=]() -> Outcome {
     if (options->data.empty())

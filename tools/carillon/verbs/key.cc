@@ -118,7 +118,10 @@ std::string OriginsText(const WriteKeyRecord& key) {
 Outcome RunList(Session* session, const std::string& tenant) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(const auto tenants, admin->Tenants());
-  if (!tenants) return Internal("the node says that nothing has changed");
+  if (!tenants) {
+    return Internal(
+        "invalid response from the node: it says \"unchanged\" instead of listing the tenants");
+  }
   const TenantSection& section = tenants->section;
   if (!tenant.empty() && !section.tenants.contains(tenant)) {
     return NotFound("no tenant '{}'", tenant);
@@ -171,8 +174,9 @@ void AddCreate(Command* key, Session* session) {
   verb.Values("--origin", &options->origins,
               "SCHEME://HOST[:PORT] of pages that may use it; repeat for more");
   verb.Value("--expires", &options->expires, "lifetime of the key: 90d, 36h, forever");
-  verb.Value("--rate", &options->rate, "limit of its requests a second; 0: none");
-  verb.Value("--sha256", &options->sha256, "64 hexadecimal digits of a key that exists");
+  verb.Value("--rate", &options->rate, "maximum requests per second with this key; 0: no limit");
+  verb.Value("--sha256", &options->sha256,
+             "SHA-256 of an existing write key, as 64 hexadecimal digits");
   OnCreate(
       &verb, [=] { return RunCreate(session, *options); },
       [=] { return CheckKeyAbsent(session, *options); });
@@ -196,7 +200,7 @@ void AddKey(CommandParser* parser, Session* session) {
                    "The key stays in the list as revoked, unless you give --forget.\n\n"
                    "  carillon key revoke 9f86d081884c\n"
                    "  carillon key revoke --forget 9f86d081884c"});
-  revoke.Positional("KEYID", id.get(), "its id, or the beginning of it; or the key itself");
+  revoke.Positional("KEYID", id.get(), "the key's id, a prefix of the id, or the key itself");
   revoke.Flag("--forget", forget.get(), "also remove the key from the list");
   revoke.OnRun([=] { return RunRevoke(session, *id, *forget); });
 }

@@ -353,7 +353,8 @@ class LoadRun {
     for (bool told = false; !input->TryLock(); std::this_thread::sleep_for(kLockPoll)) {
       if (stop_->IsRaised()) return Cancelled("stopped");
       if (!std::exchange(told, true)) {
-        PrintError(fmt::format("{}: waiting for another load of it", input->path()));
+        PrintError(
+            fmt::format("{}: waiting for another load of this file to finish", input->path()));
       }
     }
     locked_.push_back(input);
@@ -383,8 +384,8 @@ class LoadRun {
     if (lines.ok() || IsRetryable(lines.status())) return lines;
     if (lines.status().code() == StatusCode::kPermissionDenied && !std::exchange(is_blind_, true)) {
       Report(bucket_,
-             "without the read permission, lines that an earlier load stored as other JSON are "
-             "stored again",
+             "without the read permission, lines that an earlier load converted to different JSON "
+             "are not recognized, and are stored again",
              &warnings_);
     }
     return Bytes();

@@ -37,7 +37,8 @@ StatusOr<int> OpenSpool() {
     if (spool >= 0) ::unlink(name.c_str());
   }
   if (spool < 0) {
-    return Unavailable("no temporary file for a pipe in {}: {}", directory, std::strerror(errno));
+    return Unavailable("cannot create a temporary file in {} to buffer the piped input: {}",
+                       directory, std::strerror(errno));
   }
   return spool;
 }

@@ -16,13 +16,14 @@ Status CheckPointer(std::string_view option, const std::optional<std::string>& p
 Status CheckOptions(const LoadOptions& options) {
   if (!options.time.empty() &&
       (options.time_field.has_value() || options.time_format.has_value())) {
-    return InvalidArgument("--time is for events without a time: not with --time-field");
+    return InvalidArgument(
+        "--time is for events without a time, and cannot be used with --time-field");
   }
   if (!options.time.empty() && options.shifts()) {
     return InvalidArgument("--time and --shift-to exclude each other");
   }
   if (options.shifts() && options.shift_to != "now") {
-    return InvalidArgument("--shift-to '{}': only now", options.shift_to);
+    return InvalidArgument("--shift-to '{}': only now is supported as its value", options.shift_to);
   }
   if (options.type_field.has_value() && options.type.has_value()) {
     return InvalidArgument("--type and --type-field exclude each other");
@@ -54,7 +55,7 @@ StatusOr<TimeFormat> TimeFormatOf(const LoadOptions& options) {
   }
   if (options.year.has_value()) {
     if (*options.year < 1970 || *options.year > 9999) {
-      return InvalidArgument("--year {}: want 1970 to 9999", *options.year);
+      return InvalidArgument("--year {}: must be 1970 to 9999", *options.year);
     }
     format.year = static_cast<int>(*options.year);
   }
@@ -117,8 +118,9 @@ void AddLoadOptions(Command* verb, LoadOptions* options) {
       "such as syslog or logfmt");
   verb->Value("--records", &options->records, "the list in a JSON object that holds the events");
   verb->Choice("--decimal", &options->decimal, {"point", "comma"},
-               "the decimal mark in a table (as its numbers show)");
-  verb->Value("--strings", &options->strings, "columns that hold no numbers: zip,account");
+               "the decimal mark in a CSV table (default: detected from its numbers)");
+  verb->Value("--strings", &options->strings,
+              "columns to keep as strings even if they look like numbers: zip,account");
   verb->Value(
       "--time-field", &options->time_field,
       "JSON pointer to an event's time (/timestamp, @timestamp, or time; of logs their own);\n"
@@ -128,11 +130,13 @@ void AddLoadOptions(Command* verb, LoadOptions* options) {
               "auto (numbers and the usual texts), unix, unix_ms, rfc3339, clf, excel, or\n"
               "strptime:PATTERN, where %f is a fraction and %Z a zone such as EST");
   verb->Choice("--date-order", &options->date_order, {"dmy", "mdy", "ymd"},
-               "order in dates such as 01/02/26 (as the file's other dates show)");
-  verb->Value("--year", &options->year,
-              "year of the first time that has none (by the date of the file)");
+               "order of day, month, and year in dates such as 01/02/26 (default: detected from "
+               "the file's other dates)");
+  verb->Value(
+      "--year", &options->year,
+      "year of the first timestamp that lacks a year (default: from the file's modification time)");
   verb->Value("--zone", &options->zone,
-              "zone of times that have none: +02:00 or Europe/Berlin (UTC)");
+              "time zone of timestamps that lack one: +02:00 or Europe/Berlin (UTC)");
   verb->Value("--time", &options->time, "one time for all events: now, -5m, 2015-04-07 13:57");
   verb->Value("--shift-to", &options->shift_to,
               "now: move all events so that the newest is now; reads the inputs twice");
@@ -150,8 +154,9 @@ void AddLoadOptions(Command* verb, LoadOptions* options) {
   verb->Choice("--dictionaries", &options->dictionaries, {"on", "off"},
                "encode chunks of a few events with a dictionary of their type (on)");
   verb->Flag("--strict", &options->strict, "stop at the first line that cannot be loaded");
-  verb->Value("--max-future", &options->max_future,
-              "seconds that an event may lie ahead: the node's max_future");
+  verb->Value(
+      "--max-future", &options->max_future,
+      "seconds that an event's time may be in the future; should match the node's max_future");
 }
 
 }  // namespace carillon

@@ -69,8 +69,9 @@ StatusOr<Cluster> FindCluster(const LocalOptions& options) {
     return InvalidArgument("{} holds a cluster of {}", options.data, Counted(nodes.size(), "node"));
   }
   if (options.base_port && *options.base_port != nodes.front().grpc) {
-    return InvalidArgument("the cluster in {} has the ports from {} on", options.data,
-                           nodes.front().grpc);
+    return InvalidArgument(
+        "the cluster in {} has the ports from {} on, and its first port cannot be changed",
+        options.data, nodes.front().grpc);
   }
   return Cluster{.directory = options.data, .nodes = std::move(nodes), .is_new = false};
 }
@@ -88,7 +89,9 @@ StatusOr<std::vector<Cluster>> FindClusters(const LocalOptions& options) {
   if (count == 0 || count > kMaxLocalDcs)
     return InvalidArgument("--dcs must be 1 to {}", kMaxLocalDcs);
   if (stored != 0 && stored != count) {
-    return InvalidArgument("{} holds {}", options.data, Counted(stored, "dc"));
+    return InvalidArgument(
+        "the directory {} holds {}: give that number with --dcs, or use another directory",
+        options.data, Counted(stored, "dc"));
   }
   std::vector<Cluster> clusters;
   LocalOptions of_one = options;
@@ -133,7 +136,7 @@ Status MakeOneRing(const Session& session, ClusterAdmin* admin, std::size_t node
   }
   if (stop->IsRaised()) return Cancelled("stopped");
   if (why.ok()) why = DeadlineExceeded("not all nodes have joined");
-  return Annotate(why, "the nodes have not become one ring");
+  return Annotate(why, "the local nodes have not become one ring");
 }
 
 // So that `ring status` succeeds after "ready". A cluster that refuses the call is not waited for.

@@ -85,13 +85,15 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
 
 Outcome RunLogout(Session* session) {
   const std::optional<Profile>& profile = session->profile();
-  if (!profile) return NotFound("there is no profile {}", ProfilePath());
+  if (!profile) return NotFound("not logged in: there is no profile {}", ProfilePath());
   if (!profile->login.token.empty()) {
     ASSIGN_OR_RETURN(auto admin,
                      AdminCalls::Open({.endpoints = profile->endpoints, .login = profile->login}));
     const Status ended = EndToken(admin.get(), profile->login.token);
     const bool is_over = ended.code() == StatusCode::kUnauthenticated;
-    if (!ended.ok() && !is_over) return Annotate(ended, "the token is still valid");
+    if (!ended.ok() && !is_over) {
+      return Annotate(ended, "cannot revoke the login token, so the token is still valid");
+    }
   }
   std::error_code error;
   if (!std::filesystem::remove(ProfilePath(), error)) {

@@ -36,7 +36,10 @@ StatusOr<Bytes> ReadWhole(const std::string& file, std::size_t max_bytes) {
   Bytes bytes;
   while (true) {
     const std::size_t size = bytes.size();
-    if (size > max_bytes) return InvalidArgument("{}: more than {} bytes", file, max_bytes);
+    if (size > max_bytes) {
+      return InvalidArgument("{}: more than {} bytes, which is too large for one chunk", file,
+                             max_bytes);
+    }
     bytes.resize(size + kBlockBytes);
     ASSIGN_OR_RETURN(const std::size_t got, source->Read(bytes.data() + size, kBlockBytes));
     bytes.resize(size + got);
@@ -103,7 +106,7 @@ void AddPut(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kPutText);
   verb.Positional("KEY", &options->key, "epoch:dc:cell:type:subtype:chunkN");
   verb.Positional("FILE", &options->file, "the chunk's value; - for standard input");
-  verb.Flag("--encode", &options->encode, "FILE is NDJSON: make a chunk's value of it");
+  verb.Flag("--encode", &options->encode, "FILE is NDJSON: encode it as a chunk before storing it");
   verb.Flag("--commit", &options->commit, "add the chunk to its second's manifest too");
   verb.OnRun([=] { return RunPut(session, *options); });
 }

@@ -21,8 +21,8 @@ StatusOr<Filter> RangeOptions::MakeFilter() const {
 }
 
 void AddRange(Command* verb, RangeOptions* options) {
-  verb->Value("--from", &options->from, "first second (five minutes ago)");
-  verb->Value("--to", &options->to, "second to stop before (after now)");
+  verb->Value("--from", &options->from, "start of the time range (default: five minutes ago)");
+  verb->Value("--to", &options->to, "end of the time range, exclusive (default: just after now)");
 }
 
 void AddPartial(Command* verb, RangeOptions* options) {
@@ -34,7 +34,8 @@ void AddFilter(Command* verb, RangeOptions* options) {
   verb->Value("--dc", &options->dc, "only events of this data centre");
   verb->Value("--cell", &options->cell, "only events of this cell");
   verb->Value("--type", &options->type, "only events of this type, or of several: web,api");
-  verb->Value("--subtype", &options->subtype, "only events of this subtype; '' for those without");
+  verb->Value("--subtype", &options->subtype,
+              "only events of this subtype; '' for events without a subtype");
 }
 
 }  // namespace carillon

@@ -52,7 +52,8 @@ StatusOr<LinkOptions> LinkOptionsOf(const Session& session, const ReplicateOptio
   constexpr std::uint64_t kMinBandwidth = 1000;
   if (options.source.empty()) return InvalidArgument("SOURCE is required: HOST:PORT of a node");
   if (options.dc.empty()) {
-    return InvalidArgument("--dc is required: the dc that is written in the source");
+    return InvalidArgument(
+        "--dc is required: the dc whose events are written to the source cluster");
   }
   RETURN_IF_ERROR(CheckName("--dc", options.dc));
   if (options.max_lag < kMinMaxLag || options.max_lag > kMaxTtlSeconds) {
@@ -90,7 +91,9 @@ Status PrintCopied(Session* session, const CopyTotals& totals) {
   std::size_t named = 0;
   for (const ChunkKey& key : totals.conflicts) {
     if (++named > kMaxNamedConflicts) break;
-    PrintWarning(fmt::format("the target has other bytes under {}, and keeps them", ToString(key)));
+    PrintWarning(fmt::format(
+        "the target cluster already has a different chunk under the key {}, and keeps it",
+        ToString(key)));
   }
   if (totals.left_out != 0) PrintWarning(Message(totals.last_left_out));
   if (session->json()) {
@@ -255,8 +258,10 @@ void AddReplicate(CommandParser* parser, Session* session) {
   verb.Value("--dc", &options->dc, "the dc to copy; required");
   verb.Value("--from", &options->from, "leave out older seconds: -1d, 2026-03-01");
   verb.Flag("--once", &options->once, "copy what is missing, and exit");
-  verb.Size("--bandwidth", &options->bandwidth, "bytes a second on average, such as 20MB; 0: any");
-  verb.TimeSpan("--max-lag", &options->max_lag, "a longer lag is listed as a problem");
+  verb.Size("--bandwidth", &options->bandwidth,
+            "limit of the average bytes copied per second, such as 20MB; 0: no limit");
+  verb.TimeSpan("--max-lag", &options->max_lag,
+                "the cluster reports a problem if the replication lags by more than this");
   verb.Value("--source-certs", &options->source_login.certs,
              "directory with the source's ca.crt, and any user certificate");
   verb.Value("--source-token-file", &options->source_login.token_file,

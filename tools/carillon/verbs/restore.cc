@@ -213,8 +213,8 @@ void WarnOfExpiredEvents(const RestoreRun& run) {
   for (const RestoreRun::Bucket& bucket : run.buckets()) {
     if (bucket.preview.events_expired == 0 || IsSystemBucket(bucket.name)) continue;
     PrintWarning(fmt::format(
-        "this brings {} older than the ttl of the saved bucket {}. A deletion does not reach "
-        "expired events: repeat any that covers them",
+        "this restore brings back {} older than the ttl of the saved bucket {}. A deletion does "
+        "not reach expired events: repeat any deletion that should cover them",
         Counted(bucket.preview.events_expired, "event"), bucket.saved.life.name));
   }
 }
@@ -267,11 +267,12 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
     done.left_out += one.left_out;
     done.events_staying_deleted += one.events_staying_deleted;
     if (one.events_staying_deleted > 0) {
-      PrintError(fmt::format("left out {} that went with an earlier bucket {}: see --as-of",
-                             Counted(one.events_staying_deleted, "event"), bucket.name));
+      PrintError(fmt::format(
+          "left out {} deleted when an earlier bucket named {} was removed: see --as-of",
+          Counted(one.events_staying_deleted, "event"), bucket.name));
     }
     if (one.left_out == 0) continue;
-    PrintError(fmt::format("bucket {}: left out {}; the last: {}", bucket.name,
+    PrintError(fmt::format("bucket {}: left out {}; the last error: {}", bucket.name,
                            Counted(one.left_out, "chunk"), Explain(one.last_left_out)));
   }
   const StatusOr<bool> has_accounts = run->RestoreAccounts();
@@ -340,18 +341,19 @@ void AddRestore(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kRestoreText);
   verb.Positional("BACKUP", &options->source, kBackupDestinationHelp);
   verb.Value("--from", &options->from, "first second of the events");
-  verb.Value("--to", &options->to, "second to stop before");
+  verb.Value("--to", &options->to, "end of the time range (exclusive)");
   verb.Value("--dc", &options->dc, "only events of this data centre");
   verb.Value("--type", &options->type, "only events of this type, or of several: web,api");
   verb.Value("--as-of", &options->as_of,
              "restore what the backup had at this time, and undo later deletions");
   verb.Value("--into", &options->into, "restore the bucket under this name");
-  verb.Value("--ttl", &options->ttl, "ttl of the buckets that it creates (as saved)");
+  verb.Value("--ttl", &options->ttl,
+             "ttl of the buckets that the restore creates (default: the ttl in the backup)");
   verb.Value("--with", &options->with,
              "also restore hooks, groups, alerts, or accounts (users and tenants): hooks,groups");
   verb.Flag("--only-accounts", &options->only_accounts, "restore only the users and tenants");
   verb.Flag("--partial", &options->partial,
-            "begin without reading all packs, and leave out what is damaged");
+            "start without verifying the backup's data files, and leave out damaged data");
   verb.Flag("--dry-run", &options->dry_run, "only check the backup, and show what would happen");
   verb.Flag("--yes", &options->yes, "do not ask for confirmation");
   verb.OnRun([=] { return RunRestore(session, *options, parser->IsGiven("--bucket")); });

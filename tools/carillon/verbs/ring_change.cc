@@ -164,7 +164,8 @@ void AddReadmit(Command* ring, Session* session) {
        "  carillon ring readmit node2\n"
        "  carillond --data DIR --name node2 --join node1:7480"});
   verb.Positional("NODE", &options->node, "a dead node, by name or node id", Names::kMembers);
-  verb.Flag("--accept-loss", &options->accept_loss, "give up data that no other replica has");
+  verb.Flag("--accept-loss", &options->accept_loss,
+            "accept the loss of data that no other replica has");
   verb.OnRun([=] {
     return Make(
         session,

@@ -117,7 +117,7 @@ bool IsStepOfMove(const StateRecord& record) {
 
 Outcome RunHistory(Session* session, std::uint64_t count, bool only_changes) {
   if (count == 0 || count > kMaxHistoryAsked) {
-    return UsageError(InvalidArgument("--count {}: want 1 to {}", count, kMaxHistoryAsked));
+    return UsageError(InvalidArgument("--count {}: must be 1 to {}", count, kMaxHistoryAsked));
   }
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(
@@ -170,7 +170,9 @@ void AddRingLooks(Command* ring, Session* session) {
                                    "  carillon ring history -n 5"});
   history.Value("-n,--count", count.get(), "how many");
   auto only_changes = std::make_shared<bool>(false);
-  history.Flag("--changes", only_changes.get(), "hide the steps of moves, as on a terminal");
+  history.Flag(
+      "--changes", only_changes.get(),
+      "hide the versions that only record the progress of partition moves, as on a terminal");
   history.OnRun([=] {
     const bool is_for_person = IsTerminal(1) && !session->json();
     return RunHistory(session, *count, *only_changes || is_for_person);

@@ -47,7 +47,11 @@ Outcome RunCommit(Session* session, const CommitOptions& options) {
   if (!view.state->plan) return FailedPrecondition("no plan is saved: carillon ring plan");
   const std::string saved = ToString(view.state->plan->id);
   const std::string& id = options.id.empty() ? saved : options.id;
-  if (id != saved) return Aborted("plan {} is not the one that is saved, {}", id, saved);
+  if (id != saved) {
+    return Aborted(
+        "plan {} is not the one that is saved, {}: review the changes with carillon ring plan", id,
+        saved);
+  }
   if (!options.yes && IsTerminal(0) && !IsConfirmed(*view.state)) {
     return Cancelled("nothing was changed");
   }
@@ -76,7 +80,7 @@ void AddRingPlans(Command* ring, Session* session) {
                      "An unsafe plan is refused, with the reason.\n\n"
                      "  carillon ring plan\n"
                      "  carillon ring plan --look --format json"});
-  plan.Flag("--look", &plan_options->look, "do not save it");
+  plan.Flag("--look", &plan_options->look, "only show the plan; do not save it");
   plan.Flag("--accept-loss", &plan_options->accept_loss,
             "plan even if some data cannot be copied, and give that data up");
   plan.OnRun([=] { return RunPlan(session, *plan_options); });

@@ -149,8 +149,9 @@ void AddRingResize(Command* ring, Session* session) {
        "  carillon ring resize 5 --for 2h\n"
        "  carillon ring resize 3 --yes"});
   verb.Positional("NODES", &options->nodes, "the number of nodes");
-  verb.Flag("--grow-only", &options->grow_only, "leave a larger ring as it is");
-  verb.Flag("--shrink-only", &options->shrink_only, "leave a smaller ring as it is");
+  verb.Flag("--grow-only", &options->grow_only, "do nothing if the ring has more nodes than NODES");
+  verb.Flag("--shrink-only", &options->shrink_only,
+            "do nothing if the ring has fewer nodes than NODES");
   verb.Flag("--yes", &options->yes, "do not ask before nodes leave");
   verb.TimeSpan("--for", &options->seconds, "maximum time to wait; 0: no limit");
   verb.OnRun([=] { return RunResize(session, *options); });

@@ -153,7 +153,11 @@ StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, const Ri
   bool was_paused = false;
   StatusOr<bool> all_moved = PollRing(admin, wait, [&](const ClusterView& view) -> std::string {
     const std::size_t moving = MovesOf(*view.state).all();
-    if (moving == 0) return IsReadmissionDue(view) ? "a readmitted node has not begun to copy" : "";
+    if (moving == 0) {
+      return IsReadmissionDue(view)
+                 ? "a readmitted node has not begun to copy its partitions from the other replicas"
+                 : "";
+    }
     const std::string reason = Counted(moving, "partition") + " left to move";
     if (!std::exchange(was_paused, view.state->paused) && view.state->paused) {
       if (draws) fmt::print(stderr, "\r\033[K");

@@ -143,7 +143,10 @@ Outcome RunSeconds(Session* session, const RangeOptions& options) {
     }
     if (all.seconds > 0) RETURN_IF_ERROR(session->out().Write(printer->TakePage()));
     if (page.next_from.has_value() && *page.next_from <= *from) {
-      return Internal("the listing did not advance: the next page starts at {} again", *from);
+      return Internal(
+          "invalid response from the node: the listing did not advance: the next page starts at {} "
+          "again",
+          *from);
     }
     from = page.next_from;
   }

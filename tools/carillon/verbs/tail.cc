@@ -103,7 +103,10 @@ class TailPrinter {
     ASSIGN_OR_RETURN(const SecondsPage page,
                      client_->ListSeconds({.bucket = bucket, .range = range, .filter = filter_}));
     if (page.next_from.has_value() && *page.next_from <= range.first) {
-      return Internal("the listing did not advance: the next page starts at {} again", range.first);
+      return Internal(
+          "invalid response from the node: the listing did not advance: the next page starts at {} "
+          "again",
+          range.first);
     }
     for (ChunkInfo& chunk : tail_.HandlePage({.seconds = page.seconds,
                             .removed = page.removed,
@@ -192,8 +195,9 @@ void AddTail(CommandParser* parser, Session* session) {
   Command verb = parser->root().AddVerb(kTailText);
   verb.Value("--from", &options->range.from, "first second (now)");
   AddFilter(&verb, &options->range);
-  verb.TimeSpan("--look-back", &options->look_back,
-                "how far back to poll until the cluster's upgrade is finished");
+  verb.TimeSpan(
+      "--look-back", &options->look_back,
+      "how far back to look for late events; only used until the cluster's upgrade is finished");
   verb.Value("--for", &options->run_for, "stop after this many seconds");
   verb.Value("--where", &options->where, kWhereHelp);
   verb.Flag("--with-second", &options->with_second, kWithSecondHelp);

@@ -61,7 +61,10 @@ StatusOr<std::string> ReadDocument(const TenantOptions& options) {
 StatusOr<RingTenants> AskTenants(Session* session) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(auto tenants, admin->Tenants());
-  if (!tenants) return Internal("the node says that nothing has changed");
+  if (!tenants) {
+    return Internal(
+        "invalid response from the node: it says \"unchanged\" instead of listing the tenants");
+  }
   return *std::move(tenants);
 }
 
@@ -179,8 +182,9 @@ void AddOne(Command* tenant, Session* session, const VerbText& text, FileOption 
     verb.Value("--file", &options->file, "TOML of the tenant; -: standard input");
   }
   if (with_expected) {
-    verb.Value("--expected", &options->expected,
-               "fail if it was changed after this version (of tenant list)");
+    verb.Value(
+        "--expected", &options->expected,
+        "fail if the tenant was changed after this version, which carillon tenant list shows");
   }
   if (text.name == "create") return OnCreate(&verb, [=] { return run(session, *options); });
   verb.OnRun([=]() -> Outcome {

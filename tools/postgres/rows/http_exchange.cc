@@ -88,7 +88,7 @@ void HttpExchange::SetLogin(const NodeEndpoint& door) {
   if (!door.secret_file.empty()) {
     const std::string path(door.secret_file);
     std::ifstream file(path);
-    if (!std::getline(file, secret)) return Fail("cannot read the login in " + path);
+    if (!std::getline(file, secret)) return Fail("cannot read the password or token in " + path);
   }
   if (!door.user.empty()) {
     if (secret.ends_with('\r')) secret.pop_back();
@@ -183,7 +183,7 @@ void HttpExchange::Start() {
   if (body_.empty()) curl_easy_setopt(request_, CURLOPT_HTTPGET, 1L);
   state_ = State::kUnderWay;
   is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
-  if (!is_added_) return Fail("libcurl refused the request");
+  if (!is_added_) return Fail("libcurl could not start the HTTP request to the node");
   int running = 0;
   curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
   TakeResult();

@@ -94,7 +94,7 @@ TEST_F(EventParserTest, NamesTheFieldThatIsMissing) {
   EXPECT_THAT(Parse(R"({"timestamp":5,"type":""})"), HasSubstr("/type is empty"));
   EXPECT_THAT(Parse(R"({"timestamp":null,"type":"A"})"),
               HasSubstr("neither a string nor a number"));
-  EXPECT_THAT(Parse(R"({"timestamp":5,"type":[]})"), HasSubstr("/type is no text"));
+  EXPECT_THAT(Parse(R"({"timestamp":5,"type":[]})"), HasSubstr("/type must be a string"));
 }
 
 TEST_F(EventParserTest, RefusesInvalidJson) {
@@ -113,8 +113,8 @@ TEST_F(EventParserTest, RefusesInvalidUtf8) {
 }
 
 TEST_F(EventParserTest, RefusesWhatIsNoObject) {
-  EXPECT_EQ(Parse("[1]"), "no JSON object");
-  EXPECT_EQ(Parse("17"), "no JSON object");
+  EXPECT_EQ(Parse("[1]"), "no JSON object: each input record must be an object");
+  EXPECT_EQ(Parse("17"), "no JSON object: each input record must be an object");
 }
 
 TEST_F(EventParserTest, RefusesWhatIsNestedTooDeep) {

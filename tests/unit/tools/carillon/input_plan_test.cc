@@ -155,7 +155,7 @@ TEST_F(InputPlanTest, ReadsTheListInAnEnvelope) {
            "\n{\"c\":1}\n"
            R"({"Records":[{"eventTime":1798121102}]})"),
       ElementsAre(R"(1798121101 record {"eventTime":"2026-12-24T14:05:01Z"})",
-                  "an object has no list Records",
+                  "a JSON object has no list Records to take the events from",
                   R"(1798121102 record {"eventTime":1798121102})"));
   EXPECT_THAT(Read(R"({"time":1798121101,"type":"T","events":[{"time":1798121102}]})"),
               ElementsAre(HasSubstr("1798121101 T ")));
