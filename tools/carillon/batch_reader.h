@@ -10,7 +10,7 @@
 
 namespace carillon {
 
-// The events of a consumer group's batches. Threads: any, at once.
+// Reads the events of the batches that a consumer group hands to a member. Threads: any, at once.
 class BatchReader {
  public:
   using Visitor = std::function<Status(const ChunkKey&, Bytes)>;
@@ -18,10 +18,11 @@ class BatchReader {
   BatchReader(Client* client, std::string bucket, BatchReading reading = BatchReading::kChunks)
       : client_(client), bucket_(std::move(bucket)), reading_(reading), decoder_(client, bucket_) {}
 
-  // Calls `each` with the events of every chunk in time order, until it fails. Removed chunks are
-  // skipped; with kEvents, the chunks with their remaining events are read instead. Damaged chunks
-  // are skipped, named on standard error, and counted in `*damaged`. An error that is not from
-  // `each` means that a chunk cannot be read at the moment.
+  // Calls `each` with the events of every chunk in time order, until it fails. A chunk that a
+  // deletion has removed is skipped; with BatchReading::kEvents, the chunks that replaced it (with
+  // the events that were not deleted) are read instead. Damaged chunks are skipped, named on
+  // standard error, and counted in `*damaged`. An error that is not from `each` means that a chunk
+  // cannot be read at the moment.
   Status Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged);
 
  private:

@@ -12,8 +12,9 @@ namespace carillon {
 inline constexpr char kContextFlag[] = "--context";
 inline constexpr char kContextVariable[] = "CARILLON_CONTEXT";
 
-// The context that `arguments` name, or else the environment; empty: none. The profile supplies the
-// defaults of other flags, so this is needed before the arguments are parsed.
+// Returns the context name from --context in `arguments`, or else from CARILLON_CONTEXT; empty if
+// neither is set. The profile supplies the defaults of other flags, so this is needed before the
+// arguments are parsed.
 std::string ContextNamedBy(const std::vector<std::string>& arguments);
 
 // Makes the context the profile of this process and its children. The context need not exist.
@@ -21,7 +22,7 @@ std::string ContextNamedBy(const std::vector<std::string>& arguments);
 // name is invalid.
 Status SelectContext(const std::string& name);
 
-// Sorted.
+// Returns the names of all saved contexts, sorted.
 std::vector<std::string> ContextNames();
 
 }  // namespace carillon

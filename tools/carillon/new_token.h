@@ -20,10 +20,10 @@ struct NewToken {
 // too long.
 StatusOr<NewToken> MakeToken(AdminCalls* admin, const std::string& user, const std::string& note,
                              std::uint64_t seconds);
-// `id`: the start of the token's hash, in hexadecimal.
+// Revokes a token of `user`. `id` is the start of the token's hash, in hexadecimal.
 StatusOr<StateVersion> RevokeUserToken(AdminCalls* admin, const std::string& user,
                                        const std::string& id);
-// As NewToken::id.
+// Returns the id that identifies `token` in lists and revocations (see NewToken::id).
 std::string IdOfToken(const v1::Token& token);
 
 }  // namespace carillon

@@ -12,8 +12,8 @@ namespace carillon {
 // Whether `text` ends with a semicolon that is outside quotes and comments. Pure.
 bool EndsStatement(std::string_view text);
 
-// The names that begin with the last word of `line`, in any case, and the text that all of them add
-// to that word. Pure.
+// The result of Tab completion: the names that begin with the last word of `line`, ignoring case,
+// and their common prefix. Pure.
 struct SqlCompletion {
   std::vector<std::string> names;
   std::size_t typed = 0;  // bytes of the word
@@ -22,7 +22,8 @@ struct SqlCompletion {
 SqlCompletion CompleteSql(std::string_view line, const std::vector<std::string>& names);
 
 // Reads statements from the terminal, with line editing, history, and completion. The history is
-// kept in $XDG_STATE_HOME/carillon/sql_history. At most one at a time; one caller at a time.
+// kept in $XDG_STATE_HOME/carillon/sql_history. At most one SqlPrompt may exist at a time, and it
+// is not thread-safe.
 class SqlPrompt {
  public:
   // `names` returns tables and fields. It is called at the first Tab.

@@ -14,7 +14,7 @@ namespace carillon {
 std::optional<std::string> ExplainTlsFailure(const std::string& certs, const std::string& address,
                                              Duration timeout);
 
-// nullopt: the user's certificate does not expire soon.
+// Returns a warning if the user's certificate in `certs` expires soon; otherwise nullopt.
 std::optional<std::string> UserCertificateWarning(const std::string& certs);
 
 }  // namespace carillon

@@ -7,12 +7,12 @@
 #include "base/status.h"
 #include "collector/formats/time_reader.h"
 
-// The format of an input, by its beginning. Pure.
+// Detects the format of an input file from its first bytes. Pure.
 namespace carillon {
 
 enum class InputFormat { kAuto, kNdjson, kJson, kCsv, kClf, kLines };
 
-// "auto", "ndjson", "json", "csv", "clf", "lines". INVALID_ARGUMENT: anything else.
+// Parses "auto", "ndjson", "json", "csv", "clf", or "lines". INVALID_ARGUMENT: anything else.
 StatusOr<InputFormat> ParseInputFormat(std::string_view text);
 
 // Detects the format of an input from its `beginning`. `whole`: no more bytes will be examined. One
@@ -25,7 +25,8 @@ std::optional<InputFormat> DetectFormat(std::string_view beginning, bool whole,
 // The first thousand lines of `text` that are not blank, without their ends.
 std::vector<std::string_view> SampleLines(std::string_view text);
 
-// '\n', or '\r' for the files of old programs that end lines with that alone.
+// Returns the character that ends the lines of a file: '\n', or '\r' if the file uses only carriage
+// returns.
 char FindLineEnd(std::string_view beginning);
 
 }  // namespace carillon

@@ -12,7 +12,8 @@
 #include "tools/load/log_reader.h"
 #include "tools/load/table.h"
 
-// All guesses about a file, made once from its beginning. Pure.
+// Decides how to load a file (its format, and the fields with the time and the type), once, from a
+// sample of its first bytes. Pure.
 namespace carillon {
 
 // The format is detected from this many bytes of a sample.
@@ -61,7 +62,7 @@ struct InputPlan {
 InputPlan PlanInput(const InputSample& sample, InputFormat format, const FieldChoices& choices,
                     const FileAge& age);
 
-// The records of a file with that plan, as JSON texts.
+// Returns a reader that parses the file in `buffer` as `plan` says, and yields each record as JSON.
 std::unique_ptr<RecordReader> OpenRecords(std::unique_ptr<StreamBuffer> buffer,
                                           const InputPlan& plan);
 

@@ -7,7 +7,7 @@
 #include "collector/formats/line_pattern.h"
 #include "tools/load/record_reader.h"
 
-// The lines of logs as records of JSON.
+// Converts the lines of log files to JSON records.
 namespace carillon {
 
 struct LogShape {
@@ -19,12 +19,14 @@ struct LogShape {
   std::vector<std::string> strings;  // fields that never become numbers
 };
 
-// A record for each line that begins an entry (LinePattern::Read). The lines that continue it, as
-// those of a stack trace do, join its message. They make a record of their own with the same time
-// beyond kMaxEntryBytes, or if a pipe delivers them after a pause.
+// Returns a reader that yields one record for each log entry (see LinePattern::Read). Continuation
+// lines, such as those of a stack trace, are appended to the entry's message. They become a
+// separate record with the same time if the entry would exceed kMaxEntryBytes, or if a pipe
+// delivers them after a pause.
 std::unique_ptr<RecordReader> ReadLog(std::unique_ptr<StreamBuffer> buffer, LogShape shape);
 
-// A record for each line of an access log (AppendAccessLogEvent). Other lines have a problem.
+// Returns a reader that yields one record for each line of a web server's access log (see
+// AppendAccessLogEvent). For a line in another format, Record::problem is set.
 std::unique_ptr<RecordReader> ReadAccessLog(std::unique_ptr<StreamBuffer> buffer, char line_end);
 
 }  // namespace carillon

@@ -17,10 +17,10 @@ namespace carillon {
 
 // Passes on the events of an input, except those that an earlier load of that input has stored.
 //
-// The chunks of an input are recognized by their numbers (ChunkNumberOf). Where a stored chunk
-// begins, events are held back until they have the chunk's size. The chunk's number then shows
-// whether it holds these lines. So the earlier load may have stopped anywhere, and the input may
-// have grown.
+// A load derives each chunk's number from the input and the chunk's lines (ChunkNumberOf). At a
+// record where a stored chunk begins, events are buffered until they reach that chunk's size. If
+// they yield the same chunk number, they are already stored, and are skipped. So the earlier load
+// may have stopped anywhere, and the input may have grown.
 //
 // A chunk from which single events were removed (RemoveEvents) is restored with all of its events.
 //
@@ -35,16 +35,18 @@ class StoredBefore {
  public:
   // Lists the bucket's chunks in a range, for the events' dc and cell.
   using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
-  // Stores all lines of a chunk that has lost some of them. An error for which SaysRemoved is true
-  // means that the chunk is gone.
+  // Stores all lines of a chunk again, after some of its events were deleted. An error for which
+  // SaysRemoved is true means that the chunk is gone.
   using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
-  // Commits again a listed chunk whose events are skipped. The key of `chunk` has only its number.
-  // A successor must be committed with the removals of the numbers in `removed`.
+  // Repeats the commit of an already stored chunk whose events this load skips. In the key of
+  // `chunk`, only the number is set. If the chunk replaced older chunks, `removed` has their
+  // numbers, and their removal must be committed with it.
   using Confirm = std::function<Status(const EventPlace&, ChunkInfo chunk,
                                        const std::vector<std::uint64_t>& removed)>;
-  // The lines of a chunk. Null: the input has only one form, and no chunk is read.
+  // Reads the events of a stored chunk. Null if every load converts this input to the same JSON, so
+  // that no chunk has to be read and compared.
   using Read = std::function<StatusOr<Bytes>(const EventPlace&, std::uint64_t number)>;
-  // An event as JSON, and as the input has it.
+  // An event as JSON, and its original text in the input file.
   struct Text {
     std::string_view json;
     std::string_view source;
@@ -60,13 +62,14 @@ class StoredBefore {
         confirm_(std::move(confirm)),
         sink_(std::move(sink)) {}
 
-  // Errors are those of the functions above. FAILED_PRECONDITION: events were deleted from a chunk
-  // that has another form, so it is unknown where that chunk ends.
+  // Takes the input's next event, and skips it, buffers it, or passes it to the sink. Errors are
+  // those of the callbacks. FAILED_PRECONDITION: an earlier load stored these records as different
+  // JSON, and some were deleted since, so it is unknown which records that chunk covered.
   Status Add(std::uint64_t record, const EventPlace& place, const Text& text);
-  // Passes on what is still held back. Events may follow.
+  // Passes the events that are still buffered to the sink. Add may be called again afterwards.
   Status Flush();
 
-  // Events that were stored before.
+  // The number of events that were skipped because an earlier load stored them.
   std::uint64_t events() const { return events_; }
 
   static constexpr std::size_t kMaxHeldBytes = 64u << 20;
@@ -121,7 +124,7 @@ class StoredBefore {
   std::uint64_t look_back_ = 0;    // seconds, for an input that goes back in time
   std::multimap<std::pair<Stream, std::uint64_t>, Known> known_;  // by PlaceOfNumber
   HeldStreams held_;
-  // The events of chunks in another form that no record has matched yet.
+  // Events that an earlier load stored as different JSON, and that no input record has matched yet.
   std::map<Stream, std::deque<std::string>> other_forms_;
   int vain_reads_ = 0;
   std::size_t held_bytes_ = 0;

@@ -45,10 +45,10 @@ struct TableChoices {
 // Only the names of the columns are set. nullopt: there is no table, or none so far if `text` is
 // not `whole`. Lines end with '\n'. Pure.
 std::optional<TableShape> FindTable(std::string_view text, bool whole);
-// For a text that is known to be a table: guesses its shape, quoting, and column types.
+// For a text that is known to be a CSV-like table: guesses its shape, quoting, and column types.
 TableShape GuessTable(std::string_view text, const TableChoices& choices = {});
-// Sets the types of the columns from `rows`. A column has numbers if at least half of its values
-// are numbers, and none is an identifier (CellKind).
+// Sets the types of the columns from `rows`. A column is numeric if at least half of its values are
+// numbers, and none is an identifier such as 007 (CellKind::kIdentifier).
 void ChooseColumnTypes(std::string_view rows, const TableChoices& choices, TableShape* shape);
 // Sets the types of `columns` if `line` is Zeek's "#types". False: it is another line.
 bool TakeZeekTypes(std::string_view line, const TableShape& shape,
@@ -56,10 +56,11 @@ bool TakeZeekTypes(std::string_view line, const TableShape& shape,
 // The columns that a header row, or a line "#Fields", names. Empty: `line` is no such line.
 std::vector<TableColumn> ColumnsOfHeader(std::string_view line, const TableShape& shape);
 
-// A record a row: {"name":value,..}. Empty cells and rows are left out. In a column of numbers, a
-// missing value is left out too, and any other cell that is no number stays a string; the reader
-// warns of both. A row with a malformed quote or too many cells comes with a problem, and so does
-// a line above the header that is as wide as a row, or a row of a log with too few cells.
+// Returns a reader that yields one JSON record for each row: {"name":value,..}. Empty cells and
+// rows are left out. In a column of numbers, a missing value is left out too, and any other cell
+// that is no number stays a string; the reader warns of both. A row with a malformed quote or too
+// many cells has Record::problem set, and so has a line above the header that is as wide as a row,
+// or a row of a log with too few cells.
 std::unique_ptr<RecordReader> ReadTable(std::unique_ptr<StreamBuffer> buffer, TableShape shape,
                                         char line_end = '\n');
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// Numbers as tables spell them. Pure.
+// Parses numbers in the notations that CSV files and spreadsheets use. Pure.
 namespace carillon {
 
 enum class DecimalMark : std::uint8_t { kPoint, kComma };
@@ -22,8 +22,8 @@ enum class CellKind : std::uint8_t {
 // or 7-.
 CellKind ReadCell(std::string_view cell, DecimalMark mark, std::string* json);
 
-// The same for a cell that a program wrote to its log: a number only if it is one in JSON as it
-// stands, and never kMissing or kGroupedNumber.
+// Like ReadCell, but stricter, for values in log files: `cell` is a number only if it is a valid
+// JSON number. Never returns kMissing or kGroupedNumber.
 CellKind ReadLogCell(std::string_view cell, std::string* json);
 
 }  // namespace carillon

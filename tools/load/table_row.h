@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-// The rows of a table as cells. Pure.
+// Splits the rows of a CSV-like table into cells. Pure.
 namespace carillon {
 
 enum class Quoting : std::uint8_t {
@@ -23,14 +23,14 @@ struct RowSyntax {
   bool keeps_spaces = false;  // around a cell
 };
 
-// Keeps its memory from one row to the next.
+// One row of a table, split into cells. Reuse the object for many rows to avoid allocations.
 class TableRow {
  public:
   // Reads the row at the start of `text`. Returns false if the row may continue after `text`, which
   // cannot happen if `is_all`.
   bool Split(std::string_view text, const RowSyntax& syntax, bool is_all);
 
-  // Without their quotes, or without the spaces around them.
+  // The row's cells, with their quotes or surrounding spaces removed.
   std::span<const std::string> cells() const { return {cells_.data(), count_}; }
   // The number of cells up to the last one that is not empty.
   std::size_t width() const;

@@ -5,7 +5,8 @@
 
 #include "tools/load/event_parser.h"
 
-// Which field holds the time, if it has none of the usual names. Pure.
+// Guesses which field of an event holds its time, when no field has one of the usual names such as
+// "timestamp". Pure.
 namespace carillon {
 
 struct TimeFieldGuess {
@@ -18,7 +19,8 @@ struct TimeFieldGuess {
 // a time.
 TimeFieldGuess GuessTimeField(std::span<const FieldText> fields, const TimeReader& times);
 
-// If `date` has no time of day, returns the JSON pointer of the field that has it; empty: none.
+// If the field `date` holds only a date, returns the JSON pointer of another field that holds the
+// time of day; empty if there is none.
 std::string FindClockField(std::span<const FieldText> fields, const FieldText& date);
 
 // Whether `text` is a spreadsheet's date (days since 1900) in the years 1990 to 2099.

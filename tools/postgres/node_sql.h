@@ -20,7 +20,7 @@ NodeSql NewNodeSql(Index relation, Oid table);
 // False: nodes cannot compute `expression`, and `sql` is as it was.
 bool AppendExpression(NodeSql* sql, Expr* expression);
 
-// Whether a parameter of this type can be sent (parameters.h).
+// Whether a value of this PostgreSQL type can be sent to a node as a query parameter (values.h).
 bool IsSendable(Oid type);
 
 // Whether nodes sort texts as this collation does: byte by byte.

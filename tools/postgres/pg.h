@@ -1,10 +1,11 @@
 #pragma once
 
-// PostgreSQL's headers, for C++. Include those of C++ before this one: it defines many macros.
+// Includes PostgreSQL's C headers for use in C++. Include C++ headers before this one, because
+// PostgreSQL defines many macros.
 //
-// Its errors jump over C++ (longjmp) without calling destructors, and an exception that reaches its
-// C ends the server. So a function that calls PostgreSQL has no local variables with destructors,
-// and what may throw is called through Protected (protected.h).
+// PostgreSQL raises errors with longjmp, which skips C++ destructors, and a C++ exception that
+// reaches PostgreSQL's C code ends the server. So a function that calls PostgreSQL has no local
+// variables with destructors, and what may throw is called through Protected (protected.h).
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wpedantic"
 #pragma GCC diagnostic ignored "-Wregister"

@@ -2,7 +2,7 @@
 
 #include "tools/postgres/node_sql.h"
 
-// The planner's callbacks.
+// The callbacks of the foreign data wrapper that PostgreSQL's planner calls.
 namespace carillon::postgres {
 
 // The planner's data for one table of a query, stored in its RelOptInfo.
@@ -21,7 +21,7 @@ void AddGroupPaths(PlannerInfo* root, UpperRelationKind stage, RelOptInfo* input
                    RelOptInfo* output, void* extra);
 ForeignScan* MakeScan(PlannerInfo* root, RelOptInfo* relation, Oid table, ForeignPath* path,
                       List* targets, List* clauses, Plan* outer);
-// The same for a path of AddGroupPaths.
+// Like MakeScan, for a path of AddGroupPaths, in which the nodes compute the GROUP BY.
 ForeignScan* MakeGroupScan(RelOptInfo* relation, List* targets);
 
 }  // namespace carillon::postgres

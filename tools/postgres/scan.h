@@ -2,7 +2,7 @@
 
 #include "tools/postgres/pg.h"
 
-// The executor's callbacks.
+// The callbacks of the foreign data wrapper that PostgreSQL's executor calls.
 namespace carillon::postgres {
 
 void BeginScan(ForeignScanState* node, int flags);

@@ -4,9 +4,9 @@
 
 namespace carillon::postgres {
 
-// `sign` compares `left` with `right`. If `left` is the day, hour, or the like of the time of
-// events, this appends " AND time >= ... AND time < ...": it follows from the comparison, and tells
-// nodes which seconds to read.
+// For the comparison `left sign right`, where `left` truncates the event time to a day, an hour, or
+// the like, appends the implied bounds " AND time >= ... AND time < ...". They tell the nodes which
+// seconds to read.
 void AppendTimeBounds(NodeSql* sql, const Expr* left, const char* sign, Expr* right);
 
 }  // namespace carillon::postgres

@@ -14,7 +14,8 @@ void WaitFor(int descriptor);
 // Raises the error with which a query has failed.
 [[noreturn]] void Report(const NodeRows& rows);
 
-// NodeRows::Next, which the extension calls only through this: a partial answer raises a WARNING.
+// Calls NodeRows::Next, and raises a PostgreSQL WARNING if the answer is partial. The extension
+// must not call Next directly.
 NodeRows::State PollRow(NodeRows* rows, std::string_view* row);
 
 // Waits for the next row. False: the rows have ended, or the query has failed.
@@ -23,7 +24,8 @@ bool TryAwaitRow(NodeRows* rows, std::string_view* row);
 bool AwaitRow(NodeRows* rows, std::string_view* row);
 
 // Whether the query has failed only because the user may not read its bucket or view. Raises any
-// other error. For surveys, which must still find the tables that the user may read.
+// other error. Used while discovering the tables, which must continue with those that the user may
+// read.
 bool WarnIfDenied(const NodeRows& rows);
 
 }  // namespace carillon::postgres

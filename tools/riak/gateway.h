@@ -20,14 +20,15 @@ class AdminCalls;
 
 namespace carillon::riak {
 
-// Answers Riak's requests from one bucket of a cluster. A value of `data` is a chunk, and a value
-// of `metadata` is the commit of a second. It has no state that a restart would miss, so any number
-// of gateways can serve the same bucket.
+// Answers Riak's requests from one bucket of a cluster. A value in the Riak bucket `data` is a
+// chunk, and a value in the Riak bucket `metadata` lists the committed chunks of a second. The
+// gateway keeps no durable state, so any number of gateways can serve the same bucket.
 //
 // Threads: any, at once; calls wait for the cluster.
 class Gateway {
  public:
-  // With less, the events of a value of 500 KB may not fit into one chunk.
+  // The max_chunk_bytes that the bucket should have. With a lower limit, the events of a Riak value
+  // of 500 KB may not fit into one chunk.
   static constexpr std::uint32_t kWantedChunkBytes = 2 << 20;
   // The memory for Sereal puts in progress. Puts that do not fit run one at a time.
   static constexpr std::size_t kSerealMemoryBytes = 256 << 20;
@@ -43,9 +44,10 @@ class Gateway {
   static StatusOr<std::unique_ptr<Gateway>> Open(Options options);
   ~Gateway();
 
-  // A key that does not exist is no error, so the error is never NOT_FOUND. ALREADY_EXISTS: the key
-  // of a put has other events, was deleted, or exists against if_none_match. FAILED_PRECONDITION: a
-  // list names a key that is not stored, or the bucket is gone. Other errors: as of Client.
+  // Carries out one Riak request. A missing key is a normal response, never NOT_FOUND.
+  // ALREADY_EXISTS: the key of a put has other events, was deleted, or exists against
+  // if_none_match. FAILED_PRECONDITION: a metadata value lists a key that is not stored, or the
+  // bucket is gone. Other errors: as of Client.
   StatusOr<Response> Answer(const Request& request);
 
  private:
@@ -65,7 +67,8 @@ class Gateway {
   Status StoreEvents(const Request& request, const Events& events);
   Status DeleteData(const ChunkKey& key);
 
-  // `second`: a key with an epoch and a dc. UNAVAILABLE: the list is partial.
+  // Lists the chunks of the epoch and dc in the key `second`. UNAVAILABLE: too few nodes answered
+  // for a complete list.
   StatusOr<SecondsPage> List(const ChunkKey& second);
   StatusOr<std::vector<ChunkKey>> ListedKeys(const ChunkKey& second);
   Status PutMetadata(const Request& request);

@@ -13,8 +13,9 @@
 // /types/default). Unknown parameters are ignored. Pure; threads: any.
 namespace carillon::riak {
 
-// PERMISSION_DENIED: a web page may have sent it. NOT_FOUND: there is no such route. Other errors:
-// as of RequestAt and Unsupported.
+// Parses a request of Riak's HTTP API. PERMISSION_DENIED: its Origin or Host header suggests that a
+// web page sent it. NOT_FOUND: there is no such route. Other errors: as of RequestAt and
+// Unsupported.
 StatusOr<Request> ParseHttpRequest(const IncomingRequest& http);
 
 struct HttpReply {
@@ -22,7 +23,8 @@ struct HttpReply {
   std::vector<std::pair<std::string, std::string>> headers = {};
   Bytes body = {};
 };
-// Requires: the request is not for a list of keys.
+// Builds the HTTP reply for `response`. Requires: the request is not for a list of keys, which
+// KeyListBody streams.
 HttpReply ReplyTo(const Request& request, Response response);
 HttpReply ErrorReply(const Status& status);
 

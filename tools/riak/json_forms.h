@@ -7,7 +7,8 @@
 // Different spellings of the same JSON. Pure; threads: any.
 namespace carillon::riak {
 
-// Ignores white space, escapes, and the order of members. Numbers are compared as they are written.
+// Whether `a` and `b` are the same JSON value. Ignores white space, escapes, and the order of
+// members. Numbers are compared as they are written.
 bool SameJson(JsonValue a, JsonValue b);
 
 // `json` with \u escapes for all characters beyond ASCII, so that it means the same in UTF-8 and in

@@ -10,7 +10,8 @@
 // The services that handle the connections of the gateway's two ports.
 namespace carillon::riak {
 
-// All of it outlives the loop and the tasks.
+// What the service of a port needs. The objects must outlive the socket loop and all tasks given to
+// `run`.
 struct Port {
   ServerHost* host = nullptr;
   Gateway* gateway = nullptr;
@@ -18,8 +19,8 @@ struct Port {
   std::function<void(std::function<void()>)> run;
 };
 
-// Both answer the requests of a connection one after the other, and stream lists of keys as fast
-// as the client reads them.
+// The services for Riak's Protocol Buffers and HTTP protocols. Both answer the requests of a
+// connection one after the other, and stream lists of keys as fast as the client reads them.
 std::unique_ptr<LoopService> NewProtobufService(const Port& port, SocketLoop* loop);
 std::unique_ptr<LoopService> NewHttpService(const Port& port, SocketLoop* loop);
 

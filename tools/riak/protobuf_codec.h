@@ -13,15 +13,16 @@ namespace carillon::riak {
 
 inline constexpr std::size_t kLengthBytes = 4;
 
-// `message`: a frame without its length. INVALID_ARGUMENT: it is malformed. Other errors: as of
-// RequestAt and Unsupported.
+// Parses a request. `message` is a frame without its length prefix. INVALID_ARGUMENT: it is
+// malformed. Other errors: as of RequestAt and Unsupported.
 StatusOr<Request> ParseMessage(ByteSpan message);
 
-// Whether the success of `message` is a bare code. Riak's Java client 1.4 reads the error of such a
-// request until the connection closes.
+// Whether a successful response to the request `message` has only a message code and no fields.
+// Riak's Java client 1.4 reads the error of such a request until the connection closes.
 bool HasBareResponse(ByteSpan message);
 
-// A whole frame. A list of keys has one for each page.
+// Encodes `response` as a frame, with its length prefix. A list of keys is sent as one frame for
+// each page.
 Bytes ResponseFrame(const Request& request, Response response);
 Bytes ErrorFrame(const Status& status);
 

@@ -18,7 +18,8 @@ inline constexpr char kServerVersion[] = "2.2.3";
 inline constexpr char kServerName[] = "carillon@127.0.0.1";
 // The error of a put with if_none_match whose key exists. Clients compare this text.
 inline constexpr char kMatchFound[] = "match_found";
-// Clients need a vector clock, and send it back. It means nothing.
+// The constant vector clock of every value. Riak clients require one and send it back, but the
+// gateway ignores it.
 inline constexpr char kVectorClock[] = "carillon";
 
 enum class Bucket : std::uint8_t { kData, kMetadata };
@@ -33,11 +34,11 @@ struct Request {
     kSetClientId,
     kListRoutes,
     kListBuckets,
-    // These have a bucket.
+    // These requests name a Riak bucket.
     kProperties,
     kSetProperties,  // to the values that they have
     kListKeys,
-    // These also have a key.
+    // These requests name a Riak bucket and a key.
     kGet,
     kPut,
     kDelete,
@@ -50,11 +51,12 @@ struct Request {
   bool if_none_match = false;    // of a put: it fails if the key exists
   bool returns_content = false;  // of a put: it answers as a get does
   bool omits_value = false;      // the content comes without its value
-  // Of kListKeys. Only HTTP has the two flags.
+  // For kListKeys. Only HTTP requests set `is_paged` and `with_properties`.
   Epoch from = {};               // where this page begins
   bool is_paged = false;         // each page is a JSON object of its own
   bool with_properties = false;  // the one object also has the bucket's properties
-  // Of kSetProperties. The other properties are constants, which the codec has compared.
+  // For kSetProperties: the requested n_val. All other bucket properties are fixed, and the
+  // request's parser has already checked them.
   std::optional<std::uint32_t> n_val = {};
 
   // The key as the client wrote it.
@@ -76,11 +78,12 @@ struct Location {
   std::string_view bucket;
   std::string_view key;  // ignored unless the request has one
 };
-// UNIMPLEMENTED: another bucket or bucket type. INVALID_ARGUMENT: a malformed key.
+// Builds a request of `kind` for the bucket and key in `location`. UNIMPLEMENTED: the bucket is
+// neither `data` nor `metadata`, or its type is not the default. INVALID_ARGUMENT: a malformed key.
 StatusOr<Request> RequestAt(Request::Kind kind, const Location& location);
 Status CheckBucketType(std::string_view type);
 
-// A tag that changes with the value.
+// Returns the value's Riak vtag (HTTP ETag), which changes when the value does.
 std::string TagOf(const Content& content);
 
 enum class Feature : std::uint8_t {
@@ -94,7 +97,8 @@ enum class Feature : std::uint8_t {
   kSecurity,
   kTimeSeries,
 };
-// UNIMPLEMENTED, with what to use instead.
+// Returns the UNIMPLEMENTED error for a Riak feature that the gateway lacks. Its message says what
+// to use instead.
 Status Unsupported(Feature feature);
 
 }  // namespace carillon::riak

@@ -26,12 +26,13 @@ bool LooksLikeSereal(ByteSpan bytes);
 // hold: a cycle, a regular expression, a frozen object, NaN, infinity, a float of more than 64
 // bits, or user data in its header. The JSON may be at most 1 MiB plus 1,024 times the body.
 //
-// `memory`, if given, grows by the body, the JSON, and what it takes to split the JSON into events.
-// RESOURCE_EXHAUSTED: it cannot.
+// If `memory` is given, the function reserves in it the memory for the decompressed body, the JSON,
+// and splitting the JSON into events. RESOURCE_EXHAUSTED: the reservation fails.
 StatusOr<std::string> SerealToJson(ByteSpan document, Lease* memory = nullptr);
 
-// A document of version 2 with a reference to an array that has one element for each line of
-// `events`. A line that is not JSON becomes a string, and so does an integer beyond 64 bits.
+// Returns a Sereal document of version 2 with a reference to an array that has one element for each
+// line of `events`. A line that is not JSON becomes a string, and so does an integer beyond 64
+// bits.
 Bytes EventsToSereal(ByteSpan events);
 
 }  // namespace carillon::riak

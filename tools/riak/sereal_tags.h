@@ -3,13 +3,14 @@
 #include <cstdint>
 #include <string_view>
 
-// The numbers of the Sereal format.
+// The constants of Sereal, the binary serialization format of Perl programs.
 namespace carillon::riak::sereal {
 
 inline constexpr std::string_view kOldMagic = "=srl";  // versions 1 and 2
 inline constexpr std::string_view kNewMagic = "=\xf3rl";
 
-// The upper half of the byte after the magic. The lower half is the version.
+// The compression of a document: the upper four bits of the byte after the magic. The lower four
+// bits are the version.
 inline constexpr unsigned kPlain = 0;
 inline constexpr unsigned kSnappyToEnd = 1;
 inline constexpr unsigned kSnappy = 2;
@@ -41,7 +42,7 @@ inline constexpr std::uint8_t kCanonicalUndef = 0x39;
 inline constexpr std::uint8_t kFalse = 0x3a;
 inline constexpr std::uint8_t kTrue = 0x3b;
 inline constexpr std::uint8_t kPad = 0x3f;
-// These have their length in their lower bits.
+// The tags of short arrays, hashes, and strings, which hold the length in their lower bits.
 inline constexpr std::uint8_t kShortArray = 0x40;
 inline constexpr std::uint8_t kShortHash = 0x50;
 inline constexpr std::uint8_t kShortBinary = 0x60;

@@ -20,8 +20,8 @@ class Server {
     std::string protobuf;
     std::string http;
   };
-  // `gateway` outlives it. INVALID_ARGUMENT: an address is malformed, or not on loopback.
-  // UNAVAILABLE: a port is taken.
+  // Starts listening. `gateway` must outlive the server. INVALID_ARGUMENT: an address is malformed,
+  // or not on loopback. UNAVAILABLE: a port is taken.
   static StatusOr<std::unique_ptr<Server>> Open(const Addresses& addresses, Gateway* gateway);
   // Waits for the requests that are being answered.
   ~Server();

@@ -9,8 +9,8 @@
 #include "base/process/budget.h"
 #include "base/status.h"
 
-// Riak's keys and values as chunk keys and events, and back. The bytes of a value decide what it
-// is, because clients send wrong content types. Pure; threads: any.
+// Converts Riak's keys and values to chunk keys and events, and back. A value's format is detected
+// from its bytes, because clients send wrong content types. Pure; threads: any.
 namespace carillon::riak {
 
 struct Content {
@@ -34,7 +34,8 @@ struct Events {
 StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal,
                                  Lease* memory = nullptr);
 
-// Whether a put of `content`, which has the events `lines`, repeats the put that made `stored`.
+// Whether a put of `content`, whose events are `lines`, is a retry of the put that stored the
+// events `stored` under the same key.
 bool IsRepeatedPut(ByteSpan stored, const Content& content, ByteSpan lines);
 
 // What a get returns for the events of a chunk: the value that was wrapped, a JSON array in a
@@ -43,7 +44,8 @@ bool IsRepeatedPut(ByteSpan stored, const Content& content, ByteSpan lines);
 // for JSON.
 Content ContentOfEvents(ByteSpan lines, bool writes_sereal);
 
-// "1428415043-1" as a key that has only its epoch and its dc. INVALID_ARGUMENT: anything else.
+// Parses a key of the Riak bucket `metadata`, such as "1428415043-1", into a ChunkKey in which only
+// the epoch and the dc are set. INVALID_ARGUMENT: anything else.
 StatusOr<ChunkKey> ParseMetadataKey(std::string_view text);
 
 // The chunk keys of a metadata value, sorted and each once. The value separates them by '|', and

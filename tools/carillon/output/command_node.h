@@ -8,7 +8,7 @@ namespace carillon {
 // The kind of names that a flag or an argument takes. `carillon names` lists them.
 enum class Names { kOther, kBuckets, kMembers, kTenants };
 
-// "buckets", "members", "tenants"; empty: other.
+// Returns the argument of `carillon names` that lists these names; "" for kOther.
 constexpr const char* ToString(Names names) {
   switch (names) {
     case Names::kBuckets:

@@ -27,12 +27,13 @@ std::string Unfold(std::string_view name, std::string_view value, std::string* b
 // Prints events, one JSON object a line. Errors: those of Output. Threads: one caller at a time.
 class EventOutput {
  public:
-  // Without `unfolds`, the bytes stay as they are.
+  // If `unfolds` is true, strings of several lines are printed below their event (see Unfold).
+  // Otherwise events are printed unchanged.
   EventOutput(Output* out, bool unfolds) : out_(out), unfolds_(unfolds) {}
 
-  // `events`: whole lines.
+  // Prints `events`, which must consist of whole lines.
   Status Write(std::string_view events) const;
-  // `event`: a line without its end.
+  // Prints one event, given without its newline.
   Status WriteLine(std::string_view event) const;
 
  private:

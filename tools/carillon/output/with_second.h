@@ -17,7 +17,7 @@ class WithSecond {
   WithSecond();
   ~WithSecond();
 
-  // `events`: lines of a chunk.
+  // Returns `events`, the lines of the chunk `key`, with the fields added.
   Bytes AddTo(const ChunkKey& key, ByteSpan events);
 
  private:

@@ -5,10 +5,10 @@
 
 #include "ring/report/cluster_view.h"
 
-// What `ring resize` changes. Pure.
+// Computes the ring changes that `carillon ring resize` stages. Pure.
 namespace carillon {
 
-// The members that are neither joining nor leaving.
+// Returns the number of nodes that are neither joining nor leaving.
 std::size_t RingSize(const ClusterState& state);
 
 // The joins or the leaves that bring the ring to `nodes` members; empty if it has that size. Nodes

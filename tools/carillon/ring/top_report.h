@@ -48,7 +48,7 @@ struct MemberActivity {
 };
 using Activity = std::vector<MemberActivity>;  // in the order of the ring
 
-// DATA_LOSS: the text is not a JSON array.
+// Parses the nodes' activity reports. DATA_LOSS: the text is not a JSON array.
 StatusOr<Activity> ParseActivity(std::string_view json);
 
 // Two samples of the cluster's activity, taken a short time apart, and its current problems.
@@ -63,7 +63,7 @@ struct Screen {
 };
 // The report as text. Strings from clients are made printable.
 std::string TopText(const TopView& view, const Screen& screen);
-// For programs: an object in one line.
+// The report as a JSON object on one line, for programs.
 std::string TopJson(const TopView& view);
 
 }  // namespace carillon

@@ -20,9 +20,11 @@ struct OpenedBackup {
   std::unique_ptr<Destination> destination;
   std::unique_ptr<backup::Repository> repository;
 };
-// Makes no request. A request that fails is repeated for --timeout. Errors: as Destination::Open.
+// Opens the backup at `destination` without accessing it yet. Later requests to the destination are
+// retried until --timeout. Errors: as Destination::Open.
 StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination);
-// The same. From here on, the files that the process creates are closed to other users.
+// Like OpenRepository, but also sets the umask so that other users cannot access the files that the
+// process creates from now on.
 StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination);
 
 // Adds status, verify, prune, and forget below `backup`.
@@ -31,11 +33,11 @@ void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* sess
 // The name under which a backup reports to the cluster. `bucket`: empty if it saves all.
 std::string BackupReportName(const std::string& place, const std::string& bucket);
 
-// On standard error, at most the first 20.
+// Prints the first 20 damaged or missing files on standard error.
 void PrintDamage(const std::vector<backup::Damage>& damage);
 
-// "restoring: 1.2 GB of 3.0 GB, 250 MB/s" on standard error: in place on a terminal, and otherwise
-// as a line each minute. Threads: one caller at a time.
+// Prints progress such as "restoring: 1.2 GB of 3.0 GB, 250 MB/s" on standard error: in place on a
+// terminal, and otherwise as a line each minute. Threads: one caller at a time.
 class ByteMeter {
  public:
   // `total`: 0 if it is not known.
@@ -45,7 +47,7 @@ class ByteMeter {
   ByteMeter& operator=(const ByteMeter&) = delete;
 
   void Add(std::uint64_t bytes);
-  // Calls Add. The meter outlives the result's calls.
+  // Returns a progress callback that calls Add. The meter must outlive all calls of the callback.
   backup::Progress AsProgress();
 
  private:

@@ -22,7 +22,7 @@ struct PartsBenchOptions {
   std::string load;  // an encoded LoadOrder
 };
 
-// A load on a cluster.
+// The options of the benchmarks that put a workload on a cluster, such as `carillon bench put`.
 struct RingBenchOptions {
   std::string workload;     // put, second, get, range, tail, or mixed
   std::uint64_t local = 0;  // nodes to start; 0: the cluster of --endpoint
@@ -40,7 +40,8 @@ struct RingBenchOptions {
   std::uint64_t readers = 1;           // of mixed: ranges read at once while seconds are written
   std::uint64_t runs = 1;              // of which the median is reported
   std::string directory = "/var/tmp";  // calibrations and local clusters write here
-  // Before each run; see tools/bench/memory_touch.h.
+  // Whether to empty the page cache, and how many GB of memory to touch, before each run; see
+  // tools/bench/memory_touch.h.
   bool drop_caches = false;
   std::uint64_t touch_gb = 0;
 };
@@ -65,7 +66,8 @@ struct QueryBenchOptions {
   std::uint64_t nodes = 1;
   std::string parts = "closed,arriving,week,writes";
   std::string save;  // a file for the events; empty: the benchmark runs
-  // If these two files are named, they replace the parts.
+  // If `file` and `queries` are set, the benchmark runs those queries on those events instead of
+  // the built-in `parts`.
   std::string file;  // of events
   std::string queries;
   std::string time_field;  // of the file's events; empty: as `load` finds it
@@ -99,7 +101,8 @@ struct CopyBenchOptions {
   std::uint64_t chunk_bytes = 100'000;
   std::uint64_t hours = 192;  // of the larger idle pass; the smaller one has a tenth
   std::string directory = "/var/tmp";
-  // Before each move; see tools/bench/memory_touch.h.
+  // Whether to empty the page cache, and how many GB of memory to touch, before each measured copy;
+  // see tools/bench/memory_touch.h.
   bool drop_caches = false;
   std::uint64_t touch_gb = 0;
 };

@@ -12,20 +12,21 @@ namespace carillon {
 
 using DcAndCell = std::pair<std::string, std::string>;
 
-// A SecondWriter for each dc and cell of a load. Only an export with keys has more than one.
-// Threads: one caller at a time.
+// Holds one SecondWriter for each dc and cell that `carillon load` writes to. Only the files of
+// `export --with-key` can have events of more than one. Threads: one caller at a time.
 class CellWriters {
  public:
-  // Beyond this number, all writers are finished, and are reopened on demand.
+  // The limit of open writers. When it is exceeded, all are finished, and reopened on demand.
   static constexpr std::size_t kMaxOpen = 64;
 
-  // `client` outlives it. The dc and cell of `options` do not count.
+  // `client` must outlive this object. The dc and cell in `options` are ignored.
   CellWriters(Client* client, SecondWriterOptions options)
       : client_(client), options_(std::move(options)) {}
 
-  // Valid until the next call. Errors: as Finish.
+  // Returns the writer for `cell`, and opens it if necessary. The pointer is valid until the next
+  // call. Errors: those of Finish.
   StatusOr<SecondWriter*> Of(const DcAndCell& cell);
-  // As SecondWriter's, for all of them.
+  // Finish() finishes all open writers, and stats() sums the statistics of all writers.
   Status Finish();
   SecondWriterStats stats() const;
 

@@ -10,16 +10,17 @@
 // What `carillon export` does only for tables. `types`: "web,api"; empty: all.
 namespace carillon {
 
-// From the newest events of each frequent type in `seconds`, or in the bucket if `seconds` have
-// none. A field is an integer only if none of those seconds has a fraction. FAILED_PRECONDITION:
-// there are no events.
+// Proposes the columns of an exported table. It samples the newest events of each frequent type in
+// `seconds`, or in the whole bucket if that range is empty. A field becomes an integer column only
+// if none of its values in that range has a fraction. FAILED_PRECONDITION: there are no events.
 StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
                                                            const std::string& bucket,
                                                            const std::string& types,
                                                            const EpochRange& seconds);
-// --propose-columns
+// Implements --propose-columns: prints the columns that a new table would get.
 Outcome PrintProposedColumns(Session* session, const std::string& types, const EpochRange& seconds);
-// --schema-for. It needs no cluster.
+// Implements --schema-for: prints the SQL that defines the exported table in the query engine
+// `engine`. It needs no cluster.
 Outcome PrintTableSql(Session* session, Destination* destination, const std::string& types,
                       const std::string& engine);
 

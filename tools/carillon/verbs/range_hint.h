@@ -9,7 +9,8 @@ namespace carillon {
 // future, or is older than the bucket's ttl.
 void GiveRangeHint(Session* session, EpochRange range);
 
-// Warns if the start of a range has expired. GiveRangeHint covers a range that has expired whole.
+// Warns if the start of `range` is older than the bucket's ttl. If the whole range is that old,
+// GiveRangeHint prints the hint instead.
 void WarnOfExpiredStart(Session* session, EpochRange range);
 
 }  // namespace carillon

@@ -10,7 +10,8 @@
 
 namespace carillon {
 
-// Collects the listed chunks that a load skips, and passes them to RepeatCommits in batches.
+// Collects the chunks that a load skips because an earlier load stored them, and commits them again
+// in batches (RepeatCommits), in case the earlier commit reached too few replicas.
 //
 // Threads: one caller at a time. `client` outlives it.
 class RepeatedCommits {
@@ -18,7 +19,8 @@ class RepeatedCommits {
   RepeatedCommits(Client* client, std::string bucket)
       : client_(client), bucket_(std::move(bucket)) {}
 
-  // `removed`: the numbers of the keys that the chunk's commit may have removed. May flush.
+  // Queues `chunk`, and flushes if the batch is full. `removed` has the chunk numbers of older
+  // chunks that `chunk` may have replaced; their removal is committed again with it.
   Status Add(const ChunkInfo& chunk, const std::vector<std::uint64_t>& removed);
   // Waits for the commits of all added chunks. Errors: those of RepeatCommits.
   Status Flush();

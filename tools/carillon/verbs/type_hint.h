@@ -11,7 +11,7 @@ namespace carillon {
 // not occur, but a similar spelling does ("app" for "APP").
 class TypeHint {
  public:
-  // `types`: as in Filter.
+  // `types`: the requested event types, separated by commas.
   explicit TypeHint(const std::string& types);
 
   void Saw(const std::string& type);

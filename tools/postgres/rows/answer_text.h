@@ -8,7 +8,8 @@
 // (query/result/render.h). Pure.
 namespace carillon::postgres {
 
-// The row that `line` (without its line break) holds: "[1,\"a\"]". Empty: none, there are no rows.
+// Returns the row in one line of the answer (given without its line break), such as "[1,\"a\"]".
+// Empty if the result has no rows.
 std::string_view RowOfLine(std::string_view line, bool is_first);
 
 // The names of the columns, which stand in the first line.

@@ -21,16 +21,16 @@ class HttpExchange {
   HttpExchange(const HttpExchange&) = delete;
   HttpExchange& operator=(const HttpExchange&) = delete;
 
-  // POST /v1/query. Requires: nothing is under way.
+  // Starts a POST of `body` to /v1/query. Requires: no request is in progress.
   void Ask(std::string body);
-  // GET, likewise.
+  // Starts a GET of `path`. Requires: no request is in progress.
   void Get(std::string path);
   // Repeats the last request after a short pause. Requires: that request has ended.
   void AskAgain();
   void Stop();  // closes the connection if the response is incomplete
   // Advances the request as far as possible without blocking.
   void Work();
-  // Readable as soon as Work has something to do.
+  // A file descriptor to poll. It becomes readable when Work should be called.
   int descriptor() const { return events_; }
 
   State state() const { return state_; }

@@ -9,10 +9,11 @@ struct NodeEndpoint {
   // HOST:PORT each, with commas between them; the first that answers is asked.
   std::string_view nodes;
   std::string_view certs;  // a folder with ca.crt, and maybe user.crt and user.key; empty: no TLS
-  // The login. Without TLS it is sent to this machine only.
+  // The credentials. Without TLS, they are sent only to nodes on this machine.
   std::string_view token = {};
   std::string_view user = {};
-  // Its first line is the password of `user`, or else replaces `token`. Each query reads it.
+  // A file whose first line is the password of `user`, or the token if `user` is empty. It is read
+  // again for each query.
   std::string_view secret_file = {};
 };
 

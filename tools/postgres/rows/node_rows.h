@@ -44,11 +44,13 @@ class NodeRows {
   std::uint64_t rows() const { return rows_; }  // that have come
   const Question& question() const { return question_; }
   const std::vector<std::string>& columns() const { return columns_; }  // once a row has come
-  // The next warning of the nodes that was not returned yet, or null. It lives as long as this.
+  // The next warning of the nodes that was not returned yet, or null. The string lives as long as
+  // this object.
   const char* NextWarning() {
     return warned_ < warnings_.size() ? warnings_[warned_++].c_str() : nullptr;
   }
-  // True once, when the first partial answer has come.
+  // Returns true exactly once after a node has marked an answer as partial, so that the caller
+  // warns only once.
   bool TakePartialMark() { return is_partial_ && !std::exchange(is_mark_taken_, true); }
 
  private:

@@ -26,7 +26,8 @@ class Pages {
 
   // Counts a received row of the second `epoch`. False: the row was already returned.
   bool Add(std::int64_t epoch);
-  // How many of the last added rows may have to be dropped.
+  // The number of most recently added rows that must not be returned yet, because the page may end
+  // in the middle of their second.
   std::uint64_t held() const { return reading_ == Reading::kGroups ? 0 : held_; }
 
   struct End {
@@ -35,7 +36,8 @@ class Pages {
     bool is_wanted = false;  // request the next page at once
     bool is_stuck = false;   // a second has more rows than a node returns at once
   };
-  // The page has ended.
+  // Call it after the last row of a page. Returns how many rows to drop, and whether to request
+  // another page.
   End Finish();
 
  private:
