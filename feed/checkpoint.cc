@@ -37,7 +37,10 @@ std::string Checkpoint::EncodeDay(std::uint64_t day) const {
 }
 
 Status Checkpoint::AddDay(std::string_view line) {
-  const auto malformed = [&] { return DataLoss("malformed checkpoint: {}", line.substr(0, 100)); };
+  const auto malformed = [&] {
+    return DataLoss("malformed checkpoint of a view, hook, or consumer group: {}",
+                    line.substr(0, 100));
+  };
   simdjson::dom::parser parser;
   const auto object = parser.parse(line);
   std::uint64_t its_floor = 0;

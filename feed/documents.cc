@@ -84,7 +84,8 @@ StatusOr<StoredDocument> ReadDocument(BucketStore* store, const std::string& buc
                                       const std::vector<ChunkInfo>& versions) {
   StatusOr<std::vector<StoredLine>> read = ReadListed(store, bucket, {versions.back()});
   if (read.status().code() == StatusCode::kNotFound) {
-    return Aborted("another node has replaced {}", ToString(versions.back().key));
+    return Aborted("another node has replaced the stored document {} since it was listed",
+                   ToString(versions.back().key));
   }
   RETURN_IF_ERROR(read.status());
   StoredDocument document{.lines = std::move(read->front().line), .versions = {}};
@@ -122,7 +123,8 @@ StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
   if (code == StatusCode::kAlreadyExists || code == StatusCode::kNotFound ||
       code == StatusCode::kFailedPrecondition) {
     taken_[name] = std::max(key.number, LastRemovedVersion(name));
-    return Aborted("another node has written {}", ToString(key));
+    return Aborted("another node has written {}, the next version of a stored document, first",
+                   ToString(key));
   }
   RETURN_IF_ERROR(status);
   taken_.erase(name);

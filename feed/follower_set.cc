@@ -35,7 +35,9 @@ void FollowerSet::Add(FollowerSpec spec, std::shared_ptr<Sink> sink) {
 void FollowerSet::Remove(const std::string& name) {
   const std::lock_guard lock(mutex_);
   const auto found = entries_.extract(name);
-  if (!found.empty()) Retire(found.mapped(), Unavailable("{} has changed", name), false);
+  if (!found.empty())
+    Retire(found.mapped(), Unavailable("the definition of {} has changed or was removed", name),
+           false);
 }
 
 void FollowerSet::Close() {

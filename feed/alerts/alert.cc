@@ -58,7 +58,8 @@ Status Validate(const Alert& alert) {
   }
   for (const std::string& url : alert.Urls()) RETURN_IF_ERROR(ParseUrlOrigin(url).status());
   if (!alert.more_urls.empty() && (alert.url.empty() || alert.more_urls.size() >= kMaxUrls)) {
-    return InvalidArgument("an alert has one URL, and at most {} further ones", kMaxUrls - 1);
+    return InvalidArgument(
+        "an alert has one URL, and at most {} further ones for other Alertmanagers", kMaxUrls - 1);
   }
   if (alert.summary.size() > kMaxSummaryBytes) {
     return InvalidArgument("a summary can have at most {} bytes", kMaxSummaryBytes);

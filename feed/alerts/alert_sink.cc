@@ -153,7 +153,8 @@ bool AlertSink::StoreState(const AlertState& state) {
     if (++conflicts_ <= kMaxConflicts) return false;
   }
   is_stored_ = stored.ok();
-  store_trouble_ = stored.ok() ? "" : fmt::format("cannot store its state: {}", Message(stored));
+  store_trouble_ =
+      stored.ok() ? "" : fmt::format("the alert cannot store its state: {}", Message(stored));
   if (stored.ok()) {
     next_second_ = AlertRecord{.second = next_second_, .state = state}.NextSecond();
     conflicts_ = 0;
@@ -218,7 +219,8 @@ Status AlertSink::Notify() {
 
 // People are told even if the history cannot be stored.
 void AlertSink::Deliver() {
-  const Status stored = Annotate(StoreHistory(), "cannot store the history");
+  const Status stored =
+      Annotate(StoreHistory(), "cannot store the history of the alert's state changes");
   const Status sent = Notify();
   state_.delivery_trouble = Message(sent.ok() ? stored : sent);
 }
@@ -239,7 +241,8 @@ Status AlertSink::Finish() {
     (void)StoreHistory();  // best effort: nobody could try again
     return Notify();
   }
-  return Aborted("the alert's state keeps changing");
+  return Aborted(
+      "the alert's state keeps changing, because another node is also running the alert");
 }
 
 }  // namespace carillon

@@ -334,7 +334,7 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
     if (!day.ok()) {
       report.is_partial = true;
       report.warnings.push_back(
-          fmt::format("an earlier day is left out: {}", Message(day.status())));
+          fmt::format("an earlier day is left out of the baseline: {}", Message(day.status())));
     } else if (day->events > 0) {
       days.push_back(*std::move(day));
     }

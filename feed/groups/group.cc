@@ -60,7 +60,9 @@ StatusOr<EpochRange> DecodeGroupRange(std::string_view line) {
   JsonFields fields(parser.parse(line));
   const EpochRange range{.first = Epoch(fields.Number("from")),
                          .limit = Epoch(fields.Number("to"))};
-  if (!fields.ok()) return DataLoss("malformed group range: {}", line.substr(0, 100));
+  if (!fields.ok())
+    return DataLoss("malformed record of a time range that a consumer group requested: {}",
+                    line.substr(0, 100));
   return range;
 }
 

@@ -302,7 +302,8 @@ std::string GroupWindow::Encode() const {
 
 StatusOr<GroupWindow> GroupWindow::Decode(std::string_view lines) {
   const auto malformed = [&] {
-    return DataLoss("malformed group window: {}", lines.substr(0, 100));
+    return DataLoss("malformed progress record of a consumer group's time window: {}",
+                    lines.substr(0, 100));
   };
   simdjson::dom::parser parser;
   std::string_view rest = lines;

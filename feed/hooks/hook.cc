@@ -101,7 +101,8 @@ StatusOr<Replay> DecodeReplay(std::string_view line) {
   simdjson::dom::parser parser;
   JsonFields fields(parser.parse(line));
   const Replay replay{.first = fields.Number("from"), .limit = fields.Number("to")};
-  if (!fields.ok()) return DataLoss("malformed replay record: {}", line.substr(0, 100));
+  if (!fields.ok())
+    return DataLoss("malformed record of a hook's replay request: {}", line.substr(0, 100));
   return replay;
 }
 

@@ -42,8 +42,8 @@ std::string WarningOfHiddenEvents(BucketStore* store, const DeletionRequest& req
       Counted(events, "event"), FormatBytes(bytes), FormatTtl(ttl));
   if (ReachesHiddenEvents(request)) return fmt::format("{}{}", kDeletesHiddenWarning, hidden);
   return fmt::format(
-      "the condition does not reach {}: raise the ttl first, or delete those seconds without a "
-      "condition",
+      "a deletion with a condition does not reach {}: raise the ttl first, or delete those seconds "
+      "without a condition",
       hidden);
 }
 

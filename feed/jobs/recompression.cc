@@ -88,7 +88,7 @@ StatusOr<Recompressed> Recompress(BucketStore* store, const DictionaryStatuses& 
         for (Second& second : page.seconds) {
           if (last && second.epoch > *last && store->clock().Now() >= until) {
             done.next_from = second.epoch;
-            return Cancelled("the time is over");
+            return Cancelled("recompression has used up the time for this call");
           }
           last = second.epoch;
           ASSIGN_OR_RETURN(const std::uint64_t chunks, recompression.Run(std::move(second)));

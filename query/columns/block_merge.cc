@@ -27,7 +27,8 @@ StatusOr<BlockFields> FieldsOfBlock(const BlockInMemory& made) {
 StatusOr<FilePart> CopyColumn(const BlockInMemory& from, const FilePart& head, Bytes* out) {
   ASSIGN_OR_RETURN(const ByteSpan bytes, BytesOfPart(from, head));
   const std::uint64_t pieces = Decoder(bytes).Varint();
-  if (pieces > head.offset) return DataLoss("a column begins before its block");
+  if (pieces > head.offset)
+    return DataLoss("invalid column file: a column begins before its block");
   out->append(from.bytes, head.offset - pieces, pieces + head.size);
   return FilePart{.offset = out->size() - head.size, .size = head.size, .crc = head.crc};
 }

@@ -357,7 +357,7 @@ StatusOr<ColumnFile> DecodeColumnDirectory(ByteSpan directory, ByteSpan trailer,
       return DataLoss("invalid block in a column file");
     }
   }
-  if (!decoder.Done()) return DataLoss("malformed column directory");
+  if (!decoder.Done()) return DataLoss("malformed column directory at the end of a column file");
   return file;
 }
 

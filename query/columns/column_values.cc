@@ -14,7 +14,7 @@ namespace {
 constexpr unsigned kMaxPageBits = 16;
 
 Status MalformedColumn(std::string_view what) {
-  return DataLoss("a column has malformed {}", what);
+  return DataLoss("invalid column file: a column has malformed {}", what);
 }
 
 template <typename T>

@@ -185,7 +185,10 @@ StatusOr<std::vector<T>> UnpackNumbers(ByteSpan packed, std::size_t count) {
       !decoder.failed() && flags <= (kInPlanes | kAsDifferences) && width <= 8 * sizeof(T) &&
       ((flags & kInPlanes) != 0 ? UnpackPlanes<T>(&decoder, width, numbers)
                                 : UnpackBits<T>(decoder.Take(decoder.remaining()), width, numbers));
-  if (!is_sound) return DataLoss("malformed column: {} bytes for {} numbers", packed.size(), count);
+  if (!is_sound)
+    return DataLoss(
+        "malformed column in a column file: {} bytes do not decode to {} packed integers",
+        packed.size(), count);
   if ((flags & kAsDifferences) != 0) {
     for (T& number : numbers) number = last += number >> 1 ^ (0 - (number & 1));
   }

@@ -171,7 +171,9 @@ Status WordPage::DecodeWords(Decoder* decoder, std::size_t count) {
   const ByteSpan stored = decoder->Take(decoder->remaining());
   StatusOr<Bytes> text = stored.size() == size ? Bytes(stored) : DecodeChunkValue(stored);
   if (decoder->failed() || !text.ok() || text->size() != size || size > kMaxRawChunkBytes) {
-    return DataLoss("a page of {} bytes lacks its {} bytes of words", stored.size(), size);
+    return DataLoss(
+        "invalid column file: a dictionary page of {} bytes does not decompress to {} bytes",
+        stored.size(), size);
   }
   text_ = SharedBytes(*std::move(text));
   if (packed_is_json.empty()) return OkStatus();
@@ -181,7 +183,8 @@ Status WordPage::DecodeWords(Decoder* decoder, std::size_t count) {
   for (std::size_t i = 0; i < count; ++i) {
     const std::optional<Value> value = ValueOfWord(
         {.bytes = text_.view().substr(starts_[i], sizes[i]), .is_string = is_json[i] == 0});
-    if (!value) return DataLoss("word {} of a page is no JSON value", i);
+    if (!value)
+      return DataLoss("invalid column file: entry {} of a dictionary page is not a JSON value", i);
     values_.push_back(NormalField(*value, lists_.get()));
   }
   return OkStatus();
@@ -216,7 +219,8 @@ StatusOr<WordPage> WordPage::Decode(ByteSpan bytes, std::size_t count) {
   if (layout == PageLayout::kWords) {
     RETURN_IF_ERROR(page.DecodeWords(&decoder, count));
   } else if (layout != PageLayout::kHexIds || !page.DecodeHexIds(&decoder, count)) {
-    return DataLoss("a page of words of {} bytes is malformed", bytes.size());
+    return DataLoss("invalid column file: a dictionary page of {} bytes is malformed",
+                    bytes.size());
   }
   return page;
 }

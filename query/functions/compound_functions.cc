@@ -191,7 +191,8 @@ Value Cardinality(Arguments a, Scratch* scratch) {
 // An empty array has no first dimension.
 Value ArrayLength(Arguments a, Scratch* scratch) {
   const Value count = Cardinality(a, scratch);
-  if (ToInteger(a[1]) != 1) scratch->Warn("array_length knows only the dimension 1", 1);
+  if (ToInteger(a[1]) != 1)
+    scratch->Warn("array_length supports only dimension 1, and returns null for others", 1);
   return ToInteger(a[1]) == 1 && count.integer > 0 ? count : Value::Null();
 }
 

@@ -180,7 +180,7 @@ StatusOr<Expression> ExpressionReader::ReadSubscript(const Node& node) {
   const Node of = node.Get("arg");
   const std::vector<Node> parts = node.List("indirection");
   if (parts.size() > kMaxExpressionDepth)
-    return Refuse(of.location(), "there are too many subscripts");
+    return Refuse(of.location(), "there are too many subscripts ([...]) in one expression");
   // The first element of array_agg needs no array.
   const bool is_first = of.type == "FuncCall" && NameOf(of) == "array_agg" &&
                         !of.Flag("agg_distinct") && !parts[0].Flag("is_slice") &&
@@ -266,7 +266,8 @@ StatusOr<Expression> ExpressionReader::ReadOverElements(Expression array, NamedE
 StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expression value,
                                                 const Expression& path, int location) {
   ASSIGN_OR_RETURN(auto keys, ElementsOf(path));
-  if (keys.size() > kMaxExpressionDepth) return Refuse(location, "the path has too many parts");
+  if (keys.size() > kMaxExpressionDepth)
+    return Refuse(location, "the JSON path has too many parts");
   for (Expression& key : keys) {
     if (key.constant.text.starts_with('-') && NumberOf(key.constant.text)) {
       RETURN_IF_ERROR(Coerce(&key, Kind::kInteger));
@@ -319,14 +320,18 @@ StatusOr<Expression> ExpressionReader::MakeJsonCall(std::string_view name,
   Expression list = Expression::Of(Op::kArray, Kind::kJson, std::move(arguments));
   std::vector<Expression>& items = list.arguments;
   if (name.starts_with("extract_path")) {
-    if (items.size() < 2) return Refuse(location, "expected a value and the parts of a path");
+    if (items.size() < 2)
+      return Refuse(
+          location,
+          "expected a value and the parts of a path, as in jsonb_extract_path(x, 'a', 'b')");
     Expression value = std::move(items.front());
     items.erase(items.begin());
     return ReadPath(name.ends_with("_text") ? "#>>" : "#>", std::move(value), list, location);
   }
   const bool is_object = name == "build_object";
   if (is_object && items.size() % 2 != 0)
-    return Refuse(location, "expected pairs of a key and a value");
+    return Refuse(location,
+                  "expected pairs of a key and a value, as in jsonb_build_object('a', 1)");
   for (std::size_t i = 0; i < items.size(); ++i) {
     const bool is_date = items[i].kind == Kind::kTime && items[i].time_type == TimeType::kDate;
     if (!is_date && (!is_object || i % 2 == 1)) continue;

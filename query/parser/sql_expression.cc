@@ -157,9 +157,10 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   null_is_false_ = before;
   --depth_;
   if (!expression.ok() && options_.was_accepted && !NeedsStages(expression.status())) {
-    query_->warnings.push_back(fmt::format(
-        "a part of the view's definition is null in the rows that this version computes: {}",
-        Message(expression.status())));
+    query_->warnings.push_back(
+        fmt::format("this version of Carillon refuses an expression in the view's definition, and "
+                    "computes it as null: {}",
+                    Message(expression.status())));
     expression = Opaque(Expression::Constant(Value::Null()), node.Hash());
   }
   if (!expression.ok()) return expression;

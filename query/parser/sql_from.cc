@@ -202,7 +202,8 @@ Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nulla
   const Node alias = item.Part("alias");
   if (item.Has("alias")) table.name = alias.Text("aliasname");
   if (!Rename(NamesOf(alias, "colnames"), &table)) {
-    return Refuse(item, fmt::format("{} has fewer columns than names", table.name));
+    return Refuse(item, fmt::format("{} has fewer columns than names in its list of column aliases",
+                                    table.name));
   }
   if (!table.name.empty() && std::ranges::count(scope_.tables(), table.name, &Table::name) > 1) {
     return Refuse(item, fmt::format("two tables are named {}: give one an alias", table.name));
@@ -232,7 +233,9 @@ Status SelectReader::ReadJoin(const Node& join, bool is_nullable) {
   }
   RETURN_IF_ERROR(ReadFromItem(right, kind, is_nullable || KeepsLeftRows(kind)));
   if (KeepsRightRows(kind) && inputs_.back().step.members) {
-    return ReferToPsql(right, "RIGHT or FULL JOIN with such a function is not supported");
+    return ReferToPsql(
+        right,
+        "RIGHT or FULL JOIN with a function that expands an array or object is not supported");
   }
   if (!join.Has("quals")) return ReadUsing(join, first, left);
   return ReadCondition(join.Get("quals"), "ON", &inputs_.back().step.on);
@@ -279,7 +282,9 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
     RETURN_IF_ERROR(AddRelation(named.relation, is_nullable));
     if (Rename(NamesOf(named.definition, "aliascolnames"), &scope_.tables().back()))
       return OkStatus();
-    return Refuse(named.definition, fmt::format("{} has fewer columns than names", name));
+    return Refuse(
+        named.definition,
+        fmt::format("{} has fewer columns than names in its list of column aliases", name));
   }
   const SqlOptions& options = *context_.options;
   if (options.views != nullptr && options.views->contains(name)) {

@@ -150,7 +150,8 @@ std::string NameOf(const Node& node) {
 // A time as the string that PostgreSQL prints; anything else as it is.
 StatusOr<Expression> ExpressionReader::AsPrinted(Expression value) {
   if (value.element) {
-    return ReferToPsql(value.location, "an array is no string here: write array_to_string");
+    return ReferToPsql(value.location,
+                       "an array cannot be used as a string here: write array_to_string");
   }
   if (value.kind != Kind::kTime) return value;
   const Value suffix = value.time_type == TimeType::kDate    ? Value::Null()
@@ -253,7 +254,9 @@ StatusOr<Expression> ExpressionReader::ReadMoment(const Node& node) {
   if (op.find("TIMESTAMP") != std::string_view::npos) return now;
   // There are no users here: what PostgreSQL takes for one is a field.
   if (op == "SVFOP_USER") return ReadName({.parts = {"user"}}, node.location());
-  return ReferToPsql(node.location(), "this value is not supported");
+  return ReferToPsql(
+      node.location(),
+      "this value is not supported: SQL keywords such as CURRENT_ROLE have no meaning here");
 }
 
 namespace {

@@ -234,7 +234,8 @@ StatusOr<Expression> ExpressionReader::FieldOfValue(Expression object, const Fie
 StatusOr<Expression> ExpressionReader::Inside(Expression column,
                                               const std::vector<std::string>& parts, int location) {
   RETURN_IF_ERROR(CountCopy(column));
-  if (parts.size() > kMaxExpressionDepth) return Refuse(location, "the name has too many parts");
+  if (parts.size() > kMaxExpressionDepth)
+    return Refuse(location, "the field name has too many parts between dots");
   if (parts.size() == 1) return column;
   const FieldPath inner{.parts = {parts.begin() + 1, parts.end()}, .folds = false};
   if (IsEvent(column)) {

@@ -140,7 +140,8 @@ StatusOr<Expression> SelectReader::ReadExistsOverArray(const Node& subquery) {
   if (item.Has("alias")) element.table = item.Part("alias").Text("aliasname");
   const std::vector<std::string> names = NamesOf(item.Part("alias"), "colnames");
   if (names.size() > 1) {
-    return Refuse(item, fmt::format("{} has fewer columns than names", element.table));
+    return Refuse(item, fmt::format("{} has fewer columns than names in its list of column aliases",
+                                    element.table));
   }
   element.column = !names.empty()                             ? names[0]
                    : FindRowFunction(NameOf(call))->has_value ? "value"
@@ -161,8 +162,8 @@ Status SelectReader::ReadFunctionTable(const Node& item) {
   ASSIGN_OR_RETURN(const int sides, SideOf(call));
   if ((sides & kOuterSide) != 0) {
     return ReferToPsql(call,
-                       fmt::format("only EXISTS with a plain WHERE can step through a value of the "
-                                   "outer row: otherwise put {} into the outer FROM",
+                       fmt::format("only EXISTS with a plain WHERE can expand an array or object "
+                                   "of the outer row: otherwise put {} into the outer FROM",
                                    name));
   }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));

@@ -262,7 +262,9 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
   }
   if (!inner.value_of_nothing_) {
     if (table->index().is_unique()) return value;
-    return Refuse(node, "the subquery has several rows for some key: add LIMIT 1, or an aggregate");
+    return Refuse(node,
+                  "the subquery has several rows for one row of the outer query: add LIMIT 1, or "
+                  "an aggregate");
   }
   for (const Expression& key : keys) RETURN_IF_ERROR(reader_.CountCopy(key));
   Expression choice = Expression::Of(
@@ -280,7 +282,7 @@ StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation&
       reader_.ReadAll(tested.type == "RowExpr" ? tested.List("args") : std::vector{tested}));
   const Result& rows = *relation.rows;
   if (keys.empty() || keys.size() != rows.names.size()) {
-    return Refuse(node, "the subquery must have as many columns as there are values before it");
+    return Refuse(node, "the subquery must have as many columns as there are values before IN");
   }
   // A row with a null still differs from a row that differs in another column. A lookup cannot
   // tell.

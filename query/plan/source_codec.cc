@@ -172,7 +172,9 @@ class SourceReader {
     query->offset = in_.Varint();
     Require(query->chunk_conditions <= query->conditions.size() && !query->bucket.empty());
     Require(query->groups || (query->keys.empty() && query->aggregates.empty()));
-    if (!is_sound() || !in_.Done()) return InvalidArgument("malformed source of a query");
+    if (!is_sound() || !in_.Done())
+      return InvalidArgument(
+          "malformed source of a query: cannot decode the query plan that another node sent");
     return std::shared_ptr<const Query>(query);
   }
 

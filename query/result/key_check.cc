@@ -30,8 +30,8 @@ void CheckLookalikes(const Expression& key, std::span<const Value> values, Warni
   };
   if (std::ranges::none_of(values, looks_alike)) return;
   warnings->Add(
-      "a key of groups or of an order has strings beside values of the type that they "
-      "spell; cast it to one type");
+      "a GROUP BY or ORDER BY key mixes strings with values of another type, such as '1' and 1; "
+      "cast it to one type");
 }
 
 // Whether strings spell numbers, and no others do more than stand for a missing one, as nginx's

@@ -49,7 +49,7 @@ bool HasAllValues(const Query& query, ByteSpan key) {
 }
 
 Status MalformedPartial() {
-  return DataLoss("malformed partial result");
+  return DataLoss("malformed partial result of a query");
 }
 
 }  // namespace

@@ -12,7 +12,8 @@ namespace carillon::sql {
 namespace {
 
 constexpr std::string_view kChosenByEstimate =
-    "the rows were chosen, grouped, or ordered by an estimate";
+    "the rows were chosen, grouped, or ordered by an estimate, such as an approximate count or "
+    "percentile";
 
 Result EmptyResult(const Query& query) {
   Result result;

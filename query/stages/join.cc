@@ -266,7 +266,9 @@ StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const
     for (const Expression& condition : step.on) {
       ForEachSlot(condition, [&](std::uint32_t slot) {
         if (!std::ranges::binary_search(estimated, slot)) return;
-        warnings.Add("the rows were chosen, grouped, or ordered by an estimate");
+        warnings.Add(
+            "the rows were chosen, grouped, or ordered by an estimate, such as an approximate "
+            "count or percentile");
       });
     }
   }

@@ -43,8 +43,10 @@ class JoinPlanner {
   StatusOr<Relation> Plan() {
     if (inputs_[0].step.members &&
         std::ranges::count(query_.columns, Column::Source::kRandom, &Column::source) > 0) {
-      return InvalidArgument("{}",
-                             WithPsqlHint("random() needs a bucket or a SELECT first in FROM"));
+      return InvalidArgument(
+          "{}",
+          WithPsqlHint(
+              "random() needs a bucket or a SELECT as the first table in FROM, not a function"));
     }
     PlaceConditions();
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {

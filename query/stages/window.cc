@@ -28,9 +28,8 @@ StatusOr<Value> EdgeOfRange(const Value& key, const Value& offset, int sign) {
   const bool is_integer = key.kind == Kind::kInteger || !key.text.empty();
   if (is_integer && edge.kind == Kind::kDouble &&
       std::abs(ToDouble(key).value_or(0)) >= kLeastRounded) {
-    return InvalidArgument(
-        "{}",
-        WithPsqlHint("RANGE over such large integers needs edges that are integers of 64 bits"));
+    return InvalidArgument("{}", WithPsqlHint("RANGE over integers too large for a double needs "
+                                              "frame bounds that are 64-bit integers"));
   }
   return edge;
 }

@@ -120,7 +120,8 @@ StatusOr<std::set<ChunkKey>> BackupSide::ListDictionaries() {
 }
 
 Status BackupSide::StoreDictionary(const ChunkKey& key, const Bytes& bytes) {
-  if (bytes.size() > kMaxDictionaryBytes) return DataLoss("it has {} bytes", bytes.size());
+  if (bytes.size() > kMaxDictionaryBytes)
+    return DataLoss("the compression dictionary is too large: it has {} bytes", bytes.size());
   pending().catalog.AddDictionary(key, bytes);
   pending().dictionaries.insert(key);
   return OkStatus();
@@ -143,7 +144,8 @@ Status BackupSide::AddCommit(const Commit& commit) {
   for (const ChunkInfo& line : commit.chunks) {
     removes = removes || IsRemoval(line.key);
     if (IsRemoval(line.key) || open.values.contains(line.key)) continue;
-    return FailedPrecondition("chunk {} is not stored", carillon::ToString(line.key));
+    return FailedPrecondition("cannot commit to the backup: chunk {} is not stored there yet",
+                              carillon::ToString(line.key));
   }
   const std::uint64_t time = std::max(last_time_, repository_->Now() + (removes ? 1 : 0));
   const auto stamp = static_cast<std::uint32_t>(time);
@@ -188,7 +190,9 @@ Status BackupSide::WritePending(ByteSpan token) {
   if (open.catalog.lines() == 0) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<Pack> packs, packs_->Finish());
   if (repository_->Now() > open.since + kMaxUnnamedSeconds) {
-    return Aborted("the backup was suspended for hours: it writes its last packs again");
+    return Aborted(
+        "the backup was suspended for hours, so a prune may have removed its unfinished pack "
+        "files: it writes its last packs again");
   }
   for (const Pack& pack : packs) open.catalog.AddPack(pack);
   Catalog added = std::move(open.catalog).Finish();

@@ -26,12 +26,14 @@ struct BucketRestore::Rewrite {
     const auto rule = [&](const ChunkKey& key, ByteSpan listed) -> StatusOr<Bytes> {
       if (HasOnlyLinesOf(events, listed)) return Bytes(listed);
       if (is_remainder && HasOnlyLinesOf(listed, events)) return Bytes(events);
-      return AlreadyExists("the bucket has other events under the key {}", carillon::ToString(key));
+      return AlreadyExists("the bucket has other events under the key {} than the backup has",
+                           carillon::ToString(key));
     };
     ChunkRewrite rewrite(opener, bucket, rule, max_chunk_bytes);
     RETURN_IF_ERROR(rewrite.Add(fate.chunk));
     RETURN_IF_ERROR(rewrite.Run());
-    return rewrite.results().empty() ? NotFound("it was deleted again meanwhile") : OkStatus();
+    return rewrite.results().empty() ? NotFound("the chunk was deleted again during the restore")
+                                     : OkStatus();
   }
 };
 
@@ -162,8 +164,9 @@ Status BucketRestore::CopyChunks(const Compared& compared, CopySide* target) {
     if (!new_keys.contains(key)) continue;
     RETURN_IF_ERROR(
         target->CommitAll({Commit{name_, key.epoch, key.dc, {RemovalLine(key)}}}).front());
-    result_.last_left_out =
-        Aborted("the key {} was taken: run the restore again", carillon::ToString(key));
+    result_.last_left_out = Aborted(
+        "the chunk key {} was taken by data from an interrupted write: run the restore again",
+        carillon::ToString(key));
   }
   return OkStatus();
 }
@@ -240,10 +243,11 @@ Status BucketRestore::RunStep(const Step& step, CopySide* target, ChunkOpener* o
       }
       const bool is_compared = fate.kind == Fate::Kind::kOtherBytes;
       if (fate.kind == Fate::Kind::kBlocked) {
-        LeaveOut(chunk.key,
-                 Aborted("the bucket has deleted other events of it, or deleted it too often"));
+        LeaveOut(chunk.key, Aborted("the chunk cannot be restored: other events were deleted from "
+                                    "it in the cluster, or it was deleted and restored too often"));
       } else if ((is_compared || Stores(fate)) && !catalog.Find(chunk.key)->has_value()) {
-        LeaveOut(chunk.key, NotFound("a prune has removed it from the backup"));
+        LeaveOut(chunk.key,
+                 NotFound("carillon backup prune has removed the chunk from the backup"));
       } else if (is_compared || (Stores(fate) && fate.kind == Fate::Kind::kPartlyDeleted)) {
         rewrites.push_back({.saved = chunk, .fate = fate});
       }

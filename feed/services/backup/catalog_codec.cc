@@ -194,7 +194,8 @@ StatusOr<Catalog> DecodeCatalog(ByteSpan file) {
     }
   }
   if (is_valid && decoder.Done()) return catalog;
-  return DataLoss("malformed after {} bytes", content.size() - decoder.remaining());
+  return DataLoss("the catalog file is malformed after {} bytes",
+                  content.size() - decoder.remaining());
 }
 
 }  // namespace carillon::backup

@@ -14,12 +14,15 @@ StatusOr<std::string> FaultOfPack(Repository* repository, const BucketHour& hour
   const auto found = sizes.find(pack.id);
   if (found == sizes.end()) return "missing";
   if (found->second != pack.bytes) {
-    return fmt::format("damaged: {} bytes, want {}", found->second, pack.bytes);
+    return fmt::format("damaged: {} bytes, but the catalog file expects {}", found->second,
+                       pack.bytes);
   }
   if (!reads) return "";
   ASSIGN_OR_RETURN(const auto magic,
                    repository->Get(PackName(hour, pack.id), {.length = kPackMagic.size()}));
-  return magic == kPackMagic ? "" : fmt::format("damaged: it does not begin with {}", kPackMagic);
+  return magic == kPackMagic
+             ? ""
+             : fmt::format("damaged: the pack file does not begin with {}", kPackMagic);
 }
 
 // A prune may replace the packs of an hour while they are checked. The hour then has new catalogs.
@@ -67,13 +70,15 @@ StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const Bucke
                                              std::uint64_t time) {
   ASSIGN_OR_RETURN(const std::optional<Bytes> file, repository->Get(FirstPassName(bucket)));
   if (!file) {
-    return fmt::format("no pass has finished bucket {}: the backup may lack its older hours",
+    return fmt::format("no backup pass has finished bucket {}: the backup may lack its older hours",
                        bucket.name);
   }
   const std::uint64_t end = ParseDecimal("time", *file, kMaxEpoch).value_or(0);
   if (end <= time) return "";
-  return fmt::format("the first pass of bucket {} ended at {}: an earlier time has only a part",
-                     bucket.name, TimeText(end));
+  return fmt::format(
+      "the first pass of bucket {} ended at {}: a restore as of an earlier time has only a part of "
+      "the bucket",
+      bucket.name, TimeText(end));
 }
 
 std::vector<const Line*> LinesWithValues(const Catalog& catalog) {

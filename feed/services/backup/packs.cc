@@ -38,7 +38,9 @@ PackRead NextRead(std::span<const Line* const> lines, std::size_t first) {
 // `bytes` begin at `offset` of the pack.
 StatusOr<SharedBytes> ValueIn(const SharedBytes& bytes, std::uint64_t offset, const Line& line) {
   const std::uint64_t at = line.offset - offset;
-  if (at + line.value_bytes > bytes.size()) return DataLoss("damaged: it is too short");
+  if (at + line.value_bytes > bytes.size())
+    return DataLoss(
+        "damaged: the pack file is too short for the chunks that its catalog file lists");
   SharedBytes value = bytes.Slice(at, line.value_bytes);
   const std::uint32_t crc = Crc32c(value.view());
   if (crc == line.value_crc) return value;

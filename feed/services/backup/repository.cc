@@ -91,7 +91,8 @@ Status Repository::Create(const std::string& name, const FileContent& content) {
   // It must be the file of an earlier try.
   ASSIGN_OR_RETURN(const auto size, Repeat([&] { return destination_->SizeOf(name); }));
   if (size == content.bytes().size()) return OkStatus();
-  return Unavailable("{} refuses to create {}, but does not have it", place(), name);
+  return Unavailable("{} refuses to create {} as if that file existed, but does not have it",
+                     place(), name);
 }
 
 StatusOr<std::optional<Bytes>> Repository::Get(const std::string& name, FileRange range) {
@@ -112,7 +113,8 @@ Status Repository::ForEachFile(const std::string& prefix,
   do {
     ASSIGN_OR_RETURN(FilePage page, Repeat([&] { return destination_->List(query); }));
     if (!page.next.empty() && page.next == query.token) {
-      return FailedPrecondition("{} returns the same page of a list again", place());
+      return FailedPrecondition(
+          "{} returns the same page of a list again, so its files cannot be listed", place());
     }
     for (const ListedFile& file : page.files) {
       if (const std::optional<ParsedName> name = ParseName(file.name)) visit(*name, file.size);
@@ -239,7 +241,8 @@ StatusOr<bool> Repository::ReadCatalogs(const FileSet& files, LoadedHour* hour) 
     ASSIGN_OR_RETURN(const std::optional<Bytes> file, Get(name));
     if (!file) return false;
     StatusOr<Catalog> catalog = DecodeCatalog(*file);
-    if (catalog.ok() && catalog->hour != which) catalog = DataLoss("it belongs to another hour");
+    if (catalog.ok() && catalog->hour != which)
+      catalog = DataLoss("the catalog file belongs to another hour than its path says");
     if (catalog.status().code() == StatusCode::kDataLoss) {
       hour->damage.push_back({name, fmt::format("damaged: {}", Message(catalog.status()))});
       continue;

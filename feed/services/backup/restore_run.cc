@@ -16,7 +16,8 @@ namespace {
 Status NoSavedBucket(const SavedState& newest, const std::string& name) {
   for (auto bucket = newest.buckets.rbegin(); bucket != newest.buckets.rend(); ++bucket) {
     if (bucket->life.name != name || !bucket->has_events) continue;
-    if (bucket->removed_at == 0) return NotFound("the backup did not have bucket '{}' then", name);
+    if (bucket->removed_at == 0)
+      return NotFound("the backup did not have bucket '{}' at the time of --as-of", name);
     return NotFound("bucket '{}' was removed before {}: give an earlier time with --as-of", name,
                     TimeText(bucket->removed_at));
   }

@@ -143,14 +143,16 @@ StatusOr<SavedState> DecodeState(ByteSpan file) {
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
     const std::optional<SavedBucket> bucket = TakeSavedBucket(&decoder);
     if (!bucket || (!state.buckets.empty() && state.buckets.back().life >= bucket->life)) {
-      return DataLoss("malformed at bucket {}", state.buckets.size() + 1);
+      return DataLoss("the backup's state file is malformed at bucket {}",
+                      state.buckets.size() + 1);
     }
     state.buckets.push_back(*bucket);
   }
   if (decoder.Varint() != 0) {
     state.accounts = {.users = Bytes(decoder.String()), .tenants = Bytes(decoder.String())};
   }
-  if (!decoder.Done()) return DataLoss("malformed after the buckets");
+  if (!decoder.Done())
+    return DataLoss("the backup's state file is malformed after the list of buckets");
   return state;
 }
 
@@ -164,7 +166,8 @@ StatusOr<Uuid> DecodeIdentity(ByteSpan file) {
   ASSIGN_OR_RETURN(const ByteSpan content, Unwrap(kIdentityMagic, file));
   Decoder decoder(content);
   const Uuid cluster = TakeUuid(&decoder);
-  if (!decoder.Done()) return DataLoss("malformed: {} bytes", file.size());
+  if (!decoder.Done())
+    return DataLoss("the backup's identity file is malformed: {} bytes", file.size());
   return cluster;
 }
 

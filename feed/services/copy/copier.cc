@@ -17,7 +17,8 @@
 namespace carillon {
 namespace {
 
-constexpr std::string_view kSourceRemoved = "its removals are not copied";
+constexpr std::string_view kSourceRemoved =
+    "the deletion of its chunks is not copied to the target";
 
 // A second that is about to expire at the target would be refused there.
 constexpr std::uint64_t kExpiryMarginSeconds = 60;

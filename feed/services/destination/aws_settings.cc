@@ -183,7 +183,8 @@ class ProviderChain {
   StatusOr<Provider> OfInstance() const {
     if (IsTrue(profiles_->Setting({"AWS_EC2_METADATA_DISABLED"}))) {
       return FailedPrecondition(
-          "the instance's role is wanted, but AWS_EC2_METADATA_DISABLED is set");
+          "the settings ask for the credentials of the EC2 instance's role, but "
+          "AWS_EC2_METADATA_DISABLED is set");
     }
     std::string endpoint =
         profiles_->Setting({"AWS_EC2_METADATA_SERVICE_ENDPOINT"}, "ec2_metadata_service_endpoint");

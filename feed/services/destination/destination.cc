@@ -301,7 +301,8 @@ StatusOr<FilePage> Destination::ListAll(FileQuery query) {
   do {
     ASSIGN_OR_RETURN(FilePage page, List(query));
     if (!page.next.empty() && page.next == query.token) {
-      return FailedPrecondition("{} returns the same page of a list again", place());
+      return FailedPrecondition(
+          "{} returns the same page of a list again, so its files cannot be listed", place());
     }
     std::ranges::move(page.files, std::back_inserter(all.files));
     std::ranges::move(page.directories, std::back_inserter(all.directories));

@@ -120,7 +120,9 @@ class S3 final : public Destination {
                                                               .name = query.prefix,
                                                               .query = S3ListQuery(of_keys),
                                                               .max_bytes = kMaxListBytes}));
-    if (!object) return FailedPrecondition("{}: 404 for a list", Describe(query.prefix));
+    if (!object)
+      return FailedPrecondition("{}: the server answered 404 for a list of objects",
+                                Describe(query.prefix));
     return ParseS3List(object->body, prefix_);
   }
 
@@ -411,7 +413,7 @@ std::string S3ListQuery(const FileQuery& query) {
 }
 
 StatusOr<FilePage> ParseS3List(std::string_view xml, std::string_view root) {
-  const Status unreadable = FailedPrecondition("the server's answer is no list of S3 objects");
+  const Status unreadable = FailedPrecondition("the server's answer is not a list of S3 objects");
   if (xml.find("</ListBucketResult>") == std::string_view::npos) return unreadable;
   FilePage page;
   for (const std::string_view entry : XmlElements(xml, "Contents")) {

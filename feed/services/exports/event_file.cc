@@ -104,11 +104,13 @@ Status ReadEventFile(ByteSpan file, EventFile::Compression packing,
     if (*size == 0) break;
     lines.append(piece, 0, *size);
     const std::size_t end = lines.rfind('\n') + 1;
-    if (lines.size() - end > kMaxRawChunkBytes) return DataLoss("damaged: a line has no end");
+    if (lines.size() - end > kMaxRawChunkBytes)
+      return DataLoss("damaged: a line of the exported file is longer than any event can be");
     RETURN_IF_ERROR(take({lines.data(), end}));
     lines.erase(0, end);
   }
-  if (!stream.is_complete() || !file.empty()) return DataLoss("damaged: cut off");
+  if (!stream.is_complete() || !file.empty())
+    return DataLoss("damaged: the compressed file is cut off, or has extra bytes at its end");
   return take(lines);
 }
 

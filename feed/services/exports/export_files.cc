@@ -35,7 +35,8 @@ StatusOr<ExportOwner> DecodeExportOwner(std::string_view text) {
                     .group = fields.Text("group"),
                     .destination = fields.Text("destination"),
                     .schema = std::string(fields.GetOr<std::string_view>("schema", ""))};
-  if (!fields.ok()) return DataLoss("malformed owner file");
+  if (!fields.ok())
+    return DataLoss("malformed owner file (the file that names the export of a destination)");
   return owner;
 }
 
@@ -112,7 +113,8 @@ Status ExportFiles::Claim() {
   const bool is_upload_only = after == Ownership::kNobodys && TakeWritten(path);
   if (after != Ownership::kUnreadable && !is_upload_only) {
     if (written.ok()) NoteWritten(path);
-    return Unavailable("{} in {} has just changed", path, destination_->place());
+    return Unavailable("another process has just changed the file {} in {}", path,
+                       destination_->place());
   }
   if (!written.ok() && options_.is_new && is_first && !options_.overwrite) {
     const std::lock_guard attempts(mutex_);

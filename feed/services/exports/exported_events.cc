@@ -30,7 +30,7 @@ StatusOr<ParquetReader> OpenExportedParquet(ByteSpan file) {
     return a.name == b.name && a.type == b.type;
   };
   if (std::ranges::mismatch(own, reader.columns(), is_same).in1 == own.end()) return reader;
-  return DataLoss("it lacks the columns of an export");
+  return DataLoss("the Parquet file lacks the columns of an export");
 }
 
 KeyedEvent EventOfRow(const std::vector<sql::Value>& row) {
@@ -49,7 +49,11 @@ Status ForEachExportedEvent(ByteSpan file, std::optional<EventFile::Compression>
       Status status;
       ForEachEvent(lines, [&](std::string_view line) {
         const std::optional<KeyedEvent> event = ParseKeyedLine(line);
-        status = event ? visit(*event) : DataLoss("a line lacks its key");
+        status =
+            event
+                ? visit(*event)
+                : DataLoss(
+                      "a line lacks its key, the chunk key that an export with --with-key writes");
         return status.ok();
       });
       return status;

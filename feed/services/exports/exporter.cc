@@ -82,7 +82,7 @@ Status Exporter::OpenTable(std::uint64_t now) {
     if (one.column.type == before.columns[i].column.type) continue;
     warn_(
         fmt::format("the files have the column {} from {} on; --schema-for prints the new view, "
-                    "which has the fractions of all days",
+                    "which reads that column as a double for all days",
                     one.column.Text(), TimeText(one.since)));
   }
   if (before.number > 0 && after.columns.size() == before.columns.size()) return OkStatus();
@@ -111,7 +111,10 @@ StatusOr<bool> Exporter::ExportOne() {
     // What the destination has by now may be the other member's work.
     const bool is_lost = source_->batches().IsLost(*batch);
     source_->batches().GiveBack(*batch);
-    return is_lost ? Aborted("batch {} belongs to another member", batch->id) : result.status();
+    return is_lost
+               ? Aborted("batch {} belongs to another member of the export's consumer group now",
+                         batch->id)
+               : result.status();
   }
   const Status finished = source_->batches().Finish(*batch, *std::move(result));
   // The batch has changed meanwhile, or another member has it and makes the same file.
@@ -135,8 +138,8 @@ void Exporter::CheckKeyParts(const ChunkKey& key, ByteSpan events) {
   const std::vector<std::string> lost = PartsOnlyInKey(key, events);
   if (lost.empty() || told_of_keys_.exchange(true)) return;
   warn_(
-      fmt::format("warning: events of {} have no field for their {}, so the files lose that. To "
-                  "keep it, export with --with-key to another destination",
+      fmt::format("warning: events of {} have no field for their {}, so the files lose that part "
+                  "of the chunk key. To keep it, export with --with-key to another destination",
                   ToString(key), fmt::join(lost, ", ")));
 }
 
@@ -203,16 +206,15 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
     ++file->damaged;
     const std::lock_guard lock(mutex_);
     warn_(
-        fmt::format("warning: {} is rewritten for a deletion, and loses its events: it cannot be "
-                    "read, and only "
-                    "it shows which events were erased",
+        fmt::format("warning: {} is rewritten for a deletion, and loses its events: the old file "
+                    "cannot be read, and nothing else records which events were erased",
                     path));
   }
   if (unread.empty() || !HasKeys(settings_)) return OkStatus();
   // The next attempt takes those events from the stored file.
   ASSIGN_OR_RETURN(const Epoch kept_now, settings_.first_kept());
   if (unread.begin()->epoch >= kept_now) return OkStatus();
-  return Unavailable("events of {} have expired while it was rewritten", path);
+  return Unavailable("events of the file {} have expired while it was rewritten", path);
 }
 
 StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* file) {
@@ -312,7 +314,9 @@ StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
                                                   : ReadAsLines(batch, &counted));
   const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };
-  if (!is_wanted()) return Aborted("batch {} belongs to another member", batch.id);
+  if (!is_wanted())
+    return Aborted("batch {} belongs to another member of the export's consumer group now",
+                   batch.id);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
       FinishFile(std::move(counted), names.FileName(id.number), std::move(bytes));

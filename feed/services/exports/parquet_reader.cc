@@ -138,7 +138,7 @@ StatusOr<ParquetReader> ParquetReader::Open(ByteSpan file) {
   ParquetReader reader;
   for (std::size_t i = 1; i < footer[2].items.size(); ++i) {  // the first is the root
     const ParquetType type = TypeOfElement(footer[2][i]);
-    if (type == ParquetType::kNull) return DataLoss("a column of the file has no type");
+    if (type == ParquetType::kNull) return DataLoss("a column of the Parquet file has no type");
     const bool has_dictionary = footer[4][0][1][i - 1][3][11].is_present;  // in the first group
     reader.columns_.push_back(
         {std::string(footer[2][i][4].bytes), type, has_dictionary && type == ParquetType::kString});

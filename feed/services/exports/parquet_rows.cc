@@ -57,7 +57,9 @@ ParquetRows RowsAsParquet(const std::vector<std::string>& names,
     std::string name = names[i];
     for (int number = 2; !take(name); ++number) name = fmt::format("{}_{}", names[i], number);
     if (name != names[i]) {
-      result.warnings.push_back(fmt::format("a further column {} is named {}", names[i], name));
+      result.warnings.push_back(
+          fmt::format("the result has several columns named {}, so the Parquet file calls one {}",
+                      names[i], name));
     }
     const std::optional<ParquetType> type =
         CommonTypeOf(rows, i, kinds.empty() ? sql::Kind::kNull : kinds[i]);

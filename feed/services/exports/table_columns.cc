@@ -99,8 +99,8 @@ Status AppendNewColumns(const std::vector<ExportColumn>& wanted, std::uint64_t s
     }
     if (since > 0 && column.type == ParquetType::kTimestamp) {
       return FailedPrecondition(
-          "cannot add {}: engines would read the times of older events by rules of their own; add "
-          "it as a string",
+          "cannot add {}: query engines would parse the timestamps in older files inconsistently; "
+          "add it as a string",
           column.Text());
     }
     columns->push_back({column, since});
@@ -135,8 +135,9 @@ StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::str
                              own);
     }
     if (std::ranges::any_of(name, is_syntax)) {
-      return InvalidArgument("invalid column '{}': engines take a character of it for syntax",
-                             column.Text());
+      return InvalidArgument(
+          "invalid column '{}': its name has a character that query engines take for syntax",
+          column.Text());
     }
   }
   return columns;
@@ -183,7 +184,9 @@ StatusOr<TableVersion> TableColumns::Read() {
     ASSIGN_OR_RETURN(const std::optional<Bytes> text, destination_->Read(path, kMaxVersionBytes));
     if (!text) return newest_;
     std::optional<std::vector<DatedColumn>> columns = DecodeTableColumns(*text);
-    if (!columns) return DataLoss("{}/{} is malformed", destination_->place(), path);
+    if (!columns)
+      return DataLoss("the table's list of columns in {}/{} is malformed", destination_->place(),
+                      path);
     newest_ = {.number = newest_.number + 1, .columns = *std::move(columns)};
     texts_.push_back(*text);
   }
@@ -214,7 +217,8 @@ StatusOr<TableVersion> TableColumns::Add(const std::vector<ExportColumn>& column
     if (!created.ok() && created.code() != StatusCode::kAlreadyExists) return created;
     ASSIGN_OR_RETURN(version, Read());
     if (EncodeTableColumns(version.columns) != content.bytes()) {
-      return Unavailable("another process has just written {}/{}", destination_->place(), path);
+      return Unavailable("another process has just written {}/{}, the table's list of columns",
+                         destination_->place(), path);
     }
   }
   // Also without a change, since a process may have been killed between the two files.

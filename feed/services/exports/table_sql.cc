@@ -224,7 +224,9 @@ StatusOr<std::string> TableSql(std::string_view engine, const TableAddress& addr
   CHECK(dialect != std::end(kTableDialects));
   const std::string place = PlaceForEngine(engine, address.place);
   if (place.find_first_of("'\\*?[{") != std::string::npos) {
-    return InvalidArgument("engines take a character of {} for syntax", place);
+    return InvalidArgument(
+        "the path {} has a quote, a backslash, or a wildcard, which query engines take for syntax",
+        place);
   }
   const bool is_s3 = address.place.starts_with("s3://");
   const bool is_spark = engine == "spark";

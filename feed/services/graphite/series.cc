@@ -25,7 +25,8 @@ Status CheckPaths(const Series& series) {
   for (const std::string& part : parts) {
     const bool is_needed = part != "{column}" || series.values.size() > 1;
     if (is_needed && rest.find(part) == std::string::npos) {
-      return InvalidArgument("--names lacks {}: different numbers would get one path", part);
+      return InvalidArgument("--names lacks {}: different series would get the same Graphite path",
+                             part);
     }
     absl::StrReplaceAll({{part, ""}}, &rest);
   }

@@ -46,8 +46,10 @@ class HourErasure {
     packs_.FreeMemory();
     ASSIGN_OR_RETURN(const backup::Pruned pruned, PruneOneHour(repository_, hour_, Rules()));
     if (pruned.damage.empty()) return OkStatus();
-    return DataLoss("the old packs stay until carillon backup prune --damaged gives up {}",
-                    pruned.damage.front().file);
+    return DataLoss(
+        "erased events remain in the backup's old pack files until carillon backup prune --damaged "
+        "gives up the damaged file {}",
+        pruned.damage.front().file);
   }
 
  private:
@@ -160,7 +162,8 @@ StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
   ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(erasure.bucket));
   std::vector<ErasurePart> parts;
   for (const backup::SavedBucket& bucket : buckets) {
-    if (bucket.is_system()) return InvalidArgument("bucket {} holds no events", bucket.life.name);
+    if (bucket.is_system())
+      return InvalidArgument("bucket {} holds no events: it is a system bucket", bucket.life.name);
     ASSIGN_OR_RETURN(const auto hours, repository->ListHoursWithFiles(bucket.life));
     for (const std::uint64_t hour : hours) {
       const EpochRange seconds = EpochsOfHour(hour);

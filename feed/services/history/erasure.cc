@@ -117,7 +117,10 @@ StatusOr<std::vector<bool>> EventEraser::Match(const ChunkKey& key,
       is_match[i] = matches.contains(events[i]);
       if (is_match[i]) ++found;
     }
-    if (found != count) return DataLoss("the events of {} are not single lines", ToString(key));
+    if (found != count)
+      return DataLoss(
+          "the events of chunk {} are not single lines, so the condition cannot be applied",
+          ToString(key));
     tally_->Add({.by_type = {{key.type, {count, key.epoch, key.epoch}}}, .has_work = true});
   }
   tally_->events += events.size();

@@ -96,11 +96,14 @@ class WindowErasure {
         if (!with_key) with_key = ParseKeyedLine(line).has_value();
         if (!*with_key && needs_key_) {
           return DataLoss(
-              "the file has no keys, so the condition can name only fields, such as event.type");
+              "the file has no keys (it was exported without --with-key), so the condition can "
+              "name only fields, such as event.type");
         }
         std::optional<KeyedEvent> event =
             *with_key ? ParseKeyedLine(line) : KeyedEvent{{.epoch = first_}, line};
-        if (!event) return DataLoss("a line lacks its key");
+        if (!event)
+          return DataLoss(
+              "a line lacks its key, the chunk key that an export with --with-key writes");
         events.push_back(*std::move(event));
       }
       ASSIGN_OR_RETURN(const std::vector<bool> is_match, MatchKeyed(events, eraser));

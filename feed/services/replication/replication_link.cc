@@ -52,7 +52,8 @@ StatusOr<std::optional<v1::Copy>> ReplicationLink::FindReplication(const End& en
 Status ReplicationLink::End::CheckId() {
   const StatusOr<Uuid> now = client->GetClusterId();
   RETURN_IF_ERROR(Annotate(now.status(), label));
-  if (id.value_or(*now) != *now) return Aborted("the {} is another cluster now", label);
+  if (id.value_or(*now) != *now)
+    return Aborted("the {} is another cluster now: its cluster id has changed", label);
   id = *now;
   return OkStatus();
 }
@@ -111,8 +112,9 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
       TargetHasEvents(EpochsFrom(options_.since.value_or(Epoch()).value(), removed_at + 1)));
   if (!has_events) return OkStatus();
   return FailedPrecondition(
-      "the source's bucket '{}' was removed at {}, and replicating its removals would delete "
-      "events here: add --from {} to keep them, also if the source has restored the bucket",
+      "the source's bucket '{}' was removed at {}, and replicating the deletion of its chunks "
+      "would delete events here: add --from {} to keep them, also if the source has restored the "
+      "bucket",
       options_.bucket, TimeText(removed_at), removed_at + 1);
 }
 

@@ -151,8 +151,9 @@ Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
 
 Status ReplicationRun::RefuseRemovedSource() {
   Status refusal = FailedPrecondition(
-      "the source's bucket '{}' was removed, and its removals are not copied. To replicate a new "
-      "or restored bucket of that name, run carillon replicate remove {}, and start again",
+      "the source's bucket '{}' was removed, and the deletion of its chunks is not copied to the "
+      "target. To replicate a new or restored bucket of that name, run carillon replicate remove "
+      "{}, and start again",
       report_.bucket(), report_.name());
   report_.mutable_replication()->set_source_removed(true);
   report_.set_trouble(std::string(Message(refusal)));
@@ -187,7 +188,9 @@ Status ReplicationRun::RunUpkeep() {
   for (const std::string& dc : dcs) {
     if (!unreplicated_dcs_.insert(dc).second) continue;
     console_.Warn(
-        fmt::format("the source has new events of dc {}, which no service copies here", dc));
+        fmt::format("the source has new events of dc {}, which no service copies here: run "
+                    "carillon replicate for that dc",
+                    dc));
   }
   upkeep_at_ = Now() + kReportsPerUpkeep * ReportPause();
   return OkStatus();
@@ -213,7 +216,7 @@ void ReplicationRun::Report(const ReplicationWorker::State& state) {
   const ReplicationProgress& progress = state.progress;
   if (state.conflicts > report_.conflicts()) {
     console_.Warn(
-        fmt::format("the target has other bytes under {} of the source's keys, such as {}",
+        fmt::format("the target has other bytes under {} of the source's chunk keys, such as {}",
                     state.conflicts, state.first_conflict));
   }
   report_.set_current_at(std::max(report_.current_at(), progress.current_at));

@@ -120,7 +120,7 @@ class DirectoryTest(Scenarios):
         os.remove(blocked)
         commands = ("backup verify", "backup status", "restore")
         for command in commands:
-            self.assertIn("no pass has finished bucket events",
+            self.assertIn("no backup pass has finished bucket events",
                           self.run_on(node, destination, command))
         during = self.next_second()
         self.back_up(node, destination)

@@ -135,7 +135,7 @@ class EraseTest(backups.BackupTest):
         lake.remove(first_file)
         self.delete(self.node, "--where", "n = 8")
         printed = self.export(lake, code=3)
-        self.assertIn("only it shows which events were erased", printed)
+        self.assertIn("nothing else records which events were erased", printed)
         self.assertNotIn(1, self.exported(lake, checks_manifests=False))
 
     def test_it_erases_from_all_backups_and_exports_below_a_directory(self):

@@ -71,7 +71,7 @@ class ExpiryTest(support.NodeTest):
         self.assertEqual((self.stored("WEB"), size()), ([], 3))
         delete = ("delete", "--from", 0, "--to", self.first + 601)
         said = self.assert_done(self.node.cli(*delete, "--where", "n = 2", "--yes"))
-        self.assertIn(b"the condition does not reach 2 events", said.stderr)
+        self.assertIn(b"a condition does not reach 2 events", said.stderr)
         said = self.assert_done(self.node.cli(*delete), 1)
         self.assertRegex(said.stderr, b"also deletes 2 events .* the ttl of 10m hides")
         self.assertNotIn(b"nothing to delete", said.stdout)

@@ -70,7 +70,7 @@ TEST(ParquetRowsTest, WarnsOfColumnsThatChange) {
       {"n", "N", "huge"},
       {{Value::Integer(1), Value::Integer(1), Value::Integer((std::int64_t{1} << 53) + 1)},
        {Value::Double(1.5), Value::Null(), Value::Double(1.5)}});
-  EXPECT_THAT(rows.warnings, ElementsAre(HasSubstr("is named N_2"), HasSubstr("huge has values")));
+  EXPECT_THAT(rows.warnings, ElementsAre(HasSubstr("calls one N_2"), HasSubstr("huge has values")));
 }
 
 TEST(ParquetFilesTest, OnlyTheirManifestsAreHidden) {
