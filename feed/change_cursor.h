@@ -11,7 +11,7 @@
 // Pure.
 namespace carillon {
 
-// Letters, digits, '-', and '_': about 40 for each member.
+// Encodes a cursor as letters, digits, '-', and '_': about 40 characters for each node.
 std::string EncodeChangeCursor(const ChangeCursor& cursor);
 // The empty string is the empty cursor. INVALID_ARGUMENT: EncodeChangeCursor did not write it.
 StatusOr<ChangeCursor> ParseChangeCursor(std::string_view text);

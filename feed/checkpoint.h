@@ -15,8 +15,9 @@ namespace carillon {
 // The type of the chunks that hold checkpoints, in the system bucket of their follower.
 inline constexpr char kCheckpointType[] = "checkpoint";
 
-// The hours that a follower has finished, each with the hour's token at that time. A node that
-// takes the follower over lists only the hours whose tokens differ.
+// The hours that a follower has finished, each with the hour's token at that time. A token is a
+// digest that changes with every commit to the hour. A node that takes the follower over lists only
+// the hours whose tokens differ.
 //
 // It is stored as one document a day, so that a write does not grow with the bucket. The documents
 // lie in consecutive seconds at the start of 1970, so that one short list finds them all.
@@ -28,7 +29,7 @@ class Checkpoint {
     std::uint64_t note = 0;   // defined by the follower
   };
 
-  // The second of a day's document, and back. Days count from 1970.
+  // Convert between a day and the second under which its document is stored. Days count from 1970.
   static constexpr Epoch EpochOfDay(std::uint64_t day) { return Epoch(day + 1); }
   static constexpr std::uint64_t DayOf(const ChunkKey& document) {
     return document.epoch.value() - 1;
@@ -36,8 +37,8 @@ class Checkpoint {
   // The seconds of the documents of all days that `range` overlaps.
   static EpochRange DocumentsOf(const EpochRange& range);
 
-  // Changes before this second are not followed: version 0.2 had forgotten what it delivered there.
-  // nullopt: no document was read.
+  // The follower ignores changes before this second, because version 0.2 kept no record of what it
+  // had delivered that long ago. nullopt: no document was read.
   std::optional<std::uint64_t> floor;
   std::map<std::uint64_t, Entry> hours;
 
@@ -46,7 +47,7 @@ class Checkpoint {
   // The hours of `tokens` whose token differs from the checkpoint's, or that the checkpoint lacks.
   EpochSet Differences(const HourTokens& tokens) const;
 
-  // A line of JSON.
+  // Encodes the checkpoint's hours of one day as a line of JSON.
   std::string EncodeDay(std::uint64_t day) const;
   // Adds a line that EncodeDay wrote. DATA_LOSS: the line is malformed; a part may have been added.
   Status AddDay(std::string_view line);

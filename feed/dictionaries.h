@@ -22,10 +22,10 @@ namespace carillon {
 // A writer that was unreachable may still send chunks that need a retired dictionary. By default a
 // collector gives up a chunk after 7 days.
 inline constexpr std::uint64_t kSpoolGraceSeconds = std::uint64_t{8} * 86'400;
-// A writer that reaches the cluster has dropped a retired dictionary by then.
+// The time within which a writer that can reach the cluster stops using a retired dictionary.
 inline constexpr std::uint64_t kWriterGraceSeconds = 300;
 
-// No larger value names a dictionary (docs/FORMATS.md).
+// A chunk that is larger than this is never compressed with a dictionary (docs/FORMATS.md).
 inline constexpr std::uint32_t kMaxValueWithDictionary = 4 * kMaxRawBytesWithDictionary;
 
 // An empty field means any.
@@ -80,8 +80,8 @@ class DictionaryUpkeep {
   // `store` outlives the calls of Refresh and Sweep.
   explicit DictionaryUpkeep(BucketStore* store) : store_(store) {}
 
-  // Learns which dictionaries were removed. Cost: one list. UNAVAILABLE: also if the list was
-  // partial; its removals count nevertheless.
+  // Learns which dictionaries were removed. Cost: one list. Returns UNAVAILABLE also if the list
+  // was partial, but still records the removed dictionaries that it showed.
   Status Refresh();
   // Removes the unneeded retired dictionaries that this node owns. One caller at a time. It returns
   // soon after `is_stopping` has become true. Cost: one list; with a dictionary that has been
@@ -90,7 +90,8 @@ class DictionaryUpkeep {
   // Whether the last Sweep saw a retired dictionary, whichever node owns it.
   bool has_retired() const { return has_retired_; }
 
-  // INVALID_ARGUMENT: `value` needs a removed dictionary, so nobody could read it. Does not wait.
+  // INVALID_ARGUMENT: `value` needs a removed dictionary, so the chunk could never be decompressed.
+  // Does not wait.
   Status CheckPut(const std::string& bucket, std::string_view key, const Rope& value) const;
 
  private:

@@ -24,22 +24,25 @@ struct StoredLine {
   ChunkKey key;
   Bytes line;
 };
-// By time. If there is no such bucket, there are none.
+// Reads the lines of the matching chunks in `range`, in time order. Returns none if the bucket does
+// not exist.
 StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
 // Stores lines as a chunk, and removes the chunks that it replaces, in one commit.
 Status StoreLine(BucketStore* store, const std::string& bucket, const ChunkKey& key, ByteSpan lines,
                  const std::vector<ChunkKey>& replaced = {});
 
-// The keys of the versions of documents, by their seconds, each with the newest last. `name`: their
-// key, but for the second and the number.
+// The chunks that hold the versions of documents, by second, with the newest version last. `name`
+// is the chunk key that they share, apart from its second and number.
 using VersionsBySecond = std::map<std::uint64_t, std::vector<ChunkInfo>>;
 StatusOr<VersionsBySecond> ListVersions(BucketStore* store, const std::string& bucket,
                                         const ChunkKey& name, const EpochRange& range);
-// The last second of `range` that has such a document. Cost: what lies between it and the end.
+// Returns the last second of `range` that has a version of the document `name`. Cost: lists the
+// seconds from there to the end of `range`.
 StatusOr<std::optional<std::uint64_t>> FindNewest(BucketStore* store, const std::string& bucket,
                                                   const ChunkKey& name, const EpochRange& range);
-// The content of the last of `versions`, and the keys of all. ABORTED: it was replaced since.
+// The content of a document's newest version, and the keys of all its versions. ReadDocument
+// returns ABORTED if that version was replaced after it was listed.
 struct StoredDocument {
   Bytes lines;
   std::vector<ChunkKey> versions;
@@ -48,17 +51,18 @@ StatusOr<StoredDocument> ReadDocument(BucketStore* store, const std::string& buc
                                       const std::vector<ChunkInfo>& versions);
 
 // A document that one node after another keeps up to date, as chunks whose numbers count its
-// versions. Two nodes that both think that it is theirs write the same number, and one of them
-// fails. Threads: one caller at a time.
+// versions. If two nodes both believe that they own the document, they write the same number, and
+// one of them fails. Threads: one caller at a time.
 class VersionedDocument {
  public:
   // `store` outlives it.
   VersionedDocument(BucketStore* store, std::string bucket)
       : store_(store), bucket_(std::move(bucket)) {}
 
-  // Stores `lines` in the place of `stored`, the versions that there are, the newest last. `key`:
-  // of all versions; its number does not matter. Returns the new version's key. ABORTED: another
-  // node has written, or died while it did: read what is there, and try again.
+  // Stores `lines` as the next version, and removes `stored`, the existing versions with the newest
+  // last. `key` is the chunk key that all versions share; its number is ignored. Returns the new
+  // version's key. ABORTED: another node has written, or died while it did: read what is there, and
+  // try again.
   StatusOr<ChunkKey> Store(ChunkKey key, ByteSpan lines, const std::vector<ChunkKey>& stored);
 
  private:
@@ -95,7 +99,7 @@ class DefinitionCache {
   Known known_;
 };
 
-// All that are defined in kViewsBucket.
+// Return all views that are defined in kViewsBucket.
 sql::Views ViewsOf(const std::vector<StoredLine>& lines);
 StatusOr<sql::Views> ReadViews(DefinitionCache* lines, Duration max_age = {});
 

@@ -14,8 +14,9 @@
 namespace carillon {
 
 // A node's view of the changes of all buckets: its position in each node's change log, and a cache
-// of the tokens and lists that are still current. All followers and queries of a node share one
-// Feed, so that a bucket costs the same however many follow it.
+// of the lists and hour tokens (digests that change with every commit to an hour) that are still
+// current. All followers and queries of a node share one Feed, so that a bucket costs the same
+// however many follow it.
 //
 // Pure. One caller at a time. Memory: 100 bytes for each hour whose token was asked for, and
 // kMaxCachedChunks. Design: docs/design/0021-change-feed.md.
@@ -42,7 +43,8 @@ class Feed {
   // Whether the last answer had every acknowledged commit to a bucket that wants `acks` replicas.
   bool SeesAll(std::uint32_t acks) const { return version_ > 0 && silent_members_ < acks; }
 
-  // `answer`: to ListChanges from some earlier cursor(). `now`: seconds since 1970.
+  // Applies `answer`, the response to ListChanges for some earlier cursor(). `now`: seconds since
+  // 1970.
   News HandleChanges(ChangesAnswer answer, std::uint64_t now);
 
   struct Lookup {
@@ -58,7 +60,7 @@ class Feed {
                   Version asked_at);
 
   using Page = std::shared_ptr<const SecondsAnswer>;
-  // The first page of exactly this range. Null: it must be listed.
+  // Returns the cached first page of a list of exactly this range. Null: it is not cached.
   Page FindPage(const std::string& bucket, const EpochRange& range) const;
   void KeepPage(const std::string& bucket, const EpochRange& range, Page page, Version asked_at,
                 Instant now);

@@ -40,7 +40,8 @@ StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_
                                   const std::string& cell, const std::string& name,
                                   const std::string& bucket);
 
-// Runs one sink, and keeps its checkpoint and the seconds that it has yet to handle.
+// Runs one sink (the code of a hook, view, or consumer group that handles changes), and keeps its
+// checkpoint and the seconds that it has yet to handle.
 //
 // An hour enters the checkpoint when it is over, has not changed for a while, and the sink is done
 // with it. So a node that takes over may repeat work, but skips none.
@@ -56,10 +57,11 @@ class Follower {
 
   const FollowerSpec& spec() const { return spec_; }
 
-  // `known_until`: as of Sink::Turn, for the changes of `inbox`. Returns as Sink::Follow.
+  // Lets the sink handle the changes in `inbox`, which cover all commits acknowledged before the
+  // second `known_until`. Returns the pause before the next turn, as Sink::Follow does.
   StatusOr<Duration> RunTurn(const Subscription::Inbox& inbox, std::uint64_t known_until,
                              const PeekInbox& peek);
-  // nullopt: the follower is not loaded, so it does not know.
+  // Returns the work that the follower has left. nullopt: its state is not loaded on this node.
   std::optional<Sink::Backlog> backlog() const {
     return state_ ? std::optional(sink_->BacklogOf(state_->pending)) : std::nullopt;
   }

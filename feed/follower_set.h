@@ -47,11 +47,11 @@ class FollowerSet {
   // Looks up in the ring which followers this node owns. Returns whether one of them follows a
   // bucket, and so needs the feed. Cost: a hash for each follower.
   bool FindOwners();
-  // As SharedFeed::Listener.
+  // Passes the changes that the feed has read to the followers. See SharedFeed::Listener.
   void HandleNews(const Feed::News& news, std::uint64_t asked_at);
   // Gives a follower that has a request a turn at once, even if this node does not own it.
   void Wake(const std::string& name);
-  // Begins the turns that are due.
+  // Starts a turn, which is one slice of work, for each follower that is due.
   void Dispatch();
 
   // The statuses of the followers that this node runs, by name.

@@ -51,8 +51,8 @@ class Sink {
 
   virtual ~Sink() = default;
 
-  // Reads the sink's records when this node has become the owner. Returns the floor for a
-  // checkpoint that has none yet.
+  // Reads the sink's records when this node has become the owner. Returns the second before which
+  // changes are ignored (Checkpoint::floor), for a checkpoint that has none yet.
   virtual StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) = 0;
   // Runs one turn. Returns the pause before the next turn if nothing changes, or kNoTurn.
   virtual StatusOr<Duration> Follow(const Turn& turn) = 0;
@@ -61,7 +61,7 @@ class Sink {
   // Returns the checkpoint's note for an hour without pending seconds. nullopt: work is left in the
   // hour, so the next owner must examine it.
   virtual std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const = 0;
-  // `pending`: as the last turn has left it.
+  // Returns the work that is left. `pending`: the seconds that the last turn did not handle.
   virtual Backlog BacklogOf(const EpochSet& pending) const;
   // Drops the loaded state, if any, and fails the waiting requests with `why`.
   virtual void Unload(const Status& why) = 0;

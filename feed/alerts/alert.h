@@ -42,9 +42,10 @@ struct AnomalySource {
 };
 
 enum class AlertFormat : std::uint8_t { kWebhook, kAlertmanager };
-// "webhook", "alertmanager".
+// Returns the format's name: "webhook" or "alertmanager".
 std::string_view ToString(AlertFormat format);
-// An empty `name` chooses by the path of `url`. INVALID_ARGUMENT: an unknown name.
+// Returns the format called `name`. If `name` is empty, the path of `url` decides.
+// INVALID_ARGUMENT: an unknown name.
 StatusOr<AlertFormat> ParseAlertFormat(std::string_view name, std::string_view url);
 
 struct Alert {
@@ -68,9 +69,9 @@ struct Alert {
   std::uint64_t version = kAlertVersion;
   friend bool operator==(const Alert&, const Alert&) = default;
 
-  // The cell in the keys of its records and its history.
+  // The cell in the chunk keys of the alert's state records and history events.
   std::string RecordCell() const;
-  // `url` and `more_urls`.
+  // Returns all URLs that the alert notifies: `url` and `more_urls`.
   std::vector<std::string> Urls() const;
 };
 

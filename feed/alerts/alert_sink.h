@@ -52,7 +52,8 @@ class AlertSink final : public Sink {
  private:
   Status ReadState();
   Status MayRead(const std::string& bucket) const;
-  // False: another node has stored a state first, which the caller must read.
+  // Stores the alert's state. Returns false if another node has stored a state first, which the
+  // caller must read.
   bool StoreState(const AlertState& state);
   Status StoreHistory();
   Status Post(const std::string& url, const std::string& body);

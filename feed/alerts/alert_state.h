@@ -51,7 +51,7 @@ struct AlertInstance {
   std::uint64_t last_seen_at = 0;  // for a firing row that is gone; 0: it is in the last result
   friend bool operator==(const AlertInstance&, const AlertInstance&) = default;
 
-  // When it entered its phase.
+  // The time at which the instance entered its current phase.
   std::uint64_t changed_at() const;
   // Whether it is the alert's own failure, and not a row of the query.
   bool is_failure() const { return row.labels.contains("alertname"); }
@@ -59,7 +59,7 @@ struct AlertInstance {
 // Writes the instance's members into a JSON object that the caller has opened.
 void WriteInstance(const AlertInstance& instance, JsonWriter* json);
 
-// An instance as it entered a phase.
+// One change of phase, such as from pending to firing, with the instance as it was then.
 struct AlertChange {
   AlertInstance instance;
   bool is_stored = false;  // in the history
@@ -94,10 +94,10 @@ void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state);
 // The ends are `every_seconds` apart, even if evaluations are late or fail for a short time.
 std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& state,
                                         std::uint64_t now);
-// Whether a change that is not sent yet calls for a message.
+// Whether the state has an unsent change that requires a notification.
 bool HasNews(const Alert& alert, const AlertState& state);
 
-// When the next round is due. After trouble it comes within 30 s.
+// When the next round is due. After a failed round it comes within 30 s.
 std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state);
 // For how long the result of a round holds if no other follows: four rounds, and at least 2 min.
 std::uint64_t LifetimeOfRound(const Alert& alert);

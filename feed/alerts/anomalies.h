@@ -36,7 +36,7 @@ enum class Measure : std::uint8_t {
   kDuration,  // the geometric mean
 };
 inline constexpr std::array kMeasures = {Measure::kCount, Measure::kErrors, Measure::kDuration};
-// "count", "errors", "duration".
+// Returns the measure's name: "count", "errors", or "duration".
 std::string_view ToString(Measure measure);
 
 // The level of one step, in the unit of the measure. nullopt: it has no events or no durations.
@@ -59,7 +59,7 @@ struct LevelChange {
 
   bool rises() const { return kind == Kind::kUp || kind == Kind::kNew; }
 };
-// "up", "down", "silent", "new".
+// Returns the name that reports use: "up", "down", "silent", or "new".
 std::string_view ToString(LevelChange::Kind kind);
 
 // The 10th to 90th percentile of the steps' levels in the 30 minutes before a change, widened to

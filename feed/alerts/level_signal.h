@@ -38,7 +38,7 @@ class LevelSignal {
   LevelSignal(Measure measure, std::span<const StepTally> steps,
               std::span<const double> shape = {});
 
-  // Constant time.
+  // Returns the total of the steps in `range`, in constant time.
   LevelSample Sum(StepRange range) const;
 
   // How many times the level of `a` is that of `b`; may be infinite. 1 if either has no weight.
@@ -48,7 +48,8 @@ class LevelSignal {
   // The evidence that `a` and `b` have different levels.
   double Difference(const LevelSample& a, const LevelSample& b) const;
 
-  // The evidence for one level against another, which is linear in a sample.
+  // The log-likelihood ratio of one level against another, as a linear function of a sample's sum
+  // and weight.
   struct Contrast {
     double per_sum = 0;
     double per_weight = 0;

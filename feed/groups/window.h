@@ -35,7 +35,7 @@ struct GroupBatch {
   std::uint32_t revision = 0;       // of a file: how often it has lost chunks
   std::vector<std::string> chunks;  // keys, by time
   // Keys of chunks in earlier batches from which events were deleted. `chunks` has their
-  // remainders.
+  // remainders: the chunks that replace them, with the events that were not deleted.
   std::vector<std::string> removed;
   std::uint64_t bytes = 0;  // of the chunks' values
   bool late = false;        // added after the rest of their time
@@ -49,7 +49,7 @@ class GroupWindow {
   explicit GroupWindow(std::uint64_t start) : start_(start) {}
 
   const std::vector<GroupBatch>& batches() const { return batches_; }
-  // All seconds before it were compared.
+  // The window's batches have been compared with the bucket for all seconds before this one.
   std::uint64_t end() const { return end_; }
 
   // Compares the chunks that are listed in the window up to `limit`, sorted by time, with the
@@ -83,7 +83,8 @@ class GroupWindow {
   // Marks a batch as done. False: there is no such batch, or it has changed.
   // Requires: the id is of the group's generation, and of this window.
   bool Finish(const BatchId& id, std::string result);
-  // Whether all files are done, and no report covers their current results.
+  // Whether an export must write the window's report (its manifest file): all files are done, and
+  // the last report does not cover their current results.
   bool IsReportDue(const Group& group) const;
   // The digest of the results in a report. Finish expects it as the report's result.
   std::string ResultsDigest() const;

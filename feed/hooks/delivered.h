@@ -20,7 +20,7 @@ class Delivered {
   explicit Delivered(std::uint64_t hour = 0) : hour_(hour) {}
 
   std::uint64_t hour() const { return hour_; }
-  // All earlier seconds were delivered or postponed.
+  // All seconds before this one were delivered, or postponed for a later retry.
   std::uint64_t end() const { return end_; }
   void AdvanceTo(std::uint64_t end) { end_ = std::max(end_, end); }
 

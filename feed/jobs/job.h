@@ -40,7 +40,7 @@ struct Job {
 std::string_view ToString(Job::Kind kind);
 std::string_view ToString(Job::State state);
 
-// "1798280000-5f3a9c0e11d2b7a4".
+// Returns a job's name, such as "1798280000-5f3a9c0e11d2b7a4".
 std::string MakeJobName(std::uint64_t now_seconds, std::uint64_t random);
 // The key of the job's versions, with the number 0. The node that owns this key runs the job.
 // NOT_FOUND: no job can have the name.

@@ -22,7 +22,7 @@ class JobHost {
   virtual Status ForgetBucket(const std::string& name) = 0;
   // Calls `task` with each number below `count`, perhaps on several threads.
   virtual void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) = 0;
-  // May return early.
+  // Sleeps for `time`, or less.
   virtual void Pause(Duration time) = 0;
 };
 
@@ -46,7 +46,7 @@ class JobRun {
   // CANCELLED: another node continues the job. After any other error, call it again.
   StatusOr<bool> Step();
 
-  // It counts as running until Step has returned true.
+  // The job's current state. The job counts as running until Step has returned true.
   const Job& job() const { return job_; }
 
  private:

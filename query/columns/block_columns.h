@@ -23,7 +23,7 @@ using RowSpan = std::span<const std::uint32_t>;
 // at a time.
 class BlockColumns {
  public:
-  // The slots that an expression reads.
+  // The slots that an expression reads. A slot is the index of one of the query's input columns.
   struct Inputs {
     std::vector<std::uint32_t> slots;
     bool ignores_fractions = false;  // the start of the second can stand in for `time`
@@ -76,7 +76,7 @@ class BlockColumns {
   RowClasses Classify(const Inputs& inputs, RowSpan rows) const;
   // Returns a query row with the slots of `inputs` set from `row`. Valid until the next call.
   std::span<const Value> Fill(const Inputs& inputs, std::uint32_t row);
-  // `rows` may have any order.
+  // Returns the slot's value in each of `rows`, which may have any order.
   std::vector<Value> ValuesOf(std::uint32_t slot, std::span<const std::uint32_t> rows) const;
 
   // The index of the row's chunk in the block. Requires: LoadChunks.

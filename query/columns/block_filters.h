@@ -11,8 +11,9 @@
 #include "query/columns/word_page.h"
 #include "query/functions/expression.h"
 
-// Finds the pages of a column, and the words in a page, that can satisfy a condition. A filter
-// never hides a match. docs/FORMATS.md, "Column file", has the bytes. Pure; threads: any, at once.
+// Finds the pages of a column, and the words (dictionary entries) in a page, that can satisfy a
+// condition. A filter never hides a match. docs/FORMATS.md, "Column file", has the bytes. Pure;
+// threads: any, at once.
 namespace carillon::sql {
 
 // The filters of one page. An empty filter rules out nothing.

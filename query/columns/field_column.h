@@ -45,7 +45,7 @@ class FieldColumn {
 
  private:
   std::vector<Word> Words() const;
-  // 0 is null, n is key n - 1.
+  // Returns each row's dictionary code: 0 for null, and n for the dictionary's key number n - 1.
   std::vector<std::uint32_t> Codes(std::size_t rows) const;
 
   // The key of a word is its bytes, and then a byte that is 1 for a string.

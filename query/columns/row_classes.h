@@ -43,7 +43,7 @@ class RowClassifier {
   }
   void SplitAll() { is_split_up_ = true; }
 
-  // Call it last.
+  // Returns the classes. Call it after the last Split.
   RowClasses Finish();
 
  private:

@@ -14,11 +14,11 @@ namespace carillon::sql {
 // caller at a time.
 class DivisionCheck {
  public:
-  // `source` reads events.
+  // `source` is a SELECT that reads a bucket directly.
   explicit DivisionCheck(const Query& source);
 
   void Add(ByteSpan ndjson);
-  // No further event can make a warning needless.
+  // Whether no warning is left that a further event could show to be needless.
   bool is_done() const { return open_.empty(); }
   // Removes the warnings that the events so far have made needless.
   void Withdraw(Warnings* warnings) const;

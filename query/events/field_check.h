@@ -24,8 +24,8 @@ class FieldCheck {
   // `missing`: the fields of `source` that were not found so far. `source` outlives this.
   FieldCheck(const Query* source, std::vector<FieldPath> missing);
 
-  // `absent`: the ids (FieldIdOf) of fields that the caller knows to be absent from these events.
-  // It can save a second scan.
+  // Looks for the missing fields in the events of `ndjson`. `absent`: the ids (FieldIdOf) of fields
+  // that the caller knows to be absent from these events. It can save a second scan.
   void Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent = {});
 
   bool has_events() const { return survey_.events() > 0; }

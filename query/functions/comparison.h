@@ -19,7 +19,7 @@ struct Operand {
   const Value& value;
 
   bool is_literal() const { return value.kind == Kind::kText && of.is_constant(); }
-  // A literal that begins as '2026-11-01' does.
+  // Whether this is a string literal that begins with a date, such as '2026-11-01'.
   bool is_date_literal() const {
     return is_literal() && of.as_time && value.text.size() >= 10 && value.text[4] == '-';
   }

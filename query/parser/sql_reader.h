@@ -80,7 +80,7 @@ struct NamedElement {
 // One caller at a time. After an error it cannot be used.
 class ExpressionReader {
  public:
-  // All outlive it.
+  // All arguments outlive the reader.
   ExpressionReader(const SelectContext& context, Query* query, Scope* scope, SelectReader* select);
 
   StatusOr<Expression> Read(const Node& node);
@@ -134,7 +134,8 @@ class ExpressionReader {
   // `values` to the type of the others where possible.
   void Unify(const std::vector<Expression*>& values, Expression* choice);
 
-  // Both count towards the size of the statement. INVALID_ARGUMENT: it has grown too large.
+  // Both functions add to the memory that the statement's expressions take. INVALID_ARGUMENT: that
+  // exceeds its limit.
   Status CountCopy(const Expression& expression);
   Status CountBytes(std::size_t bytes, int location);
 

@@ -28,7 +28,7 @@ class SelectReader {
   SelectReader(const SelectReader&) = delete;
   SelectReader& operator=(const SelectReader&) = delete;
 
-  // Is called once.
+  // Reads the SELECT, and returns the relation that yields its rows. Call it once.
   StatusOr<Relation> Read(const Node& select, Use use = Use::kRows);
 
   // ExpressionReader calls these three functions.
@@ -51,7 +51,8 @@ class SelectReader {
   // The clauses (sql_select.cc).
   Status Refuse(const Node& node, std::string_view why) const;
   Status ReferToPsql(const Node& node, std::string_view why) const;
-  // Refuses `what` if there are no stages.
+  // Returns an error that names the feature `what` if the statement may not have several stages, as
+  // in a view or a filter.
   Status NeedStages(const Node& node, std::string_view what) const;
   SelectContext Nested() const;
   Status CheckForm(const Node& select) const;

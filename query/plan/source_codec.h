@@ -7,9 +7,9 @@
 #include "base/status.h"
 #include "query/parser/sql.h"
 
-// A source of a statement with several stages has no SQL of its own: it may hold the results of
-// earlier stages. It goes to the other nodes as bytes, in place of the SQL. Pure; any thread.
-// Bytes: docs/FORMATS.md, "ComputeChunks".
+// In a statement with several stages, a source (a query over one bucket) has no SQL of its own: it
+// may hold the results of earlier stages. It goes to the other nodes as bytes, in place of the SQL.
+// Pure; any thread. Bytes: docs/FORMATS.md, "ComputeChunks".
 namespace carillon::sql {
 
 // What a node needs to compute a partial result of `source`, which reads a bucket.

@@ -44,12 +44,12 @@ class GroupReader {
   std::span<const Value> SortKeysOf(std::size_t group);
   std::span<const Value> OutputsOf(std::size_t group);
 
-  // Of the strings that the last call built.
+  // The size of the strings that the last call built.
   std::size_t text_bytes() const { return scratch_.bytes(); }
   const Warnings& warnings() const { return warnings_; }
 
  private:
-  // What one step reads.
+  // The keys and aggregates that HAVING, the sort keys, or the outputs read.
   struct Inputs {
     bool has_keys = false;
     std::vector<std::size_t> aggregates;

@@ -69,7 +69,7 @@ class Partial {
   Status AddPassed(std::span<const Value> row, const Place& place);
   // Adds `count` copies of `row`, for a query that groups. count(*) takes constant time.
   Status AddMany(std::span<const Value> row, std::uint64_t count);
-  // Many rows of a query that groups. Errors as of Add.
+  // Adds many rows at once, for a query that groups. Errors: those of Add.
   Status AddBatch(const RowBatch& batch);
   // As AddRows (query/events/scan.h) of inner.Finish(wanted). Inner groups are not copied, and they
   // are sorted only if their order can matter.
@@ -122,7 +122,7 @@ class Partial {
   void CountSkipped(std::size_t aggregate, const Value& value);
   Status AddRow(std::span<const Value> row, const Place& place);
   Status Keep(std::span<const Value> values, const Place& place);
-  // `more`: bytes that are about to be added.
+  // Checks the memory limit. `more`: bytes that are about to be added.
   Status CheckMemory(std::size_t more = 0);
   Status CheckMemoryAndPoll();
   Status MergeGroups(Encoding encoding, Decoder* decoder);

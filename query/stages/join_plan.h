@@ -31,8 +31,8 @@ inline constexpr std::size_t kMaxJoinedTables = 16;
 // The rows of `query`, whose columns are those of `inputs` (Column::table).
 StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* stages);
 
-// A table of these columns of `rows`, the first `keys` of them as its keys. It leaves out rows with
-// a null key. Null: it would exceed LookupTable::kMaxBytes.
+// Builds a lookup table from `columns` of `rows`; the first `keys` of these columns are its key. It
+// leaves out rows with a null key. Null: it would exceed LookupTable::kMaxBytes.
 std::shared_ptr<const LookupTable> LookupTableOf(const Result& rows,
                                                  std::span<const std::uint32_t> columns,
                                                  std::size_t keys);

@@ -32,8 +32,9 @@ struct BackupPassResult {
   Status failure;
 };
 
-// Saves a cluster, one pass after another. Between passes it remembers which hours are done.
-// Threads: one caller at a time. Memory: two packs, and the lines of one hour of each bucket.
+// Backs up a cluster in passes. Each pass saves the new chunks, and the removals: the manifest
+// entries that mark chunks as deleted. Between passes it remembers which hours are done. Threads:
+// one caller at a time. Memory: two packs, and the lines of one hour of each bucket.
 class BackupPasses {
  public:
   struct Options {

@@ -15,8 +15,9 @@
 namespace carillon::backup {
 
 // One bucket of a backup as a side of a Copier, which must work on one hour at a time, as RunPass
-// does. Values go into packs. They become part of the backup only when a catalog names them. A
-// catalog is written when the hour is finished, and in between after a bounded amount of work.
+// does. The bytes of chunks (values) go into pack files. They become part of the backup only when a
+// catalog names them. A catalog is written when the hour is finished, and in between after a
+// bounded amount of work.
 //
 // A damaged or missing catalog does not stop it: the copier brings that catalog's chunks again.
 // Threads: one caller at a time. Memory: the lines of one hour.
@@ -37,8 +38,8 @@ class BackupSide : public CopySide {
   // Makes the commits so far durable. After an error they are forgotten, and lists do not show
   // them.
   Status Flush();
-  // The source hides the seconds before `first`. A longer ttl can show them again under the same
-  // token, so the token of their hour is not stored.
+  // Notes that the source's ttl hides the seconds before `first`. Raising the ttl can reveal them
+  // without changing their hour's token, so the backup does not record that hour as fully saved.
   void SetFirstKept(Epoch first) { first_kept_ = first; }
   // The events of all commits, not counting the rows of views.
   std::uint64_t events() const { return events_; }
@@ -47,7 +48,8 @@ class BackupSide : public CopySide {
 
   const std::string& bucket() const override { return bucket_.name; }
   StatusOr<BucketProperties> GetProperties() override;
-  // Asks the destination once an hour, so that an idle pass makes no request.
+  // Lists the saved hours. It asks the destination only once an hour, so that an idle pass makes no
+  // request.
   StatusOr<SideHours> ListHours(const EpochRange& range) override;
   StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
                                  Detail detail) override;

@@ -20,7 +20,7 @@ struct RestoreRequest {
   LineFilter filter = {};
   // Saved events from here on must fit the target's ttl. Older ones are left out.
   Epoch must_fit_from = {};
-  // The backup's cluster has let the seconds before it expire.
+  // In the cluster that was backed up, the seconds before this one have expired.
   Epoch expired_before = {};
   // Prepare reads the values that are needed, and not only the sizes of their packs.
   bool reads_first = true;
@@ -89,8 +89,8 @@ class BucketRestore {
   // Seconds of one hour that need work.
   struct Step {
     EpochRange range;
-    // Identifies the deletions that the preview showed the step to undo or copy. nullopt: the
-    // target could not be listed.
+    // Identifies the deletions that this step undoes or copies, as the preview showed them to the
+    // user. nullopt: the target could not be listed.
     std::optional<std::uint64_t> shown;
   };
   struct ComparedSecond {
@@ -111,7 +111,7 @@ class BucketRestore {
   bool undoes() const { return request_.filter.as_of != kLatest; }
   // Whether the restore stores the chunk.
   bool Stores(const Fate& fate) const;
-  // With `is_one_page`, of the beginning of `range` only.
+  // Compares the backup with the target in `range`; with `is_one_page`, only in its first page.
   StatusOr<Compared> Compare(const Catalog& catalog, CopySide* target, const EpochRange& range,
                              bool is_one_page) const;
   bool Count(const Catalog& catalog, const ComparedSecond& second, RestorePreview* preview,

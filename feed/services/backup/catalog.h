@@ -21,7 +21,7 @@ namespace carillon::backup {
 
 inline constexpr std::string_view kPackMagic = "CRLNPAK1";
 inline constexpr std::uint32_t kMaxPackBytes = 64U << 20;
-// A time after all passes.
+// A time later than any backup pass. As an `as_of`, it selects the newest data.
 inline constexpr std::uint64_t kLatest = std::numeric_limits<std::uint64_t>::max();
 
 // A chunk key without its second and number.
@@ -72,14 +72,16 @@ struct Catalog {
   std::vector<Stream> streams;  // ascending
   std::vector<Pack> packs;      // by id
   std::vector<Line> lines;      // by key, each key once
-  // By DictionaryKeyOf. The union of an hour has those that its values name.
+  // Compression dictionaries, by DictionaryKeyOf. An hour's catalog files together have all that
+  // its chunks need.
   std::map<ChunkKey, Bytes> dictionaries;
 
   ChunkKey KeyOf(const Line& line) const;
   ChunkInfo InfoOf(const Line& line) const;
-  // Requires: line.dictionary != 0. nullptr: it is lost.
+  // Returns the chunk's compression dictionary; nullptr: the backup has lost it. Requires:
+  // line.dictionary != 0.
   const Bytes* DictionaryOf(const Line& line) const;
-  // nullptr: there is none. Cost: two binary searches.
+  // Returns the entry of the chunk `key`; nullptr: there is none. Cost: two binary searches.
   const Line* Find(const ChunkKey& key) const;
   // The lines of the seconds that are in `range`.
   std::span<const Line> LinesIn(const EpochRange& range) const;
@@ -120,7 +122,8 @@ class CatalogBuilder {
 };
 
 Bytes EncodeCatalog(const Catalog& catalog);
-// Every index, size, and name of the result is valid. Errors: as Unwrap.
+// Decodes a catalog file, and validates every index, size, and name. DATA_LOSS: it is damaged.
+// FAILED_PRECONDITION: it has another format version.
 StatusOr<Catalog> DecodeCatalog(ByteSpan file);
 
 }  // namespace carillon::backup

@@ -16,7 +16,8 @@ inline constexpr char kIdentityName[] = "identity";
 inline constexpr char kStatesRoot[] = "states/";
 inline constexpr char kPacksRoot[] = "packs/";
 inline constexpr char kCatalogsRoot[] = "catalogs/";
-// The receipt of the file X is the empty file "receipts/X", or "receipts/X.TOKEN".
+// A receipt records that a file was written, so that its loss is noticed. The receipt of the file X
+// is the empty file "receipts/X", or "receipts/X.TOKEN".
 inline constexpr char kReceiptsRoot[] = "receipts/";
 
 // The last part of a file's name. No two files get the same one.
@@ -27,7 +28,7 @@ struct FileId {
 };
 // An id that is greater than `after`, also if the clock has gone back.
 FileId NextFileId(const FileId& after, std::uint64_t now, std::uint64_t random);
-// "20261226T041500Z-0123456789abcdef".
+// Formats the id as in file names: "20261226T041500Z-0123456789abcdef".
 std::string ToString(const FileId& id);
 
 // A bucket from its creation to its removal. A new bucket with the same name has the next number.
@@ -36,7 +37,7 @@ struct BucketLife {
   std::uint64_t number = 1;
   friend auto operator<=>(const BucketLife&, const BucketLife&) = default;
 };
-// "packs/events~1/".
+// Returns the bucket's directory, such as "packs/events~1/".
 std::string DirectoryOf(std::string_view root, const BucketLife& bucket);
 
 struct BucketHour {
@@ -44,7 +45,7 @@ struct BucketHour {
   std::uint64_t hour = 0;  // since 1970
   friend auto operator<=>(const BucketHour&, const BucketHour&) = default;
 };
-// "packs/events~1/2026-12-26T04/".
+// Returns the hour's directory, such as "packs/events~1/2026-12-26T04/".
 std::string DirectoryOf(std::string_view root, const BucketHour& hour);
 
 std::string StateName(const FileId& id);

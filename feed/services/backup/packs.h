@@ -9,7 +9,8 @@
 
 #include "feed/services/backup/repository.h"
 
-// A pack is kPackMagic, and then values end to end. Their CRCs are in the catalogs.
+// A pack is a backup file with the bytes of many chunks (values): kPackMagic, and then the values
+// end to end. Their CRCs are in the catalogs.
 namespace carillon::backup {
 
 // Fills one pack while another thread writes the one before.

@@ -35,7 +35,8 @@ struct Pruned {
 // be killed at any moment: an hour's new catalog is durable before an old file goes.
 // Cost: reads every catalog. Memory: the lines of one hour, and two packs.
 StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options);
-// The same for an hour that is not expired. It returns a refusal as its error.
+// Prunes one hour that has not expired. If the destination refuses to remove files, returns that as
+// an error.
 StatusOr<Pruned> PruneOneHour(Repository* repository, const BucketHour& hour,
                               const PruneRules& rules);
 

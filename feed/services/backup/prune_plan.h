@@ -24,7 +24,7 @@ struct PruneRules {
 // pass would save it again.
 bool IsHourExpired(const SavedBucket& bucket, std::uint64_t hour, const PruneRules& rules);
 
-// The states that no moment within `keep` needs. Never the newest.
+// Returns the state files that no restore to a time within `keep` needs. Never the newest.
 std::vector<FileId> ExpiredStates(const std::set<FileId>& states, const PruneRules& rules);
 
 struct DroppedValues {

@@ -22,7 +22,7 @@ struct Damage {
   std::string reason;
   friend auto operator<=>(const Damage&, const Damage&) = default;
 };
-// "packs/events~1/...: missing".
+// Describes the damage, as in "packs/events~1/...: missing".
 std::string ToString(const Damage& damage);
 
 // The catalogs of an hour, or the states, with their receipts. A receipt is written after its file
@@ -79,7 +79,7 @@ class Repository {
   Status CheckClaim(const Uuid& cluster);
 
   StatusOr<FileSet> ListStates();
-  // DATA_LOSS names a damaged or missing file.
+  // Reads a state file. DATA_LOSS: it is damaged or missing.
   StatusOr<SavedState> ReadState(const FileId& id);
   // The newest state that was saved until `time`, with its id. nullopt: there is none.
   StatusOr<std::optional<std::pair<FileId, SavedState>>> FindState(std::uint64_t time = kLatest);
@@ -89,7 +89,8 @@ class Repository {
   StatusOr<std::map<std::uint64_t, FileSet>> ListHours(const BucketLife& bucket);
   // The hours of ListHours, and the hours that have only packs.
   StatusOr<std::set<std::uint64_t>> ListHoursWithFiles(const BucketLife& bucket);
-  // `known`: an earlier result for the hour, whose files are not read again.
+  // Reads and merges the hour's catalog files. `known`: an earlier result for the hour, whose files
+  // are not read again.
   StatusOr<LoadedHour> LoadHour(const BucketHour& hour, LoadedHour known = {});
   // Writes the catalog, and then its receipt.
   Status WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token);
@@ -111,9 +112,9 @@ class Repository {
  private:
   template <typename Request>
   auto Repeat(const Request& request) -> decltype(request());
-  // By hour; the states are under 0.
+  // Lists the files below `prefix` with their receipts, by hour. State files are under hour 0.
   StatusOr<std::map<std::uint64_t, FileSet>> ListSets(const std::string& prefix);
-  // False: a file has gone since the list.
+  // Reads the catalog files into `hour`. False: one of them was removed after it was listed.
   StatusOr<bool> ReadCatalogs(const FileSet& files, LoadedHour* hour);
 
   Destination* const destination_;

@@ -9,8 +9,9 @@
 
 // Finds the state of each saved chunk in the cluster that a restore writes to. Pure.
 //
-// A removed key is never used again, and a deletion of single events leaves a remainder under a
-// later key of the chunk's chain (docs/design/0015-removal.md). So the chain decides.
+// A removed key is never used again, and a deletion of single events stores the other events (the
+// remainder) under the next key of a fixed sequence, the chunk's chain
+// (docs/design/0015-removal.md). So a chunk's state follows from all keys of its chain.
 namespace carillon::backup {
 
 struct Fate {
@@ -27,7 +28,7 @@ struct Fate {
   friend bool operator==(const Fate&, const Fate&) = default;
 };
 
-// One for each of saved.chunks. `target`: the same second and dc, or empty.
+// Returns the Fate of each of saved.chunks. `target`: the same second and dc, or empty.
 // `has_documents`: the bucket holds definitions.
 //
 // A definition or a stored piece of a view is a version of a document. It counts as present if the
@@ -35,7 +36,8 @@ struct Fate {
 // Cost: O(n log n), and kMaxNextNumbers steps for each removed chunk.
 std::vector<Fate> FatesOf(const SideSecond& saved, const SideSecond& target, bool has_documents);
 
-// The chunks of `target` that go when the removals of `saved` are copied.
+// Returns the chunks of `target` that the backup (`saved`) records as deleted. A restore deletes
+// them too.
 std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecond& target);
 
 // Events by the time at which the backup saw their deletion; under kLatest if it has not seen it.

@@ -45,12 +45,13 @@ class RestoreRun {
   RestoreRun(Client* client, carillon::Catalog* catalog, Repository* repository,
              RestoreChoice choice, Progress progress);
 
-  // Changes nothing. NOT_FOUND: the backup has no such bucket or time. DATA_LOSS: its state is
-  // damaged. FAILED_PRECONDITION: the limits of a bucket are too small.
+  // Works out what the restore would do, and changes nothing. NOT_FOUND: the backup has no such
+  // bucket or time. DATA_LOSS: its state is damaged. FAILED_PRECONDITION: the limits of a bucket
+  // are too small.
   Status Prepare();
-  // Found by Prepare, also if it has failed.
+  // The warnings that Prepare has found, even if it failed.
   const std::vector<std::string>& warnings() const { return warnings_; }
-  // In the order of their restore.
+  // The buckets to restore, in the order in which they are restored.
   const std::vector<Bucket>& buckets() const { return buckets_; }
   const Uuid& saved_cluster() const { return saved_cluster_; }
   // The saved definitions that a restore of all buckets leaves out, as words of `with`.
@@ -61,8 +62,8 @@ class RestoreRun {
 
   // Both require that Prepare was OK.
   Status RestoreBuckets();
-  // False: the backup has none, or the choice leaves them out. FAILED_PRECONDITION: the cluster has
-  // others.
+  // Restores users and tenants. False: the backup has none, or the choice leaves them out.
+  // FAILED_PRECONDITION: the cluster already has different ones.
   StatusOr<bool> RestoreAccounts();
 
  private:

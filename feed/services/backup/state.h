@@ -23,7 +23,7 @@ struct SavedBucket {
   bool has_events = false;       // a backup has been told to save them
   std::uint64_t removed_at = 0;  // when a pass first missed it; 0: it exists
 
-  // Its chunks hold the cluster's own documents, and no events.
+  // Whether this is a system bucket, whose chunks hold the cluster's own documents and no events.
   bool is_system() const;
   friend bool operator==(const SavedBucket&, const SavedBucket&) = default;
 };
@@ -53,7 +53,8 @@ struct SavedState {
   // The bucket of this name that is not removed. nullptr: there is none.
   const SavedBucket* FindBucket(const std::string& name) const;
   const SavedBucket* FindLife(const BucketLife& life) const;
-  // Includes removed buckets. `name`: empty for all. NOT_FOUND: no bucket has that name.
+  // Returns the buckets whose events the backup saves, including removed buckets. `name`: empty for
+  // all. NOT_FOUND: no bucket has that name.
   StatusOr<std::vector<SavedBucket>> BucketsWithEvents(const std::string& name) const;
   friend bool operator==(const SavedState&, const SavedState&) = default;
 };
@@ -81,7 +82,8 @@ std::optional<SavedState> NextState(const SavedState& last, const SeenState& see
                                     const std::optional<std::string>& only_bucket,
                                     std::uint64_t now);
 
-// Errors: as Unwrap.
+// Encode and decode a backup's state file and identity file. DATA_LOSS: the file is damaged.
+// FAILED_PRECONDITION: it has another format version.
 Bytes EncodeState(const SavedState& state);
 StatusOr<SavedState> DecodeState(ByteSpan file);
 Bytes EncodeIdentity(const Uuid& cluster);

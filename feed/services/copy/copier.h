@@ -20,8 +20,8 @@ namespace carillon {
 struct CopyOptions {
   EpochRange range = kEveryEpoch;
   CopyFilter filter = {};
-  // The source's GetRemovalTime when the copy was set up. After a later one, no removal is copied.
-  // nullopt: the copier does not ask.
+  // When the source's bucket was last removed (GetRemovalTime), as of the setup of the copy. If it
+  // is removed again later, the copier copies no more deletions. nullopt: this is not checked.
   std::optional<std::uint64_t> source_removed_at = {};
   // Set if the target is a cluster. From this second on, the copier repeats the commits that the
   // target lists, unless the copier has seen their acknowledgements (repeat_commits.h).
@@ -67,10 +67,10 @@ std::uint64_t BytesOfBatch(const PendingCopy& plan, std::uint64_t max_bytes);
 // Whether an error of the copier means that the source's bucket is being removed, or was removed.
 bool IsSourceRemoved(const Status& status);
 
-// Copies the chunks and removals that a target lacks from a source. It compares hours by their
-// tokens, seconds by their digests, and then lines. It decodes only the remainders of divergence.h.
-// It keeps no position, so any call may be interrupted and repeated, and two copiers may work on
-// one target.
+// Copies the chunks and removals (manifest entries that mark a chunk as deleted) that a target
+// lacks from a source. It compares hours by their tokens, seconds by their digests, and then single
+// manifest entries (lines). It decodes only the remainders of divergence.h. It keeps no position,
+// so any call may be interrupted and repeated, and two copiers may work on one target.
 //
 // It reaches the outside only through its sides and its clock, so the simulator runs it.
 // Threads: one caller at a time. Memory: a page of lines of each side.
@@ -102,7 +102,8 @@ class Copier {
   // Compares and applies until the end of `range`. False: a chunk was left out.
   StatusOr<bool> CopyRange(const EpochRange& range);
 
-  // Replaces `repeats_from`, and forgets all acknowledgements.
+  // Sets CopyOptions::repeats_from to `first`, and forgets which commits the target has
+  // acknowledged.
   void RepeatFrom(Epoch first);
 
   const CopyTotals& totals() const { return totals_; }

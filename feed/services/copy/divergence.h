@@ -7,9 +7,9 @@
 #include "feed/services/copy/side.h"
 
 // Two clusters can delete from the same chunk independently: after a failover, or after one of them
-// was restored. Their remainders then share a chain of keys (NextChunkNumber), but not their
-// events. A copy must not replace the target's version by one that has events which the target has
-// deleted.
+// was restored. Each stores the surviving events (the remainder) under the next key of the same
+// sequence, the chunk's chain (NextChunkNumber), so equal keys hold different events. A copy must
+// not replace the target's version by one that has events which the target has deleted.
 namespace carillon {
 
 // A chunk of the source that the target lacks, on a chain of which the target has removed an
@@ -26,8 +26,9 @@ struct Successor {
 // Pure. Cost: up to kMaxNextNumbers lookups for each chunk that the target has removed.
 std::vector<Successor> FindSuccessors(const SideSecond& source, const SideSecond& target);
 
-// A key of each chain on which the target has gone further than the source's last deletion. It may
-// have got there by other deletions, and then it keeps events that the source has deleted. Pure.
+// Returns a key for each chunk that the target has rewritten more often than the source. The
+// target's deletions may have been different ones, so it may still have events that the source has
+// deleted. Pure.
 std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSecond& target);
 
 // The successors that may bring back events which only the target has deleted.

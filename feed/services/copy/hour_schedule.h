@@ -11,9 +11,9 @@
 
 namespace carillon {
 
-// Decides which hours a copier compares. An hour is finished while both sides have the tokens that
-// they had before its last whole comparison. The copier's own commits change the target's token,
-// so each hour that it has written to is compared once more.
+// Decides which hours a copier compares. An hour is finished while both sides have the tokens
+// (digests of the hour's commits) that they had before its last whole comparison. The copier's own
+// commits change the target's token, so each hour that it has written to is compared once more.
 //
 // Pure. Threads: one caller at a time. Memory: 200 bytes an hour.
 class HourSchedule {

@@ -36,7 +36,8 @@ struct SideSecond {
 
 struct SidePage {
   std::vector<SideSecond> seconds = {};  // by epoch, then dc
-  // The page has every second before it. nullopt: it has the rest of the range.
+  // Where the next page begins; this page has every earlier second. nullopt: it has the rest of the
+  // range.
   std::optional<Epoch> next_from = {};
   // For a cluster: as in SecondsAnswer.
   std::map<std::string, Epoch> watermarks = {};
@@ -67,12 +68,12 @@ class CopySide {
 
   // Calls on both the source and the target.
 
-  // The two ends may have different names.
+  // The bucket's name, which may differ between the source and the target.
   virtual const std::string& bucket() const = 0;
   // The copier reads the ttl and max_chunk_bytes, which is 0 while the bucket is being removed.
   // NOT_FOUND: no such bucket.
   virtual StatusOr<BucketProperties> GetProperties() = 0;
-  // All hours that overlap `range`.
+  // Returns the tokens of all hours that overlap `range`.
   virtual StatusOr<SideHours> ListHours(const EpochRange& range) = 0;
   // One page, which should end with the second in which it reaches about 10,000 lines.
   virtual StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
@@ -83,10 +84,11 @@ class CopySide {
   // Calls `take` for each chunk in order, and reads ahead in bounded memory. A value has the CRC of
   // its line. The error of a single chunk, such as NOT_FOUND or DATA_LOSS, goes to `take`.
   virtual Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) = 0;
-  // `key`: DictionaryKeyOf(chunk, bucket(), id).
+  // Reads a compression dictionary. `key`: DictionaryKeyOf(chunk, bucket(), id).
   virtual StatusOr<Bytes> ReadDictionary(const ChunkKey& key) = 0;
   // When a bucket of this name was last removed, in seconds since 1970; 0: never, or long ago. A
-  // new bucket lists the removals of the old one, and they look like deletions.
+  // new bucket of that name lists the old one's chunks as removed, which looks like a deletion of
+  // events.
   virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
   // As Client::ListChanges. It only makes late events arrive sooner.
   virtual StatusOr<BucketChanges> ListChanges(const std::string& /*cursor*/) {

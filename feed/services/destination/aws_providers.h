@@ -9,7 +9,7 @@
 // Every error names the provider, and none contains a secret.
 namespace carillon {
 
-// credential_process.
+// Gets credentials from the command in a profile's `credential_process`.
 StatusOr<AwsCredentials> AskProcess(const AwsEnvironment& around, const std::string& command);
 
 struct StsRole {
@@ -31,7 +31,7 @@ StatusOr<AwsCredentials> AssumeRoleWithWebIdentity(const AwsEnvironment& around,
 // The URL in AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI; empty: neither is set.
 // FAILED_PRECONDITION: credentials would cross a network in plain text.
 StatusOr<std::string> FindContainerUrl(const AwsEnvironment& around);
-// ECS, or the agent of EKS Pod Identity.
+// Gets a container's credentials from ECS, or from the agent of EKS Pod Identity.
 StatusOr<AwsCredentials> AskContainer(const AwsEnvironment& around, const std::string& url);
 
 // The role of an EC2 instance, by version 2 of the metadata service at `endpoint`.

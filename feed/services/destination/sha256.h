@@ -7,7 +7,7 @@
 
 namespace carillon {
 
-// 32 bytes.
+// Returns the SHA-256 digest as 32 raw bytes.
 std::string Sha256(ByteSpan bytes);
 // Two lower-case digits for each byte.
 std::string HexOf(std::string_view bytes);

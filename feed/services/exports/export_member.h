@@ -50,7 +50,8 @@ class ExportMember {
   const Reader reader_;
 };
 
-// For ExportSettings::first_kept. It leaves a margin for the node's clock.
+// Returns the bucket's first second that has surely not expired (ExportSettings::first_kept). It
+// leaves a margin for the node's clock.
 StatusOr<Epoch> FirstKeptSecond(Client* client, const std::string& bucket, Epoch now);
 
 }  // namespace carillon

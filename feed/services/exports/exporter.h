@@ -85,12 +85,14 @@ class Exporter {
  private:
   using CountsByColumn = std::map<std::string, ColumnCounts>;  // by ExportColumn::Text
 
-  // The part from `since` on of the last window with events that a service has written.
+  // Returns the last time window with events that a continuous export has written, without its
+  // seconds before `since`.
   StatusOr<std::optional<EpochRange>> FindLastWindow();
   WindowFiles NamesOf(std::uint64_t window) const;
   StatusOr<std::string> MakeFile(const TakenBatch& batch);
-  // As ExportMember::Reader, and counts in `file`. A file that is written again takes its expired
-  // events only from the stored file, and after an erasure has no event that the stored file lacks.
+  // Calls `each` with the batch's events, and counts them in `file`. When a file is rewritten, its
+  // expired events come from the stored file. If `carillon erase` has changed the stored file,
+  // events that it lacks are left out.
   Status ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each, ExportedFile* file);
   // Calls `visit` with the events of the file at `path`. False: it is missing, or cannot be read.
   StatusOr<bool> ReadStored(const std::string& path,

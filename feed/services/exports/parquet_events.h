@@ -23,7 +23,7 @@ struct ExportColumn {
   std::vector<std::string> Parts() const;
   // Without quotes, and with '_' for each '.', which Spark would take for a struct.
   std::string Name() const;
-  // "tuning.ms:double"
+  // Returns FIELD:TYPE, such as "tuning.ms:double".
   std::string Text() const;
 };
 inline constexpr std::size_t kMaxExportColumns = 256;

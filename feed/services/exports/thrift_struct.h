@@ -41,7 +41,7 @@ class ThriftStruct {
   }
   Bytes End() const { return bytes_ + '\0'; }
 
-  // No number of ours is negative, so the zigzag form is twice the number.
+  // Encodes an integer as a zigzag varint. The value is never negative, so zigzag just doubles it.
   static Bytes Number(std::uint64_t value) {
     Bytes bytes;
     PutVarint(&bytes, value << 1);

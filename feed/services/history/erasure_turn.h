@@ -15,8 +15,8 @@ class ErasureTurn {
   ErasureTurn(Destination* destination, const std::string& bucket, std::string id);
 
   Status Take();
-  // ABORTED: a newer erasure has taken the turn. What this one has rewritten since its last check
-  // may hold matches again.
+  // ABORTED: a newer erasure has taken the turn. Files that this erasure has rewritten since its
+  // last check may again hold events that the newer one has erased.
   Status Check() const;
   Status Release();
 

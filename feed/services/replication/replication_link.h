@@ -43,7 +43,8 @@ class ReplicationLink {
   // The target's status of this replication. nullopt: it is not set up.
   StatusOr<std::optional<v1::Copy>> FindStatus() const { return FindReplication(target_); }
   // The status of a replication that begins now; it is not stored. FAILED_PRECONDITION: the bucket
-  // cannot be replicated, or the source's removals would delete events of the target.
+  // cannot be replicated, or the source's bucket was once removed, and copying that would delete
+  // events of the target.
   StatusOr<v1::Copy> MakeStatus();
   // FAILED_PRECONDITION: the dc has live writers in the target.
   Status CheckNotWrittenHere();

@@ -46,7 +46,7 @@ class Replicator {
   static constexpr Duration kChangesEvery = std::chrono::seconds(1);
   static constexpr Duration kTokensEvery = std::chrono::seconds(10);
   static constexpr Duration kRepeatSealEvery = std::chrono::seconds(20);
-  // Seconds that are older belong to the backlog.
+  // Seconds up to this age are copied first, as new seconds. Older ones belong to the backlog.
   static constexpr std::uint64_t kNewSeconds = 10;
 
   // The sides and the clock outlive it.
@@ -79,14 +79,15 @@ class Replicator {
   Status ReadTokens();
   Status ReadChanges();
   Status CopyNewSeconds();
-  // False: there is nothing to do.
+  // Copies one slice of the backlog. False: the backlog is empty.
   StatusOr<bool> CopyBacklog();
   void ChooseBacklog();
   Status Advance(Lane* lane);
   Status ApplySlice(PendingCopy* plan);
-  // The seconds before it are verified.
+  // The target is known to have all of the source's data for the seconds before this one.
   Epoch VerifiedLimit() const;
-  // The seconds that hold back the seal, and are not new any more.
+  // The seconds older than kNewSeconds that must still be compared before the target can be sealed
+  // past them.
   EpochSet Unverified() const;
   bool IsCurrent() const;
   std::uint64_t NowSeconds() const { return WallSeconds(clock_->WallNow()); }
