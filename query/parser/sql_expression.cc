@@ -158,8 +158,7 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   --depth_;
   if (!expression.ok() && options_.was_accepted && !NeedsStages(expression.status())) {
     query_->warnings.push_back(
-        fmt::format("this version of Carillon refuses an expression in the view's definition, and "
-                    "computes it as null: {}",
+        fmt::format("this version refuses an expression of the view, and computes it as null: {}",
                     Message(expression.status())));
     expression = Opaque(Expression::Constant(Value::Null()), node.Hash());
   }
