@@ -36,8 +36,9 @@ void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
     add("copy_behind", fmt::format("is {} behind", lag));
   }
   if (copy.conflicts() != 0) {
-    add("copy_conflicts", fmt::format("found {} with other bytes at the target, such as {}",
-                                      Counted(copy.conflicts(), "key"), copy.first_conflict()));
+    add("copy_conflicts",
+        fmt::format("found {} with different content at the source and the target, such as {}",
+                    Counted(copy.conflicts(), "key"), copy.first_conflict()));
   }
   if (const int count = copy.replication().deletions_to_repeat_size(); count != 0) {
     add("copy_deletions", fmt::format("cannot apply {} of older events",

@@ -83,13 +83,15 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
       return CheckNewBucket(user, caller, object);
     case Need::kReadSome:
       if (MaySome(user, Right::kRead)) return OkStatus();
-      return Denied(caller, "'read' on some bucket");
+      return Denied(caller,
+                    "'read' on the bucket to be read, and has that permission on no bucket");
     case Need::kWriteSome:
       if (MaySome(user, Right::kWrite)) return OkStatus();
-      return Denied(caller, "'write' on some bucket");
+      return Denied(caller,
+                    "'write' on the bucket to be written, and has that permission on no bucket");
     case Need::kAdminSome:
       if (MaySome(user, Right::kAdmin)) return OkStatus();
-      return Denied(caller, "'admin' on the bucket concerned");
+      return Denied(caller, "'admin' on the bucket that the request affects");
     case Need::kNewHook:
       return Require(user.May(Right::kAdmin, kHooksBucket), caller, "admin", kEveryBucket);
     case Need::kReadAll:
@@ -103,7 +105,7 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
     case Need::kFirstUser:
       return Require(user.May(Right::kAdmin, kEveryBucket), caller, "admin", kEveryBucket);
     case Need::kMember:
-      return Denied(caller, "a node's identity");
+      return Denied(caller, "a node's identity: only nodes of the cluster may make this call");
   }
   return Denied(caller, "a permission that cannot be granted");
 }
@@ -164,7 +166,8 @@ Status CheckNeed(const UserSection& section, const Openness& openness, const Cal
   if (need == Need::kNothing) return OkStatus();
   if (caller.kind == Caller::Kind::kMember) {
     if (need == Need::kMember || need == Need::kLogin) return OkStatus();
-    if (!section.users.empty()) return Denied(caller, "a user's login, not a node's identity");
+    if (!section.users.empty())
+      return Denied(caller, "a user's login, but the caller authenticated as a node");
   }
   if (section.users.empty()) return CheckWithoutUsers(openness, caller, need);
   const User* user = UserOf(section, caller, now);

@@ -107,7 +107,7 @@ void ChunkStream::OnWriteDone(bool ok) {
     // A write may succeed after the call was cancelled; the node sends no end then.
     if (!ok || cancelled_ || !may.ok()) {
       waiting_.clear();
-      FinishWith(may.ok() ? Cancelled("the reader is gone") : may);
+      FinishWith(may.ok() ? Cancelled("the client cancelled the read or disconnected") : may);
     } else {
       WriteNext();
     }
@@ -128,7 +128,7 @@ void ChunkStream::OnCancel() {
   node_->Cancel(request_);
   const std::lock_guard lock(mutex_);
   cancelled_ = true;
-  if (!writing_) FinishWith(Cancelled("the reader went away"));
+  if (!writing_) FinishWith(Cancelled("the client cancelled the read or disconnected"));
 }
 
 void ChunkStream::OnDone() {

@@ -80,7 +80,8 @@ StatusOr<Commit> FromProto(const v1::CommitSecondRequest& request) {
 StatusOr<ClaimOrder> FromProto(const v1::ClaimRequest& request) {
   const auto owner = DecodeClaimIds(request.owner());
   if (!owner.ok() || owner->size() != 1) {
-    return InvalidArgument("owner of {} bytes, want {}", request.owner().size(), kClaimIdBytes);
+    return InvalidArgument("the field owner of the claim request has {} bytes; expected {}",
+                           request.owner().size(), kClaimIdBytes);
   }
   ClaimOrder order{.bucket = request.bucket(), .owner = ClaimOwner(owner->front().value())};
   ASSIGN_OR_RETURN(order.ids, DecodeClaimIds(request.ids()));

@@ -20,7 +20,8 @@ StatusOr<Message> Parse(const grpc::ByteBuffer& buffer) {
   grpc::ByteBuffer copy = buffer;  // of the handle, not of the bytes
   const grpc::Status parsed =
       grpc::GenericDeserialize<grpc::ProtoBufferReader, Message>(&copy, &message);
-  if (!parsed.ok()) return InvalidArgument("not a {}", Message::descriptor()->name());
+  if (!parsed.ok())
+    return InvalidArgument("the request is not a valid {} message", Message::descriptor()->name());
   return message;
 }
 

@@ -19,7 +19,7 @@ template <typename Message>
 StatusOr<Message> ParseMessage(const SharedBytes& bytes) {
   Message message;
   if (message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()))) return message;
-  return InvalidArgument("not a {}", Message::descriptor()->name());
+  return InvalidArgument("the request is not a valid {} message", Message::descriptor()->name());
 }
 
 Rope Serialize(const google::protobuf::Message& message) {
@@ -84,7 +84,7 @@ class ChunkReceiver final : public StreamReceiver {
   const Pending call_;
   std::shared_ptr<Budget> budget_;
   Status refusal_;  // of the call, where status_ is about the chunk
-  Status status_ = Internal("the node answered without the chunk");
+  Status status_ = Internal("internal error: the node's response contains no chunk");
   wire::GetChunksResponse response_;
 };
 
@@ -151,7 +151,7 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
     return groups_->TakeHere(message,
                              [pending](StatusOr<Rope> reply) { pending.Answer(std::move(reply)); });
   }
-  pending.Answer(Unimplemented("this node does not do this"));
+  pending.Answer(Unimplemented("this node does not support the requested method"));
 }
 
 void FrameCalls::PutChunk(SharedBytes message, const Shown& shown, Done done) {

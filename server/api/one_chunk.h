@@ -25,7 +25,7 @@ class OneChunk final : public StreamReceiver {
   const UnaryCall call_;
   grpc::ByteBuffer* const response_;
   Metrics* const metrics_;
-  Status status_ = Internal("the node answered without the chunk");
+  Status status_ = Internal("internal error: the node's response contains no chunk");
 };
 
 }  // namespace carillon

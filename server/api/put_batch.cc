@@ -14,7 +14,8 @@ namespace {
 v1::PutChunksResponse RefusalOf(int chunks, std::uint64_t number) {
   v1::PutChunksResponse response;
   response.set_number(number);
-  const Status why = InvalidArgument("a batch of {} chunks; 1 to {}", chunks, kMaxBatchChunks);
+  const Status why =
+      InvalidArgument("the batch has {} chunks; expected 1 to {}", chunks, kMaxBatchChunks);
   auto* refused = response.add_chunks();
   refused->set_code(static_cast<std::uint32_t>(why.code()));
   refused->set_message(std::string(Message(why)));
@@ -36,7 +37,9 @@ PutChunkInput PutInputOf(RequestId id, const v1::PutChunksRequest& request, v1::
 
 StatusOr<Commit> CommitOf(const v1::CommitSecondRequest& request, const std::string& bucket) {
   if (request.bucket() != bucket || request.has_seal() || request.removed_size() > 0) {
-    return InvalidArgument("a commit in a batch must have its bucket, no seal, and no removal");
+    return InvalidArgument(
+        "a commit in a batch must name the batch's bucket, and cannot seal seconds or remove "
+        "chunks");
   }
   return carillon::FromProto(request);
 }

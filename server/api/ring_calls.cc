@@ -79,7 +79,9 @@ StatusOr<ClusterState> AbortMoves(const ClusterState& state,
 
 void ForceRecover(const AdminCall& call, const v1::ForceRecoverRequest& request,
                   v1::ForceRecoverResponse* response) {
-  if (request.survivors().empty()) return call.Finish(InvalidArgument("no survivor is named"));
+  if (request.survivors().empty())
+    return call.Finish(
+        InvalidArgument("force-recover needs the name of at least one surviving node"));
   RecoverInput input{.change = RandomUuid()};
   const SharedState state = call.state();
   for (const std::string& survivor : request.survivors()) {

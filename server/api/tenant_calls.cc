@@ -17,7 +17,8 @@ std::optional<StateVersion> ExpectedOf(const Request& request) {
 StatusOr<WriteKeyHash> HashFrom(const std::string& bytes) {
   WriteKeyHash hash{};
   if (bytes.size() != hash.size()) {
-    return InvalidArgument("sha256 of {} bytes, want {}", bytes.size(), hash.size());
+    return InvalidArgument("the sha256 of the write key has {} bytes; expected {}", bytes.size(),
+                           hash.size());
   }
   std::copy(bytes.begin(), bytes.end(), hash.begin());
   return hash;

@@ -237,7 +237,10 @@ std::optional<std::string> FinishAlert(const CatalogCall& call, const Alert& ale
       AlertSink(call.store(), alert, {.run_query = {}, .may_read = {}, .post = call.post_alert})
           .Finish();
   if (finished.ok() || alert.url.empty()) return std::nullopt;
-  return fmt::format("the firing rows may not be resolved at the receiver: {}", Message(finished));
+  return fmt::format(
+      "the alert's receiver may still show it as firing, because the notice that resolves it "
+      "failed: {}",
+      Message(finished));
 }
 
 // Nodes of version 0.3 would ignore the setting.

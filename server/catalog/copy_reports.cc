@@ -134,7 +134,9 @@ Status CopyReports::Store(const v1::Copy& copy) {
   }
   const Status stored = StoreLine(store_, kCopyStatusBucket, report.key, line + "\n");
   if (stored.code() == StatusCode::kAlreadyExists) {
-    return Unavailable("another report of {} was stored at the same moment", copy.name());
+    return Unavailable(
+        "another status report of the replication or backup {} was stored at the same moment",
+        copy.name());
   }
   RETURN_IF_ERROR(stored);
   const std::lock_guard lock(mutex_);

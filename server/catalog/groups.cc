@@ -61,7 +61,8 @@ void AddGroupLag(BucketStore* store, Instant deadline, v1::Group* group) {
       for (const ChunkInfo& chunk : second.chunks) lag->set_bytes(lag->bytes() + chunk.value_bytes);
     }
     const bool gives_up = page.next_from && store->clock().Now() >= deadline;
-    return gives_up ? DeadlineExceeded("too many chunks") : OkStatus();
+    return gives_up ? DeadlineExceeded("too many chunks to measure the group's lag in time")
+                    : OkStatus();
   };
   const EpochRange range{.first = Epoch(status.position()), .limit = Epoch(now + 1)};
   lag->set_has_more_bytes(
@@ -222,7 +223,7 @@ Status GetGroup(const CatalogCall& call, const v1::GetGroupRequest& request,
 
 Status ResetGroup(const CatalogCall& call, const v1::ResetGroupRequest& request,
                   v1::ResetGroupResponse* response) {
-  if (!request.has_to()) return InvalidArgument("to is missing");
+  if (!request.has_to()) return InvalidArgument("to is missing: give the end of the time range");
   RETURN_IF_ERROR(CheckSecond("to", request.to()));
   const auto decide = [&](const Definitions& all,
                           std::uint64_t serial) -> StatusOr<std::optional<std::string>> {

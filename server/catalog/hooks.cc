@@ -211,7 +211,8 @@ Status GetHook(const CatalogCall& call, const v1::GetHookRequest& request,
 
 Status ReplayHook(const CatalogCall& call, const v1::ReplayHookRequest& request,
                   v1::ReplayHookResponse* response) {
-  if (!request.has_from()) return InvalidArgument("from is missing");
+  if (!request.has_from())
+    return InvalidArgument("from is missing: give the start of the time range");
   const Replay replay{.first = request.from(),
                       .limit = request.has_to() ? request.to() : call.store()->NowSeconds()};
   RETURN_IF_ERROR(CheckSecond("to", replay.limit));

@@ -57,7 +57,8 @@ StatusOr<DeletionRequest> DeletionOf(const v1::StartDeletionRequest& request,
   if (!request.has_from() || !request.has_to()) {
     return InvalidArgument("from and to are required: deletion is permanent");
   }
-  if (request.now() > kMaxJobNow) return InvalidArgument("now {} is not in seconds", request.now());
+  if (request.now() > kMaxJobNow)
+    return InvalidArgument("now {} is out of range: expected seconds since 1970", request.now());
   if (request.ByteSizeLong() > kMaxRequestBytes) {
     return InvalidArgument("the request has more than {} bytes", kMaxRequestBytes);
   }
@@ -259,7 +260,8 @@ Status AwaitClosedBucket(CatalogHost* host, const std::string& bucket) {
     if (!properties) return NotFound("no bucket '{}'", bucket);
     if (IsClosed(*properties)) return OkStatus();
     if (looks == kMaxLooks || !host->Pause(std::chrono::milliseconds(25))) {
-      return FailedPrecondition("bucket {} is not closed", bucket);
+      return FailedPrecondition(
+          "bucket {} is not closed for writes, which must precede its removal", bucket);
     }
   }
 }

@@ -272,8 +272,9 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   v1::View* const view = response->mutable_view();
   RETURN_IF_ERROR(DescribeView(*call.store(), stored, view));
   if (request.since() != 0 && request.since() != view->since()) {
-    view->add_warnings(
-        fmt::format("view {} keeps its start, because its SELECT is the same", name));
+    view->add_warnings(fmt::format(
+        "view {} keeps its start time and ignores the new one, because its SELECT is the same",
+        name));
   }
   return OkStatus();
 }

@@ -47,7 +47,7 @@ void DictionaryKeeper::SweepIfDue() {
   if (!needs_sweep_ || clock_->Now() < sweep_at_) return;
   const Status swept = upkeep_->Sweep([this] { return tasks_.stopping().load(); });
   if (!swept.ok() && !tasks_.stopping()) {
-    LogInfo("retired dictionaries stay for now: {}", Message(swept));
+    LogInfo("cannot remove retired compression dictionaries yet; will retry: {}", Message(swept));
   }
   needs_sweep_ = !swept.ok() || upkeep_->has_retired();
   sweep_at_ = clock_->Now() + kSweepEvery;

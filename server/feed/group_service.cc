@@ -34,7 +34,7 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
         v1::TakeBatchesResponse response;
         const ByteSpan bytes = body->view();
         if (!response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-          return done(Unavailable("malformed response"));
+          return done(Unavailable("malformed response from the node that coordinates the group"));
         }
         done(std::move(response));
       },
@@ -45,7 +45,7 @@ void GroupService::TakeHere(const SharedBytes& request, std::function<void(Statu
   v1::TakeBatchesRequest decoded;
   const ByteSpan bytes = request.view();
   if (!decoded.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return done(InvalidArgument("not a TakeBatchesRequest"));
+    return done(InvalidArgument("the forwarded request is not a valid TakeBatchesRequest message"));
   }
   followers_->Take({std::move(decoded), [done = std::move(done)](const auto& response) {
                       if (!response.ok()) return done(response.status());

@@ -30,7 +30,7 @@ class OneChunk final : public StreamReceiver {
   void OnEnd(Status status) override {
     if (!reply_) return;
     const Reply reply = std::exchange(reply_, nullptr);
-    if (status.ok()) status = Internal("the node answered without a chunk");
+    if (status.ok()) status = Internal("internal error: the node's response contains no chunk");
     reply(Problem(status));
   }
 

@@ -15,7 +15,8 @@ class DictionaryFetch::Inbox final : public StreamReceiver {
                             : StatusOr<Bytes>(item.status));
   }
   void OnEnd(Status status) override {
-    Settle(status.ok() ? Internal("the node answered without a chunk") : std::move(status));
+    Settle(status.ok() ? Internal("internal error: the node's response contains no chunk")
+                       : std::move(status));
   }
   void Close() {
     const std::lock_guard lock(mutex_);

@@ -213,7 +213,7 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
   if (!passes_over_ || !(is_final || is_unreachable)) return FailedPiece(item, status);
   if (unreadable_++ == 0) {
     first_unreadable_ = item.key;
-    LogWarning("http: a range is read without chunk {}: {}", item.key, Message(status));
+    LogWarning("http: the response skips the unreadable chunk {}: {}", item.key, Message(status));
   }
   return {.kind = Piece::Kind::kBytes, .bytes = {}, .status = {}};
 }

@@ -21,7 +21,8 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const EventFilter
     lines.where = *std::move(filter);
   }
   if (const auto with = parameters.Find("with")) {
-    if (*with != "key") return InvalidArgument("with is '{}', want key", *with);
+    if (*with != "key")
+      return InvalidArgument("parameter 'with' is '{}'; expected with=key", *with);
     lines.with_key = true;
   }
   return lines;

@@ -18,12 +18,14 @@ StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const HttpServerOptions&
                                                         MemberReports* members,
                                                         CatalogService* catalog) {
   if (options.threads < 1 || options.threads > kMaxThreads) {
-    return InvalidArgument("{} HTTP threads, want 1..{}", options.threads, kMaxThreads);
+    return InvalidArgument("the number of HTTP threads is {}; expected 1 to {}", options.threads,
+                           kMaxThreads);
   }
   ASSIGN_OR_RETURN(const SocketAddress at, ParseSocketAddress(options.address));
   const bool is_private = IsLoopback(ToString(at));
   if (!is_private && !options.insecure_public && options.tls.takes_plain()) {
-    return FailedPrecondition("{} is public: logins there need TLS", options.address);
+    return FailedPrecondition(
+        "the HTTP address {} is not a loopback address: logins there need TLS", options.address);
   }
   auto host = std::make_unique<RouteHost>(RouteContext{.core = core,
                                                        .clock = &core->clock(),

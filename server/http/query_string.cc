@@ -29,7 +29,9 @@ StatusOr<std::string> PercentDecode(std::string_view text, bool plus_is_space) {
     } else {
       const int high = i + 2 < text.size() ? HexDigit(text[i + 1]) : -1;
       const int low = i + 2 < text.size() ? HexDigit(text[i + 2]) : -1;
-      if (high < 0 || low < 0) return InvalidArgument("bad escape at byte {} of '{}'", i, text);
+      if (high < 0 || low < 0)
+        return InvalidArgument(
+            "bad escape at byte {} of '{}': expected % and two hexadecimal digits", i, text);
       out.push_back(static_cast<char>(high * 16 + low));
       i += 2;
     }

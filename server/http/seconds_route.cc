@@ -87,7 +87,7 @@ StatusOr<Commit> ParseCommit(std::string_view second, std::string_view query, By
   ASSIGN_OR_RETURN(commit.bucket, BucketOf(parameters));
   const std::size_t dash = second.find('-');  // a dc may have dashes too
   if (dash == std::string_view::npos) {
-    return InvalidArgument("second is '{}', want EPOCH-DC", second);
+    return InvalidArgument("the second in the path is '{}'; expected EPOCH-DC", second);
   }
   ASSIGN_OR_RETURN(const std::uint64_t epoch,
                    ParseDecimal("epoch", second.substr(0, dash), kMaxEpoch));

@@ -102,7 +102,7 @@ std::vector<std::pair<std::string, Epoch>> Node::WatermarksOf(const std::string&
 Status Node::Admit(std::size_t value_bytes) {
   ++counters_.requests;
   if (ring_.refused()) return Unavailable("{}", ring_.guard().refusal());
-  if (scene_.self == kNoMember) return Unavailable("this node is no member of the ring");
+  if (scene_.self == kNoMember) return Unavailable("this node does not belong to the cluster");
   // Two of them are ConflictRepair and RemovalUpkeep.
   if (coordinators_.size() > options_.max_requests + 1) {
     ++counters_.refused_busy;
@@ -170,7 +170,9 @@ Status Node::StatusOf(const PullKey& key, const SyncTarget& pull) {
   int& pulls = conflicting_pulls_[key];
   if (pulls == kMaxConflictingPulls) return OkStatus();
   ++pulls;
-  return Unavailable("{} chunks have other bytes here", pull.conflicts().size());
+  return Unavailable(
+      "{} chunks have different content on this node and on the replica that it copies from",
+      pull.conflicts().size());
 }
 
 void Node::HearOfConflict(const std::string& bucket, const ChunkKey& key) {
@@ -305,7 +307,7 @@ void Node::LookForLosses(ReadDone* done) {
     return std::find(homes.begin(), homes.end(), scene_.self) == homes.end();
   });
   if (lost.empty()) return;
-  done->status = DataLoss("{}, and this node has lost some of what it had of that second",
+  done->status = DataLoss("{}, and this node has lost some of its stored data for that second",
                           Message(done->status));
 }
 

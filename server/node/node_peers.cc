@@ -38,7 +38,8 @@ ClaimsDone ToClaimsDone(PeerReplied replied) {
   if (value != nullptr) {
     done.others = std::move(value->others);
   } else if (done.status.ok()) {
-    done.status = Internal("claims were answered with something else");
+    done.status = Internal(
+        "another node answered a check for duplicate events with a reply of the wrong type");
   }
   return done;
 }
@@ -63,7 +64,7 @@ ReadDone ToReadDone(PeerReplied replied) {
   auto* value = std::get_if<ReadReply>(&replied.reply.value);
   if (!done.status.ok()) return done;
   if (value == nullptr || value->values.size() != 1) {
-    done.status = Internal("a read was answered with something else");
+    done.status = Internal("another node answered a chunk read with a reply of the wrong type");
     return done;
   }
   done.status = std::move(value->values.front().status);
@@ -85,7 +86,7 @@ ScanDone ToScanDone(PeerReplied replied) {
     done.seals = std::move(value->seals);
     done.gaps = std::move(value->gaps);
   } else if (done.status.ok()) {
-    done.status = Internal("a scan was answered with something else");
+    done.status = Internal("another node answered a manifest scan with a reply of the wrong type");
   }
   return done;
 }
@@ -277,12 +278,15 @@ void Node::Handle(PeerRequest input) {
   }
   if (std::holds_alternative<JoinCluster>(input.message)) return HandleJoin(std::move(input));
   if (scene_.self == kNoMember) {
-    return Reply(input.request, Unavailable("this node is no member of the ring"), {});
+    return Reply(input.request, Unavailable("this node does not belong to the cluster"), {});
   }
   if (std::holds_alternative<SyncOffer>(input.message)) return HandleOffer(input);
   if (IsForeignToLeaver(input.message)) {
-    return Reply(input.request, Unavailable("this node is leaving the ring, and is no fallback"),
-                 {});
+    return Reply(
+        input.request,
+        Unavailable(
+            "this node is leaving the ring, and accepts no writes as a fallback for other nodes"),
+        {});
   }
   if (coordinators_.size() >= 2 * options_.max_requests) {
     return Reply(input.request, ResourceExhausted("too many requests are running; retry later"),
@@ -320,8 +324,8 @@ void Node::HandleJoin(PeerRequest input) {
   const Peer* peer = unfinished == nullptr ? nullptr : ring_.swim().table().Find(unfinished->node);
   if (peer != nullptr && peer->boot.counter != 0 && peer->IsUp()) {
     return Reply(request,
-                 Unavailable("{} at {} is node {}, which was alive a moment ago", member.name,
-                             member.address, unfinished->node),
+                 Unavailable("cannot join: {} at {} is node {}, which was alive a moment ago",
+                             member.name, member.address, unfinished->node),
                  {});
   }
   if (known != nullptr && input.sender.node == member.node) {

@@ -108,7 +108,8 @@ void Node::AnswerBucket(RequestId request, const std::string& name,
                         const RingControl::Outcome& outcome) {
   if (!outcome.status.ok()) return Refuse(request, outcome.status);
   const BucketProperties* bucket = outcome.state->FindBucket(name);
-  if (bucket == nullptr) return Refuse(request, NotFound("bucket {} is gone", name));
+  if (bucket == nullptr)
+    return Refuse(request, NotFound("bucket {} was removed during the request", name));
   effects_->push_back(Answer{.request = request,
                              .status = OkStatus(),
                              .value = BucketAnswer{.name = name, .properties = *bucket},
@@ -350,8 +351,9 @@ void Node::Handle(RenumberDone done) {
   }
   store_bits_.reset();  // it may be half done
   renumber_at_ = scene_.time.now + kRenumberAgain;
-  effects_->push_back(Alarm{.text = fmt::format("2^{} partitions cannot be made of 2^{}: {}", bits,
-                                                state_->partition_bits, ToString(done.status))});
+  effects_->push_back(
+      Alarm{.text = fmt::format("cannot split this node's data into 2^{} partitions from 2^{}: {}",
+                                bits, state_->partition_bits, ToString(done.status))});
 }
 
 // Ends what goes by the numbers of partitions that are no more.
@@ -431,7 +433,8 @@ void Node::SayReady() {
     return Say([self = options_.self, ready, phase, bits = state_->partition_bits](
                    const ClusterState& state) -> StatusOr<ClusterState> {
       if (state.partition_bits != bits) {
-        return FailedPrecondition("the partitions have other numbers now");
+        return FailedPrecondition(
+            "the ring's partitions were split and renumbered in the meantime");
       }
       return WithReady(state, self, ready, phase);
     });
@@ -515,7 +518,7 @@ void Node::DriveRing() {
       std::nullopt, std::nullopt,
       [step](const ClusterState& state) -> StatusOr<ClusterState> {
         auto next = step(state);
-        if (!next) return FailedPrecondition("no partition is to be moved");
+        if (!next) return FailedPrecondition("the ring has no partition move to start or finish");
         return *std::move(next);
       },
       [this](const RingControl::Outcome&, Outbox* done) {

@@ -270,7 +270,8 @@ StartStep NodeStart::HandleWritten(const Status& status) {
     case Phase::kAsking:
       break;
   }
-  return RefuseToStart{Internal("a write completed, but none was pending")};
+  return RefuseToStart{Internal(
+      "internal error during the node's start: a file write completed, but none was pending")};
 }
 
 StartStep NodeStart::Open() const {

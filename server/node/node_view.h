@@ -14,8 +14,8 @@ ClusterView ViewOf(const Node& node, Instant now, std::size_t history);
 
 // Of a node that has left its ring, or was removed from it.
 inline constexpr char kNoMemberText[] =
-    "this node is no member of the ring: it has left, or was removed, and serves nothing; stop it, "
-    "or have it join anew with empty data directories and --join";
+    "this node does not belong to the cluster: it has left, or was removed, and serves nothing; "
+    "stop it, or have it join anew with empty data directories and --join";
 
 // Why `node` is not to be asked, for people: it must not act as its node, is no member of the ring
 // any more, or is where the ring does not find it. Empty: it serves.

@@ -62,7 +62,7 @@ void PeerClient::Ask(AskPeer ask, Done done) {
     if (reply.version == StateVersion(0)) ++unanswered_;
     done(std::move(reply));
   };
-  if (ask.address.empty()) return end(Unavailable("its address is not known"));
+  if (ask.address.empty()) return end(Unavailable("the other node's address is not known"));
   Rope request = EncodePeerRequest(ask.sender, ask.message);
   bytes_sent_ += request.size();
   links_.Ask(ask.address, LaneOf(ask.message), FrameKind::kRequest, std::move(request), ask.timeout,

@@ -39,7 +39,7 @@ class PendingFrame {
       : id_(id), served_(std::move(served)) {
     ++served_->under_way;
   }
-  ~PendingFrame() { Refuse(Unavailable("the node stops")); }
+  ~PendingFrame() { Refuse(Unavailable("the node is stopping")); }
   PendingFrame(const PendingFrame&) = delete;
   PendingFrame& operator=(const PendingFrame&) = delete;
 
@@ -64,7 +64,7 @@ class PendingFrame {
     }
     // Who does not take replies for so long gets no more.
     if (!served_->connection->Send(kind, id_, std::move(body))) {
-      served_->connection->Close(ResourceExhausted("it does not take its replies"));
+      served_->connection->Close(ResourceExhausted("the peer does not read its replies"));
     }
   }
 
@@ -109,7 +109,7 @@ class Worker {
     boost::asio::post(io_, [this] {
       stopped_ = true;
       for (const auto& served : served_) {
-        served->connection->Close(Unavailable("the node stops"));
+        served->connection->Close(Unavailable("the node is stopping"));
       }
       work_.reset();
     });
@@ -143,19 +143,21 @@ class Worker {
       return connection != nullptr && connection->Send(FrameKind::kReply, 0, Rope());
     };
     served_.insert(served);
-    served->connection->Start([this, served](Frame frame) { Handle(served, std::move(frame)); },
-                              [this, served](const Status& why) {
-                                if (why.code() != StatusCode::kUnavailable && MayLog()) {
-                                  LogWarning("a connection of frames is closed: {}", ToString(why));
-                                }
-                                served_.erase(served);
-                              },
-                              [served = std::weak_ptr(served)] {
-                                const auto here = served.lock();
-                                if (here != nullptr) {
-                                  here->caller.certificate = here->connection->certificate();
-                                }
-                              });
+    served->connection->Start(
+        [this, served](Frame frame) { Handle(served, std::move(frame)); },
+        [this, served](const Status& why) {
+          if (why.code() != StatusCode::kUnavailable && MayLog()) {
+            LogWarning("closed a binary-protocol connection from a node or client: {}",
+                       ToString(why));
+          }
+          served_.erase(served);
+        },
+        [served = std::weak_ptr(served)] {
+          const auto here = served.lock();
+          if (here != nullptr) {
+            here->caller.certificate = here->connection->certificate();
+          }
+        });
   }
 
   // One line a while: whoever scans ports does not fill the log.
@@ -183,7 +185,8 @@ class Worker {
       return MakeStatus(StatusCode::kUnauthenticated, kTlsIsWanted);
     }
     if (kind == FrameKind::kCall || caller.is_node) return OkStatus();
-    return MakeStatus(StatusCode::kUnauthenticated, "unauthorized: only nodes may ask this");
+    return MakeStatus(StatusCode::kUnauthenticated,
+                      "unauthorized: only nodes of the cluster may send this request");
   }
 
   void Handle(const std::shared_ptr<Served>& served, Frame frame) {
@@ -212,7 +215,7 @@ class Worker {
     if (is_call) return HandleCall(pending, served->caller, std::move(frame.body));
     auto decoded = frame.kind == FrameKind::kRequest
                        ? DecodePeerRequest(Rope(std::move(frame.body)))
-                       : DataLoss("a reply where a request was due");
+                       : DataLoss("protocol error: expected a request frame, but received a reply");
     pending->CountAs(decoded.ok() ? KindName(decoded->message) : "malformed", metrics_);
     if (!decoded.ok()) return pending->Refuse(decoded.status());
     sink_->HandlePeer(decoded->sender, std::move(decoded->message),
@@ -224,7 +227,9 @@ class Worker {
   // Whoever answers it counts it.
   void HandleCall(const std::shared_ptr<PendingFrame>& pending, const FrameCaller& caller,
                   SharedBytes body) {
-    if (calls_ == nullptr) return pending->Refuse(Unimplemented("this server takes no clients"));
+    if (calls_ == nullptr)
+      return pending->Refuse(
+          Unimplemented("this server accepts only requests from nodes, not from clients"));
     calls_->HandleCall(std::move(body), caller, [pending](StatusOr<Rope> response) {
       if (response.ok()) {
         pending->Reply(*std::move(response), StatusCode::kOk);

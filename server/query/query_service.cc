@@ -220,7 +220,9 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
   if (!query.ok()) return done(query.status());
   // Version 0.4 sends the SQL of a query on a type, without the filter that the name stands for.
   if (sql::SourceOf(**query).bucket != decoded->bucket) {
-    return done(FailedPrecondition("the SQL of the share names a type, not its bucket"));
+    return done(
+        FailedPrecondition("the SQL that the coordinating node sent selects FROM an event type "
+                           "instead of its bucket"));
   }
   if (!is_of_version_5 && sql::DiffersInVersion4(**query)) {
     return done(FailedPrecondition("version 0.4 computes this query differently"));

@@ -58,7 +58,8 @@ StatusOr<GossipKey> ParseGossipKey(std::string_view text) {
                       sodium_hex2bin(key.data(), key.size(), text.data(), text.size(), nullptr,
                                      &size, nullptr) == 0 &&
                       size == key.size();
-  if (!is_hex) return InvalidArgument("a gossip key is {} hexadecimal digits", 2 * key.size());
+  if (!is_hex)
+    return InvalidArgument("a gossip key must have {} hexadecimal digits", 2 * key.size());
   return key;
 }
 
@@ -80,10 +81,11 @@ GossipSeal::~GossipSeal() = default;
 
 Status GossipSeal::SetKeys(std::vector<GossipKey> keys) {
   if (keys.empty() || keys.size() > kMaxGossipKeys) {
-    return InvalidArgument("{} gossip keys, 1..{} are possible", keys.size(), kMaxGossipKeys);
+    return InvalidArgument("{} gossip keys are given; expected 1 to {}", keys.size(),
+                           kMaxGossipKeys);
   }
   if (std::set<GossipKey>(keys.begin(), keys.end()).size() != keys.size()) {
-    return InvalidArgument("a gossip key is there twice");
+    return InvalidArgument("the same gossip key is given twice");
   }
   auto kept = Keep(std::move(keys));
   const std::lock_guard lock(mutex_);
@@ -126,10 +128,12 @@ Bytes GossipSeal::SealWith(const GossipKey& key, ByteSpan message) const {
 
 StatusOr<Bytes> GossipSeal::Open(ByteSpan packet) const {
   if (packet.size() < kGossipSealBytes || packet.size() > kMaxGossipPacketBytes) {
-    return InvalidArgument("a sealed packet of {} bytes", packet.size());
+    return InvalidArgument("an encrypted gossip packet has an invalid size: {} bytes",
+                           packet.size());
   }
   if (static_cast<std::uint8_t>(packet[0]) != kSealVersion) {
-    return InvalidArgument("a packet sealed by version {}", static_cast<std::uint8_t>(packet[0]));
+    return InvalidArgument("an encrypted gossip packet has the unknown format version {}",
+                           static_cast<std::uint8_t>(packet[0]));
   }
   const ByteSpan header = packet.substr(0, kHeaderBytes);
   const auto tag = LoadFixed<std::uint32_t>(header.data() + 4);
@@ -145,7 +149,8 @@ StatusOr<Bytes> GossipSeal::Open(ByteSpan packet) const {
         key.data());
     if (failed == 0) return message;
   }
-  return MakeStatus(StatusCode::kUnauthenticated, "a packet that none of our keys opens");
+  return MakeStatus(StatusCode::kUnauthenticated,
+                    "none of this node's gossip keys decrypts the packet");
 }
 
 }  // namespace carillon

@@ -107,7 +107,8 @@ Status GossipSocket::Learn(const std::string& address) {
   ASSIGN_OR_RETURN(const Target target, LookUp(address, false));
   const std::lock_guard lock(mutex_);
   if (learned_.size() >= kMaxLearnedAddresses && !learned_.contains(address)) {
-    return ResourceExhausted("{} addresses are known", learned_.size());
+    return ResourceExhausted("the table of gossip addresses is full: it has {} entries",
+                             learned_.size());
   }
   learned_[address] = target;
   return OkStatus();

@@ -20,11 +20,12 @@ StatusOr<std::optional<Bytes>> RingFiles::Read(const std::string& name) {
   const std::string path = directory_ + "/" + name;
   if (!files_->Exists(path)) return std::optional<Bytes>();
   ASSIGN_OR_RETURN(Bytes bytes, ReadWholeFile(files_, path, kMaxFileBytes));
-  if (bytes.size() < 4) return DataLoss("{} of {} bytes", path, bytes.size());
+  if (bytes.size() < 4)
+    return DataLoss("the file {} is damaged: its size of {} bytes is invalid", path, bytes.size());
   const std::size_t covered = bytes.size() - 4;
   if (LoadFixed<std::uint32_t>(bytes.data() + covered) !=
       Crc32c(ByteSpan(bytes).substr(0, covered))) {
-    return DataLoss("{}: wrong crc", path);
+    return DataLoss("{}: wrong crc: the file is damaged", path);
   }
   bytes.resize(covered);
   return std::optional(std::move(bytes));
@@ -62,7 +63,8 @@ StatusOr<RingFiles::Boots> RingFiles::ReadBoots() {
   ASSIGN_OR_RETURN(const auto body, Read(kBootsName));
   if (!body) return boots;
   if (body->size() % 8 != 0 || body->empty()) {
-    return DataLoss("{} of {} bytes", kBootsName, body->size());
+    return DataLoss("the file {} is damaged: its size of {} bytes is invalid", kBootsName,
+                    body->size());
   }
   Decoder decoder(*body);
   boots.counter = decoder.Fixed<std::uint64_t>();
@@ -96,7 +98,9 @@ StatusOr<Dispute> RingFiles::ReadDispute() {
   dispute.other.counter = decoder.Fixed<std::uint64_t>();
   dispute.other.id = decoder.Fixed<std::uint64_t>();
   dispute.open = decoder.Fixed<std::uint8_t>() != 0;
-  if (!decoder.Done()) return DataLoss("{} of {} bytes", kDisputedName, body->size());
+  if (!decoder.Done())
+    return DataLoss("the file {} is damaged: its size of {} bytes is invalid", kDisputedName,
+                    body->size());
   return dispute;
 }
 

@@ -239,7 +239,8 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   store.partition_bits = open.state->partition_bits;
   ASSIGN_OR_RETURN(core->store_, Store::Open(store));
   ASSIGN_OR_RETURN(auto saved, core->ring_files_->Load());
-  if (!saved || !saved->state) return DataLoss("the cluster state is gone since the start began");
+  if (!saved || !saved->state)
+    return DataLoss("the cluster state file disappeared while the node was starting");
   SavedRing ring = *std::move(saved);
   core->store_->SetTtlChanges(ring.state->ttl_changes);
   ASSIGN_OR_RETURN(std::vector<HeardSeal> seals, LoadSeals(*core->store_));

@@ -12,11 +12,11 @@ constexpr std::size_t kMaxStateBytes = std::size_t{64} << 20;
 
 StatusOr<ClusterState> DecodeSlot(ByteSpan bytes) {
   if (bytes.size() < kMagic.size() + 4 || !bytes.starts_with(kMagic)) {
-    return DataLoss("not a state file");
+    return DataLoss("not a state file: it lacks the header of a cluster state");
   }
   const ByteSpan covered = bytes.substr(0, bytes.size() - 4);
   if (LoadFixed<std::uint32_t>(bytes.data() + covered.size()) != Crc32c(covered)) {
-    return DataLoss("wrong crc");
+    return DataLoss("wrong crc: the cluster state file is damaged");
   }
   return DecodeClusterState(covered.substr(kMagic.size()));
 }
@@ -46,7 +46,7 @@ StatusOr<std::optional<ClusterState>> StateFile::Load() {
       newest = std::move(*state);
     }
   }
-  if (!newest && !damage.ok()) return DataLoss("no good cluster state: {}", Message(damage));
+  if (!newest && !damage.ok()) return DataLoss("no intact cluster state file: {}", Message(damage));
   return newest;
 }
 

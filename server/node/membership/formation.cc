@@ -57,12 +57,12 @@ bool IsFormed(const ClusterState& state, std::size_t expected_nodes) {
 StatusOr<ClusterState> WithFirstPlan(const ClusterState& state, std::size_t expected_nodes,
                                      const std::set<NodeId>& running, const Uuid& plan_id) {
   if (IsFormed(state, expected_nodes) || VotersOf(state).size() > 1) {
-    return FailedPrecondition("the first plan is committed");
+    return FailedPrecondition("the cluster's first ring plan is committed already");
   }
   std::size_t owners = 0;
   for (const Member& member : MembersWhenCommitted(state)) {
     if (member.role != MemberRole::kNormal) continue;
-    if (!running.contains(member.node)) return Unavailable("{} does not run", member.name);
+    if (!running.contains(member.node)) return Unavailable("node {} is not running", member.name);
     ++owners;
   }
   if (owners < expected_nodes) {

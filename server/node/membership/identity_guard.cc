@@ -61,7 +61,9 @@ IdentityGuard::Advice IdentityGuard::HearOfOther(const BootId& other) {
 }
 
 StatusOr<ClusterState> WithLife(const ClusterState& state, const NodeId& node, const BootId& life) {
-  if (life.counter == 0 || life.id == 0) return InvalidArgument("a life that is not known");
+  if (life.counter == 0 || life.id == 0)
+    return InvalidArgument(
+        "cannot choose the process that acts as the node: its boot id is unknown");
   const auto index = state.IndexOf(node);
   if (!index) return NotFound("no node {} in the ring", node);
   const Member& member = state.members[*index];

@@ -50,7 +50,8 @@ void RingControl::AdoptRuling(Outbox* out) {
     swim_.RaiseLife(out->scene().time.now, member->life.counter);
   }
   if (!was_refused || refused()) return;
-  out->Do(Alarm{.text = "the cluster has chosen this process as the node: it serves again"});
+  out->Do(Alarm{.text = "two processes ran as this node, and the cluster has chosen this process "
+                        "as the node: it serves again"});
   wait_until_.reset();
   SaveWhatIsDue(out);
   SwimEffects effects;

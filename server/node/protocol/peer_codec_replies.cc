@@ -15,7 +15,9 @@ using peer::PutFlag;
 using peer::PutHash;
 
 constexpr std::size_t kKinds = std::variant_size_v<PeerValue>;
-static_assert(kKinds == 15, "the order is on the wire: add at the end, here and in FORMATS");
+static_assert(kKinds == 15,
+              "the variant's index is part of the wire format: add new types at the end, and "
+              "update this count and docs/FORMATS.md");
 
 constexpr std::size_t kValueOverhead = 8 + kMaxPeerStatusBytes + 8;  // of a value, in the head
 constexpr std::size_t kReadReplyBytes = kMaxPeerReplyBytes - kMaxStateBytes - (4 << 10);
@@ -267,7 +269,8 @@ Second TakeSecond(FieldReader* reader, std::size_t* lines_left) {
     info.key.cell = reader->Span(kMaxNameBytes);
     info.key.type = reader->Span(kMaxNameBytes);
     info.key.subtype = reader->Span(kMaxNameBytes);
-    if (reader->ok() && !Validate(info.key).ok()) reader->Refuse("a chunk of a second");
+    if (reader->ok() && !Validate(info.key).ok())
+      reader->Refuse("a manifest has an invalid chunk key");
     info.key.number = reader->Number(kRemovalBit | kMaxChunkNumber);
     TakeChunkLine(reader, &info);
     return info;
@@ -295,7 +298,7 @@ void Take(FieldReader* reader, DigestsReply* value) {
   value->lines = reader->List(kMaxPeerLines, [&] {
     std::string name = reader->NameOrNothing();
     if (!name.empty()) bucket = std::move(name);
-    if (bucket.empty()) reader->Refuse("a digest of no bucket");
+    if (bucket.empty()) reader->Refuse("a digest has no bucket name");
     DigestLine line{.bucket = bucket, .hour = reader->Number(kMaxEpoch / 3600)};
     TakeTotal(reader, &line);
     return line;
@@ -331,7 +334,8 @@ void Take(FieldReader* reader, ClaimsReply* value) {
     return other;
   });
   for (std::size_t i = 1; i < value->others.size(); ++i) {
-    if (value->others[i - 1].place >= value->others[i].place) reader->Refuse("places of claims");
+    if (value->others[i - 1].place >= value->others[i].place)
+      reader->Refuse("the indexes of the claims are not in ascending order");
   }
 }
 void Take(FieldReader* reader, ClaimEntriesReply* value) {
@@ -355,7 +359,7 @@ void Take(FieldReader* reader, SizesReply* value) {
   });
   for (std::size_t i = 1; i < value->partitions.size(); ++i) {
     if (value->partitions[i - 1].partition >= value->partitions[i].partition) {
-      reader->Refuse("partitions of sizes");
+      reader->Refuse("the partitions in a size report are not in ascending order");
     }
   }
   value->free_bytes = reader->Number();
@@ -408,7 +412,8 @@ Status HandOut(const Rope& bytes, const std::vector<std::uint32_t>& sizes, ReadR
   std::uint64_t total = 0;
   for (const std::uint32_t size : sizes) total += size;
   if (total != bytes.size()) {
-    return DataLoss("values of {} bytes in a reply, want {}", bytes.size(), total);
+    return DataLoss("malformed reply from another node: its chunk data has {} bytes; expected {}",
+                    bytes.size(), total);
   }
   peer::RopeCursor cursor(bytes);
   for (std::size_t i = 0; i < sizes.size(); ++i) {
@@ -420,8 +425,9 @@ Status HandOut(const Rope& bytes, const std::vector<std::uint32_t>& sizes, ReadR
       value.value = peer::Joined(part);
       continue;
     }
-    value.status = DataLoss("a value of {} bytes came with crc {:08x}, want {:08x}", part.size(),
-                            crc, value.value_crc);
+    value.status = DataLoss(
+        "a chunk of {} bytes from another node is damaged: its crc is {:08x}; expected {:08x}",
+        part.size(), crc, value.value_crc);
     value.value_crc = 0;
   }
   return OkStatus();
@@ -468,7 +474,8 @@ Bytes EncodeHead(const PeerReply& reply) {
 
 PeerReply TooLarge(const PeerReply& reply, std::size_t bytes) {
   return {
-      .status = ResourceExhausted("a reply of {} lines, {} bytes: at most {}, {}",
+      .status = ResourceExhausted("the reply to another node is too large: it has {} entries and "
+                                  "{} bytes; the limits are {} and {}",
                                   LinesOf(reply.value), bytes, kMaxPeerLines, kMaxPeerReplyBytes),
       .stale_sender = reply.stale_sender,
       .copied_sender = reply.copied_sender,
@@ -494,7 +501,8 @@ Rope EncodePeerReply(const PeerReply& reply) {
 
 StatusOr<PeerReply> DecodePeerReply(const Rope& bytes) {
   ASSIGN_OR_RETURN(const peer::Frame frame, peer::OpenFrame(peer::FrameKind::kReply, bytes));
-  if (frame.kind >= kKinds) return Unimplemented("reply between nodes of kind {}", frame.kind);
+  if (frame.kind >= kKinds)
+    return Unimplemented("another node sent a reply of the unknown type {}", frame.kind);
   FieldReader reader(frame.fields.view());
   PeerReply reply;
   reply.status = reader.TakeStatus();
@@ -508,7 +516,9 @@ StatusOr<PeerReply> DecodePeerReply(const Rope& bytes) {
   if (auto* read = std::get_if<ReadReply>(&reply.value)) {
     RETURN_IF_ERROR(HandOut(frame.values, sizes, read));
   } else if (frame.values.size() != 0) {
-    return DataLoss("a reply of kind {} with values", frame.kind);
+    return DataLoss(
+        "malformed reply from another node: a reply of type {} must not carry chunk data",
+        frame.kind);
   }
   return reply;
 }

@@ -16,7 +16,9 @@ using peer::PutPartition;
 using peer::PutPlace;
 
 constexpr std::size_t kKinds = std::variant_size_v<PeerMessage>;
-static_assert(kKinds == 17, "the order is on the wire: add at the end, here and in FORMATS");
+static_assert(kKinds == 17,
+              "the variant's index is part of the wire format: add new types at the end, and "
+              "update this count and docs/FORMATS.md");
 constexpr std::array<std::string_view, kKinds> kNames = {
     "ReplicaPut",     "ReplicaCommit", "ReplicaStat",   "ReplicaRead", "ReplicaScan",
     "SyncDigests",    "SyncEntries",   "SyncFetch",     "SyncOffer",   "JoinCluster",
@@ -155,13 +157,13 @@ void Take(FieldReader* reader, std::uint32_t* value_bytes, ReplicaPut* message) 
   message->bucket = reader->Name();
   message->key = reader->Key();
   *value_bytes = reader->Fixed<std::uint32_t>();
-  if (*value_bytes > kMaxChunkBytesLimit) reader->Refuse("the size of a value");
+  if (*value_bytes > kMaxChunkBytesLimit) reader->Refuse("the chunk's size exceeds the limit");
   message->value_crc = reader->Fixed<std::uint32_t>();
   message->ttl_seconds = reader->Number(kMaxTtlSeconds);
   message->sync = TakeSync(reader);
   if (reader->AtEnd()) return;
   message->replaces = reader->Flag();
-  if (!message->replaces) reader->Refuse("what replaces nothing");
+  if (!message->replaces) reader->Refuse("the optional flag 'replaces' is present but false");
 }
 void Take(FieldReader* reader, ReplicaCommit* message) {
   message->place = reader->Place();
@@ -170,7 +172,7 @@ void Take(FieldReader* reader, ReplicaCommit* message) {
   message->commit.dc = reader->Name();
   const ByteSpan value = reader->Span(kMaxCommitBytes);
   if (reader->ok() && !DecodeCommitValue(value, &message->commit).ok()) {
-    reader->Refuse("a commit's chunks");
+    reader->Refuse("the commit's list of chunks cannot be decoded");
   }
   message->ttl_seconds = reader->Number(kMaxTtlSeconds);
   message->sync = TakeSync(reader);
@@ -201,7 +203,8 @@ void Take(FieldReader* reader, ReplicaScan* message) {
   message->range.limit = Epoch(reader->Number(kMaxEpoch + 1));
   message->dc = reader->NameOrNothing();
   message->max_chunks = static_cast<std::uint32_t>(reader->Number(kMaxListedChunks));
-  if (message->partitions.empty() || message->max_chunks == 0) reader->Refuse("a scan of nothing");
+  if (message->partitions.empty() || message->max_chunks == 0)
+    reader->Refuse("the scan request has no partitions, or a limit of 0 chunks");
 }
 void Take(FieldReader* reader, SyncDigests* message) {
   message->partition = reader->Partition();
@@ -250,7 +253,7 @@ void Take(FieldReader* reader, RegisterMessage* message) {
   const ByteSpan bytes = reader->Span(kMaxRegisterMessageBytes);
   if (!reader->ok()) return;
   auto decoded = DecodeRegisterMessage(bytes);
-  if (!decoded.ok()) return reader->Refuse("a message of the register");
+  if (!decoded.ok()) return reader->Refuse("the consensus message cannot be decoded");
   *message = *std::move(decoded);
 }
 
@@ -270,7 +273,8 @@ void Take(FieldReader* reader, ReplicaClaims* message) {
       return claim;
     });
     left -= set.claims.size();
-    if (set.claims.empty() || set.owner.value().IsNil()) reader->Refuse("a set of claims");
+    if (set.claims.empty() || set.owner.value().IsNil())
+      reader->Refuse("a set of claims of event ids is empty or has no owner");
     return set;
   });
   if (message->sets.empty()) reader->Refuse("claims");
@@ -279,7 +283,8 @@ void Take(FieldReader* reader, SyncClaims* message) {
   message->partition = reader->Partition();
   message->bucket = reader->Name();
   message->slot = reader->Number(ClaimSlotOf(kMaxEpoch));
-  if (!IsClaimSlot(message->slot)) reader->Refuse("a slot of claims");
+  if (!IsClaimSlot(message->slot))
+    reader->Refuse("the time slot of the claims of event ids is invalid");
   message->after = reader->Text(kMaxPeerCursorBytes);
 }
 
@@ -324,10 +329,11 @@ Rope EncodePeerRequest(const PeerSender& sender, const PeerMessage& message) {
 StatusOr<DecodedPeerRequest> DecodePeerRequest(const Rope& request) {
   ASSIGN_OR_RETURN(peer::Frame frame, peer::OpenFrame(peer::FrameKind::kRequest, request));
   if (request.size() > kMaxPeerRequestBytes) {
-    return DataLoss("request of another node of {} bytes, at most {}", request.size(),
+    return DataLoss("a request from another node has {} bytes; the limit is {}", request.size(),
                     kMaxPeerRequestBytes);
   }
-  if (frame.kind >= kKinds) return Unimplemented("request between nodes of kind {}", frame.kind);
+  if (frame.kind >= kKinds)
+    return Unimplemented("another node sent a request of the unknown type {}", frame.kind);
   FieldReader reader(frame.fields.view());
   DecodedPeerRequest decoded;
   decoded.sender.cluster = reader.TakeUuid();
@@ -340,14 +346,15 @@ StatusOr<DecodedPeerRequest> DecodePeerRequest(const Rope& request) {
   decoded.message = TakeKind(frame.kind, &reader, &value_bytes);
   RETURN_IF_ERROR(reader.Finish(kNames.at(frame.kind)));
   if (value_bytes != frame.values.size()) {
-    return DataLoss("{}: value of {} bytes, want {}", kNames.at(frame.kind), frame.values.size(),
-                    value_bytes);
+    return DataLoss(
+        "malformed {} request from another node: its chunk data has {} bytes; expected {}",
+        kNames.at(frame.kind), frame.values.size(), value_bytes);
   }
   if (auto* put = std::get_if<ReplicaPut>(&decoded.message)) {
     put->value = std::move(frame.values);
     if (const std::uint32_t crc = Crc32c(put->value); crc != put->value_crc) {
-      return DataLoss("chunk {} came with crc {:08x}, want {:08x}", ToString(put->key), crc,
-                      put->value_crc);
+      return DataLoss("chunk {} from another node is damaged: its crc is {:08x}; expected {:08x}",
+                      ToString(put->key), crc, put->value_crc);
     }
   }
   return decoded;

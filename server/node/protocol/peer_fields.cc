@@ -41,29 +41,33 @@ Rope EndHead(Bytes head) {
 
 StatusOr<Frame> OpenFrame(FrameKind frame, const Rope& message) {
   if (message.size() < kPrefixBytes + kCrcBytes) {
-    return DataLoss("message between nodes of {} bytes", message.size());
+    return DataLoss("a message between nodes is too short: {} bytes", message.size());
   }
   const SharedBytes prefix = Joined(RopeCursor(message).Take(kPrefixBytes));
   const char* const begin = prefix.view().data();
   if (begin[0] != static_cast<char>(frame) || begin[3] != 0) {
-    return DataLoss("not a message between nodes");
+    return DataLoss("not a message between nodes: its header is invalid");
   }
   if (begin[1] != kFormat) {
-    return Unimplemented("message between nodes of format {}, this program knows {}",
-                         static_cast<unsigned char>(begin[1]), kFormat);
+    return Unimplemented(
+        "a message between nodes has format version {}, but this node supports version {}",
+        static_cast<unsigned char>(begin[1]), kFormat);
   }
   const auto head_bytes = LoadFixed<std::uint32_t>(begin + kSizeOffset);
   if (head_bytes < kPrefixBytes + kCrcBytes || head_bytes > message.size() ||
       message.size() > kMaxPeerReplyBytes) {
-    return DataLoss("message between nodes of {} bytes, its head of {}", message.size(),
-                    head_bytes);
+    return DataLoss(
+        "a message between nodes has invalid sizes: {} bytes in total, and a header of {} bytes",
+        message.size(), head_bytes);
   }
   RopeCursor cursor(message);
   const SharedBytes head = Joined(cursor.Take(head_bytes));
   const ByteSpan covered = head.view().substr(0, head_bytes - kCrcBytes);
   const auto want = LoadFixed<std::uint32_t>(covered.data() + covered.size());
   if (const std::uint32_t crc = Crc32c(covered); crc != want) {
-    return DataLoss("head of a message between nodes: crc {:08x}, want {:08x}", crc, want);
+    return DataLoss(
+        "the header of a message between nodes is damaged: its crc is {:08x}; expected {:08x}", crc,
+        want);
   }
   return Frame{.kind = static_cast<std::uint8_t>(covered[2]),
                .fields = head.Slice(kPrefixBytes, covered.size() - kPrefixBytes),
@@ -128,33 +132,33 @@ void PutStatus(Bytes* out, const Status& status) {
 std::uint64_t FieldReader::Number(std::uint64_t most) {
   const std::uint64_t number = ok() ? decoder_.Varint() : 0;
   if (number <= most) return number;
-  Refuse("a number above its limit");
+  Refuse("an integer field exceeds its limit");
   return 0;
 }
 
 std::uint8_t FieldReader::Byte(std::uint8_t most) {
   const auto byte = decoder_.Fixed<std::uint8_t>();
   if (byte <= most) return byte;
-  Refuse("a byte above its limit");
+  Refuse("a one-byte field exceeds its limit");
   return 0;
 }
 
 ByteSpan FieldReader::Span(std::size_t most) {
   const ByteSpan text = decoder_.String();
   if (text.size() <= most) return text;
-  Refuse("a text above its limit");
+  Refuse("a string field exceeds its maximum length");
   return {};
 }
 
 std::string FieldReader::Name() {
   std::string name = Text(kMaxNameBytes);
-  if (ok() && !CheckName("name", name).ok()) Refuse("a name");
+  if (ok() && !CheckName("name", name).ok()) Refuse("a name field is invalid");
   return name;
 }
 
 std::string FieldReader::NameOrNothing() {
   std::string name = Text(kMaxNameBytes);
-  if (ok() && !name.empty() && !CheckName("name", name).ok()) Refuse("a name");
+  if (ok() && !name.empty() && !CheckName("name", name).ok()) Refuse("a name field is invalid");
   return name;
 }
 
@@ -166,7 +170,7 @@ StorePlace FieldReader::Place() {
 
 ChunkKey FieldReader::Key() {
   ChunkKey key = LineKey();
-  if (IsRemoval(key)) Refuse("a chunk's number");
+  if (IsRemoval(key)) Refuse("a chunk key has a number that is reserved for removals");
   return key;
 }
 
@@ -178,7 +182,7 @@ ChunkKey FieldReader::LineKey() {
   key.type = Text(kMaxNameBytes);
   key.subtype = Text(kMaxNameBytes);
   key.number = Number();
-  if (ok() && !Validate(RemovedBy(key)).ok()) Refuse("a chunk's key");
+  if (ok() && !Validate(RemovedBy(key)).ok()) Refuse("a chunk key is invalid");
   return key;
 }
 
@@ -194,7 +198,7 @@ SharedState FieldReader::State() {
   if (bytes.empty() || !ok()) return {};
   auto state = DecodeClusterState(bytes);
   if (state.ok()) return Share(*std::move(state));
-  Refuse("a cluster state");
+  Refuse("the cluster state in the message cannot be decoded");
   return {};
 }
 
@@ -208,8 +212,8 @@ Status FieldReader::Finish(std::string_view message) const {
   if (wrong_.empty() && decoder_.Done()) return OkStatus();
   if (!wrong_.empty()) return DataLoss("{}: malformed: {}", message, wrong_);
   return DataLoss("{}: malformed: {}", message,
-                  decoder_.failed() ? std::string_view("cut short")
-                                    : std::string_view("more than belongs to it"));
+                  decoder_.failed() ? std::string_view("the message is cut short")
+                                    : std::string_view("extra bytes follow the last field"));
 }
 
 }  // namespace carillon::peer

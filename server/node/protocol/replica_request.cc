@@ -105,10 +105,10 @@ void ReplicaRequest::Begin(SyncFetch& message, Outbox* out) {
 
 // These do not come here: the node answers them itself.
 void ReplicaRequest::Begin(SyncOffer& /*message*/, Outbox* out) {
-  Reply(Internal("an offer is no request about the store"), {}, out);
+  Reply(Internal("a fallback's handoff offer reached the handler of storage requests"), {}, out);
 }
 void ReplicaRequest::Begin(JoinCluster& /*message*/, Outbox* out) {
-  Reply(Internal("joining is no request about the store"), {}, out);
+  Reply(Internal("a request to join the cluster reached the handler of storage requests"), {}, out);
 }
 void ReplicaRequest::Begin(RegisterMessage& /*message*/, Outbox* out) {
   Reply(Internal("a consensus message reached the handler of storage requests"), {}, out);

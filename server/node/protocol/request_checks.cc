@@ -37,8 +37,10 @@ StorePlace PlaceOf(const ClusterState& state, const std::string& bucket, std::st
 Status CheckRoute(const ClusterState& state, const Route& route, PartitionId partition) {
   if (route.version.value() == 0) return OkStatus();
   if (route.version > state.version) {
-    return Unavailable("sent under cluster state {}, this node is at {}", route.version,
-                       state.version);
+    return Unavailable(
+        "the request was routed with version {} of the cluster state, but this node has only "
+        "version {}",
+        route.version, state.version);
   }
   if (route.partition == partition) return OkStatus();
   return FailedPrecondition("{}partition {} under cluster state {}, it is {} under {}",

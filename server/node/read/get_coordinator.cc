@@ -13,7 +13,8 @@ void GetCoordinator::Start(Outbox* out) {
   }
   if (status.ok() && !input_.listed_crcs.empty() &&
       input_.listed_crcs.size() != input_.keys.size()) {
-    status = InvalidArgument("{} CRCs for {} keys", input_.listed_crcs.size(), input_.keys.size());
+    status = InvalidArgument("the request has {} CRCs for {} keys; expected one for each key",
+                             input_.listed_crcs.size(), input_.keys.size());
   }
   if (!status.ok()) {
     out->EndStream(std::move(status));

@@ -348,7 +348,8 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
   asked_.erase(found);
   stale_ring_ = stale_ring_ || done.stale_ring;
   if (done.status.ok() && done.next_from && *done.next_from <= range_.first) {
-    done.status = Internal("a page that goes on where it began");
+    done.status =
+        Internal("a node returned a page of manifests whose continuation does not advance");
   }
   if (done.status.ok()) {
     const Scene& scene = out->scene();

@@ -60,9 +60,11 @@ Status OrderedReads::CheckListed(const Slot& slot, const ReadDone& done) {
   const ChunkInfo& info = slot.item.info;
   const bool has_size = info.value_bytes == 0 || done.value.size() == info.value_bytes;
   if (done.value_crc == info.value_crc && has_size) return OkStatus();
-  return DataLoss("chunk {} is listed with {} bytes and crc {:08x}, and stored with {} and {:08x}",
-                  ToString(slot.place.key), info.value_bytes, info.value_crc, done.value.size(),
-                  done.value_crc);
+  return DataLoss(
+      "chunk {} is listed with {} bytes and crc {:08x} in its manifest, but stored with {} bytes "
+      "and crc {:08x}",
+      ToString(slot.place.key), info.value_bytes, info.value_crc, done.value.size(),
+      done.value_crc);
 }
 
 void OrderedReads::Fill(Slot* slot, ReadDone done, MemberIndex from, Outbox* out) {

@@ -93,7 +93,7 @@ void SyncTarget::Handle(PeerReplied replied, Outbox* out) {
     return FindMissing(out);
   }
   if (auto* values = std::get_if<ReadReply>(&reply.value)) return StoreBatch(*values, out);
-  End(Internal("an answer of another kind"));
+  End(Internal("the source node of a partition transfer sent a reply of the wrong type"));
 }
 
 bool SyncTarget::IsExpiring(const DigestLine& line, const Scene& scene) const {
@@ -271,8 +271,8 @@ void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
   for (std::size_t i = 0; i < batch_.size() && i < reply.values.size(); ++i) {
     ReplicaValue& value = reply.values[i];
     if (!value.status.ok()) {
-      shortfall_ = DataLoss("chunk {} cannot be had: {}", ToString(batch_[i].info.key),
-                            Message(value.status));
+      shortfall_ = DataLoss("cannot copy chunk {} from the source node: {}",
+                            ToString(batch_[i].info.key), Message(value.status));
       continue;
     }
     bytes += value.value.size();
@@ -290,7 +290,9 @@ void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
   for (std::size_t i = batch_.size(); i > reply.values.size(); --i) {
     missing_chunks_.push_front(std::move(batch_[i - 1]));
   }
-  if (reply.values.empty()) return End(Internal("a source answers nothing"));
+  if (reply.values.empty())
+    return End(
+        Internal("the source node of a partition transfer returned none of the requested chunks"));
   batch_.clear();
   progress_.bytes += bytes;
   Rest(bytes, out);
@@ -342,7 +344,7 @@ void SyncTarget::HandleStored(OperationId operation, const Status& status, Outbo
   if (writes_.erase(operation) == 0 || done_) return;
   // Of other bytes under one key what is stored here stays: ConflictRepair decides.
   if (!status.ok() && status.code() != StatusCode::kAlreadyExists) {
-    return End(Annotate(status, "storing what was pulled"));
+    return End(Annotate(status, "storing the data copied from another node"));
   }
   GoOn(out);
 }

@@ -366,7 +366,10 @@ void ClaimCoordinator::HandleTime(Outbox* out) {
   const bool over = wait_.IsOver(out->scene());
   if (!over && out->scene().time.now < give_up_at_) return EndTurn(out);
   if (error_.ok())
-    error_ = over ? StateWait::Error() : Unavailable("too few replicas voted in time");
+    error_ =
+        over
+            ? StateWait::Error()
+            : Unavailable("too few replicas voted in time on whether the event ids are duplicates");
   for (Claim& claim : claims_) {
     if (claim.stage != Stage::kFinal) End(&claim, ClaimVerdict::kUndecided);
   }
@@ -403,8 +406,8 @@ void ClaimCoordinator::Answer(Outbox* out) {
     counts_.undecided += claim.verdict == ClaimVerdict::kUndecided ? 1 : 0;
   }
   if (counts_.undecided == claims_.size() && !error_.ok()) {
-    return out->AnswerError(
-        Unavailable("none of {} claims could be decided: {}", claims_.size(), Message(error_)));
+    return out->AnswerError(Unavailable("none of {} event ids could be checked for duplicates: {}",
+                                        claims_.size(), Message(error_)));
   }
   out->AnswerWith(std::move(answer));
 }

@@ -128,15 +128,16 @@ Status CommitCoordinator::CheckStored() const {
       if (missing++ == 0) first_missing = ToString(chunks[i].key);
     } else if (!stats_.IsAgreed(i) && stats_.IsUnclaimed(i)) {
       return Unavailable(
-          "chunk {} is on too few of its replicas. Fallbacks do not count, because its number "
-          "names no writer, so another writer may have used the key",
+          "chunk {} is on too few of its replicas. Fallbacks do not count, because the chunk "
+          "number contains no writer id, so another writer may have used the key",
           ToString(chunks[i].key));
     }
   }
   if (missing == 0) return OkStatus();
   if (!stats_.doubt().ok()) {
-    return Unavailable("{} of {} chunks were not found, the first is {}; not all were asked: {}",
-                       missing, chunks.size(), first_missing, Message(stats_.doubt()));
+    return Unavailable(
+        "{} of {} chunks were not found, the first is {}; not all replicas could be checked: {}",
+        missing, chunks.size(), first_missing, Message(stats_.doubt()));
   }
   return FailedPrecondition("{} of {}{}the first is {}", missing, chunks.size(), kNotStoredMark,
                             first_missing);

@@ -15,10 +15,10 @@ Status PutCoordinator::Check(const Scene& scene, ChunkKey* key, StorePlace* plac
   ASSIGN_OR_RETURN(const BucketProperties* bucket, FindBucket(*scene.state, input_.bucket));
   RETURN_IF_ERROR(CheckOpen(input_.bucket, *bucket));
   ASSIGN_OR_RETURN(*key, ParseChunkKey(input_.key));
-  if (value_bytes_ == 0) return InvalidArgument("value is empty");
+  if (value_bytes_ == 0) return InvalidArgument("the chunk's value is empty");
   if (value_bytes_ > bucket->max_chunk_bytes) {
-    return InvalidArgument("value of {} bytes, bucket {} takes at most {}", value_bytes_,
-                           input_.bucket, bucket->max_chunk_bytes);
+    return InvalidArgument("the chunk has a value of {} bytes, but bucket {} takes at most {}",
+                           value_bytes_, input_.bucket, bucket->max_chunk_bytes);
   }
   if (input_.computed_crc != input_.value_crc) {
     return InvalidArgument("value_crc32c is {:08x}, the value that arrived has {:08x}",

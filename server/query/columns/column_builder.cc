@@ -349,7 +349,8 @@ StatusOr<sql::BlockInMemory> ColumnBuilder::WithFields(const Survey& survey,
     bool is_here = false;
     ASSIGN_OR_RETURN(const Bytes events, ReadEvents(survey.hour.bucket, chunk, &is_here));
     if (maker.IsFull() || !maker.Add(chunk, events)) {
-      return FailedPrecondition("chunk {} does not fit its block", ToString(chunk.key));
+      return FailedPrecondition("chunk {} does not fit its block of the column file",
+                                ToString(chunk.key));
     }
   }
   sql::BlockInMemory more;
@@ -363,7 +364,8 @@ StatusOr<Bytes> ColumnBuilder::ReadEvents(const std::string& bucket, const Chunk
   const StatusOr<StoredChunk> stored =
       store_->ReadChunk({.partition = {}, .bucket = bucket, .key = chunk.key});
   *is_here = stored.ok() && stored->value_crc == chunk.value_crc;
-  return *is_here ? opener_.Open(bucket, chunk.key, stored->value.view()) : NotFound("not here");
+  return *is_here ? opener_.Open(bucket, chunk.key, stored->value.view())
+                  : NotFound("this node has no matching copy of the chunk");
 }
 
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.

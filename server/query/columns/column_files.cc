@@ -81,7 +81,8 @@ void ColumnFiles::Know(const std::string& folder) {
       used_fields_.Restore(ReadWholeFile(files_, path, kMaxUsedFieldsBytes).value_or(""));
     }
     const std::optional<FileName> parsed = ParseFileName(name);
-    const auto file = parsed ? files_->OpenReadable(path) : Internal("nobody's");
+    const auto file =
+        parsed ? files_->OpenReadable(path) : Internal("not the name of a column file");
     const auto size = file.ok() ? (*file)->Size() : StatusOr<std::uint64_t>(file.status());
     // Two disks have the same name after a crash between the new file and the end of the old one.
     const bool is_known = parsed && size.ok() &&
@@ -101,7 +102,8 @@ StatusOr<std::shared_ptr<const HourColumns>> ColumnFiles::Open(const HourName& h
       one = *std::move(read);
     }
     if (one->content().bucket != hour.bucket || one->content().hour != hour.hour) {
-      return DataLoss("{}: the file belongs to another hour", file.path);
+      return DataLoss("{}: the column file holds the data of another hour than its name says",
+                      file.path);
     }
     file.open = one;
     opened.push_back(std::move(one));

@@ -58,14 +58,15 @@ StatusOr<std::shared_ptr<const OpenColumnFile>> OpenColumnFile::Open(FileSystem*
 StatusOr<Bytes> OpenColumnFile::ReadAt(std::uint64_t offset, std::uint64_t size) const {
   Bytes bytes(size, '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(offset, size, bytes.data()));
-  if (got != size) return DataLoss("a column file ends within {} bytes at {}", size, offset);
+  if (got != size)
+    return DataLoss("a column file is truncated: cannot read {} bytes at offset {}", size, offset);
   return bytes;
 }
 
 StatusOr<Bytes> OpenColumnFile::Read(const sql::FilePart& part) const {
   ASSIGN_OR_RETURN(Bytes bytes, ReadAt(part.offset, part.size));
   if (Crc32c(bytes) != part.crc) {
-    return DataLoss("{} bytes at {} of a column file are damaged", part.size, part.offset);
+    return DataLoss("{} bytes at offset {} of a column file are damaged", part.size, part.offset);
   }
   return bytes;
 }

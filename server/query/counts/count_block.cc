@@ -91,7 +91,7 @@ StatusOr<CountBlock> CountBlock::Decode(ByteSpan bytes) {
     step.totals.value_bytes = decoder.Varint();
     step.cells = decoder.String();
   }
-  if (!decoder.Done() || block.step == 0) return DataLoss("malformed block of counts");
+  if (!decoder.Done() || block.step == 0) return DataLoss("malformed block of stored event counts");
   return block;
 }
 

@@ -68,7 +68,8 @@ StatusOr<EpochSet> CountIndex::Read(const std::string& bucket, const EpochRange&
   // The oldest events may be gone though the bucket's ttl covers them: they expired before it was
   // raised, or it was raised below kLevel5. A list does not show them.
   const StatusOr<SecondsAnswer> oldest =
-      call ? store_->ListSeconds(bucket, range, {.max_chunks = 1}) : Unavailable("no blocks");
+      call ? store_->ListSeconds(bucket, range, {.max_chunks = 1})
+           : Unavailable("the stored event counts are not available");
   if (!oldest.ok()) {
     left.Add(range);
     return left;

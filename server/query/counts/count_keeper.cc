@@ -142,7 +142,7 @@ StatusOr<Bytes> CountKeeper::AnswerFetch(ByteSpan request) const {
   const std::string bucket(decoder.String());
   const std::uint64_t day = decoder.Varint();
   if (!decoder.Done() || day > kMaxEpoch / kDaySeconds) {
-    return InvalidArgument("malformed request for counts");
+    return InvalidArgument("malformed request for stored event counts from another node");
   }
   return EncodeCountFile(bucket, parts_.counts->cache()->CurrentHours(bucket, day));
 }
@@ -242,7 +242,7 @@ void CountKeeper::Save(const std::string& bucket) {
     }
     Status saved = files->MakeDirectory(folder_);
     if (saved.ok()) saved = ReplaceFile(files, folder_, name, EncodeCountFile(bucket, hours));
-    if (!saved.ok()) LogInfo("cannot save the counts {}: {}", name, Message(saved));
+    if (!saved.ok()) LogInfo("cannot save the file of event counts {}: {}", name, Message(saved));
   }
 }
 
@@ -250,7 +250,10 @@ BucketSizes CountKeeper::CountSizes() {
   const Instant deadline = parts_.clock->Now() + kSizesWithin;
   const CountIndex::Check check = [&] {
     const bool gives_up = tasks_.stopping() || parts_.clock->Now() > deadline;
-    return gives_up ? DeadlineExceeded("not all hours are counted") : OkStatus();
+    return gives_up ? DeadlineExceeded(
+                          "the bucket sizes are incomplete: counting was stopped before it covered "
+                          "all hours")
+                    : OkStatus();
   };
   BucketSizes sizes;
   const std::uint64_t began = parts_.store->NowSeconds();

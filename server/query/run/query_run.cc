@@ -146,7 +146,7 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
     RETURN_IF_ERROR(Read(range));
     if (state_->met_expiry) {  // a stored part has all the events of its list
       state_->met_removal = true;
-      return Unavailable("events expire while they are read");
+      return Unavailable("some events expired while the view was being computed from them");
     }
     // A stored part has no warnings.
     if (state_->undecodable > 0) return DataLoss("chunk {}", state_->first_undecodable);

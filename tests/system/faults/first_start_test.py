@@ -128,9 +128,9 @@ class FirstStartTest(shim.ShimTest):
         self.assert_done(first.cli("ring", "remove", "node2"))
         self.wait_until(lambda: self.ready(member).status == 503, "it is not ready",
                         support.promised(20))
-        self.assertIn(b"no member of the ring", self.ready(member).body)
-        self.assertIn("no member of the ring", member.node.log())
-        self.assertIn(b"no member of the ring", member.cli("ring", "status").stdout)
+        self.assertIn(b"does not belong to the cluster", self.ready(member).body)
+        self.assertIn("does not belong to the cluster", member.node.log())
+        self.assertIn(b"does not belong to the cluster", member.cli("ring", "status").stdout)
 
     def test_a_node_that_dies_while_it_is_replaced_is_named_with_the_command(self):
         first, _, third = self.make_cluster(3)

@@ -256,7 +256,7 @@ class CertificatesTest(support.NodeTest):
             header = struct.pack("<IIQ", 0, 1, 1)  # an empty request
             connection.sendall(PREAMBLE + header + bytes.fromhex(support.crc32c(header))[::-1])
             answer = b""
-            while b"only nodes may ask this" not in answer:
+            while b"only nodes of the cluster may send this request" not in answer:
                 piece = connection.recv(4096)
                 self.assertTrue(piece, answer)
                 answer += piece

@@ -262,8 +262,8 @@ class LeavingTest(support.NodeTest):
         with second.client() as client:
             answer = client.get("/readyz")
             self.assertEqual(answer.status, 503)
-            self.assertIn("no member of the ring", answer.json()["detail"])
-        self.assertNotRegex(second.log(), r"error +this node is no member")
+            self.assertIn("does not belong to the cluster", answer.json()["detail"])
+        self.assertNotRegex(second.log(), r"error +this node does not belong")
 
     def change(self, node, *stage):
         """Stages, plans once the members are known to be alive, and commits."""

@@ -214,7 +214,7 @@ TEST_F(ServerCoreTest, IsNotReadyWhenItIsNoMemberOfItsRingAnyMore) {
   state.members[0].node = NodeId(Uuid{.bytes = {9}});
   ASSERT_TRUE(StateFile(MachineFileSystem(), Directory("a")).Save(state).ok());
   const Status ready = Open()->Readiness();
-  EXPECT_THAT(ToString(ready), HasSubstr("no member of the ring"));
+  EXPECT_THAT(ToString(ready), HasSubstr("does not belong to the cluster"));
 }
 
 TEST_F(ServerCoreTest, RefusesTheStateOfAnotherCluster) {
