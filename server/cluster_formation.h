@@ -10,7 +10,8 @@
 #include "server/config.h"
 #include "server/shell/server_core.h"
 
-// Carries out server/node/membership/formation.h for a node.
+// Performs the network calls and ring changes with which nodes form a cluster by themselves. The
+// decisions are in server/node/membership/formation.h.
 namespace carillon {
 
 // Returns the addresses at which a node without a cluster asks to join; empty: it creates a
@@ -21,8 +22,8 @@ StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
                                              const TlsDoor& door,
                                              const std::function<bool()>& is_stopped);
 
-// Asks each of `seeds` once to let `self` in, until one admits or refuses it. Errors: as of
-// AskToJoin and FindSeeds.
+// Sends a join request for the node `self` to each address in `seeds`, until one admits or refuses
+// it. Errors: as of AskToJoin and FindSeeds.
 StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
                                   const TlsDoor& door, const std::function<bool()>& is_stopped);
 

@@ -22,14 +22,14 @@ class NodeCertificates {
   // expired; or the node is to join a cluster, and other nodes would refuse its certificate.
   // Without `join` it starts with such a certificate, since that may serve a single node's clients.
   static StatusOr<std::unique_ptr<NodeCertificates>> Open(const ServerConfig& config);
-  // --check-config: the same, but every fault is an error.
+  // For --check-config: checks the certificates as Open does, but every fault is an error.
   static Status Check(const ServerConfig& config);
 
   const TlsDoor& door() const { return door_; }
 
   // Adds the metric and the problems. This outlives `core`.
   void Register(ServerCore* core) const;
-  // As CertificateWatch::Poll.
+  // Reloads the certificate files if they have changed (CertificateWatch::Poll).
   void Poll();
 
  private:

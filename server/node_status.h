@@ -17,8 +17,8 @@ struct StatusParts {  // all live until the node's APIs have stopped
   std::string join;  // of the configuration; empty: none, or the node's own address
 };
 
-// Adds the problems of the parts above the core to the node's list, and the metrics of that list
-// and of the followers. Call once, before the APIs start.
+// Adds the problems that the services in `parts` report to the node's list of problems, and
+// registers the metrics of that list and of the followers. Call once, before the APIs start.
 void RegisterStatus(const StatusParts& parts);
 
 }  // namespace carillon

@@ -57,7 +57,7 @@ class AccessGate {
   // address. Cost: 1 us; 1 to 2 ms for a password that is not cached.
   StatusOr<CallerRef> Identify(const Shown& shown);
 
-  // As CheckCall and CheckNeed.
+  // Check the caller's permission against the current users, as CheckCall and CheckNeed (caller.h).
   Status Check(const Caller& caller, std::string_view call, const std::string& object) const;
   Status CheckNeed(const Caller& caller, Need need, const std::string& object) const;
 
@@ -87,7 +87,7 @@ class AccessGate {
   // From `limit` on, the cluster state may lack changes of users, and Enter refuses clients with
   // UNAVAILABLE (server/shell/rights_watch.h). By default there is no limit.
   void TrustStateUntil(Instant limit) { trusted_until_ = limit; }
-  // Returns that UNAVAILABLE after the limit, and OK before it.
+  // Returns UNAVAILABLE after the limit that TrustStateUntil has set, and OK before it.
   Status CheckStateIsTrusted() const;
 
   // Writes the result of an audited call to the audit log, and ignores other calls. `note`: what

@@ -15,7 +15,7 @@ enum class Need : std::uint8_t {
   kLogin,     // any user; the answer has only what the user may see
   kRead,      // of the bucket
   kWrite,     //
-  kWriteOwn,  // kWrite of a user's bucket whose name is now reserved; no call has it by itself
+  kWriteOwn,  // kWrite on a user's bucket whose name is now reserved; no AccessRule uses it
   kReadOrWrite,
   kAdmin,      //
   kNewBucket,  // kAdmin; writers may create dictionary and claim buckets (caller.cc)

@@ -52,7 +52,7 @@ class RequestLog {
   void End(const RequestTrace& trace);
   void LogIfSlow(const RequestTrace& trace, Instant now);
   void Count(const RequestTrace& trace, bool is_over, Instant now, RequestUses* uses) const;
-  // Without the waits that only the node knows.
+  // A snapshot of one request, without the waits that the WaitsOf callback supplies.
   RequestReport ReportOf(const RequestTrace& trace, Instant now) const;
   void AddWaits(Work work, RequestReport* report) const;
 

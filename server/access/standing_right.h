@@ -17,7 +17,7 @@ class StandingRight {
 
   const Visit& visit() const { return visit_; }
 
-  // As AccessGate::CheckAgain.
+  // Returns an error if the caller has lost the permission (AccessGate::CheckAgain).
   Status Check(Instant now) {
     if (now - checked_ < kEvery) return OkStatus();
     checked_ = now;

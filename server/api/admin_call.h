@@ -9,7 +9,7 @@
 #include "server/shell/server_core.h"
 
 // The functions that serve ClusterService, UserService, and AccountService. The protos have the
-// meaning and the errors of each. They do not use the catalog's lane, so an admin can change the
+// meaning and the errors of each. They do not use the catalog's threads, so an admin can change the
 // ring while the catalog's calls wait for it. Threads: gRPC's.
 namespace carillon {
 
@@ -35,7 +35,8 @@ struct AdminCall {
   }
 };
 
-// These only change the cluster state. They are pure, and run again if another change comes first.
+// Each of these computes the next cluster state for one RPC. They are pure, and run again if a
+// concurrent change is committed first.
 StatusOr<ClusterState> ClearStaged(const ClusterState& state,
                                    const v1::ClearStagedRequest& request);
 StatusOr<ClusterState> CommitPlan(const ClusterState& state, const v1::CommitPlanRequest& request);

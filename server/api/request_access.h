@@ -8,7 +8,8 @@
 // Access checks for requests that name several chunks.
 namespace carillon {
 
-// ObjectOf the first chunk. AccessGate::CheckCommit and CheckChunks check the other chunks.
+// The object whose permissions apply to the commit's first chunk (ObjectOf in caller.h).
+// AccessGate::CheckCommit and CheckChunks check the other chunks.
 std::string ObjectOfCommit(const v1::CommitSecondRequest& request);
 std::string ObjectOfGet(const v1::GetChunksRequest& request);
 

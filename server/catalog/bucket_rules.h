@@ -11,8 +11,9 @@
 // Threads: any that may wait for the cluster.
 namespace carillon {
 
-// A view's own bucket goes only with the view. The command line of 0.2.0 removes a view by closing
-// that bucket with the RPC RemoveBucket, and removes the definition last.
+// The bucket that stores a view's rows may be removed only together with the view. The command line
+// of 0.2.0 removes a view by closing that bucket with the RPC RemoveBucket, and removes the
+// definition last.
 enum class ViewRemoval : std::uint8_t { kNo, kYes };
 
 // Whether a bucket may be closed and removed. OK if it is closed already, or does not exist.

@@ -5,7 +5,8 @@
 
 namespace carillon {
 
-// Cost: the stored counts of all buckets, and lists of the hours that have none.
+// Returns the size of each bucket. Cost: reads the stored event counts of all buckets, and lists
+// the hours that have no stored counts.
 Status ListBucketSizes(const CatalogCall& call, const v1::ListBucketSizesRequest& request,
                        v1::ListBucketSizesResponse* response);
 

@@ -31,7 +31,8 @@ class CatalogHost {
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
   virtual Status SetBucket(const std::string& name, const BucketChange& change) = 0;
   virtual Status CloseBucket(const std::string& name) = 0;
-  virtual Status ForgetBucket(const std::string& name) = 0;  // only a job may: see JobRun
+  // Only a bucket's removal job may call it: see JobRun.
+  virtual Status ForgetBucket(const std::string& name) = 0;
   // Removes a bucket with its chunks, even if it is in use. Errors: as RemoveBucketAndWait.
   virtual Status RemoveBucket(const std::string& name) = 0;
   virtual JobRunner* jobs() = 0;
@@ -54,7 +55,7 @@ struct CatalogCall {
   std::function<Status(Right, const std::string& bucket)> require;
   std::string user = {};                    // the caller; empty: the cluster has no users
   RunQuery run_query = {};                  // null: this node runs none
-  std::function<bool()> is_cancelled = {};  // the node stops
+  std::function<bool()> is_cancelled = {};  // true when the node is stopping
   AllowedHosts allowed_hosts = {};
   PostAlertFunction post_alert = {};  // null: this node sends nothing
 

@@ -33,7 +33,7 @@ class CatalogService {
  public:
   static constexpr std::size_t kMaxWaiting = 1024;
 
-  // As GroupService::Take.
+  // Serves a consumer's request for batches, as GroupService::Take.
   using TakeBatches = std::function<void(v1::TakeBatchesRequest,
                                          std::function<void(StatusOr<v1::TakeBatchesResponse>)>)>;
   struct Parts {  // all outlive the service
@@ -41,7 +41,7 @@ class CatalogService {
     Runtime runtime;
     AccessGate* gate = nullptr;
     TakeBatches take_batches;
-    // As CountKeeper::AskSizes.
+    // Passes the sizes of all buckets to its callback, as CountKeeper::AskSizes.
     std::function<void(std::function<void(const BucketSizes&)>)> ask_sizes = {};
     RunQuery run_query = {};
     AllowedHosts allowed_hosts = {};

@@ -19,7 +19,8 @@ Status RemoveCopy(const CatalogCall& call, const v1::RemoveCopyRequest& request,
 Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalRequest& request,
                         v1::GetBucketRemovalResponse* response);
 
-// The rule of proto/replicated_dc.h, for this cluster and now.
+// Fails if `range` of the bucket is replicated into this cluster, because only the source cluster
+// may delete such events (proto/replicated_dc.h).
 Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
                           const EpochRange& range);
 // A warning for a user who deletes events, for each backup of `bucket` that reports to the cluster.

@@ -25,16 +25,17 @@ class CopyReports {
   // `store` outlives it.
   explicit CopyReports(BucketStore* store) : store_(store) {}
 
-  // By name, with `lag_seconds` and `state` as of now. Cost: nothing without the bucket; otherwise
-  // a list of the last minutes, and a read of each new report. The first call lists all reports.
+  // Returns the newest report of each replication and backup, by name, with `lag_seconds` and
+  // `state` as of now. Cost: nothing without the bucket; otherwise a list of the last minutes, and
+  // a read of each new report. The first call lists all reports.
   StatusOr<std::vector<v1::Copy>> Read();
-  // As of the last Read. Does not wait.
+  // The reports that the last Read returned. Does not wait.
   std::vector<v1::Copy> Known() const;
   // As Known, but only the copies for which this node is responsible. Does not wait.
   std::vector<v1::Copy> Owned() const;
 
-  // A copy with a name and no kind removes the name. Requires: the bucket exists, and a Read
-  // precedes it.
+  // Stores a report. One with a name and no kind removes that replication or backup. Requires:
+  // kCopyStatusBucket exists, and Read was called before.
   Status Store(const v1::Copy& copy);
   // Stores the owned reports again that are a day old, so that a silent service is not forgotten.
   Status Renew();

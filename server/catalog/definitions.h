@@ -28,7 +28,7 @@ struct DefinitionSummary {
   // among equals. Without ranks the last key counts.
   std::optional<std::uint64_t> rank = {};
   std::vector<std::string> more_buckets = {};  // it reads these too, and rights on all decide
-  std::string owner = {};                      // of a kind that users change without being admins
+  std::string owner = {};  // the owning user, for kinds that users change without being admins
 
   bool Reads(const std::string& one) const;
 };
@@ -49,7 +49,7 @@ struct Definition : DefinitionSummary {
   std::vector<ChunkKey> keys = {};  // of all definitions with this name
 };
 
-// Second 0 of a system bucket, as one list showed it.
+// All stored definitions of one kind, from one listing of second 0 of their system bucket.
 struct Definitions {
   std::map<std::string, Definition> by_name;
   std::vector<ChunkKey> unreadable;  // definitions that are damaged, or of a later version
@@ -57,7 +57,8 @@ struct Definitions {
   std::vector<ChunkKey> keys;        // of all present and removed chunks
 };
 
-// None if the system bucket does not exist, or is a user's. Cost: a list, and a read of each chunk.
+// Reads all definitions of a kind. Returns none if the system bucket does not exist, or if a user's
+// bucket has its name. Cost: a list, and a read of each chunk.
 StatusOr<Definitions> ReadDefinitions(BucketStore* store, const DefinitionKind& kind);
 
 // Whether the bucket exists and holds the system's data, and not a user's events under a name that
@@ -74,7 +75,7 @@ StatusOr<const Definition*> FindDefinition(const CatalogCall& call, const Defini
                                            const Definitions& all, const std::string& name);
 // Whether the caller may create, change, and remove definitions that read `bucket`.
 Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind, const std::string& bucket);
-// The same for all buckets of `one`.
+// As RequireAdmin, for all buckets of the definition `one`.
 Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
                       const DefinitionSummary& one);
 // FAILED_PRECONDITION: the cluster's upgrade to the kind's level is not finished.
@@ -90,13 +91,14 @@ Status CheckRoomFor(const DefinitionKind& kind, const Definitions& all, const st
 // no earlier definition of the name had.
 using DecideDefinition =
     std::function<StatusOr<std::optional<std::string>>(const Definitions&, std::uint64_t serial)>;
-// Stores the definition `name` in the place of those that there are, and creates the system bucket
-// if necessary. Concurrent callers want the same key, and one gets it; the others decide again.
+// Stores the definition `name`, replacing any of that name, and creates the system bucket if
+// necessary. Concurrent callers compete for one chunk key; the losers call DecideDefinition again.
 // `prepare` runs when the key is this caller's, just before the definition becomes visible.
 // FAILED_PRECONDITION: a user's bucket has the system bucket's name. ABORTED: try again.
 Status StoreDefinition(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
                        const DecideDefinition& decide, const std::function<Status()>& prepare = {});
-// Adds work for the definition `name`. FAILED_PRECONDITION: too much is waiting.
+// Queues a request, such as a hook's replay, for the definition `name`. FAILED_PRECONDITION: too
+// many requests are pending.
 Status StoreRequest(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
                     const std::string& line);
 // Removes a definition with its requests. An admin of the system bucket also removes one that is

@@ -31,7 +31,7 @@ class JobRunner final : private JobHost {
 
   // The jobs that run on this node, and the finished ones that are not stored. Does not wait.
   std::map<std::string, Job> LocalJobs() const;
-  // Its newest known state. NOT_FOUND: no such job.
+  // Returns the newest known state of the job. NOT_FOUND: no such job.
   StatusOr<Job> Find(const std::string& name);
 
   // Waits for the steps under way. Requires: the node still runs.
@@ -54,7 +54,7 @@ class JobRunner final : private JobHost {
   BucketWatch watch_;
   JobScan scan_;
   mutable std::mutex mutex_;         // guards the next two
-  std::map<std::string, Job> jobs_;  // as of LocalJobs
+  std::map<std::string, Job> jobs_;  // the jobs that LocalJobs returns
   std::set<std::string> running_;
   TaskGroup tasks_;
 };

@@ -17,8 +17,8 @@ Status ListJobs(const CatalogCall& call, const v1::ListJobsRequest& request,
 Status GetJob(const CatalogCall& call, const v1::GetJobRequest& request,
               v1::GetJobResponse* response);
 
-// Gives this node a moment to hear that another has closed the bucket. NOT_FOUND: no such bucket.
-// FAILED_PRECONDITION: it is not closed.
+// Waits briefly until this node's cluster state shows the bucket as closed for removal, which
+// another node may have done. NOT_FOUND: no such bucket. FAILED_PRECONDITION: it is not closed.
 Status AwaitClosedBucket(CatalogHost* host, const std::string& bucket);
 
 // Closes a bucket even if it is in use, starts its removal, and waits for the end.

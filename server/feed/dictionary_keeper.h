@@ -17,7 +17,8 @@ class DictionaryKeeper {
  public:
   explicit DictionaryKeeper(const Runtime& runtime);
 
-  // For NodeLoop::SetPutCheck: refuses such chunks. The function may outlive the keeper.
+  // Returns a check for NodeLoop::SetPutCheck that refuses chunks compressed with a removed
+  // dictionary. The function may outlive the keeper.
   std::function<Status(const PutChunkInput&)> PutCheck() const;
 
   // Requires: the node has started.

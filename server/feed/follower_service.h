@@ -10,21 +10,23 @@
 
 namespace carillon {
 
-// Runs a node's Followers on the Scheduler: one task reads the feed, and the turns have a lane.
+// Runs a node's Followers on the Scheduler: one task reads the change feed, and the followers'
+// steps of work (turns) run as separate tasks.
 // Threads: any, at once; Start and Stop one caller.
 class FollowerService {
  public:
   struct Options {
     AllowedHosts allowed_hosts = {};
     RunQuery run_query = {};  // null: it runs no alerts
-    // As of AlertServices.
+    // Checks that an alert's owner may read a bucket; see AlertServices.
     std::function<Status(const std::string& owner, const std::string& bucket)> may_read = {};
   };
   // All of `parts` outlives it.
   FollowerService(const NodeContext& parts, const Options& options);
   ~FollowerService() { Stop(); }
 
-  // Calls wait until Start. Requires: the node has started.
+  // Starts the followers. Calls of Take that came earlier wait until then. Requires: the node has
+  // started.
   void Start();
   // Waits for the requests to hooks that are under way, 30 s at most. Answers the calls that wait,
   // and those that come later, with UNAVAILABLE.

@@ -38,22 +38,24 @@ class Followers {
   Followers(const Followers&) = delete;
   Followers& operator=(const Followers&) = delete;
 
-  // Reads the feed and the definitions that have changed, and begins the turns that are due. Call
-  // it every kTickEvery. It asks nobody while the cluster has no system bucket. A node that runs no
-  // view, hook, or group reads the feed only to learn of new definitions, and so less often.
+  // Reads the change feed and the changed definitions, and starts each follower's next step of work
+  // (its turn) if that is due. Call it every kTickEvery. It sends no requests while the cluster has
+  // no system bucket. A node that runs no view, hook, or group reads the feed only to learn of new
+  // definitions, and so less often.
   void Tick();
-  // Hands calls to their groups, as they are defined now. NOT_FOUND: no such group.
+  // Passes consumers' requests for batches to their groups, using the current definitions.
+  // NOT_FOUND: no such group.
   void Take(std::vector<GroupCall> calls);
   // Makes all followers store their progress and fail their waiting calls.
   void Close() { set_.Close(); }
-  // From any thread.
+  // The status of each follower that this node runs. Any thread may call it.
   std::vector<FollowerStatus> Statuses() { return set_.Statuses(); }
 
  private:
   // A definition that this version can run.
   struct Definition {
     FollowerSpec spec;
-    std::string identity;  // a new identity makes a new follower
+    std::string identity;  // if it changes, the follower is replaced by a new one
     std::uint64_t generation = 0;
     std::function<std::shared_ptr<Sink>()> make;
   };

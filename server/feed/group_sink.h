@@ -25,7 +25,7 @@ struct GroupCall {
 // Makes batches of one group's chunks, and shares them among its members. A batch is stored in
 // kGroupsBucket before its delivery, and its end is stored before the acknowledgement.
 //
-// No batch is made from a partial list. The group then waits, and reports that as its trouble.
+// No batch is made from a partial list. The group then waits, and reports that as its error.
 //
 // Memory: the windows with open batches, and the newest ones. Design: docs/design/0019.
 class GroupSink final : public Sink {
@@ -34,12 +34,13 @@ class GroupSink final : public Sink {
   GroupSink(BucketStore* store, SharedFeed* feed, Group group, const FeedMutations& mutations);
 
   static FollowerSpec SpecOf(const Group& group);
-  // Names the node that runs a group.
+  // The chunk key whose placement on the ring decides which node runs the group.
   static ChunkKey OwnerKeyOf(const std::string& group);
 
-  // These two may be called from any thread. They take effect in the next turn.
+  // Take queues a consumer's request. It and SetRanges may be called from any thread, and take
+  // effect in the sink's next step of work (turn).
   void Take(GroupCall call);
-  // Ranges that the group is to have, by the keys of their definitions.
+  // Sets the time ranges that the group was asked to deliver, by the keys of the stored requests.
   void SetRanges(std::map<ChunkKey, EpochRange> ranges);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
@@ -68,7 +69,7 @@ class GroupSink final : public Sink {
     Instant until;
   };
 
-  // group_sink.cc: from changes to batches.
+  // In group_sink.cc: the functions that turn the bucket's changes into batches.
   ChunkKey RecordKey(std::uint64_t start) const;
   StatusOr<VersionsBySecond> ListRecords(const EpochRange& starts);
   StatusOr<Held*> WindowAt(std::uint64_t start);
@@ -79,20 +80,21 @@ class GroupSink final : public Sink {
   std::size_t OpenBatches() const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);
-  // These return when they have more to do.
+  // These return the delay after which they have more work to do.
   StatusOr<Duration> MakeBatches(const Turn& turn);
   StatusOr<Duration> CompareNextPostponed();
   StatusOr<Duration> CompareNextSeconds(EpochSet* pending, std::uint64_t limit);
   StatusOr<Duration> CompareNextWindows(EpochSet* pending, std::uint64_t limit);
   StatusOr<Duration> CompareNextRange();
   StatusOr<bool> IsComplete(const EpochRange& range);
-  // The first windows of `range`.
+  // Lists the chunks of the first time windows of `range`.
   StatusOr<ListedWindows> ListWindows(const EpochRange& range);
-  // Makes batches of what is new in the first windows of `range`. Returns how far it came.
+  // Makes batches of the new chunks in the first time windows of `range`. Returns the second that
+  // it reached.
   StatusOr<Epoch> Compare(const EpochRange& range);
   Status CompareWindow(Held* held, Epoch limit, const Listed& listed);
 
-  // group_calls.cc: from batches to members.
+  // In group_calls.cc: the functions that hand batches to the group's consumers.
   StatusOr<Duration> Serve();
   StatusOr<Held*> WindowOfBatch(const StatusOr<BatchId>& id);
   Status Finish(const v1::TakeBatchesRequest& request, const v1::DoneBatch& done,
@@ -112,7 +114,7 @@ class GroupSink final : public Sink {
   bool knows_open_windows_ = false;
   EpochSet postponed_;  // changed seconds of open windows, without a new deletion
   std::map<ChunkKey, Epoch> ranges_done_;  // how far they were compared
-  std::uint64_t end_ = 0;                  // what is added before it is late
+  std::uint64_t end_ = 0;  // chunks that are added to seconds before this one are late
   LateFiles late_files_;
   BatchLeases leases_;
   std::vector<Waiting> waiting_;

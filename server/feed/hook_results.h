@@ -8,11 +8,12 @@
 // Stores a hook's response for a second as a chunk of the bucket that the hook names.
 namespace carillon {
 
-// Stores the answer to one revision of a second in the place of earlier ones. A repeat stores
-// nothing twice, and does not bring back an answer that somebody has deleted.
+// Stores the hook's response to one revision of a second, replacing earlier responses. A retry
+// stores nothing twice, and does not restore a response that a user has deleted.
 Status StoreHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,
                        std::uint64_t revision, ByteSpan lines);
-// OK also if the hook stores nothing, or the second is too old for the bucket.
+// Removes the hook's stored response for a second. OK also if the hook stores nothing, or the
+// second is too old for the bucket.
 Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch);
 
 // Whether a write failed permanently: it is too large or too old, or its bucket is gone.

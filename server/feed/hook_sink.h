@@ -21,7 +21,7 @@ namespace carillon {
 // there: each second is delivered at least once. Design: docs/design/0018-hooks.md.
 class HookSink final : public Sink {
  public:
-  // As PostToHook.
+  // Sends one request to the hook's program, as PostToHook.
   using Post = std::function<HookAnswer(const Hook&, std::string_view query, ByteSpan body)>;
 
   // `store` and `feed` outlive it.
@@ -52,7 +52,7 @@ class HookSink final : public Sink {
     EpochRange range;
     Reason reason = Reason::kChange;
   };
-  struct Listed {  // what the hook wants of one second, of all dcs
+  struct Listed {  // the hook's chunks of one second, from all dcs
     std::vector<ChunkInfo> chunks;
     std::vector<ChunkInfo> removals;
   };
@@ -60,7 +60,7 @@ class HookSink final : public Sink {
   struct State {
     std::map<std::uint64_t, Hour> hours;  // by their first second
     std::uint64_t end = 0;                // all before it is delivered or postponed
-    std::uint64_t noted_end = 0;          // as the records have it, or will
+    std::uint64_t noted_end = 0;          // `end` as it is stored, or is about to be stored
     std::uint64_t saved_at = 0;
     bool is_first_owner = false;  // false: more may have been delivered than the records show
     HookBackoff backoff;
@@ -70,7 +70,7 @@ class HookSink final : public Sink {
     EpochSet retries;            // postponed seconds that are due
     std::optional<ChunkKey> replay;
     EpochSet replay_left;
-    std::set<ChunkKey> replayed;  // definitions that are removed, and still among replays_
+    std::set<ChunkKey> replayed;  // finished replays that replays_ still lists
   };
 
   ChunkKey RecordKey(std::uint64_t hour) const;
@@ -83,7 +83,7 @@ class HookSink final : public Sink {
   StatusOr<Duration> DeliverSome(const Turn& turn);
   // Delivers the first seconds of `work`. Returns the position that it reached.
   StatusOr<Epoch> Deliver(const Work& work, Instant until);
-  // False: the second must be retried.
+  // Sends a second to the hook unless it was delivered already. False: it must be retried.
   StatusOr<bool> DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason);
   StatusOr<HookAnswer> PostSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
                                   Reason reason);

@@ -40,7 +40,7 @@ class RecordJanitor final : public Sink {
   const Kind kind_;
   const Specs specs_;
   Instant due_at_{};
-  Epoch from_;  // where the sweep under way goes on
+  Epoch from_;  // the second at which the running cleanup continues
 };
 
 }  // namespace carillon

@@ -23,7 +23,7 @@ class ViewComputer {
   virtual ~ViewComputer() = default;
   // Computes the groups of the events in `range`.
   virtual StatusOr<Part> Make(const MaintainedView& view, const EpochRange& range) = 0;
-  // Merges stored pieces.
+  // Merges stored pieces, which are the partial results of hours or days.
   virtual StatusOr<Bytes> Merge(const MaintainedView& view,
                                 const std::vector<ChunkInfo>& pieces) = 0;
 };
@@ -33,7 +33,8 @@ class ViewComputer {
 // any point.
 //
 // A piece that is outdated and cannot be replaced is removed. An hour of which events have expired
-// stays as it is. The note of an hour in the checkpoint is the digest in its piece's key.
+// stays as it is. For each hour, the checkpoint records the digest that is in the key of its stored
+// piece.
 // Design: docs/design/0017-views.md.
 class ViewSink final : public Sink {
  public:
@@ -51,10 +52,12 @@ class ViewSink final : public Sink {
 
  private:
   struct State {
-    std::map<std::uint64_t, std::uint64_t> notes;  // of the hours whose pieces are right
+    // By hour: the digest of its piece, if that is up to date.
+    std::map<std::uint64_t, std::uint64_t> notes;
     // Pieces to check even if nothing changes, each with the second in which it is due.
     std::map<ViewPiece, std::uint64_t> due;
-    std::map<ViewPiece, std::uint64_t> rests_until;  // those that took long
+    // Slow pieces are not computed again before this second.
+    std::map<ViewPiece, std::uint64_t> rests_until;
     std::uint64_t audit_at = 0;
     std::uint64_t warmed = 0;  // WarmUp has asked for the seconds before it
     std::string trouble;       // of the last hour, if it is to be tried again
@@ -62,7 +65,8 @@ class ViewSink final : public Sink {
     bool has_warned = false;
   };
 
-  // The first second of the first hour that can be made, and of the first piece that can be stored.
+  // The start of the oldest hour that can still be computed from events, and the start of the
+  // oldest piece that the view's bucket can still store.
   std::uint64_t FirstHour() const;
   std::uint64_t FirstStored() const;
   Status Audit();

@@ -7,8 +7,8 @@
 #include "base/status.h"
 #include "proto/json_of_message.h"
 
-// The messages of an RPC as the JSON of its route: MessageJson writes them, and this reads them.
-// Pure.
+// Parses the JSON body of an HTTP route into the protobuf request of its RPC. MessageJson does the
+// reverse. Pure.
 namespace carillon {
 
 // Sets the strings, lists of strings, booleans, uint64 fields, and messages that `body` names; an

@@ -9,15 +9,17 @@ namespace carillon {
 inline constexpr std::size_t kMaxRingBodyBytes = 16 * 1024;
 
 void HandleRing(const RouteContext& context, HttpRequest request, Reply reply);
-// `count`: the number of versions, 20 by default.
+// Returns the latest changes of the cluster state. The parameter `count`: how many, 20 by default.
 void HandleRingHistory(const RouteContext& context, HttpRequest request, Reply reply);
 
-// {"verb":"weight","words":["node2","200"]}: the arguments of `carillon ring`.
+// Stages a ring change. The body has the arguments of `carillon ring`, such as
+// {"verb":"weight","words":["node2","200"]}.
 void HandleRingStage(const RouteContext& context, HttpRequest request, Reply reply);
 void HandleRingClear(const RouteContext& context, HttpRequest request, Reply reply);
 // Saves a plan and returns it. {"accept_loss":true} gives up the data that cannot be copied.
 void HandleRingPlan(const RouteContext& context, HttpRequest request, Reply reply);
-// {"plan":ID}: 409 if another plan has been saved since.
+// Commits the plan that the body {"plan":ID} names. Returns 409 if another plan has been saved
+// since.
 void HandleRingCommit(const RouteContext& context, HttpRequest request, Reply reply);
 void HandleRingPause(const RouteContext& context, HttpRequest request, Reply reply);
 void HandleRingResume(const RouteContext& context, HttpRequest request, Reply reply);

@@ -18,7 +18,8 @@ namespace carillon {
 // The state that all connections of a node's HTTP server share. Outlives them. Threads: any.
 class RouteHost final : public ServerHost {
  public:
-  // Fills in the parts of `context` that are its own. `is_private`: as RequestGuard's.
+  // Completes `context` with the objects that this host owns. `is_private`: the server listens only
+  // on loopback.
   RouteHost(RouteContext context, const HttpServerOptions& options, bool is_private);
 
   const HttpServerOptions& options() const { return options_; }

@@ -19,8 +19,8 @@ struct CutRules {
   PostTarget target = {};
   PostTerms terms = {};
   std::string idempotency_key = {};  // a random one, if the request has none
-  Epoch oldest = {};                 // that the bucket still keeps
-  Epoch oldest_at_arrival = {};      // that it kept at the first attempt
+  Epoch oldest = {};                 // the oldest second that the bucket's ttl still covers
+  Epoch oldest_at_arrival = {};      // `oldest` at the request's first attempt
   std::uint64_t max_future_seconds = 0;
 };
 

@@ -43,7 +43,8 @@ std::string KeyInGeneration(std::string_view idempotency_key, StateVersion gener
 // Tells requests apart that have the same key. `body` is decompressed. Cost: a hash of the body.
 std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body);
 
-// `ballot` counts from 0. The next one is claimed only if nobody can win this one.
+// The id under which replicas vote on which request owns an Idempotency-Key. `ballot` numbers the
+// votes from 0; the next one is used only if no request can win this one.
 ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
                       std::uint32_t ballot);
 ClaimOwner OwnerOfTerms(const PostTerms& terms);

@@ -29,13 +29,14 @@ class ChunkOwners {
   static constexpr std::size_t kNobody = ~std::size_t{0};
   std::size_t Of(const std::string& bucket, const ChunkKey& key,
                  const std::set<std::size_t>& avoided = {}) const;
-  // Whether Of returns this node. False if there is no such bucket.
+  // Whether this node is the chunk's first live replica, as chosen by Of(). False if there is no
+  // such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
 
   // The first of a chunk's replicas, also while it is down. It has the chunk's columns.
   std::size_t PrimaryOf(const std::string& bucket, const ChunkKey& key) const;
-  // By member: a hash of the partitions whose primary it is. Empty: there is no such bucket.
-  // Cost: O(partitions).
+  // For each node's index: a hash of the partitions of which that node is the primary. Empty: there
+  // is no such bucket. Cost: O(partitions).
   using Shares = std::map<std::size_t, std::uint64_t>;
   Shares SharesOf(const std::string& bucket) const;
 

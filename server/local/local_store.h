@@ -7,8 +7,8 @@ namespace carillon {
 
 class NodeLoop;
 
-// The cluster's buckets through this node: its clients' calls, without a client. When the node
-// stops, every call fails with UNAVAILABLE.
+// Gives code inside a node access to the cluster's buckets. It makes the same requests as a client,
+// but passes them to the node directly. When the node stops, every call fails with UNAVAILABLE.
 class LocalStore final : public BucketStore {
  public:
   // `node` and `clock` outlive it.

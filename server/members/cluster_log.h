@@ -44,7 +44,7 @@ class ClusterLog {
     std::string name;
     Health health = Health::kAlive;
     int changes = 0;          // of `health`, since the last line
-    Instant paid_until = {};  // each line moves it kHealthInterval ahead
+    Instant paid_until = {};  // rate limit: each logged line adds kHealthInterval
   };
   // The problems of one kind on one node. Their texts contain figures that keep changing, so a text
   // does not identify a problem.
@@ -62,7 +62,7 @@ class ClusterLog {
   void ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines);
 
   std::map<NodeId, KnownMember> members_;
-  bool is_outside_ = false;  // the viewer is no member
+  bool is_outside_ = false;  // this node is not in the cluster
   StateVersion version_;
   std::optional<Instant> change_began_;  // nullopt: no change of the ring is under way
   std::map<KindAndNode, OpenProblems> problems_;

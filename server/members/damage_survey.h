@@ -16,7 +16,7 @@ namespace carillon {
 // Threads: any. The index is scanned on a thread of its own, and only while there is damage.
 class DamageSurvey {
  public:
-  // Other replicas have been asked three times by then.
+  // The time allowed for repairing damage: the other replicas have been asked three times by then.
   static constexpr Duration kTimeToRepair = std::chrono::minutes(3);
 
   // `store` outlives Stop.

@@ -29,9 +29,9 @@ class MemberReports {
  public:
   // The status of the process and its disks, and its problems: what /v1/nodes answers.
   static constexpr std::string_view kNode = "node";
-  // ActivityJson.
+  // The node's current requests and their callers (ActivityJson).
   static constexpr std::string_view kActivity = "activity";
-  // EncodeTransfers.
+  // The node's partition transfers (EncodeTransfers).
   static constexpr std::string_view kTransfers = "transfers";
   // CollectorReports::Encode: the reports that collectors have sent to this node.
   static constexpr std::string_view kCollectors = "collectors";

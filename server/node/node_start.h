@@ -62,7 +62,7 @@ using StartStep = std::variant<InspectDirectories, WriteIdentity, SaveFirstState
 // tests/sim/cluster). Only tests set any.
 struct StartMutations {
   bool founds_over_identity = false;  // a node without its cluster state founds a ring of its own
-  bool asks_unnamed = false;          // a member is asked before the node's id is on disk
+  bool asks_unnamed = false;          // requests to join before the node's id is on disk
   bool names_before_state = false;    // IDENTITY is completed before the cluster state is saved
   bool forgets_votes = false;         // a voter that does not know its votes goes on
   friend bool operator==(const StartMutations&, const StartMutations&) = default;

@@ -29,8 +29,8 @@ class ChangeWatches {
 
 ChangeWatch ChangeOf(const Feed::News& news, const std::string& bucket);
 
-// The source of hour tokens for queries: stored counts, column files, and views are valid as long
-// as the tokens of their hours are unchanged.
+// Caches hour tokens for queries. A token is a digest of an hour's manifests: stored counts, column
+// files, and views are valid as long as the tokens of their hours are unchanged.
 //
 // A digest costs a step for each write that the index has not flushed, so reading all tokens could
 // cost more than a query. A token therefore stays in memory until the feed reports a commit to its
@@ -48,7 +48,8 @@ class HourTokenCache {
   // The tokens of the hours that `range` overlaps. Unless they are partial, they cover every
   // acknowledged commit. Cost: a Poll, and the digests of the hours that have changed.
   StatusOr<HoursAnswer> Read(const std::string& bucket, const EpochRange& range);
-  // The same from the members' digests alone, so the tokens also show repairs and lost data.
+  // As Read, but bypasses the cache and asks the nodes for their digests, so the tokens also
+  // reflect repairs and lost data.
   StatusOr<HoursAnswer> Refresh(const std::string& bucket, const EpochRange& range);
 
   void Forget(const std::string& bucket);
@@ -58,7 +59,7 @@ class HourTokenCache {
     HourTokens tokens;  // only those of `known` count
     EpochSet known;     // whole hours without a commit since their tokens were read
     Instant expires_at;
-    std::uint64_t ttl = 0;  // when the tokens were read; older hours had none
+    std::uint64_t ttl = 0;  // the bucket's ttl when the tokens were read; older hours had no token
     ChangeWatches watches;
   };
   void HandleNews(const Feed::News& news);

@@ -86,7 +86,7 @@ struct QueryAnswer {
 struct QueryOptions {
   std::size_t scan_threads = 0;  // 0: one for each core
   std::size_t max_queries = 32;  // at once
-  // Its budget is that of all queries of the node.
+  // The limits of a query. The memory budget in them is shared by all queries of the node.
   sql::Limits limits = {.memory = std::size_t{256} << 20, .rows = 1'000'000};
   std::size_t cache_bytes = std::size_t{96} << 20;  // of cached results
   FrameSecurity security = {};                      // towards other nodes
@@ -148,7 +148,7 @@ class QueryService {
   // `keep_alive`, unless empty, is called every second; the work ends when it returns false.
   void Compute(const SharedBytes& request, std::function<bool()> keep_alive,
                std::function<void(StatusOr<Rope>)> done);
-  // Ends the shares whose request has this ComputeIdOf, with CANCELLED.
+  // Cancels the work that Compute does for another node's query. `id`: ComputeIdOf its request.
   void CancelCompute(ByteSpan id);
 
   // Starts to make column files and counts. Requires: the node has started.
@@ -161,7 +161,7 @@ class QueryService {
   std::uint64_t column_bytes() const;  // of all column files
   // How long the oldest stored change has waited for its columns.
   std::uint64_t ColumnLagSeconds() const;
-  // Reports a problem for `node` if that lag is too long.
+  // Reports a problem for `node` if ColumnLagSeconds() is too high.
   ClusterProblems ColumnProblems(const std::string& node) const;
 
  private:

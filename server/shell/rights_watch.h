@@ -29,21 +29,22 @@ class RightsWatch {
   // force-recover left out never gets that state. Without users, kAskTimeout is the limit.
   static constexpr Duration kPatience = std::chrono::seconds(10);
 
-  // Closes the gate: create the watch before the node's ports serve. All outlive it.
+  // Makes the AccessGate refuse clients, so create the watch before the node's ports serve. All
+  // outlive it.
   RightsWatch(const NodeId& self, const NodeLoop* node, PeerTransport* peers, AccessGate* gate);
   ~RightsWatch();
   RightsWatch(const RightsWatch&) = delete;
   RightsWatch& operator=(const RightsWatch&) = delete;
 
-  // Returns when the gate is open, after kPatience and kAskTimeout at most. Requires: the node has
-  // started, and other nodes can reach it.
+  // Returns when the AccessGate admits clients again, after kPatience and kAskTimeout at most.
+  // Requires: the node has started, and other nodes can reach it.
   void Start();
 
  private:
   void CatchUp();
   // Waits for the voters' verdict. Returns kAsking only if the watch is stopping.
   StateCheck::Verdict CheckOnce();
-  // Returns until when the gate trusts the state.
+  // Extends the time until which the AccessGate trusts this node's cluster state, and returns it.
   Instant Renew(Instant now);
   void Loop(Instant trusted_until);
   // False: the watch is stopping.

@@ -42,7 +42,7 @@ struct FormationStep {
     kFound,          // this node creates the cluster
     kAwaitSeeds,     // `seeds` are silent
     kAwaitFounder,   // all have answered, and another node is the first
-    kAwaitDistinct,  // `seeds` lead to a node that an earlier address leads to
+    kAwaitDistinct,  // `seeds` name the same node as an earlier address
   };
   Kind kind = Kind::kAwaitSeeds;
   std::vector<std::size_t> seeds = {};  // indexes into the answers
@@ -55,9 +55,10 @@ FormationStep NextFormationStep(const Uuid& self, const std::vector<SeedAnswer>&
 // or loses nodes stays formed.
 bool IsFormed(const ClusterState& state, std::size_t expected_nodes);
 
-// The next version on the way to the first commit: one saves the plan, and one commits it.
-// `running`: the members that this node has heard from and believes alive, and itself.
-// UNAVAILABLE: members are missing. FAILED_PRECONDITION: a first plan is committed already.
+// Returns the next cluster state of a forming cluster: the first call saves the initial ring plan,
+// and the second commits it. `running`: the members that this node has heard from and believes
+// alive, and itself. UNAVAILABLE: members are missing. FAILED_PRECONDITION: a first plan is
+// committed already.
 StatusOr<ClusterState> WithFirstPlan(const ClusterState& state, std::size_t expected_nodes,
                                      const std::set<NodeId>& running, const Uuid& plan_id);
 

@@ -53,14 +53,14 @@ class MemberClocks {
   static constexpr std::size_t kMostAsked = 8;
 
   void Start(Outbox* out);
-  // Another node's answer; one that came too late changes nothing.
+  // Handles another node's reply with its time. A reply that comes too late is ignored.
   void Handle(const PeerReplied& replied, Outbox* out);
-  // Whether HandleTime has something to do.
+  // Whether HandleTime must run now, such as to start or end a comparison of clocks.
   bool IsDue(const NodeTime& time) const {
     return state_ != State::kNew && (time.now >= due_ || (!IsAsking() && time.ahead != ahead_));
   }
   void HandleTime(Outbox* out);
-  // nullopt: not started.
+  // When HandleTime must run next; nullopt: Start has not been called.
   std::optional<Instant> Deadline() const;
 
   // False from the start until the first round ends. Until then the node cannot tell what has
@@ -68,7 +68,8 @@ class MemberClocks {
   bool is_known() const { return state_ != State::kFirst; }
   // How far this machine's clock is ahead of the time that the node uses.
   Duration ahead() const { return ahead_; }
-  // Returns, once, the correction that this step made beyond the one already in the step's time.
+  // Returns and resets the change of ahead() during the node's current step, which the time that
+  // the step was given does not include yet.
   Duration TakeChange() { return std::exchange(change_, Duration::zero()); }
   // Describes for users what is wrong with this machine's clock; empty: nothing.
   const std::string& trouble() const { return trouble_; }
@@ -93,7 +94,7 @@ class MemberClocks {
   bool confirmed_ = false;         // other clocks have decided since this process started
   SetClock told_;                  // the last SetClock that was sent
   Duration ahead_{};
-  Duration skew_{};  // as of SkewOf
+  Duration skew_{};  // the last result of SkewOf
   Duration change_{};
   std::string trouble_;
   std::optional<Instant> say_at_;  // when to log the error; nullopt: there is none

@@ -16,10 +16,10 @@ class RemovedMembers {
   // A round of anti-entropy starts with the removal. This is time for that and for two more.
   static constexpr Duration kRemembered = std::chrono::minutes(3);
 
-  // The ring has changed. True: it has given up or forgotten such a member.
+  // Handles a ring change. True: it gives up or drops a node that has not handed off its data.
   bool HandleNewState(const ClusterState& before, const ClusterState& after, Instant now);
-  // One entry for each that the ring has forgotten within kRemembered: its rack, or "" if its
-  // commits are not known to be on w of today's racks (list_coverage.h).
+  // One entry for each such node that was dropped from the ring within kRemembered: its rack, or ""
+  // if its commits are not known to be on w of the current racks (list_coverage.h).
   std::vector<std::string> RacksAt(Instant now) const;
 
  private:

@@ -58,7 +58,7 @@ class PageReads {
   Watermarks::Known known_;  // at the start of the running read
   ManifestReads reads_;
   std::optional<ManifestReads> again_;
-  Watermarks::Marks newer_;  // by what was known when it began
+  Watermarks::Marks newer_;  // the watermarks according to the seals known when the read began
   std::vector<Second> seconds_;
   std::optional<Epoch> next_from_;
   Watermarks::Marks marks_;

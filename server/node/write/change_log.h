@@ -11,8 +11,9 @@
 
 namespace carillon {
 
-// The seconds whose manifests this process has written to: by commits, by pulls, and for other
-// nodes. A write is in the log from before it can be read until long after.
+// An in-memory log of the seconds whose manifests this process has written, by commits, by copying
+// from other replicas, or on behalf of other nodes. A write enters the log before it becomes
+// readable, and stays until newer entries evict it.
 //
 // Pure. One caller at a time. Memory: kMaxEntries of 100 bytes, and kMaxAdded of 8.
 class ChangeLog {
@@ -39,7 +40,7 @@ class ChangeLog {
   std::map<OperationId, Entry> under_way_;
   std::deque<Entry> ended_;
   std::uint64_t first_ = 0;             // the sequence number of ended_.front()
-  std::uint64_t first_with_added_ = 0;  // earlier entries have lost theirs
+  std::uint64_t first_with_added_ = 0;  // earlier entries have dropped their `added` lists
   std::size_t added_ = 0;               // in ended_
 };
 

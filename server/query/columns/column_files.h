@@ -33,13 +33,15 @@ class ColumnFiles {
   std::shared_ptr<const HourColumns> Find(const HourName& hour);
   void Remove(const HourName& hour);
   void Remove(const HourName& hour, const Numbers& numbers);
-  // Removes the hours of which another program has removed a file. Cost: O(files).
+  // Drops all column files of each hour that has lost a file, as when another program deleted it.
+  // Cost: O(files).
   void ForgetLost();
 
   // Notes that a query had to list an hour because its stamp is outdated, or found late chunks
   // that the hour's files lack.
   void ReportOutdated(const HourName& hour);
-  // Notes that a query had to read the events of a block, which has left out a field in use.
+  // Notes that a query had to read a block's events, because the block has no column for a field
+  // that queries use.
   void ReportLacking(const HourName& hour, const OpenColumnFile::Block& block);
   // The offsets of the reported blocks of a file.
   std::set<std::uint64_t> LackingBlocks(const HourName& hour, std::uint32_t number) const;
@@ -95,7 +97,7 @@ class ColumnFiles {
   struct Entry {
     HourName hour;
     std::shared_ptr<const HourColumns> columns;
-    bool is_current = true;  // else it only keeps the hour's older files open
+    bool is_current = true;  // false: outdated, and kept only to hold the hour's older files open
   };
 
   void Know(const std::string& folder);

@@ -64,9 +64,9 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
                                          const ColumnAmount& lacking, ColumnGoal goal,
                                          const HourTraits& hour);
 
-// Whether the blocks of `chunks` get all fields, or only those in use. All fields may cost about a
-// twentieth of a core during the seconds of the chunks, or during the whole hour once it is over.
-// Requires: the chunks are of one hour, and ordered by key.
+// Whether the blocks of `chunks` get all fields, or only those in use. They get all fields if that
+// costs at most about 5 % of a core, averaged over the chunks' time span, or over the whole hour
+// once it has ended. Requires: the chunks are of one hour, and ordered by key.
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 
 // Whether a node receives events too fast to build columns for all fields. It has received

@@ -19,7 +19,8 @@ struct AskedHour {
 };
 
 struct ColumnStamp {
-  // The files hold exactly the chunks that a list of the hour gave this node to compute.
+  // Present if the column files hold exactly this node's share of the chunks in a listing of the
+  // hour.
   struct Listed {
     Hash128Value token;            // of the hour, both before and after the list
     std::uint64_t share = 0;       // identifies the node's partitions; see ChunkOwners::Shares
@@ -37,7 +38,7 @@ Bytes Encode(const ColumnStamp& stamp);
 // nullopt: the file has no stamp, as while its hour grows.
 std::optional<ColumnStamp> DecodeColumnStamp(ByteSpan bytes);
 
-// `key_hash`: Hash64 of the key's text.
+// One chunk's term in the digest of a set of chunks. `key_hash`: Hash64 of the key's text.
 Digest DigestOfChunk(std::uint64_t key_hash, std::uint32_t value_crc);
 
 enum class StampMatch : std::uint8_t {
@@ -45,8 +46,9 @@ enum class StampMatch : std::uint8_t {
   kOutdated,  // a query must list the hour until the stamp is renewed
   kExpiring,  // a chunk has expired or is about to, so the stamp cannot match
 };
-// `wanted`: the token and the share of a query, and the chunks that the files hold now. `now`:
-// seconds since 1970.
+// Decides whether a query can use an hour's column files without listing it. `wanted`: the query's
+// hour token and partition share, and the chunks that the files hold now. `now`: seconds since
+// 1970.
 StampMatch MatchStamp(const std::optional<ColumnStamp>& stamp, const ColumnStamp::Listed& wanted,
                       std::uint64_t now);
 

@@ -46,29 +46,31 @@ class ColumnUpkeep {
 
   // In seconds.
   static constexpr std::uint64_t kDelay = 60;  // an hour is *over* this long after its end
-  // An hour that is over is closed after this long without changes.
+  // The column files of an hour that has ended are merged after this long without changes.
   static constexpr std::uint64_t kQuiet = 5;
-  // Any other hour is completed after this long without changes.
+  // The files of an hour that has not ended get all its chunks after this long without changes.
   static constexpr std::uint64_t kPause = 20;
   static constexpr std::uint64_t kRest = 15;       // between two looks, at least
   static constexpr std::uint64_t kLongRest = 600;  // after a failure; the longest wait for quiet
   static constexpr std::uint64_t kFreshRest = 2;
-  // A fresh look lists from this long before the last look.
+  // An update of a busy hour's newest seconds lists chunks from this long before the last update.
   static constexpr std::uint64_t kFreshDelay = 6;
   static constexpr std::uint64_t kChunksPerRestSecond = 2500;
 
-  // Reports all hours as they are at `now` (seconds since 1970). `may_grow`: hours that are not
-  // over may have files.
+  // Replaces the set of known hours with `hours`: every hour of which the node stores data at `now`
+  // (seconds since 1970). An hour whose digest has changed needs its column files updated. If
+  // `may_grow` is false, no column files are built for an hour until it has ended.
   void HandleHours(const Hours& hours, std::uint64_t now, bool may_grow = true);
-  // Reports existing files, which were completed when the hour's digest was `state`. `expires_at`:
-  // as in Look.
+  // Records that `hour` already has column files, which were completed when the digest of its data
+  // was `state`. `expires_at`: when its first entry expires; 0: never, or not known.
   void HandleFile(const HourName& hour, const Digest& state, std::uint64_t expires_at = 0);
-  // Some chunks of a bucket were removed, before the last HandleHours.
+  // Records that chunks of `bucket` were deleted, so its column files must be checked for deleted
+  // events. Call it after the HandleHours whose digests reflect the deletion.
   void HandleRemoval(const std::string& bucket);
-  // A query could not use the hour's stamp, whose token also changes with what other nodes store.
-  // Or it found late chunks without columns.
+  // Records that a query found the hour's column files outdated: their stamp (column_stamp.h) did
+  // not match, which writes on other nodes also cause, or late chunks had no columns.
   void HandleOutdated(const HourName& hour);
-  // Chunks may have other primaries now.
+  // Records a ring change, after which this node may be the primary of different chunks.
   void HandleRingChange();
 
   // Returns the next step; nullopt: none is due. `files`: the bytes of each hour's files. `room`:
@@ -76,12 +78,13 @@ class ColumnUpkeep {
   using StepFilter = std::function<bool(const Step&)>;
   std::optional<Step> Next(const std::map<HourName, std::uint64_t>& files, std::uint64_t room,
                            std::uint64_t now, const StepFilter& may_run = {});
-  // Reports that a look at the hour runs in the background. Next skips the hour until HandleLooked.
-  // Requires: no other look runs in the background.
+  // Records that an update of the hour's files (a look) runs in the background. Next skips the hour
+  // until HandleLooked. Requires: no other look runs in the background.
   void HandleStarted(const HourName& hour) { running_ = Running{.hour = hour}; }
   // The first second after `now` in which time alone can make another step due.
   std::uint64_t NextDeadline(std::uint64_t now) const;
-  // Whether fresh looks are due from time to time.
+  // Whether an hour receives events so fast that its newest seconds need an update every
+  // kFreshRest.
   bool HasBusyHour(std::uint64_t now) const;
 
   enum class Looked : std::uint8_t {
@@ -97,15 +100,15 @@ class ColumnUpkeep {
     bool is_busy = false;
     std::uint64_t expires_at = 0;  // when the hour's first entry expires; 0: never, or not known
   };
-  // Reports the result of a look. `state`: the hour's digest when the step began. The rest counts
-  // from `began`, so no rest follows a long step.
+  // Records the result of updating an hour's files. `state`: the hour's digest when the step began.
+  // The pause before the next update counts from `began`, so none follows a long step.
   void HandleLooked(const Step& step, const Digest& state, const Look& look, std::uint64_t began);
 
-  // The second since which the oldest change has waited for a look. nullopt: no change waits, or
-  // only in hours that get no files.
+  // The Unix time since which the oldest stored change has waited to get into the column files.
+  // nullopt: no change waits, or only in hours that get no files.
   std::optional<std::uint64_t> WaitingSince(std::uint64_t now) const;
 
-  // Whether the last call of HandleHours included the hour.
+  // Whether the node stores data of `hour`, according to the list last passed to HandleHours.
   bool Knows(const HourName& hour) const { return hours_.contains(hour); }
   // Requires: Knows(hour).
   const Digest& StateOf(const HourName& hour) const { return hours_.at(hour).state; }
@@ -119,15 +122,16 @@ class ColumnUpkeep {
     ColumnGoal reached = ColumnGoal::kCheck;
     std::uint64_t rests_until = 0;
     std::uint64_t looked_since = 0;  // when the last look began, if it reached its goal
-    std::uint64_t fresh_since = 0;   // the same, and fresh looks count too
-    std::uint64_t expires_at = 0;    // as of Look
+    // As `looked_since`, but including updates of the newest seconds.
+    std::uint64_t fresh_since = 0;
+    std::uint64_t expires_at = 0;                 // as Look::expires_at
     std::optional<std::uint64_t> expiry_look_at;  // set while the hour is expiring
     bool is_busy = false;
     bool may_have_removed = true;  // the files may hold removed chunks
     bool needs_whole_look = true;  // also while the hour is busy
     bool needs_none = false;
   };
-  // What was reported after a look began, which that look may have missed.
+  // The hour being updated in the background, and the notifications that this update may miss.
   struct Running {
     HourName hour;
     bool has_removals = false;
@@ -137,7 +141,7 @@ class ColumnUpkeep {
                              std::uint64_t now) const;
   static bool NeedsPurge(const Known& known, bool has_files);
   static bool ExtendsByNewest(const HourName& hour, const Known& known, std::uint64_t now);
-  // nullopt: no look at the whole hour is due.
+  // The goal of the next update that lists the whole hour; nullopt: no such update is due.
   std::optional<ColumnGoal> GoalOf(const HourName& hour, const Known& known, bool has_files,
                                    std::uint64_t now) const;
 

@@ -34,7 +34,7 @@ struct ComputeTask {
   std::int64_t now_us = 0;        // the query's now()
   // The limits of each thread. All threads call `poll` concurrently, and its error ends the task.
   sql::Limits limits;
-  std::vector<AskedHour> hours = {};  // as of ComputeRequest
+  std::vector<AskedHour> hours = {};  // as ComputeRequest::hours
   std::uint64_t share = 0;
 };
 struct Computed {

@@ -25,7 +25,8 @@ struct ComputePiece {
   bool is_whole = true;                          // all of its events are in the query's time range
 };
 
-// The first second of the piece that a chunk without columns is in.
+// The first second of the piece (a unit of cached work) that holds a chunk of `epoch`, if the chunk
+// is in no column file.
 std::uint64_t StartOfPiece(std::uint64_t epoch, const sql::TimeRange& times, std::int64_t now_us);
 
 // CutChunks divides listed chunks, sorted by epoch, into pieces. `find` returns the column files of
@@ -36,7 +37,8 @@ std::vector<ComputePiece> CutChunks(const std::vector<ChunkInfo>& chunks,
                                     const FindColumns& find);
 
 // Whether `pieces`, the result of CutChunks for `chunks`, read the events of a chunk of the current
-// hour that is too old for the looks at the newest seconds (ColumnUpkeep). `now`: in seconds.
+// hour that is too old for the frequent column updates of the newest seconds (ColumnUpkeep). `now`:
+// in seconds.
 bool HasLateEvents(const std::vector<ComputePiece>& pieces, const std::vector<ChunkInfo>& chunks,
                    std::uint64_t now);
 

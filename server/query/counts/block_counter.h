@@ -9,19 +9,20 @@
 
 namespace carillon {
 
-// Consumes blocks of counts instead of lists of chunks.
+// Consumes stored event counts (count_block.h) instead of lists of chunks.
 class BlockReader {
  public:
   virtual ~BlockReader() = default;
-  // Whether it can use the sum of the minute that begins at `first`.
+  // Whether the reader can use one total for the minute that begins at `first`, instead of the
+  // counts of its seconds.
   virtual bool TakesMinute(std::uint64_t first) = 0;
-  // Uses the steps that it can among those entirely in `range`, and erases their seconds from
-  // `left`.
+  // Consumes the counts of the block's time steps (seconds or minutes) that lie entirely in `range`
+  // and that it can use. Erases their seconds from `left`.
   virtual Status Read(const CountBlock& block, const EpochRange& range, EpochSet* left) = 0;
 };
 
-// Answers a query that only counts. It adds up the steps that the query cannot tell apart, so the
-// cost is that of the answer's groups. Pure. One caller at a time.
+// Answers a query that only counts. It sums the time steps that the query does not distinguish, so
+// the cost grows only with the number of groups in the result. Pure. One caller at a time.
 class BlockCounter final : public BlockReader {
  public:
   // Whether blocks hold every column that a query over events reads.

@@ -9,7 +9,8 @@
 // Arithmetic on the seconds that blocks of counts cover. Pure.
 namespace carillon {
 
-// The steps of the two types of blocks, in seconds.
+// The resolution in seconds of a block of counts that covers a minute, and of one that covers an
+// hour.
 inline constexpr std::uint64_t kStepOfMinutes = 1;
 inline constexpr std::uint64_t kStepOfHours = 60;
 
@@ -33,7 +34,8 @@ inline std::uint64_t SecondsWithin(const EpochSet& set, const EpochRange& within
   return seconds;
 }
 
-// Adds the gaps of `set` in which nothing is `occupied`, so that one list passes over them.
+// Returns `set` with those gaps filled that contain no second of `occupied`, so that one list
+// request can cover several ranges.
 inline EpochSet Bridged(EpochSet set, const EpochSet& occupied) {
   const std::vector<EpochRange> ranges = set.ranges();
   for (std::size_t i = 1; i < ranges.size(); ++i) {

@@ -15,8 +15,8 @@ namespace carillon {
 
 // The blocks of counts in a node's memory, and the seconds for which each is valid.
 //
-// The token of an hour validates its block once. From then on the change feed names the outdated
-// seconds, so a late event costs the list of its minute.
+// An hour's block is validated once against the hour's token, a digest of its manifests. From then
+// on the change feed names the outdated seconds, so a late event costs one listing of its minute.
 //
 // Threads: any, at once; no call waits. Memory: 3 bytes for each series and minute, up to
 // kMaxBytes; beyond that the oldest hours are evicted.
@@ -27,12 +27,12 @@ class CountCache {
   struct Hour {
     std::shared_ptr<const Bytes> block;
     Hash128Value token;     // read before the list
-    std::uint64_t ttl = 0;  // the shortest that the bucket was seen with; 0: none
+    std::uint64_t ttl = 0;  // the shortest ttl that the bucket was seen with; 0: none
   };
   using Hours = std::map<std::uint64_t, Hour>;
   struct Entry : Hour {
     EpochSet outdated;
-    bool is_compared = true;  // with its token, since the feed's last gap
+    bool is_compared = true;  // validated against its token since the change feed's last gap
     Instant made_at;
   };
   using Entries = std::map<std::uint64_t, Entry>;  // by their first seconds
@@ -44,15 +44,17 @@ class CountCache {
   };
 
   void HandleNews(const Feed::News& news);
-  // Must precede the call to the cluster whose answer goes to Compare or Add.
+  // Starts recording the bucket's changes. Call it before the request to the cluster whose result
+  // goes to Compare or Add, so that concurrent commits are not missed.
   std::shared_ptr<const ChangeWatch> StartWatch(const std::string& bucket);
 
-  // The time since the last Compare. nullopt: no block is valid before the next one.
+  // The time since Compare last validated the bucket's blocks against the hour tokens. nullopt: no
+  // block is valid until the next Compare.
   std::optional<Duration> AgeOfTokens(const std::string& bucket, const Moment& now);
   // Whether a query has called Find since the last Compare.
   bool WasRead(const std::string& bucket);
-  // Drops the blocks that `tokens`, which are all of the bucket, show to be wrong. False: the feed
-  // had a gap meanwhile.
+  // Drops the cached blocks that do not match `tokens`, the current digests of all hours of the
+  // bucket. False: the change feed missed changes in the meantime.
   bool Compare(const std::string& bucket, const HourTokens& tokens, const ChangeWatch& watch,
                const Moment& now);
   // All seconds that may have chunks. Requires: a Compare has succeeded.
@@ -63,7 +65,8 @@ class CountCache {
   // Erases from `hours` those that need no new block: they have a valid or recent one, or do not
   // fit in the cache.
   void EraseCached(const std::string& bucket, Instant now, EpochSet* hours);
-  // An hour of `made` inherits a shorter ttl from the block that it replaces.
+  // Caches the newly built blocks `made`. An hour's block inherits the ttl of the block that it
+  // replaces, if that is shorter.
   void Add(const std::string& bucket, std::uint64_t step, const ChangeWatch& watch, Entries* made);
 
   // The hours of a day for which the feed has reported no change since they were made.

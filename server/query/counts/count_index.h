@@ -30,7 +30,8 @@ class CountIndex {
   StatusOr<EpochSet> Read(const std::string& bucket, const EpochRange& range, BlockReader* reader,
                           const Check& check);
 
-  // The first live replica of this key in a bucket counts the bucket's day for all nodes.
+  // The chunk key that assigns a day to a node: its first live replica builds that day's event
+  // counts, and the other nodes fetch them.
   static ChunkKey OwnerKeyOf(std::uint64_t day);
   // Returns CountCache::CurrentHours of the node that counts a day.
   using Fetch =
@@ -38,11 +39,12 @@ class CountIndex {
   enum class Progress : std::uint8_t {
     kComplete,  // nothing more can be done now
     kWaiting,   // for blocks that another node has not made yet
-    kAdded,     // blocks, and more may be missing
+    kAdded,     // blocks were added, and more may be missing
   };
-  // Adds blocks that a bucket lacks as of the feed's last Poll: those of the newest day that it can
-  // count or fetch. Without `fetch`, this node counts every day. Between its new blocks, a bucket
-  // that no query reads here costs one request for its tokens each hour.
+  // Builds or fetches the missing blocks of counts for one day of a bucket, the newest day
+  // possible, as of the change feed's last Poll. Without `fetch`, this node counts every day.
+  // Between its new blocks, a bucket that no query reads here costs one request for its tokens each
+  // hour.
   Progress AddSome(const std::string& bucket, const Fetch& fetch, const Check& check);
 
   CountCache* cache() { return &cache_; }

@@ -10,7 +10,7 @@
 namespace carillon {
 
 // Has the members compute whole hours from column files whose stamps match the hours' tokens, and
-// gives the other seconds to a ListReader. It answers all seconds.
+// gives the other seconds to a ListReader. It leaves no seconds for a later reader.
 //
 // It works in growing batches of hours, and lists the rest of each batch before the next one. A
 // query for the newest rows gets the newest batch first, and so can stop early.

@@ -8,7 +8,7 @@
 
 namespace carillon {
 
-// Lists the seconds, and has their chunks computed. It answers all seconds.
+// Lists the seconds, and has their chunks computed. It leaves no seconds for a later reader.
 class ListReader final : public SecondsReader {
  public:
   using Chunks = std::vector<ChunkInfo>;
@@ -42,8 +42,8 @@ class NewestReader final : public SecondsReader {
   NewestReader(QueryState* state, ListReader* lists, std::uint64_t max_chunks = UINT64_MAX)
       : state_(state), lists_(lists), max_chunks_(max_chunks) {}
 
-  // If it gives up in an hour that is over, it clears the result and returns all of `range`. So a
-  // reader with `max_chunks` must be the first.
+  // If it reaches `max_chunks` in an hour that has ended, it clears the query's result and returns
+  // all of `range` as unread. So a reader with `max_chunks` must run before all other readers.
   StatusOr<EpochSet> Read(const EpochRange& range) override;
 
  private:

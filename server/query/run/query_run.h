@@ -18,7 +18,7 @@ struct QueryState;
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key);
 
-// The views as of now, for a query that begins. Waits for a list.
+// Returns the current view definitions for a new query. Blocks while they are listed.
 StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request);
 
 // One query from its SQL to its answer: plans it, chooses its readers (SecondsReader), and begins
@@ -31,7 +31,7 @@ class QueryRun {
 
   StatusOr<QueryAnswer> Answer();
 
-  // Instead of Answer, to maintain a view: the groups of the events of `range`
+  // The result of a run that maintains a view: the groups of the events of `range`
   // (sql::Partial::Encode), and the seconds that were listed.
   struct Part {
     Bytes partial;

@@ -13,8 +13,8 @@
 
 namespace carillon {
 
-// Returns the result of `list`, which waits for other nodes' lists or their summaries. Reports the
-// wait (QueryRequest::waits).
+// Calls `list`, a function that blocks while other nodes list seconds or return summaries of them,
+// and returns its result. Records the wait in the request's trace (QueryRequest::waits).
 template <typename List>
 auto AwaitList(const QueryRequest& request, const Clock& clock, const List& list) {
   constexpr char kWhat[] = "the list of seconds";
@@ -56,17 +56,19 @@ struct QueryState : QueryInput {
   // Whether the result has the rows that LIMIT asks for.
   bool HasEnough() const;
 
-  // `max_chunks`: as of ListFilter.
+  // Lists one page of the seconds in `range`. `max_chunks`: as ListFilter::max_chunks.
   StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
   // Notes in the answer whether the page is partial, and the watermark of the first page.
   void NoteCompleteness(const SecondsAnswer& page);
-  // Must precede tokens and counts, which then cover every second that the answer calls complete.
+  // Reads the bucket's watermark. Call it before reading hour tokens or stored counts, so that they
+  // cover every second that the result reports as complete.
   Status ReadWatermark(const EpochRange& range);
   // Fetches chunks from any replica, and computes them on the calling thread.
   Status FetchAndCompute(const std::vector<ChunkInfo>& chunks);
 
-  // As AwaitList. While a node is down, a list is partial if a fallback hands a partition over
-  // meanwhile (ManifestReads). A list that begins afterwards is complete. Handoffs come in bursts.
+  // As AwaitList, but retries a partial list. While a node is down, a list is partial if a fallback
+  // hands a partition over meanwhile (ManifestReads); a list that begins afterwards is complete.
+  // Handoffs come in bursts.
   template <typename List>
   auto RetryPartialList(const List& list) const {
     constexpr auto kLongestPause = std::chrono::milliseconds(160);
@@ -92,7 +94,7 @@ struct QueryState : QueryInput {
   ChunkOpener opener;
 };
 
-// A way to read: stored counts, a view, column files, the newest seconds, or lists.
+// One source of a query's data: stored counts, a view, column files, the newest seconds, or lists.
 class SecondsReader {
  public:
   virtual ~SecondsReader() = default;

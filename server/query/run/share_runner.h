@@ -34,8 +34,9 @@ class ShareRunner {
 
   // `chunks` are sorted by epoch.
   Status ComputeChunks(std::vector<ChunkInfo> chunks);
-  // Has each of `members` compute the hours whose stamps match. Returns for each hour the number of
-  // members that have. No other replica has the column files of a silent member, so it is left out.
+  // Asks each of `members` to compute hours from its column files, where those are up to date.
+  // Returns for each hour the number of nodes that did so. No other replica has the column files of
+  // a silent member, so it is left out.
   using MembersByHour = std::map<std::uint64_t, std::size_t>;
   StatusOr<MembersByHour> ComputeHours(const std::vector<AskedHour>& hours,
                                        const ChunkOwners::Shares& members);

@@ -37,7 +37,7 @@ class ViewChecker {
  private:
   static constexpr std::size_t kMaxRemembered = 500'000;  // 10 bytes each
 
-  // Takes the hours out of `stored` that do not match.
+  // Removes from `stored` the hours whose stored results do not match the current events.
   Status Check(const MaintainedView& view, const HourTokens& tokens, bool allow_partial,
                StoredPieces* stored, bool* partial);
   bool Knows(std::uint64_t match);

@@ -42,8 +42,8 @@ struct ViewPiece {
   friend auto operator<=>(const ViewPiece&, const ViewPiece&) = default;
 };
 
-// The key of a piece's chunk after `version` others. It has the lower 40 bits of `digest`.
-// `of_sql`: Hash64 of the SELECT; 0: of any.
+// The chunk key under which a piece is stored. `version`: the number of earlier versions. The key
+// includes the lower 40 bits of `digest`. `of_sql`: Hash64 of the SELECT; 0: any SELECT.
 ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
                std::uint64_t of_sql = 0);
 bool IsDay(const ChunkKey& key);
@@ -62,18 +62,19 @@ class StoredPieces {
   std::vector<ViewPiece> pieces() const;
   // The chunks that a new version replaces: all versions, also those of another SELECT.
   std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
-  // Whether the piece has one version and nothing else, and that is made from `digest`.
+  // Whether exactly one chunk is stored for the piece, and was computed from input with `digest`.
   bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
 
   // All versions of a piece; the last one is current. Usually there is at most one.
   const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
   // The current version of each stored hour of a day.
   std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
-  // The digest that the day must be made from (IsMadeFrom); nullopt: it has no hour.
+  // The digest of the day's stored hours, which an up-to-date piece of the day has in its key
+  // (IsMadeFrom); nullopt: no hour of the day is stored.
   std::optional<std::uint64_t> DigestOfHours(const ViewPiece& day) const;
 
   struct Cover {
-    std::vector<ChunkInfo> kept;      // days that are made from their present hours, else hours
+    std::vector<ChunkInfo> kept;  // the stored days that are up to date, and otherwise their hours
     std::vector<EpochRange> missing;  // by time
   };
   // Covers `range` without overlaps. The first and the last hour may extend beyond its ends.
@@ -91,13 +92,13 @@ class StoredPieces {
 
 // A summary of the list of an hour's events. A second whose events are deleted is still listed.
 struct ListedSeconds {
-  std::uint64_t digest = 0;  // DigestWith all of them
+  std::uint64_t digest = 0;  // of all listed seconds, combined with DigestWith
   std::uint64_t count = 0;
   std::uint64_t first = 0;  // if there are any
   bool partial = false;     // as of SecondsAnswer
 
   void Add(const Second& second);  // in their order
-  // The cell for the key of the hour that is computed from these seconds.
+  // The `cell` field for the chunk key of the stored hour. It records the number of these seconds.
   std::string Cell() const;
   // Whether some of the seconds from which the stored `hour` was computed are gone. They have
   // expired or were lost; a deletion does not have this effect. The stored hour then covers more
