@@ -142,7 +142,7 @@ class ManualTest(support.NodeTest):
                     programs, show, **given).stdout, "the view has stored yesterday")
             results.append(self.shell(programs, command, **login))
             if " alert create" in command:  # in every release, the first evaluation comes later
-                self.wait_until(lambda given=login: "is stored yet" not in self.shell(
+                self.wait_until(lambda given=login: " unknown " not in self.shell(
                     programs, "carillon alert list", **given).stdout, "the alerts have run")
             if "user create admin" in command:
                 login = {"CARILLON_USER": "admin", "CARILLON_PASSWORD_FILE": "pw"}
