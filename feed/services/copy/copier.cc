@@ -224,42 +224,45 @@ StatusOr<PendingCopy> Copier::Compare(const EpochRange& range) {
 
   const Epoch first = listed.first;
   listed = EpochsFrom(page.seconds.front().epoch.value(), page.seconds.back().epoch.value() + 1);
-  ASSIGN_OR_RETURN(const auto there, ListAll(target_, listed, CopySide::Detail::kDigests));
-  RETURN_IF_ERROR(RepeatListed(page.seconds, there, &plan));
+  // Two lists may hear different replicas, and so differ in a failed commit. One list therefore
+  // decides both what is repeated and what is skipped.
+  const bool repeats = unacknowledged_.Overlaps(listed);
+  ASSIGN_OR_RETURN(
+      const auto there,
+      ListAll(target_, listed, repeats ? CopySide::Detail::kLines : CopySide::Detail::kDigests));
+  if (repeats) RETURN_IF_ERROR(RepeatListed(page.seconds, there, &plan));
   unacknowledged_.Erase({.first = first, .limit = listed.limit});
   // Those that are not resolved are found again.
   totals_.conflicts.erase(totals_.conflicts.lower_bound({.epoch = listed.first}),
                           totals_.conflicts.lower_bound({.epoch = listed.limit}));
   for (const EpochRange& differs : RangesThatDiffer(page.seconds, there)) {
-    RETURN_IF_ERROR(AddDifferences(differs, &plan));
+    std::vector<SideSecond> lines;
+    if (!repeats) {
+      ASSIGN_OR_RETURN(lines, ListAll(target_, differs, CopySide::Detail::kLines));
+    }
+    RETURN_IF_ERROR(AddDifferences(differs, repeats ? there : lines, &plan));
   }
   if (std::ranges::any_of(plan.commits, RemovesChunks)) RETURN_IF_ERROR(CheckSource());
   return plan;
 }
 
-// `here` and `there`: the digests of the source and of the target.
+// `here`: the digests of the source. `there`: the lines of the target.
 Status Copier::RepeatListed(const std::vector<SideSecond>& here,
                             const std::vector<SideSecond>& there, PendingCopy* plan) {
-  const auto is_skipped = [&](const SideSecond& second) {
-    return !unacknowledged_.Overlaps(OnlySecond(second.epoch)) || FindSame(here, second) == nullptr;
-  };
-  std::optional<EpochRange> range;
-  for (const SideSecond& second : there) {
-    if (is_skipped(second)) continue;
-    if (!range) range = OnlySecond(second.epoch);
-    range->limit = OnlySecond(second.epoch).limit;
-  }
-  if (!range) return OkStatus();
+  std::vector<SideSecond> repeated;
+  std::ranges::copy_if(there, std::back_inserter(repeated), [&](const SideSecond& second) {
+    return unacknowledged_.Overlaps(OnlySecond(second.epoch)) && FindSame(here, second) != nullptr;
+  });
+  if (repeated.empty()) return OkStatus();
   if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(0));
-  ASSIGN_OR_RETURN(auto lines, ListAll(target_, *range, CopySide::Detail::kLines));
-  std::erase_if(lines, is_skipped);
   plan->has_repeated = true;
-  return RepeatCommits(lines, target_);
+  return RepeatCommits(repeated, target_);
 }
 
-Status Copier::AddDifferences(const EpochRange& range, PendingCopy* plan) {
+// `there`: the lines of the target, at least those of `range`.
+Status Copier::AddDifferences(const EpochRange& range, const std::vector<SideSecond>& there,
+                              PendingCopy* plan) {
   ASSIGN_OR_RETURN(const auto here, ListAll(source_, range, CopySide::Detail::kLines));
-  ASSIGN_OR_RETURN(const auto there, ListAll(target_, range, CopySide::Detail::kLines));
   const SideSecond empty;
   for (const SideSecond& second : here) {
     const SideSecond* const same = FindSame(there, second);

@@ -116,7 +116,8 @@ class Copier {
                                             CopySide::Detail detail);
   Status RepeatListed(const std::vector<SideSecond>& here, const std::vector<SideSecond>& there,
                       PendingCopy* plan);
-  Status AddDifferences(const EpochRange& range, PendingCopy* plan);
+  Status AddDifferences(const EpochRange& range, const std::vector<SideSecond>& there,
+                        PendingCopy* plan);
   Status CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* batch);
   Status MoveValues(Batch* batch);
   Status CommitBatch(Batch* batch);

@@ -117,5 +117,26 @@ TEST_F(RepeatCommitsTest, ACopierRepeatsItsOwnFailedCommitThatTheTargetLists) {
   EXPECT_THAT(target_.AcknowledgedKeys(), testing::ElementsAre(testing::Contains(late)));
 }
 
+TEST_F(RepeatCommitsTest, ACopierSkipsNoFailedCommitThatOnlySomeListsShow) {
+  const CopyTestClock clock;
+  for (unsigned shown_by = 0; shown_by < 8; ++shown_by) {  // a bit for each list
+    MemorySide source;
+    MemorySide target;
+    source.Add(kNow, 1);
+    target.Add(kNow, 1);
+    const ChunkKey failed = source.Add(kNow, 2);
+    target.Add(kNow, 2);
+    target.before_call = [&] {
+      target.lines.erase(failed);
+      if ((shown_by >> target.listed.size() & 1U) != 0) target.lines[failed] = source.lines[failed];
+      return OkStatus();
+    };
+    Copier copier(&source, &target, &clock, {.repeats_from = Epoch()});
+    ASSERT_EQ(copier.CopyRange(kEveryEpoch).status(), OkStatus());
+    EXPECT_THAT(target.AcknowledgedKeys(), testing::Contains(testing::Contains(failed)))
+        << shown_by;
+  }
+}
+
 }  // namespace
 }  // namespace carillon
