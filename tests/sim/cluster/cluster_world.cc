@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "base/model/expiry.h"
 #include "ring/changes/plan_risks.h"
 #include "ring/changes/rack_spread.h"
 #include "ring/placement/hash_ring.h"
@@ -284,12 +285,14 @@ void ClusterWorld::CountRacks() {
   }
 }
 
-// I1 of what a node gives away: two others have it, whether or not it is acknowledged yet.
+// I1 of what a node gives away: two others have it, whether or not it is acknowledged yet. The
+// others may remove an expired record at any time.
 void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
                                 const std::vector<SyncEntry>& dropped) {
   std::vector<ChunkRef> refs;
+  const std::uint64_t now = WallSeconds(by.machine().clock.WallNow());
   for (const SyncEntry& entry : dropped) {
-    if (entry.kind != SyncEntry::Kind::kChunk) continue;
+    if (entry.kind != SyncEntry::Kind::kChunk || IsExpired(entry.expire_at, now)) continue;
     refs.push_back({.partition = partition, .bucket = entry.bucket, .key = entry.info.key});
   }
   std::vector<std::size_t> copies(refs.size());
