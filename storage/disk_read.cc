@@ -142,8 +142,10 @@ StatusOr<std::vector<std::optional<ChunkStat>>> Disk::StatChunks(
         !segments_.IsHere(entries[i]->location.segment) || has_missed_raise(refs[i], *entries[i])) {
       continue;
     }
-    stats[i] =
-        ChunkStat{.value_bytes = entries[i]->value_bytes, .value_crc = entries[i]->value_crc};
+    stats[i] = ChunkStat{.value_bytes = entries[i]->value_bytes,
+                         .value_crc = entries[i]->value_crc,
+                         .expire_at = ExtendedExpiry(*changes, refs[i].bucket, refs[i].key.epoch,
+                                                     entries[i]->expire_at)};
   }
   return stats;
 }

@@ -188,15 +188,17 @@ bool Disk::PlanChunk(const ChunkWrite& write, std::optional<SegmentId> leaving,
                                       ToString(write.key), entry.value_crc, write.value_crc);
       return false;
     }
+    const bool replaces =
+        differs || (write.replaces && LaterExpiry(entry.expire_at, expire_at) != entry.expire_at);
     // Records of one batch are ordered within a ttl class alone: the later record would not be the
     // one that counts.
-    if (differs && entry.location.segment == SegmentId(0) && entry.expire_at != expire_at) {
+    if (replaces && entry.location.segment == SegmentId(0) && entry.expire_at != expire_at) {
       outcome->status = Unavailable(
           "chunk {} is being written by another request with other bytes and another ttl",
           ToString(write.key));
       return false;
     }
-    item->repairs = differs || entry.location.segment == leaving || !IsServed(write, entry);
+    item->repairs = replaces || entry.location.segment == leaving || !IsServed(write, entry);
     item->repaired = entry.location;
     outcome->already_stored = !item->repairs;
     if (!item->repairs) return false;

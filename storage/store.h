@@ -114,6 +114,7 @@ struct StoredChunk {
 struct ChunkStat {
   std::uint32_t value_bytes = 0;  // 0: the chunk was removed
   std::uint32_t value_crc = 0;
+  std::uint64_t expire_at = 0;  // as a longer ttl has extended it; 0: never
 };
 
 struct ManifestScan {

@@ -29,7 +29,8 @@ struct ChunkWrite {
   SyncMode sync = SyncMode::kAlways;
   // Other bytes under the key give way to these; else they stay, and this write is refused. Only
   // for bytes that no others can win against (docs/design/0012-one-key-one-value.md). A removal
-  // always replaces, and is never replaced.
+  // always replaces, and is never replaced. The same bytes are replaced if they would expire
+  // sooner.
   bool replaces = false;
 };
 

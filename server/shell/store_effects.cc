@@ -47,7 +47,10 @@ StatDone StoreEffects::Do(const StatChunks& effect) const {
   done.found.reserve(stats->size());
   for (const auto& stat : *stats) {
     auto& found = done.found.emplace_back();
-    if (stat) found = ChunkFound{.value_bytes = stat->value_bytes, .value_crc = stat->value_crc};
+    if (!stat) continue;
+    found = ChunkFound{.value_bytes = stat->value_bytes,
+                       .value_crc = stat->value_crc,
+                       .expire_at = stat->expire_at};
   }
   return done;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/ids.h"
 #include "base/model/chunk_key.h"
@@ -16,6 +17,8 @@ struct ChunkPlace {
 struct ChunkFound {
   std::uint32_t value_bytes = 0;
   std::uint32_t value_crc = 0;
+  // Seconds since 1970; 0: never. Other nodes report it from kLevel5 on, for all chunks of a reply.
+  std::optional<std::uint64_t> expire_at = {};
 };
 
 }  // namespace carillon

@@ -58,6 +58,9 @@ void Put(Bytes* out, const StatReply& value) {
     PutFixed(out, found->value_bytes);
     PutFixed(out, found->value_crc);
   }
+  for (const std::optional<ChunkFound>& found : value.found) {
+    if (found && found->expire_at) PutVarint(out, *found->expire_at);
+  }
 }
 void Put(Bytes* out, const ReadReply& value) {
   const std::size_t count = FittingValues(value);
@@ -256,6 +259,10 @@ void Take(FieldReader* reader, StatReply* value) {
     found.value_crc = reader->Fixed<std::uint32_t>();
     return found;
   });
+  if (reader->AtEnd()) return;
+  for (std::optional<ChunkFound>& found : value->found) {
+    if (found) found->expire_at = reader->Number();
+  }
 }
 Second TakeSecond(FieldReader* reader, std::size_t* lines_left) {
   Second second;

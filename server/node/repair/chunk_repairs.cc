@@ -68,7 +68,7 @@ void ChunkRepairs::Send(const Order& order, const SharedBytes& value, Outbox* ou
                                     .key = order.info.key,
                                     .value = Rope(value),
                                     .value_crc = order.info.value_crc,
-                                    .ttl_seconds = bucket->ttl_seconds,
+                                    .ttl_seconds = order.ttl_seconds.value_or(bucket->ttl_seconds),
                                     .sync = bucket->sync,
                                     .replaces = order.replaces});
     writes_.emplace(operation, Write{.result = {.id = order.id, .home = home, .status = {}},

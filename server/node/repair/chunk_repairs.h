@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,8 @@ class ChunkRepairs {
     ChunkInfo info;      // only key, value_bytes, and value_crc are used
     std::vector<MemberIndex> from;
     std::vector<MemberIndex> to;
-    bool replaces = false;  // overwrites other bytes (ChunkWrite::replaces)
+    bool replaces = false;                          // overwrites other bytes (ChunkWrite::replaces)
+    std::optional<std::uint64_t> ttl_seconds = {};  // nullopt: the bucket's
   };
   struct Result {
     std::size_t id = 0;

@@ -1,12 +1,15 @@
 #include "server/node/write/commit_coordinator.h"
 
 #include <algorithm>
+#include <map>
 
 #include "base/invariant.h"
 #include "base/model/error_reason.h"
+#include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
 #include "ring/changes/bucket_change.h"
 #include "server/node/protocol/request_checks.h"
+#include "server/node/write/expiry_span.h"
 
 namespace carillon {
 namespace {
@@ -59,11 +62,12 @@ Status CommitCoordinator::Check(const Scene& scene) const {
   const bool adds = !AddedBy(commit).empty();
   if (adds) RETURN_IF_ERROR(CheckOpen(commit.bucket, *bucket));
   const std::uint64_t max_future = max_future_seconds_ + scene.set_back_seconds;
-  // Chunks that a shortened ttl hides can be removed.
-  const bool only_removes = !adds && !commit.chunks.empty();
+  // Chunks that a shortened ttl hides can be removed. From kLevel5 on they can also be replaced,
+  // and ChooseTtl refuses a second that is gone.
+  const bool may_be_hidden = !RemovedIn(commit).empty() && (!adds || scene.state->level >= kLevel5);
   const BucketProperties forever{.ttl_seconds = 0};
   RETURN_IF_ERROR(
-      CheckEpoch(commit.epoch, only_removes ? forever : *bucket, scene.now_seconds(), max_future));
+      CheckEpoch(commit.epoch, may_be_hidden ? forever : *bucket, scene.now_seconds(), max_future));
   // A seal far ahead would call seconds complete that have not happened yet.
   if (commit.seal) {
     RETURN_IF_ERROR(
@@ -84,12 +88,21 @@ void CommitCoordinator::Start(Outbox* out) {
   repairs_ = ChunkRepairs();
   removals_ = ChunkRemovals();
   stats_ = StatRounds();
+  removed_stats_ = StatRounds();
+  ttl_.reset();
+  extensions_wanted_.clear();
   std::vector<ChunkInfo> added = AddedBy(commit);
   if (added.empty()) return Write(out);
   // The successor of a chunk has one key, which every deletion of the chunk puts.
   const auto scope = added.size() < commit.chunks.size() ? StatRounds::Scope::kContestedHomes
                                                          : StatRounds::Scope::kHomes;
   stats_.Start(commit.bucket, std::move(added), scope, out);
+  const ClusterState& state = *out->scene().state;
+  if (state.level < kLevel5 || state.FindBucket(commit.bucket)->ttl_seconds == 0) return;
+  std::vector<ChunkInfo> removed;
+  for (ChunkKey& key : RemovedIn(commit)) removed.push_back({.key = std::move(key)});
+  if (removed.empty()) return;
+  removed_stats_.Start(commit.bucket, std::move(removed), StatRounds::Scope::kAnyBytes, out);
 }
 
 void CommitCoordinator::BeginAgain(Outbox* out) {
@@ -152,8 +165,11 @@ bool CommitCoordinator::Fill(Outbox* out) {
     if (!stats_.IsFound(i) || stats_.IsAgreed(i)) continue;
     std::vector<MemberIndex> lacking = stats_.HomesLacking(i);
     if (lacking.empty()) continue;
-    orders.push_back(
-        {.id = i, .info = stats_.chunks()[i], .from = stats_.Having(i), .to = std::move(lacking)});
+    orders.push_back({.id = i,
+                      .info = stats_.chunks()[i],
+                      .from = stats_.Having(i),
+                      .to = std::move(lacking),
+                      .ttl_seconds = ttl_});
   }
   if (orders.empty()) return false;
   phase_ = Phase::kFilling;
@@ -170,11 +186,74 @@ void CommitCoordinator::HandleFilled(Outbox* out) {
   HandleChecked(out);
 }
 
+Status CommitCoordinator::ChooseTtl(const Scene& scene) {
+  if (scene.state->level < kLevel5 || ttl_) return OkStatus();
+  const Epoch epoch = input_.commit.epoch;
+  ASSIGN_OR_RETURN(const BucketProperties* bucket, FindBucket(*scene.state, input_.commit.bucket));
+  for (std::size_t i = 0; i < removed_stats_.chunks().size(); ++i) {
+    if (removed_stats_.IsFound(i) || removed_stats_.doubt().ok()) continue;
+    return Unavailable("the replicas of chunk {}, which is to be replaced, do not respond: {}",
+                       ToString(removed_stats_.chunks()[i].key), Message(removed_stats_.doubt()));
+  }
+  std::optional<ExpirySpan> span = stats_.Expiry();
+  Widen(removed_stats_.Expiry(), &span);
+  const std::uint64_t expire_at = span ? span->latest : ExpireAt(epoch, bucket->ttl_seconds);
+  if (IsExpired(expire_at, scene.now_seconds())) {
+    RETURN_IF_ERROR(CheckEpoch(epoch, *bucket, scene.now_seconds(), kMaxEpoch));
+  }
+  ttl_ = expire_at == 0 ? 0 : std::max(expire_at, epoch.value() + 1) - epoch.value();
+  return OkStatus();
+}
+
+bool CommitCoordinator::ExpiresEarly(std::size_t chunk) const {
+  const std::optional<ExpirySpan>& span = stats_.Expiry(chunk);
+  return ttl_ && span &&
+         LaterExpiry(span->earliest, ExpireAt(input_.commit.epoch, *ttl_)) != span->earliest;
+}
+
+// Requires: CheckStored has passed, so that these bytes replace no committed ones.
+bool CommitCoordinator::Extend(Outbox* out) {
+  std::vector<ChunkRepairs::Order> orders;
+  for (std::size_t i = 0; i < stats_.chunks().size(); ++i) {
+    if (!ExpiresEarly(i)) continue;
+    orders.push_back({.id = i,
+                      .info = stats_.chunks()[i],
+                      .from = stats_.Having(i),
+                      .to = stats_.Having(i),
+                      .replaces = true,
+                      .ttl_seconds = ttl_});
+    extensions_wanted_[i] =
+        std::min<std::size_t>(orders.back().to.size(),
+                              out->scene().state->FindBucket(input_.commit.bucket)->AcksWanted());
+  }
+  if (orders.empty()) return false;
+  phase_ = Phase::kExtending;
+  repairs_.Add(input_.commit.bucket, std::move(orders), out);
+  return true;
+}
+
+void CommitCoordinator::HandleExtended(Outbox* out) {
+  for (const ChunkRepairs::Result& result : repairs_.TakeResults()) {
+    std::size_t& wanted = extensions_wanted_[result.id];
+    // ALREADY_EXISTS: the chunk was removed meanwhile, which the manifest's replicas will report.
+    const bool counts = result.status.ok() || result.status.code() == StatusCode::kAlreadyExists;
+    if (counts && wanted > 0) --wanted;
+  }
+  for (const auto& [chunk, wanted] : extensions_wanted_) {
+    if (wanted == 0) continue;
+    return Fail(Unavailable("too few replicas have stored chunk {} with its longer ttl: try again",
+                            ToString(stats_.chunks()[chunk].key)),
+                out);
+  }
+  Write(out);
+}
+
 void CommitCoordinator::HandleChecked(Outbox* out) {
-  if (stats_.stale_ring()) return BeginAgain(out);
+  if (stats_.stale_ring() || removed_stats_.stale_ring()) return BeginAgain(out);
+  if (Status status = ChooseTtl(out->scene()); !status.ok()) return Fail(std::move(status), out);
   if (Fill(out)) return;
   if (Status status = CheckStored(); !status.ok()) return Fail(std::move(status), out);
-  Write(out);
+  if (!Extend(out)) Write(out);
 }
 
 // Requires: the bucket exists.
@@ -188,7 +267,7 @@ ReplicaCommit CommitCoordinator::ToWrite(const Scene& scene, std::vector<ChunkIn
                      .dc = commit.dc,
                      .chunks = std::move(chunks),
                      .seal = seal},
-          .ttl_seconds = bucket.ttl_seconds,
+          .ttl_seconds = ttl_.value_or(bucket.ttl_seconds),
           .sync = bucket.sync};
 }
 
@@ -216,7 +295,8 @@ void CommitCoordinator::Repair(Outbox* out) {
                       .info = stats_.chunks()[i],
                       .from = stats_.Having(i),
                       .to = differing,
-                      .replaces = true});
+                      .replaces = true,
+                      .ttl_seconds = ttl_});
     for (const MemberIndex home : differing) stats_.NoteSent(i, home, /*stored=*/true);
   }
   if (!orders.empty()) repairs_.Add(input_.commit.bucket, std::move(orders), out);
@@ -240,6 +320,7 @@ void CommitCoordinator::WriteSeal(Outbox* out) {
 }
 
 void CommitCoordinator::Handle(StatDone done, Outbox* out) {
+  removed_stats_.Handle(done, out);
   stats_.Handle(std::move(done), out);
   Repair(out);
   GoOn(out);
@@ -261,7 +342,10 @@ void CommitCoordinator::Handle(const WriteDone& done, Outbox* out) {
 void CommitCoordinator::HandleTime(Outbox* out) {
   if (phase_ != Phase::kAnswered && wait_.IsOver(out->scene()))
     return Fail(StateWait::Error(), out);
-  if (!wait_.waits()) stats_.HandleTime(out);
+  if (!wait_.waits()) {
+    stats_.HandleTime(out);
+    removed_stats_.HandleTime(out);
+  }
   if (phase_ >= Phase::kWriting) writes_.HandleTime(out);
   removals_.HandleTime(out);
   if (phase_ == Phase::kSealing) seal_writes_.HandleTime(out);
@@ -275,13 +359,16 @@ void CommitCoordinator::HandleNewState(Outbox* out) {
   removals_.Stop();
   repairs_ = ChunkRepairs();
   stats_ = StatRounds();
+  removed_stats_ = StatRounds();
   if (phase_ != Phase::kAnswered) Start(out);
 }
 
 void CommitCoordinator::GoOn(Outbox* out) {
   if (wait_.waits()) return;
-  if (phase_ == Phase::kChecking && stats_.done()) HandleChecked(out);
+  const bool knows_removed = removed_stats_.chunks().empty() || removed_stats_.done();
+  if (phase_ == Phase::kChecking && stats_.done() && knows_removed) HandleChecked(out);
   if (phase_ == Phase::kFilling && repairs_.done()) HandleFilled(out);
+  if (phase_ == Phase::kExtending && repairs_.done()) HandleExtended(out);
   if (phase_ == Phase::kWriting || phase_ == Phase::kSealing) HandleVerdict(out);
   if (phase_ != Phase::kRepairing || !repairs_.done()) return;
   if (!stats_.idle() && !stats_.late()) return;

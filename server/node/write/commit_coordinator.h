@@ -1,5 +1,10 @@
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+
 #include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 #include "server/node/protocol/state_wait.h"
@@ -22,6 +27,10 @@ namespace carillon {
 // What it removes is removed at its homes when the manifest says so, also while repairing: what a
 // crash keeps it from is done by RemovalUpkeep.
 //
+// An entry never outlives its chunk. The entries get the latest expiry among the chunks that the
+// commit adds or replaces. An added chunk that expires sooner is first written again (kExtending),
+// which happens only after a change of the ttl (docs/design/0028-changing-a-ttl.md).
+//
 // A seal is written when the chunks of its commit are durable: whoever hears of it must find them.
 //
 // So two commits that name other bytes under one key are never both acknowledged, while homes are
@@ -43,13 +52,14 @@ class CommitCoordinator {
 
   bool done() const {
     return phase_ == Phase::kAnswered && writes_.settled() && seal_writes_.settled() &&
-           stats_.idle() && repairs_.done() && removals_.settled();
+           stats_.idle() && removed_stats_.idle() && repairs_.done() && removals_.settled();
   }
 
  private:
   enum class Phase : std::uint8_t {
     kChecking,
     kFilling,
+    kExtending,
     kWriting,
     kRepairing,
     kSealing,
@@ -62,6 +72,10 @@ class CommitCoordinator {
   void HandleChecked(Outbox* out);
   bool Fill(Outbox* out);
   void HandleFilled(Outbox* out);
+  Status ChooseTtl(const Scene& scene);
+  bool ExpiresEarly(std::size_t chunk) const;
+  bool Extend(Outbox* out);
+  void HandleExtended(Outbox* out);
   void Write(Outbox* out);
   ReplicaCommit ToWrite(const Scene& scene, std::vector<ChunkInfo> chunks,
                         std::optional<Seal> seal) const;
@@ -77,7 +91,10 @@ class CommitCoordinator {
 
   CommitInput input_;
   const std::uint64_t max_future_seconds_;
-  StatRounds stats_;
+  StatRounds stats_;                  // of the added chunks
+  StatRounds removed_stats_;          // of the chunks that they replace, for their expiry
+  std::optional<std::uint64_t> ttl_;  // of the added chunks and entries; nullopt: the bucket's
+  std::map<std::size_t, std::size_t> extensions_wanted_;  // by chunk: writes that must succeed
   ChunkRepairs repairs_;
   ChunkRemovals removals_;
   ReplicaWrites writes_;

@@ -45,6 +45,7 @@ void StatRounds::Start(const std::string& bucket, std::vector<ChunkInfo> chunks,
                        Outbox* out) {
   *this = StatRounds();
   bucket_ = bucket;
+  scope_ = scope;
   infos_ = std::move(chunks);
   tallies_.resize(infos_.size());
   Questions questions;
@@ -118,6 +119,7 @@ bool StatRounds::MayBeAgreed(std::size_t chunk) const {
 
 // Whether what is known of a chunk is enough.
 bool StatRounds::IsSettled(const Tally& tally) const {
+  if (scope_ == Scope::kAnyBytes) return tally.waiting == 0 || (late_ && tally.has != 0);
   if (HasVotes(tally, tally.has)) return true;
   if (tally.has == 0) return false;
   return tally.waiting == 0 || (late_ && tally.differs == 0 && !tally.unclaimed);
@@ -130,7 +132,8 @@ void StatRounds::GoOn(Outbox* out) {
   for (std::uint32_t i = 0; i < tallies_.size(); ++i) {
     Tally& tally = tallies_[i];
     if (IsSettled(tally)) continue;
-    if (tally.has == 0 && (tally.waiting == 0 || late_)) AskNext(i, &tally, &questions);
+    const bool searches = scope_ != Scope::kAnyBytes && tally.has == 0;
+    if (searches && (tally.waiting == 0 || late_)) AskNext(i, &tally, &questions);
     all = all && tally.waiting == 0;
   }
   done_ = all;
@@ -164,14 +167,22 @@ void StatRounds::Handle(StatDone done, Outbox* out) {
     const ChunkInfo& info = infos_[questions[i].chunk];
     if (!found) {
       tally.lacks |= member;
-    } else if (found->value_crc == info.value_crc && found->value_bytes == info.value_bytes) {
+    } else if (scope_ == Scope::kAnyBytes ||
+               (found->value_crc == info.value_crc && found->value_bytes == info.value_bytes)) {
       tally.has |= member;
+      if (const auto at = found->expire_at) Widen(ExpirySpan{*at, *at}, &tally.expiry);
     } else {
       tally.differs |= member;
       tally.others.emplace_back(Named(tally, member).front(), *found);
     }
   }
   GoOn(out);
+}
+
+std::optional<ExpirySpan> StatRounds::Expiry() const {
+  std::optional<ExpirySpan> span;
+  for (const Tally& tally : tallies_) Widen(tally.expiry, &span);
+  return span;
 }
 
 void StatRounds::AskAgain(Outbox* out) {

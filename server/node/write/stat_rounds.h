@@ -11,6 +11,7 @@
 #include "base/model/chunk_info.h"
 #include "server/node/protocol/candidates.h"
 #include "server/node/protocol/outbox.h"
+#include "server/node/write/expiry_span.h"
 
 namespace carillon {
 
@@ -40,6 +41,7 @@ class StatRounds {
     kHomes,           // of the bucket: its first n_val
     kContestedHomes,  // the same, and several writers may put each key, whatever its number
     kHolders,         // all homes of the partition: the others have copies, too
+    kAnyBytes,        // of the bucket; any bytes will do, and no fallback is asked
   };
   // Call once, first; again to begin anew. A bucket's properties are those of `out`'s scene.
   void Start(const std::string& bucket, std::vector<ChunkInfo> chunks, Scope scope, Outbox* out);
@@ -71,6 +73,12 @@ class StatRounds {
   bool IsFound(std::size_t chunk) const { return tallies_[chunk].has != 0; }
   bool IsContested(std::size_t chunk) const { return tallies_[chunk].differs != 0; }
   bool IsUnclaimed(std::size_t chunk) const { return tallies_[chunk].unclaimed; }
+  // Of the copies that were found with the wanted bytes. nullopt: no node has reported one.
+  const std::optional<ExpirySpan>& Expiry(std::size_t chunk) const {
+    return tallies_[chunk].expiry;
+  }
+  // The same, of all chunks.
+  std::optional<ExpirySpan> Expiry() const;
 
   // A home was sent the chunk. `stored`: it has it now; else it has other bytes.
   void NoteSent(std::size_t chunk, MemberIndex home, bool stored);
@@ -102,6 +110,7 @@ class StatRounds {
     Members lacks = 0;
     Members differs = 0;
     bool unclaimed = false;
+    std::optional<ExpirySpan> expiry;
     std::vector<Other> others;
   };
   struct Question {
@@ -119,6 +128,7 @@ class StatRounds {
   void GoOn(Outbox* out);
 
   std::string bucket_;
+  Scope scope_ = Scope::kHomes;
   std::vector<ChunkInfo> infos_;
   std::vector<PartitionId> places_;
   std::map<PartitionId, OfPartition> partitions_;

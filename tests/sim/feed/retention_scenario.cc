@@ -87,15 +87,8 @@ class RetentionWorld final : public CopyWorld {
   // The last ttl keeps what is left until the checks are over.
   Status ChangeTtls() {
     const std::uint64_t last_at = events_.now() + kShortStorm - 10 * kSecond;
-    // If the first change is a shorter ttl, a remainder can expire before its manifest entry. The
-    // next change waits for those entries: docs/design/0028-changing-a-ttl.md, Limits.
-    const bool shortens_first = shared_->random.OneIn(4);
-    if (shortens_first) {
-      RETURN_IF_ERROR(SetTtl(kSimFirstTtlSeconds / 2));
-      Pause((kSimFirstTtlSeconds + 1) * kSecond);
-    }
-    for (bool raises = true; Pause(Below(8 * kSecond)) && events_.now() < last_at;
-         raises = !raises) {
+    for (bool raises = shared_->random.OneIn(2);
+         Pause(Below(8 * kSecond)) && events_.now() < last_at; raises = !raises) {
       RETURN_IF_ERROR(SetTtl(raises ? kSimFirstTtlSeconds + 1 + Below(10) : 5 + Below(6)));
     }
     return SetTtl(kDaySeconds);

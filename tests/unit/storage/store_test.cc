@@ -72,6 +72,22 @@ TEST_P(StoreTest, TheSameKeyWithOtherBytesAlreadyExistsAndWhatIsStoredStays) {
   EXPECT_EQ(Read(TestChunk(1, "")), "value");
 }
 
+TEST_P(StoreTest, TheSameBytesAreReplacedOnlyToLastLonger) {
+  const auto expiry_after = [&](std::uint64_t ttl_seconds, bool replaces) {
+    ChunkWrite write = TestChunk(1, "same", Epoch(kTestNow), ttl_seconds);
+    write.replaces = replaces;
+    EXPECT_EQ(Put(write).status, OkStatus());
+    return store_->StatChunks({RefOf(write)})->front().value_or(ChunkStat()).expire_at;
+  };
+  EXPECT_EQ(expiry_after(3600, false), kTestNow + 3600);
+  EXPECT_EQ(expiry_after(86400, false), kTestNow + 3600);
+  EXPECT_EQ(expiry_after(86400, true), kTestNow + 86400);
+  EXPECT_EQ(expiry_after(3600, true), kTestNow + 86400);
+  ASSERT_TRUE(store_->Close().ok());
+  Open();
+  EXPECT_EQ(expiry_after(3600, false), kTestNow + 86400);
+}
+
 TEST_P(StoreTest, BytesThatReplaceOthersAreReadAndCountedInTheirPlaceForGood) {
   const auto digest = [&] {
     return *store_->ReadDigest(TestChunk(1, "").place.partition, "events", kTestNow / 3600);

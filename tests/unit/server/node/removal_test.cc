@@ -142,6 +142,74 @@ TEST_F(RemovalTest, WhatTakesTheirPlaceIsInTheSameCommit) {
   EXPECT_THAT(stores[0].commit.chunks, ElementsAre(InfoOf(2), RemovalLine(KeyOf(1))));
 }
 
+// The bucket's ttl is kTtl, and the manifest is written for chunk 2, which may replace chunk 1.
+class EntryExpiryTest : public RemovalTest {
+ protected:
+  static constexpr std::uint64_t kTtl = BucketProperties().ttl_seconds;
+
+  EntryExpiryTest() { StartOn(kLevel5); }
+
+  // Every replica has the chunks, with these ttls.
+  void AnswerTtls(std::uint64_t of_added, std::uint64_t of_removed = 0) {
+    const auto found = [&](const std::vector<ChunkPlace>& asked) {
+      const std::uint64_t ttl = asked.at(0).key == KeyOf(2) ? of_added : of_removed;
+      return std::vector<std::optional<ChunkFound>>{
+          ChunkFound{.value_bytes = 4, .value_crc = 7, .expire_at = kNow - 5 + ttl}};
+    };
+    const std::vector<AskPeer> others = TakeAsked<ReplicaStat>();
+    for (const StatChunks& stat : Take<StatChunks>()) {
+      Step(StatDone{.operation = stat.operation, .status = {}, .found = found(stat.chunks)});
+    }
+    for (const AskPeer& asked : others) {
+      Reply(asked, StatReply{.found = found(std::get<ReplicaStat>(asked.message).chunks)});
+    }
+  }
+  // Lets the node read chunk 2, and returns the ttl with which it writes the chunk again.
+  std::uint64_t ExtendChunk(const Status& result) {
+    Step(ReadDone{.operation = Take<ReadChunk>().at(0).operation,
+                  .status = OkStatus(),
+                  .value = SharedBytes(Bytes("abcd")),
+                  .value_crc = 7});
+    EXPECT_THAT(Take<StoreCommit>(), IsEmpty());
+    const StoreChunk own = Take<StoreChunk>().at(0);
+    const std::vector<AskPeer> others = TakeAsked<ReplicaPut>();
+    Step(WriteDone{.operation = own.operation, .status = OkStatus()});
+    for (const AskPeer& asked : others) {
+      result.ok() ? Reply(asked, WriteReply{}) : ReplyWith(asked, result);
+    }
+    EXPECT_TRUE(own.replaces);
+    return own.ttl_seconds;
+  }
+};
+
+TEST_F(EntryExpiryTest, ARemainderLastsAsLongAsItsChunkWouldHave) {
+  Commit({InfoOf(2), RemovalLine(KeyOf(1))});
+  AnswerTtls(kTtl, 2 * kTtl);
+  EXPECT_EQ(ExtendChunk(OkStatus()), 2 * kTtl);
+  EXPECT_EQ(Take<StoreCommit>().at(0).ttl_seconds, 2 * kTtl);
+}
+
+TEST_F(EntryExpiryTest, ARemainderIsNotListedIfTooFewReplicasHaveExtendedIt) {
+  Commit({InfoOf(2), RemovalLine(KeyOf(1))});
+  AnswerTtls(kTtl, 2 * kTtl);
+  ExtendChunk(Unavailable("down"));
+  EXPECT_THAT(Take<StoreCommit>(), IsEmpty());
+  EXPECT_EQ(TakeAnswer(), StatusCode::kUnavailable);
+}
+
+TEST_F(EntryExpiryTest, NothingIsWrittenAgainWhileTheTtlIsUnchanged) {
+  Commit({InfoOf(2), RemovalLine(KeyOf(1))});
+  AnswerTtls(kTtl, kTtl);
+  EXPECT_THAT(Take<ReadChunk>(), IsEmpty());
+  EXPECT_EQ(Take<StoreCommit>().at(0).ttl_seconds, kTtl);
+}
+
+TEST_F(EntryExpiryTest, AnEntryExpiresWithAChunkThatWasPutUnderAShorterTtl) {
+  Commit({InfoOf(2)});
+  AnswerTtls(kTtl / 2);
+  EXPECT_EQ(Take<StoreCommit>().at(0).ttl_seconds, kTtl / 2);
+}
+
 TEST_F(RemovalTest, ManyChunksAreRemovedAFewAtATime) {
   std::vector<ChunkInfo> lines;
   for (int i = 0; i < 200; ++i) lines.push_back(RemovalLine(KeyOf(i)));

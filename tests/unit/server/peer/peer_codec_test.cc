@@ -49,6 +49,17 @@ TEST(PeerCodecTest, BringsTheTotalOfADigestRequestBack) {
   EXPECT_EQ(std::get<SyncDigests>(decoded->message).unless_total, total);
 }
 
+TEST(PeerCodecTest, BringsTheExpiryOfFoundChunksBackIfItWasSent) {
+  for (const auto expiry : {std::optional<std::uint64_t>(), {std::uint64_t{0}}, {kMaxEpoch}}) {
+    const ChunkFound found{.value_bytes = 5, .value_crc = 6, .expire_at = expiry};
+    const auto decoded = DecodePeerReply(EncodePeerReply(
+        {.version = StateVersion(1), .value = StatReply{.found = {found, std::nullopt, found}}}));
+    ASSERT_TRUE(decoded.ok()) << ToString(decoded.status());
+    const auto& back = std::get<StatReply>(decoded->value).found;
+    EXPECT_EQ(back.at(2).value_or(ChunkFound{.expire_at = 1}).expire_at, expiry);
+  }
+}
+
 TEST(PeerCodecTest, BringsEveryReplyBack) {
   for (const PeerReply& reply : SampleReplies()) {
     const Bytes bytes = EncodePeerReply(reply).Flatten();

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/model/expiry.h"
+
+// Times of expiry of stored chunks, in seconds since 1970; 0 means never. Pure.
+namespace carillon {
+
+// The earliest and the latest time of expiry among some stored chunks.
+struct ExpirySpan {
+  std::uint64_t earliest = 0;
+  std::uint64_t latest = 0;
+};
+
+inline std::uint64_t EarlierExpiry(std::uint64_t a, std::uint64_t b) {
+  return LaterExpiry(a, b) == a ? b : a;
+}
+
+// Widens `span` so that it includes `more`. nullopt stands for no chunk.
+inline void Widen(const std::optional<ExpirySpan>& more, std::optional<ExpirySpan>* span) {
+  if (!more) return;
+  const ExpirySpan before = span->value_or(*more);
+  *span = {.earliest = EarlierExpiry(before.earliest, more->earliest),
+           .latest = LaterExpiry(before.latest, more->latest)};
+}
+
+}  // namespace carillon
