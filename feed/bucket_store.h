@@ -24,6 +24,8 @@ class BucketStore : public BasicBucketStore {
   virtual std::optional<BucketProperties> FindBucket(const std::string& name) const = 0;
   // Whether the formats of this version may be stored (`carillon ring upgrade --finish`).
   virtual bool IsUpgraded() const = 0;
+  // Whether a chunk that a shortened ttl hides can get a successor, which needs level 5.
+  virtual bool ReplacesHiddenChunks() const { return false; }
   // Whether this node is the first live replica of a key, by the ring of this moment. Work that one
   // node does for the cluster is named by a key. Two nodes may both own it for a while.
   using IsOwner = std::function<bool(const std::string& bucket, const ChunkKey& key)>;

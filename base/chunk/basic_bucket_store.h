@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/chunk/dictionary_cache.h"
@@ -55,6 +56,12 @@ class BasicBucketStore {
   virtual std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                                  const std::vector<ChunkInfo>& chunks) = 0;
   virtual Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) = 0;
+  // Puts a chunk that is to replace `predecessor`. A node's store also accepts a second that a
+  // shortened ttl hides (BucketStore::ReplacesHiddenChunks).
+  virtual Status PutSuccessor(const std::string& bucket, const ChunkKey& /*predecessor*/,
+                              const ChunkKey& key, Bytes value) {
+    return PutChunk(bucket, key, std::move(value));
+  }
   virtual Status CommitSecond(Commit commit) = 0;
 
  protected:

@@ -265,7 +265,8 @@ Status ChunkRewrite::Read(Item* item) {
 // `targets`: keys that other items use. Version 0.2 split large remainders, so chains can overlap.
 Status ChunkRewrite::Store(Item* item, std::set<ChunkKey>* targets) {
   while (!targets->insert(item->next.key).second) item->next.key = SuccessorKey(item->next.key);
-  const Status status = opener_->store()->PutChunk(bucket_, item->next.key, item->value);
+  const Status status =
+      opener_->store()->PutSuccessor(bucket_, item->chunk.key, item->next.key, item->value);
   switch (KeyConflictOf(status)) {
     case KeyConflict::kNone:
       RETURN_IF_ERROR(status);
@@ -395,8 +396,8 @@ Status ChunkRewrite::RunRound() {
   std::erase_if(items_, is_done);
   if (items_.empty()) return OkStatus();
   const ChunkKey& any = items_.front().chunk.key;
-  ASSIGN_OR_RETURN(const Second second,
-                   ListInOrder(opener_->store(), bucket_, any.epoch, {.dc = any.dc}));
+  ASSIGN_OR_RETURN(const Second second, ListInOrder(opener_->store(), bucket_, any.epoch,
+                                                    {.dc = any.dc, .with_hidden = true}));
   std::vector<Item> successors;
   std::vector<Item*> ready;
   for (Item& item : items_) {

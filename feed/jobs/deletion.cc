@@ -58,7 +58,7 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
                      {.dc = filter.dc.value_or(""),
                       .type = filter.type.value_or(""),
                       .subtype = filter.subtype,
-                      .with_hidden = ReachesHiddenEvents(request)}));
+                      .with_hidden = ReachesHiddenEvents(*store, request)}));
   for (Second& second : page.seconds) {
     std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
       return filter.cell && chunk.key.cell != *filter.cell;

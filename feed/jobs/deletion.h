@@ -36,10 +36,10 @@ StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& 
 // The dictionaries that may contain values of the events that `request` deletes.
 DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request);
 
-// Whether the deletion removes the chunks that a shortened ttl hides. One with a condition does
-// not: a remainder would be written with the present ttl, and so be lost at once.
-inline bool ReachesHiddenEvents(const DeletionRequest& request) {
-  return !request.where;
+// Whether the deletion removes events that a shortened ttl hides. A condition needs level 5 for
+// that: below it, a remainder gets the present ttl, and would be lost at once.
+inline bool ReachesHiddenEvents(const BucketStore& store, const DeletionRequest& request) {
+  return !request.where || store.ReplacesHiddenChunks();
 }
 
 // One page of the chunks that `request` looks at, from `from` on. Seconds without any are left out.

@@ -40,10 +40,13 @@ std::string WarningOfHiddenEvents(BucketStore* store, const DeletionRequest& req
   const std::string hidden = fmt::format(
       "{}{} ({}) that the ttl of {} hides", listed.ok() && !is_partial ? "" : "at least ",
       Counted(events, "event"), FormatBytes(bytes), FormatTtl(ttl));
-  if (ReachesHiddenEvents(request)) return fmt::format("{}{}", kDeletesHiddenWarning, hidden);
+  if (ReachesHiddenEvents(*store, request)) {
+    return fmt::format("{}{}{}", kDeletesHiddenWarning, request.where ? "the matches among " : "",
+                       hidden);
+  }
   return fmt::format(
-      "a deletion with a condition does not reach {}: raise the ttl first, or delete those seconds "
-      "without a condition",
+      "the condition does not reach {}: run carillon ring upgrade --finish first, or delete those "
+      "seconds without a condition",
       hidden);
 }
 

@@ -96,6 +96,10 @@ bool LocalStore::IsUpgraded() const {
   return node_->state()->level >= kLevel3;
 }
 
+bool LocalStore::ReplacesHiddenChunks() const {
+  return node_->state()->level >= kLevel5;
+}
+
 BucketStore::IsOwner LocalStore::Ownership() const {
   return std::bind_front(&ChunkOwners::IsOurs, Owners());
 }
@@ -122,6 +126,13 @@ std::unique_ptr<ValueStream> LocalStore::GetChunks(const std::string& bucket,
 
 Status LocalStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) {
   return AskAndWait<WriteAnswer>(node_, PutInputOf(bucket, key, std::move(value))).status();
+}
+
+Status LocalStore::PutSuccessor(const std::string& bucket, const ChunkKey& predecessor,
+                                const ChunkKey& key, Bytes value) {
+  PutChunkInput input = PutInputOf(bucket, key, std::move(value));
+  input.predecessor = predecessor;
+  return AskAndWait<WriteAnswer>(node_, std::move(input)).status();
 }
 
 Status LocalStore::CommitSecond(Commit commit) {

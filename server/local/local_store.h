@@ -20,11 +20,14 @@ class LocalStore final : public BucketStore {
   const Clock& clock() const override { return *clock_; }
   std::optional<BucketProperties> FindBucket(const std::string& name) const override;
   bool IsUpgraded() const override;
+  bool ReplacesHiddenChunks() const override;
   IsOwner Ownership() const override;
   StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& cursor) override;
   std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                          const std::vector<ChunkInfo>& chunks) override;
   Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) override;
+  Status PutSuccessor(const std::string& bucket, const ChunkKey& predecessor, const ChunkKey& key,
+                      Bytes value) override;
   Status CommitSecond(Commit commit) override;
 
  protected:

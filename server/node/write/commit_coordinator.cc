@@ -201,7 +201,7 @@ Status CommitCoordinator::ChooseTtl(const Scene& scene) {
   if (IsExpired(expire_at, scene.now_seconds())) {
     RETURN_IF_ERROR(CheckEpoch(epoch, *bucket, scene.now_seconds(), kMaxEpoch));
   }
-  ttl_ = expire_at == 0 ? 0 : std::max(expire_at, epoch.value() + 1) - epoch.value();
+  ttl_ = TtlUntil(epoch, expire_at);
   return OkStatus();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -16,6 +17,11 @@ struct ExpirySpan {
 
 inline std::uint64_t EarlierExpiry(std::uint64_t a, std::uint64_t b) {
   return LaterExpiry(a, b) == a ? b : a;
+}
+
+// The ttl with which a record of `epoch` expires at `expire_at`.
+inline std::uint64_t TtlUntil(Epoch epoch, std::uint64_t expire_at) {
+  return expire_at == 0 ? 0 : std::max(expire_at, epoch.value() + 1) - epoch.value();
 }
 
 // Widens `span` so that it includes `more`. nullopt stands for no chunk.

@@ -1,11 +1,14 @@
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 #include "server/node/protocol/state_wait.h"
 #include "server/node/write/replica_writes.h"
+#include "server/node/write/stat_rounds.h"
 
 namespace carillon {
 
@@ -14,6 +17,9 @@ namespace carillon {
 //   Start --> writing --durable--> answered --every home, or a fallback, has it--> done
 //      \         \--lost--> answered (failed)
 //       \--refused--> answered (failed)
+//
+// The successor of a chunk that a shortened ttl hides gets that chunk's expiry, which the
+// coordinator looks up first.
 //
 // Under a ring that has changed meanwhile it begins again with the new one.
 // Pure. One owner at a time.
@@ -25,6 +31,7 @@ class PutCoordinator {
   void Start(Outbox* out);
   // A replica's word. A second one changes nothing.
   void Handle(const WriteDone& done, Outbox* out);
+  void Handle(StatDone done, Outbox* out);
   void HandleTime(Outbox* out);
   // The cluster state is another one: begins again under it.
   void HandleNewState(Outbox* out);
@@ -40,6 +47,8 @@ class PutCoordinator {
   bool met() const { return writes_.verdict() == ReplicaWrites::Verdict::kMet; }
 
  private:
+  bool ReplacesHidden(const Scene& scene, const BucketProperties& bucket) const;
+  void HandleLookup(Outbox* out);
   Status Check(const Scene& scene, ChunkKey* key, StorePlace* place) const;
   void Write(Outbox* out);
   void Conclude(Outbox* out);
@@ -48,6 +57,8 @@ class PutCoordinator {
   PutChunkInput input_;
   const std::uint64_t max_future_seconds_;
   const std::size_t value_bytes_;
+  std::unique_ptr<StatRounds> lookup_;  // of the predecessor, while it is under way
+  std::optional<std::uint64_t> inherited_ttl_;
   ReplicaWrites writes_;
   StateWait wait_;
   bool answered_ = false;

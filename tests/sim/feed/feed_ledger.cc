@@ -168,7 +168,6 @@ std::uint64_t FeedLedger::FirstDoomedSecond(std::uint64_t seed) const {
 
 // Deleters with the same `seed` choose the same seconds.
 void FeedLedger::Delete(std::uint64_t seed) {
-  const std::uint64_t began = client_->NowSeconds();
   const std::uint64_t first = FirstDoomedSecond(seed);
   Doomed doomed{EpochsFrom(first, first + kOldSeconds), shared_->random.Below(kVisitors)};
   if (shared_->random.OneIn(4)) doomed = {EpochsFrom(first, first + 2), std::nullopt};
@@ -204,9 +203,7 @@ void FeedLedger::Delete(std::uint64_t seed) {
   deleting_.erase(number);
   for (const std::size_t id : acknowledged) {
     Event& event = events_[id];
-    // Only a deletion without a condition reaches hidden events.
-    const bool is_reached = IsStored(event) && (!doomed.visitor || IsShown(event.epoch, began));
-    if (!is_reached || event.is_deleted) continue;
+    if (!IsStored(event) || event.is_deleted) continue;
     event.is_deleted = true;
     event.deleted_at = client_->NowSeconds();
   }

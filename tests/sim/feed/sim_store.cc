@@ -128,11 +128,22 @@ std::unique_ptr<ValueStream> SimStore::GetChunks(const std::string& bucket,
   return stream;
 }
 
-Status SimStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) {
-  const PutChunkInput input = PutInputOf(bucket, key, std::move(value));
+Status SimStore::Put(const PutChunkInput& input) {
   Status status = Ask<WriteAnswer>(input).status();
-  shared_->Tell("{} puts {} as {:08x}: {}", bucket, input.key, input.value_crc, ToString(status));
+  shared_->Tell("{} puts {} as {:08x}: {}", input.bucket, input.key, input.value_crc,
+                ToString(status));
   return status;
+}
+
+Status SimStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) {
+  return Put(PutInputOf(bucket, key, std::move(value)));
+}
+
+Status SimStore::PutSuccessor(const std::string& bucket, const ChunkKey& predecessor,
+                              const ChunkKey& key, Bytes value) {
+  PutChunkInput input = PutInputOf(bucket, key, std::move(value));
+  input.predecessor = predecessor;
+  return Put(input);
 }
 
 bool SimStore::IsListed(const Commit& commit) {

@@ -39,11 +39,14 @@ class SimStore final : public BucketStore {
   const Clock& clock() const override { return clock_; }
   std::optional<BucketProperties> FindBucket(const std::string& name) const override;
   bool IsUpgraded() const override { return shared_->ring.newest()->level >= kLevel3; }
+  bool ReplacesHiddenChunks() const override { return shared_->ring.newest()->level >= kLevel5; }
   IsOwner Ownership() const override;
   StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& cursor) override;
   std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                          const std::vector<ChunkInfo>& chunks) override;
   Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) override;
+  Status PutSuccessor(const std::string& bucket, const ChunkKey& predecessor, const ChunkKey& key,
+                      Bytes value) override;
   Status CommitSecond(Commit commit) override;
 
  protected:
@@ -52,6 +55,7 @@ class SimStore final : public BucketStore {
                                    const ListFilter& filter) override;
 
  private:
+  Status Put(const PutChunkInput& input);
   // Null, a moment later: there is none.
   ClusterNode* NodeToAsk();
   template <typename Value, typename Request>

@@ -81,6 +81,21 @@ class ExpiryTest(support.NodeTest):
         self.cli("bucket", "set", "events", "--ttl", "8d")
         self.assertEqual(self.stored("WEB"), [STAYS])
 
+    def test_after_the_upgrade_a_condition_reaches_hidden_events(self):
+        self.cli("ring", "upgrade", "--finish")
+        both = "\n".join(json.dumps({"timestamp": self.first + 602, "type": "WEB", "n": number})
+                         for number in (IS_DELETED, 4))
+        self.cli("load", "-", stdin=both.encode())
+        self.cli("bucket", "set", "events", "--ttl", "10m", "--yes")
+        said = self.assert_done(self.node.cli("delete", "--from", 0, "--to", self.first + 603,
+                                              "--where", f"n = {IS_DELETED}", "--yes"))
+        self.assertRegex(said.stderr, b"also deletes the matches among 4 events .* 10m hides")
+        self.assertIn(b"deleted 2 events", said.stdout)
+        self.restart()
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.assertEqual(sorted(self.stored("WEB"))[-2:], [STAYS, 4])
+        self.assertNotIn(IS_DELETED, self.stored("WEB"))
+
     def test_a_longer_ttl_warns_that_stored_events_keep_theirs(self):
         warning = "the stored events of events keep their original ttl; only new events get "
         said = self.assert_done(self.node.cli("bucket", "set", "events", "--ttl", "90d"))
