@@ -3,25 +3,27 @@
 #include <algorithm>
 #include <list>
 #include <optional>
-#include <thread>
 
 #include "base/process/log.h"
-#include "base/process/thread_priority.h"
 
 namespace carillon {
 
 // The threads of one lane. While the queue has a next step, at least one idle thread waits for it.
 class Scheduler::Workers {
  public:
-  Workers(TaskLane lane, const LaneQueue::Width& width, int nice)
-      : lane_(lane), nice_(nice), queue_(width) {}
+  Workers(SchedulerEnvironment* environment, TaskLane lane, const LaneQueue::Width& width, int nice)
+      : environment_(environment),
+        lane_(lane),
+        nice_(nice),
+        changed_(environment->NewCondition()),
+        queue_(width) {}
 
   ~Workers() {
     std::unique_lock lock(mutex_);
     closing_ = true;
-    changed_.notify_all();
-    changed_.wait(lock, [this] { return threads_.empty(); });
-    if (last_ended_.joinable()) last_ended_.join();
+    changed_->NotifyAll();
+    while (!threads_.empty()) changed_->Wait(&lock);
+    last_ended_.reset();
   }
 
   // 0: the group has refused the task.
@@ -58,20 +60,21 @@ class Scheduler::Workers {
     bool must_run = false;
   };
   using Lock = std::unique_lock<std::mutex>;
+  using Thread = std::unique_ptr<Environment::Thread>;  // its destructor joins the thread
 
-  static Instant Now() { return SystemClock().Now(); }
+  Instant Now() const { return environment_->Now(); }
 
   void ProvideThread() {
     if (queue_.NextBegin() == Instant::max()) return;
-    if (idle_ > 0) return changed_.notify_one();
+    if (idle_ > 0) return changed_->NotifyOne();
     ++idle_;
     const auto self = threads_.emplace(threads_.end());
-    *self = std::thread([this, self] { Work(self); });
+    *self = environment_->Start([this, self] { Work(self); });
   }
 
   // Each thread that ends joins the one that ended before it.
-  void Work(std::list<std::thread>::iterator self) {
-    if (nice_ != 0) LowerThreadPriority(nice_);
+  void Work(std::list<Thread>::iterator self) {
+    if (nice_ != 0) environment_->LowerPriority(nice_);
     Lock lock(mutex_);
     while (const std::optional<LaneQueue::Id> id = AwaitStep(&lock)) {
       --idle_;
@@ -80,11 +83,11 @@ class Scheduler::Workers {
       ++idle_;
     }
     --idle_;
-    std::thread earlier = std::exchange(last_ended_, std::move(*self));
+    Thread earlier = std::exchange(last_ended_, std::move(*self));
     threads_.erase(self);
-    changed_.notify_all();  // another idle thread takes over the timer
+    changed_->NotifyAll();  // another idle thread takes over the timer
     lock.unlock();
-    if (earlier.joinable()) earlier.join();
+    earlier.reset();
   }
 
   // nullopt: the lane does not need this thread.
@@ -98,7 +101,7 @@ class Scheduler::Workers {
       const Instant next = queue_.NextBegin();
       const bool is_needed = idle_ == 1 && next != Instant::max();
       if (!is_needed && (idle_ > kMaxIdleThreads || now >= end_at)) break;
-      changed_.wait_for(*lock, (is_needed ? next : std::min(next, end_at)) - now);
+      changed_->WaitFor(lock, (is_needed ? next : std::min(next, end_at)) - now);
     }
     return std::nullopt;
   }
@@ -128,21 +131,22 @@ class Scheduler::Workers {
     lock->lock();
   }
 
+  SchedulerEnvironment* const environment_;
   const TaskLane lane_;
   const int nice_;
   std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
+  const std::unique_ptr<SchedulerEnvironment::Condition> changed_;
   LaneQueue queue_;
   std::map<LaneQueue::Id, Entry> entries_;
-  std::list<std::thread> threads_;
-  std::thread last_ended_;
+  std::list<Thread> threads_;
+  Thread last_ended_;
   std::size_t idle_ = 0;  // threads that run no step
   bool closing_ = false;
 };
 
-Scheduler::Scheduler() {
+Scheduler::Scheduler(SchedulerEnvironment* environment) : environment_(environment) {
   const auto add = [this](TaskLane lane, const LaneQueue::Width& width, int nice = 0) {
-    lanes_[lane] = std::make_unique<Workers>(lane, width, nice);
+    lanes_[lane] = std::make_unique<Workers>(environment_, lane, width, nice);
   };
   add(TaskLane::kUpkeep, {.min = 16, .max = 16});
   // More than the queries that a node runs at once, for which some calls wait.
@@ -156,6 +160,9 @@ Scheduler::Scheduler() {
 }
 
 Scheduler::~Scheduler() = default;
+
+TaskGroup::TaskGroup(Scheduler* scheduler)
+    : scheduler_(scheduler), changed_(scheduler->environment_->NewCondition()) {}
 
 TaskGroup::TaskId TaskGroup::Add(Task task) {
   const TaskLane lane = task.lane;
@@ -176,19 +183,24 @@ bool TaskGroup::Run(TaskLane lane, std::function<void()> work) {
 }
 
 bool TaskGroup::Pause(Duration time) {
+  const Clock& clock = *scheduler_->environment_;
+  const Instant end = clock.Now() + time;
   std::unique_lock lock(mutex_);
-  return !changed_.wait_for(lock, time, [this] { return stopping_.load(); });
+  for (Instant now = clock.Now(); !stopping_ && now < end; now = clock.Now()) {
+    changed_->WaitFor(&lock, end - now);
+  }
+  return !stopping_;
 }
 
 void TaskGroup::Stop() {
   std::unique_lock lock(mutex_);
   stopping_ = true;
-  changed_.notify_all();
+  changed_->NotifyAll();
   const std::set<TaskId> tasks = tasks_;
   lock.unlock();
   for (const auto& [lane, id] : tasks) scheduler_->lanes_.at(lane)->Cancel(id);
   lock.lock();
-  changed_.wait(lock, [this] { return tasks_.empty(); });
+  while (!tasks_.empty()) changed_->Wait(&lock);
 }
 
 bool TaskGroup::Admit(const TaskId& task, bool must_run) {
@@ -201,11 +213,13 @@ bool TaskGroup::Admit(const TaskId& task, bool must_run) {
 void TaskGroup::Release(const TaskId& task) {
   const std::lock_guard lock(mutex_);
   tasks_.erase(task);
-  if (tasks_.empty()) changed_.notify_all();
+  if (tasks_.empty()) changed_->NotifyAll();
 }
 
 void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
                    const std::function<void(std::size_t)>& task) {
+  if (count == 0) return;
+  if (count == 1) return task(0);
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
     for (std::size_t i = next++; i < count; i = next++) task(i);

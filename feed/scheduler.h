@@ -1,7 +1,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,6 +11,7 @@
 
 #include "base/status.h"
 #include "feed/lane_queue.h"
+#include "feed/scheduler_environment.h"
 
 namespace carillon {
 
@@ -32,12 +32,18 @@ enum class TaskLane {
 // a timer. Tasks are added through a TaskGroup.
 class Scheduler {
  public:
-  Scheduler();
+  Scheduler() : Scheduler(SystemSchedulerEnvironment()) {}
+  // `environment` supplies the clock and the threads, and outlives the scheduler.
+  explicit Scheduler(SchedulerEnvironment* environment);
   ~Scheduler();  // Requires: its groups are destroyed.
+
+  // Tasks take their random numbers from here, so that a seed reproduces a simulated run.
+  Environment* environment() const { return environment_; }
 
  private:
   friend class TaskGroup;
   class Workers;
+  SchedulerEnvironment* const environment_;
   std::map<TaskLane, std::unique_ptr<Workers>> lanes_;
 };
 
@@ -62,7 +68,7 @@ class TaskGroup {
   using TaskId = std::pair<TaskLane, LaneQueue::Id>;  // the default value names no task
 
   // `scheduler` outlives it.
-  explicit TaskGroup(Scheduler* scheduler) : scheduler_(scheduler) {}
+  explicit TaskGroup(Scheduler* scheduler);
   ~TaskGroup() { Stop(); }
 
   // Does nothing once Stop was called.
@@ -87,13 +93,14 @@ class TaskGroup {
 
   Scheduler* const scheduler_;
   std::mutex mutex_;  // guards what follows; taken after a lane's lock
-  std::condition_variable changed_;
+  const std::unique_ptr<SchedulerEnvironment::Condition> changed_;
   std::set<TaskId> tasks_;
   std::atomic<bool> stopping_{false};
 };
 
 // Calls `task` for 0 to `count` - 1, in parallel on `lane`, and returns when all calls have ended.
-// The caller works too, so the calls advance while the lane is full.
+// The caller works too, so the calls advance while the lane is full. `scheduler` may be null if
+// `count` is at most 1.
 void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
                    const std::function<void(std::size_t)>& task);
 

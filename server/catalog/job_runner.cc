@@ -8,7 +8,6 @@
 
 #include "base/model/system_buckets.h"
 #include "base/process/log.h"
-#include "base/random.h"
 #include "server/catalog/definitions.h"
 
 namespace carillon {
@@ -66,7 +65,7 @@ StatusOr<Job> JobRunner::Submit(Job job) {
   const BucketStore::IsOwner is_owner = store()->Ownership();
   bool is_ours = false;
   for (int i = 0; i < kMaxNames && !is_ours; ++i) {
-    job.name = MakeJobName(store()->NowSeconds(), RandomSeed());
+    job.name = MakeJobName(store()->NowSeconds(), scheduler_->environment()->RandomNumber());
     is_ours = !stores.value_or(false) || is_owner(kJobsBucket, *JobKeyOf(job.name));
   }
   const Status stored = stores.value_or(false) ? StoreNewJob(store(), &job) : stores.status();

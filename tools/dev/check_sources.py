@@ -103,8 +103,8 @@ FORBIDDEN = [
 # get both from an Environment.
 SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
              "server/query/columns/column_keeper", "server/query/counts/count_keeper")
-# Apart from the scheduler itself, and the S3 client with its credentials.
-NOT_SCHEDULED = ("feed/scheduler.cc", "feed/services/destination/")
+# Apart from the scheduler's real threads, and the S3 client with its credentials.
+NOT_SCHEDULED = ("feed/scheduler_environment.cc", "feed/services/destination/")
 OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until)\b"
                 r"|\bSystem(Clock|Environment)\(\)|_clock::now\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"

@@ -1,5 +1,6 @@
 #include "feed/scheduler.h"
 
+#include <condition_variable>
 #include <future>
 
 #include <gtest/gtest.h>
@@ -56,6 +57,13 @@ TEST_F(SchedulerTest, TheCallsOfRunInParallelOverlap) {
     EXPECT_TRUE(AwaitCount(4));
   });
   EXPECT_EQ(count_, 4);
+}
+
+TEST_F(SchedulerTest, OneCallOfRunInParallelNeedsNoScheduler) {
+  for (const std::size_t count : {0U, 1U}) {
+    RunInParallel(nullptr, TaskLane::kBlocks, count, [this](std::size_t /*part*/) { Count(); });
+  }
+  EXPECT_EQ(count_, 1);
 }
 
 TEST_F(SchedulerTest, FollowersThatHangHoldUpNoOther) {
