@@ -64,17 +64,33 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
 FollowerService::FollowerService(const NodeContext& parts, const Options& options)
     : computer_(std::make_unique<QueryViewComputer>(parts, stopping_)),
       clock_(parts.clock),
-      followers_({.store = parts.store,
-                  .feed = parts.feed,
-                  .computer = computer_.get(),
-                  .post = std::bind_front(PostToHook, options.allowed_hosts),
-                  .executor =
-                      [this](std::function<void()> task) {
-                        turns_.Run(TaskLane::kFollowers, std::move(task));
-                      },
-                  .alerts = AlertServicesOf(options, stopping_)}),
+      followers_(WithExecutor({.store = parts.store,
+                               .feed = parts.feed,
+                               .computer = computer_.get(),
+                               .post = std::bind_front(PostToHook, options.allowed_hosts),
+                               .executor = {},
+                               .alerts = AlertServicesOf(options, stopping_)})),
       reader_(parts.scheduler),
       turns_(parts.scheduler) {
+  AddReader();
+}
+
+FollowerService::FollowerService(Followers::Parts parts, Scheduler* scheduler)
+    : clock_(&parts.store->clock()),
+      followers_(WithExecutor(std::move(parts))),
+      reader_(scheduler),
+      turns_(scheduler) {
+  AddReader();
+}
+
+Followers::Parts FollowerService::WithExecutor(Followers::Parts parts) {
+  parts.executor = [this](std::function<void()> task) {
+    turns_.Run(TaskLane::kFollowers, std::move(task));
+  };
+  return parts;
+}
+
+void FollowerService::AddReader() {
   reader_task_ = reader_.Add(
       {.name = "followers", .first_pause = kUntilWoken, .step = [this] { return Step(); }});
 }

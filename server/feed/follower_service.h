@@ -23,6 +23,8 @@ class FollowerService {
   };
   // All of `parts` outlives it.
   FollowerService(const NodeContext& parts, const Options& options);
+  // For the simulator, which has its own store, views, and hooks. It sets `parts.executor`.
+  FollowerService(Followers::Parts parts, Scheduler* scheduler);
   ~FollowerService() { Stop(); }
 
   // Starts the followers. Calls of Take that came earlier wait until then. Requires: the node has
@@ -39,6 +41,8 @@ class FollowerService {
   std::vector<FollowerStatus> Statuses() { return followers_.Statuses(); }
 
  private:
+  Followers::Parts WithExecutor(Followers::Parts parts);
+  void AddReader();
   Duration Step();
 
   const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);

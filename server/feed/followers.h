@@ -16,8 +16,7 @@
 namespace carillon {
 
 // Runs the views, hooks, consumer groups, and alerts that the catalog defines, as far as this node
-// owns them. It has no thread: FollowerService drives it in a node, and the simulator in its
-// worlds.
+// owns them. It has no thread: FollowerService drives it.
 //
 // Threads: one caller at a time. Tick and Take wait for the cluster.
 class Followers {

@@ -128,6 +128,10 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
   ExpectClean("cluster-feed", 40);
 }
 
+TEST(LargeClusterSimTest, EveryJobEndsThoughItsNodeCrashes) {
+  ExpectClean("cluster-jobs", 8);
+}
+
 TEST(ClusterSimTest, AReplicaGetsEveryEventOnceAndIsNeverCompleteTooEarly) {
   ExpectClean("replication", 10);
 }
@@ -210,7 +214,8 @@ INSTANTIATE_TEST_SUITE_P(
     });
 
 TEST(LargeClusterSimTest, RunsTheSameForTheSameSeed) {
-  for (const std::string_view scenario : {"cluster", "cluster-moves", "cluster-feed"}) {
+  for (const std::string_view scenario :
+       {"cluster", "cluster-moves", "cluster-feed", "cluster-jobs"}) {
     EXPECT_EQ(RunSeed(scenario, 5).trace_hash, RunSeed(scenario, 5).trace_hash);
   }
   EXPECT_NE(RunSeed("cluster", 5).trace_hash, RunSeed("cluster", 6).trace_hash);

@@ -470,7 +470,7 @@ SimResult RunRemovals(std::uint64_t seed, const SimOptions& options) {
 
 // Writers and deleters, and all that follows them. Either nobody is away, and the followers are
 // there within seconds; or nodes crash, are cut off, are replaced, and homes change.
-SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
+SimResult RunFollowers(std::uint64_t seed, const SimOptions& options, bool jobs) {
   const bool faults = seed % 4 != 1;
   return RunWorld(seed, options,
                   {.nodes_least = 3,
@@ -478,6 +478,7 @@ SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
                    .storm_seconds = faults ? 20u : 12u,
                    .writes_per_second = 1,
                    .followers = true,
+                   .jobs = jobs,
                    .fault_every_ms = faults ? 1000u : 0u,
                    .admin_every_ms = seed % 2 == 0 ? 1000u : 0u,
                    .crashes = faults,
@@ -488,6 +489,14 @@ SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
                    .late_ms = faults ? 40u : 4u,
                    .nobody_away = !faults,
                    .slow_anti_entropy = seed % 3 == 0});
+}
+
+SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
+  return RunFollowers(seed, options, /*jobs=*/false);
+}
+
+SimResult RunJobs(std::uint64_t seed, const SimOptions& options) {
+  return RunFollowers(seed, options, /*jobs=*/true);
 }
 
 }  // namespace
@@ -540,6 +549,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-expiry", .help = "segments expire all the time", .run = RunExpiry},
       {.name = "cluster-ttls", .help = "a ttl changes while chunks are removed", .run = RunTtls},
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
+      {.name = "cluster-jobs", .help = "nodes run the deletions as jobs", .run = RunJobs},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},
       {.name = "cluster-rack-changes", .help = "racks that begin to count", .run = RunRackChanges},

@@ -94,7 +94,7 @@ void ClusterWorld::FoundCluster() {
     state.level = kLevel5;
   }
   if (settings.expiry) state.buckets[kSimBucketOfExpiry] = {.ttl_seconds = 4};
-  if (settings.followers || settings.copies) FeedWorld::AddBuckets(&state);
+  if (settings.followers || settings.copies) FeedWorld::AddBuckets(settings, &state);
   if (settings.feed_ttl != 0) {
     state.buckets[kSimBucketOfFeed].ttl_seconds = settings.feed_ttl;
     state.level = kLevel5;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
@@ -90,7 +91,8 @@ void FeedLedger::Run(const std::function<void()>& work) {
   });
 }
 
-void FeedLedger::Start() {
+void FeedLedger::Start(RunJob run_job) {
+  run_job_ = std::move(run_job);
   const auto again_and_again = [this](std::uint64_t longest_pause, auto act) {
     Run([this, longest_pause, act] {
       while (fibers_->Sleep(shared_->random.Below(longest_pause)) && !is_stopped_) act();
@@ -184,29 +186,32 @@ void FeedLedger::Delete(std::uint64_t seed) {
   shared_->Tell("deletion {} of {} to {}: {}", number, first, doomed.range.limit,
                 request.where.value_or("all"));
   InHour(Epoch(first), [&] {
-    std::optional<Deletion> deletion;
-    while (!fibers_->is_ending()) {
-      // Its node may die, and another one begin anew.
-      if (!deletion || shared_->random.OneIn(30)) {
-        deletion.emplace(client_, request, shared_->mutations.deletion);
-      }
-      const StatusOr<bool> is_done = deletion->Step();
-      if (is_done.ok() && *is_done) return;
-      if (is_done.ok()) continue;
-      if (IsFinalJobError(is_done.status())) {
-        return shared_->Complain("a deletion gives up: " + ToString(is_done.status()));
-      }
-      fibers_->Sleep(kRetryPause);
-    }
+    const Status status = run_job_ ? run_job_(request) : RunDeletion(request);
+    if (!status.ok()) shared_->Complain("a deletion gives up: " + ToString(status));
   });
   shared_->Tell("deletion {} is done", number);
-  deleting_.erase(number);
+  // A job whose submission failed, or its former node, may still delete after this one has ended.
+  if (!run_job_) deleting_.erase(number);
   for (const std::size_t id : acknowledged) {
     Event& event = events_[id];
     if (!IsStored(event) || event.is_deleted) continue;
     event.is_deleted = true;
     event.deleted_at = client_->NowSeconds();
   }
+}
+
+Status FeedLedger::RunDeletion(const DeletionRequest& request) {
+  std::optional<Deletion> deletion;
+  while (!fibers_->is_ending()) {
+    // Its node may die, and another one begin anew.
+    if (!deletion || shared_->random.OneIn(30)) {
+      deletion.emplace(client_, request, shared_->mutations.deletion);
+    }
+    const StatusOr<bool> is_done = deletion->Step();
+    if (is_done.value_or(false) || IsFinalJobError(is_done.status())) return is_done.status();
+    if (!is_done.ok()) fibers_->Sleep(kRetryPause);
+  }
+  return OkStatus();
 }
 
 // So that the export need not wait for the writers.

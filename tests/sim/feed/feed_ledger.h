@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -29,7 +30,10 @@ class FeedLedger {
   FeedLedger(ClusterShared* shared, Fibers* fibers, SimStore* client)
       : shared_(shared), fibers_(fibers), client_(client), ttls_(shared->settings.feed_ttl) {}
 
-  void Start();
+  // Runs a deletion as a job, on a fiber, and returns the job's outcome.
+  using RunJob = std::function<Status(const DeletionRequest&)>;
+  // Without `run_job`, the deleters run each Deletion themselves, with the world's mutations.
+  void Start(RunJob run_job = {});
   // What is under way ends by itself.
   void Stop() { is_stopped_ = true; }
   bool is_idle() const { return working_ == 0; }
@@ -97,11 +101,13 @@ class FeedLedger {
   // False: the writer has given up, because the second is past the ttl.
   bool Deliver(ChunkInfo chunk, const Bytes& value);
   void Delete(std::uint64_t seed);
+  Status RunDeletion(const DeletionRequest& request);
   void SealSeconds();
 
   ClusterShared* const shared_;
   Fibers* const fibers_;
   SimStore* const client_;
+  RunJob run_job_;
   TtlHistory ttls_;
   std::vector<Event> events_;  // by id
   std::map<std::uint64_t, Activity> hours_;

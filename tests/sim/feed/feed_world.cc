@@ -5,15 +5,21 @@
 
 #include <fmt/ranges.h>
 
+#include "base/chunk/stored_dictionaries.h"
 #include "base/hash.h"
+#include "base/model/removed_chunk.h"
+#include "base/model/system_buckets.h"
 #include "base/time/event_time.h"
+#include "feed/dictionaries.h"
 #include "query/compute.h"
 #include "query/parser/sql.h"
-#include "server/feed/followers.h"
+#include "server/feed/dictionary_keeper.h"
+#include "server/feed/follower_service.h"
 #include "server/query/run/list_reader.h"
 #include "server/query/run/summary_readers.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
+#include "tests/sim/feed/sim_jobs.h"
 
 namespace carillon {
 namespace {
@@ -61,14 +67,7 @@ struct FeedWorld::Life {
   Life(FeedWorld* world, ClusterNode* of)
       : node(of),
         store(world->shared_, &world->fibers_, of),
-        checker(&store, &tokens, world->shared_->mutations.feed),
-        followers({.store = &store,
-                   .feed = &feed,
-                   .computer = &computer,
-                   .post = [world, this](const Hook&, std::string_view query,
-                                         ByteSpan body) { return world->Post(*this, query, body); },
-                   .executor = std::bind_front(&Fibers::Spawn, &world->fibers_),
-                   .mutations = world->shared_->mutations.feed}) {}
+        checker(&store, &tokens, world->shared_->mutations.feed) {}
 
   ClusterNode* const node;
   SimStore store;
@@ -78,10 +77,34 @@ struct FeedWorld::Life {
   ViewChecker checker;
   CountIndex counts{&store, &feed, &tokens};
   PartialCache days{1 << 20};
-  Followers followers;
-  std::vector<GroupCall> calls;
-  std::function<void(bool)> wake;
-  bool is_replaced = false;  // other followers run on its node
+  // Null once they have stopped. A fiber that waits in one of their calls holds a copy.
+  std::shared_ptr<Services> services;
+  bool is_replaced = false;  // other services run on its node
+};
+
+struct FeedWorld::Services {
+  Services(FeedWorld* world, Life* life)
+      : scheduler(&world->environment_),
+        followers({.store = &life->store,
+                   .feed = &life->feed,
+                   .computer = &life->computer,
+                   .post = [world, life](const Hook&, std::string_view query,
+                                         ByteSpan body) { return world->Post(*life, query, body); },
+                   .executor = {},
+                   .mutations = world->shared_->mutations.feed},
+                  &scheduler) {
+    if (!world->shared_->settings.jobs) return;
+    const Runtime runtime{.store = &life->store, .feed = &life->feed, .scheduler = &scheduler};
+    catalog = std::make_unique<SimJobs>(world->shared_, runtime);
+    dictionaries = std::make_unique<DictionaryKeeper>(runtime);
+    dictionaries->Start();
+  }
+
+  Scheduler scheduler;
+  FollowerService followers;
+  // Both are null if the world has no jobs.
+  std::unique_ptr<SimJobs> catalog;
+  std::unique_ptr<DictionaryKeeper> dictionaries;
 };
 
 FeedWorld::FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes)
@@ -101,10 +124,14 @@ FeedWorld::~FeedWorld() {
   End();
 }
 
-void FeedWorld::AddBuckets(ClusterState* state) {
+void FeedWorld::AddBuckets(const ClusterSettings& settings, ClusterState* state) {
   for (const char* name :
        {kSimBucketOfFeed, kSimBucketOfView, kViewsBucket, kHooksBucket, kGroupsBucket}) {
     state->buckets[name] = {.ttl_seconds = 0};
+  }
+  if (settings.jobs) {
+    state->buckets[kJobsBucket] = {.ttl_seconds = 0, .max_chunk_bytes = kJobsMaxChunkBytes};
+    state->buckets[kDictionaryBucket] = {.ttl_seconds = 0};
   }
   state->level = kLevel3;
 }
@@ -128,13 +155,18 @@ void FeedWorld::Start() {
     Define(kGroupsBucket, kGroupType, members->group().name, EncodeGroup(members->group()));
     members->Start();
   }
-  ledger_.Start();
+  const bool has_jobs = shared_->settings.jobs;
+  ledger_.Start(has_jobs ? std::bind_front(&FeedWorld::RunJob, this) : FeedLedger::RunJob());
   if (shared_->random.OneIn(4)) {
     shared_->events.After(shared_->random.Below(10 * kSecond), [this] { sinks_are_down_ = true; });
   }
   fibers_.Spawn([this] { WatchNodes(); });
-  fibers_.Spawn([this] { WatchView(); });
-  fibers_.Spawn([this] { WatchCounts(); });
+  if (has_jobs) fibers_.Spawn([this] { StoreDictionaries(); });
+  // These two must know when an hour changes, and a job may outlast the deleter that submitted it.
+  if (!has_jobs) {
+    fibers_.Spawn([this] { WatchView(); });
+    fibers_.Spawn([this] { WatchCounts(); });
+  }
   fibers_.Spawn([this] { CheckInTheEnd(); });
 }
 
@@ -153,28 +185,20 @@ void FeedWorld::WatchNodes() {
       const bool goes_on = life != nullptr && life->store.is_alive() && !life->is_replaced;
       if (!node->is_serving() || goes_on) continue;
       life = lives_.emplace_back(std::make_unique<Life>(this, node.get())).get();
+      life->services = std::make_shared<Services>(this, life);
       fibers_.Spawn([this, its = life] { RunLife(its); });
     }
   } while (fibers_.Sleep(100 * kMillisecond));
 }
 
-// As FollowerService::Step.
+// After a crash the services stop as in a shutdown, but their store fails every call.
 void FeedWorld::RunLife(Life* life) {
-  const auto tick_every = static_cast<std::uint64_t>(
-      std::chrono::duration_cast<std::chrono::microseconds>(Followers::kTickEvery).count());
-  for (std::uint64_t tick_at = 0; life->store.is_alive() && !life->is_replaced;) {
-    if (!life->calls.empty()) life->followers.Take(std::exchange(life->calls, {}));
-    if (shared_->events.now() >= tick_at) {
-      life->followers.Tick();
-      tick_at = shared_->events.now() + tick_every;
-    }
-    if (!life->calls.empty()) continue;
-    fibers_.Await<bool>([&](const auto& wake) {
-      life->wake = wake;
-      shared_->events.After(tick_at - shared_->events.now(), [wake] { wake(true); });
-    });
-  }
-  life->followers.Close();
+  life->services->followers.Start();
+  while (life->store.is_alive() && !life->is_replaced) fibers_.Sleep(100 * kMillisecond);
+  const std::shared_ptr<Services> services = std::exchange(life->services, nullptr);
+  if (services->catalog != nullptr) services->catalog->jobs()->Stop();
+  if (services->dictionaries != nullptr) services->dictionaries->Stop();
+  services->followers.Stop();
 }
 
 // Null: the one that was chosen does not run.
@@ -191,6 +215,7 @@ StatusOr<v1::TakeBatchesResponse> FeedWorld::TakeBatches(const v1::TakeBatchesRe
   std::vector<Life*> owners;
   for (const auto& [number, life] : newest_lives_) {
     if (life == nullptr || !life->store.is_alive() || !life->node->is_serving()) continue;
+    if (life->services == nullptr) continue;
     if (life->store.Ownership()(kGroupsBucket, GroupSink::OwnerKeyOf(request.group()))) {
       owners.push_back(life);
     }
@@ -198,13 +223,30 @@ StatusOr<v1::TakeBatchesResponse> FeedWorld::TakeBatches(const v1::TakeBatchesRe
   if (owners.empty()) return Unavailable("nobody owns the group");
   Life* const life = owners[shared_->random.Below(owners.size())];
   const auto response = fibers_.Await<Response>([&](const auto& done) {
-    life->calls.push_back({request, [life, done](const Response& answer) {
-                             done(life->store.is_alive() ? answer : Unavailable("it has crashed"));
-                           }});
-    if (life->wake) life->wake(true);
+    life->services->followers.Take({request, [life, done](const Response& answer) {
+                                      done(life->store.is_alive() ? answer
+                                                                  : Unavailable("it has crashed"));
+                                    }});
     shared_->events.After(kTimeout, [done] { done(Unavailable("no answer")); });
   });
   return response.value_or(Unavailable("the world ends"));
+}
+
+// As carillon delete: submits the job to any node, and asks any node for it until it has ended.
+Status FeedWorld::RunJob(const DeletionRequest& request) {
+  std::string name;
+  while (fibers_.Sleep(kRetryPause)) {
+    const Life* const life = AnyLife();
+    const std::shared_ptr<Services> services = life == nullptr ? nullptr : life->services;
+    if (services == nullptr) continue;
+    JobRunner* const jobs = services->catalog->jobs();
+    const StatusOr<Job> job = name.empty() ? jobs->Submit({.request = request}) : jobs->Find(name);
+    if (!job.ok()) continue;
+    if (job->is_finished()) return job->error;
+    // A job that is not stored ends with its node, so the deleter submits another one.
+    if (!job->versions.empty()) name = job->name;
+  }
+  return OkStatus();
 }
 
 HookAnswer FeedWorld::Post(const Life& life, std::string_view query, ByteSpan body) {
@@ -352,6 +394,36 @@ StatusOr<std::string> FeedWorld::CheckFollowers() {
   return CheckStoredView();
 }
 
+// One dictionary of the followed bucket, and a retired one of a bucket that does not exist.
+void FeedWorld::StoreDictionaries() {
+  const ChunkKey needed{Epoch(0), "1", "c", "events", kSimBucketOfFeed, 1};
+  const ChunkKey unused{Epoch(0), "1", "c", "events", "gone", 2};
+  const ChunkKey mark = RetirementKeyOf(unused, client_.NowSeconds() - kHourSeconds);
+  for (const ChunkKey& key : {needed, unused, mark}) {
+    do {
+      const Status stored = StoreLine(&client_, kDictionaryBucket, key, kRetirementValue);
+      if (stored.ok() || KeyConflictOf(stored) == KeyConflict::kRemoved) break;
+    } while (fibers_.Sleep(kRetryPause));
+  }
+  has_dictionaries_ = true;
+}
+
+// The keepers remove only the unused dictionary. A keeper sweeps at its start and then only every
+// ten minutes, so each attempt restarts the services.
+void FeedWorld::CheckDictionaries() {
+  constexpr int kMaxAttempts = 12;
+  for (int attempt = 0; attempt < kMaxAttempts && fibers_.Sleep(5 * kSecond); ++attempt) {
+    const bool were_stored = has_dictionaries_;
+    const StatusOr<DictionaryStatuses> left = ListDictionaryStatuses(&client_, {});
+    if (were_stored && left.ok() && left->size() == 1 &&
+        left->front().key.subtype == kSimBucketOfFeed) {
+      return;
+    }
+    for (const auto& life : lives_) life->is_replaced = true;
+  }
+  shared_->Complain("the keepers do not leave exactly the dictionary that is needed");
+}
+
 // The followers have had time to store checkpoints while their work could not be done. New ones
 // have nothing else to go by.
 void FeedWorld::ReplaceFollowers() {
@@ -375,6 +447,7 @@ void FeedWorld::CheckInTheEnd() {
   }
   if (!wrong.value_or("?").empty())
     shared_->Complain(wrong.ok() ? *wrong : ToString(wrong.status()));
+  if (shared_->settings.jobs) CheckDictionaries();
   is_checked_ = true;
 }
 

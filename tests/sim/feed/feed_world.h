@@ -10,12 +10,14 @@
 
 #include "server/feed/hook_post.h"
 #include "tests/sim/feed/feed_members.h"
+#include "tests/sim/feed/sim_environment.h"
 
 namespace carillon {
 
 // Everything above the core at once: the writers and deleters of a FeedLedger, and a view, a hook,
-// three consumer groups, and an export that follow them. Each node runs the Followers that ship,
-// and queries run its readers of views, counts, and lists.
+// three consumer groups, and an export that follow them. Each node runs the shipped Scheduler
+// and FollowerService, and with ClusterSettings::jobs the JobRunner and the DictionaryKeeper.
+// Queries run the node's readers of views, counts, and lists.
 //   I25 a deleted event never returns.
 //   I26 every other acknowledged event is stored exactly once.
 //   I27 in the end every follower has what is stored: within 10 s while nobody is away.
@@ -29,7 +31,7 @@ class FeedWorld {
   FeedWorld(const FeedWorld&) = delete;
   FeedWorld& operator=(const FeedWorld&) = delete;
 
-  static void AddBuckets(ClusterState* state);
+  static void AddBuckets(const ClusterSettings& settings, ClusterState* state);
 
   void Start();
   // Writers and deleters end their work. Then the world waits for the followers, and complains if
@@ -45,7 +47,8 @@ class FeedWorld {
   const FeedLedger& ledger() const { return ledger_; }
 
  private:
-  struct Life;  // of a node
+  struct Life;      // of a node
+  struct Services;  // of a Life
   using Rows = std::set<std::string>;
 
   void Define(const std::string& bucket, const std::string& type, const std::string& name,
@@ -54,6 +57,7 @@ class FeedWorld {
   void RunLife(Life* life);
   Life* AnyLife();
   StatusOr<v1::TakeBatchesResponse> TakeBatches(const v1::TakeBatchesRequest& request);
+  Status RunJob(const DeletionRequest& request);
   HookAnswer Post(const Life& life, std::string_view query, ByteSpan body);
 
   // These are UNAVAILABLE also if the answer is partial.
@@ -65,12 +69,15 @@ class FeedWorld {
   void WatchCounts();
   StatusOr<std::string> CheckStoredView();
   StatusOr<std::string> CheckFollowers();
+  void StoreDictionaries();
+  void CheckDictionaries();
   void ReplaceFollowers();
   void CheckInTheEnd();
 
   ClusterShared* const shared_;
   const SimStore::Nodes* const nodes_;
   Fibers fibers_;
+  SimEnvironment environment_{shared_, &fibers_};
   SimStore client_;
   FeedLedger ledger_;
   std::vector<std::unique_ptr<FeedMembers>> groups_;
@@ -78,6 +85,7 @@ class FeedWorld {
   std::map<std::size_t, Life*> newest_lives_;           // by the node's number
   std::map<std::uint64_t, std::set<EventIds>> posted_;  // what the hook has had of each second
   bool sinks_are_down_ = false;  // the hook's program and the members, until writers have ended
+  bool has_dictionaries_ = false;
   bool is_checked_ = false;
 };
 

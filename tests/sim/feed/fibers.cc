@@ -39,7 +39,6 @@ void Fibers::Enter() {
 }
 
 void Fibers::Spawn(std::function<void()> body) {
-  if (is_ending_) return;
   if (spare_.empty()) spare_.push_back(std::make_unique<Fiber>());
   Fiber& fiber = *(fibers_[++last_id_] = std::move(spare_.back()));
   spare_.pop_back();
@@ -76,7 +75,11 @@ bool Fibers::Sleep(std::uint64_t time) {
 
 void Fibers::End() {
   is_ending_ = true;
-  while (!fibers_.empty()) Resume(fibers_.begin()->first);
+  while (!fibers_.empty()) {
+    for (auto next = fibers_.begin(); next != fibers_.end(); next = fibers_.upper_bound(running_)) {
+      Resume(next->first);
+    }
+  }
 }
 
 }  // namespace carillon

@@ -40,8 +40,13 @@ class Fibers {
   }
   // On a fiber. False: the world ends.
   bool Sleep(std::uint64_t time);
+  // On a fiber: as Await, for a caller that waits for another fiber in a loop. While the world
+  // ends, it lets each other fiber run once.
+  void AwaitFiber(const std::function<void(std::function<void(bool)>)>& start) {
+    if (!Await<bool>(start)) Suspend();
+  }
 
-  // Runs every fiber to its end: from now on nothing waits, and nothing begins.
+  // Runs every fiber to its end. From now on time stands still, and only AwaitFiber waits.
   void End();
   bool is_ending() const { return is_ending_; }
 

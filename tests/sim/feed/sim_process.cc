@@ -2,35 +2,10 @@
 
 #include <cstring>
 
-#include "base/check.h"
 #include "base/model/second_digest.h"
 #include "carillon/v1/accounts.pb.h"
 
 namespace carillon {
-
-void SimEnvironment::Sleep(Duration time) {
-  const auto micros = std::chrono::ceil<std::chrono::microseconds>(std::max(time, Duration(0)));
-  CHECK(fibers_->Sleep(static_cast<std::uint64_t>(micros.count())));
-}
-
-std::unique_ptr<Environment::Thread> SimEnvironment::Start(std::function<void()> work) {
-  struct FiberThread final : Thread {
-    ~FiberThread() override {
-      if (!has_ended) fibers->Await<bool>([this](const auto& wake) { on_end = wake; });
-    }
-    Fibers* fibers = nullptr;
-    bool has_ended = false;
-    std::function<void(bool)> on_end;
-  };
-  auto thread = std::make_unique<FiberThread>();
-  thread->fibers = fibers_;
-  fibers_->Spawn([thread = thread.get(), work = std::move(work)] {
-    work();
-    thread->has_ended = true;
-    if (thread->on_end) thread->on_end(true);
-  });
-  return thread;
-}
 
 // Serves the Catalog's requests from the plain records of the SimCluster.
 class SimClient::Calls final : public AdminCalls {

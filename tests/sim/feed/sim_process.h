@@ -6,31 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "base/process/environment.h"
 #include "client/admin/catalog.h"
 #include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/feed/sim_environment.h"
 #include "tests/sim/support/unimplemented_client.h"
 
 // What a replication, a backup, or a restore has around it in a simulated world.
 namespace carillon {
-
-// Its threads are fibers. They must end before Fibers::End, after which nothing can wait for them.
-class SimEnvironment final : public Environment {
- public:
-  SimEnvironment(ClusterShared* shared, Fibers* fibers)
-      : shared_(shared), fibers_(fibers), clock_(&shared->events) {}
-
-  Instant Now() const override { return clock_.Now(); }
-  WallTime WallNow() const override { return clock_.WallNow(); }
-  std::uint64_t RandomNumber() override { return shared_->random.Next(); }
-  void Sleep(Duration time) override;
-  std::unique_ptr<Thread> Start(std::function<void()> work) override;
-
- private:
-  ClusterShared* const shared_;
-  Fibers* const fibers_;
-  const MachineClock clock_;
-};
 
 // Simulated nodes, and plain records in place of their catalog and their users.
 struct SimCluster {
