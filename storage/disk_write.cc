@@ -147,7 +147,7 @@ bool Disk::IsServed(const ChunkWrite& write, const ChunkEntry& entry) const {
   const auto reader = segments_.Open(entry.location.segment);
   if (!reader.ok() || IsQuarantined(entry.location)) return false;
   const std::uint64_t expire_at = ExpireAt(write.key.epoch, write.ttl_seconds);
-  if (!entry.IsRemoval() && RenewsExpired(entry.expire_at, expire_at, NowSeconds())) return false;
+  if (RenewsExpired(entry.expire_at, expire_at, NowSeconds())) return false;
   const auto record = (*reader)->Read(entry.location);
   const Bytes record_key = RecordKeyOf(write.bucket, ToString(write.key));
   const bool whole =

@@ -21,6 +21,14 @@ SyncMode SyncOf(const ClusterState& state, const std::string& bucket) {
   return properties == nullptr ? SyncMode::kAlways : properties->sync;
 }
 
+// Digests count an expired record until its segment goes. After a raise of the ttl, the other node
+// may have the same record alive.
+bool MayHaveRenewedRecords(const DigestLine& line, const ClusterState& state) {
+  const auto changes = state.ttl_changes.find(line.bucket);
+  return changes != state.ttl_changes.end() && !IsClaimSlot(line.hour) &&
+         line.hour * kHourSeconds <= changes->second.back().at;
+}
+
 }  // namespace
 
 SyncTarget::SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
@@ -122,7 +130,11 @@ void SyncTarget::Compare(Outbox* out) {
     const DigestLine own = found == mine.end() ? DigestLine() : *found->second;
     const bool damaged = damaged_.contains(name);
     const bool agrees = own == line || (!first && own == last->second.theirs);
-    if (line.count == 0 || (agrees && !damaged) || LeavesOut(line, out->scene())) continue;
+    // The source of a transfer or a handoff drops its copy afterwards.
+    const bool distrusts =
+        !settled_only_ && !only_removals_ && MayHaveRenewedRecords(line, *out->scene().state);
+    if (line.count == 0 || (agrees && !damaged && !distrusts) || LeavesOut(line, out->scene()))
+      continue;
     if (only_removals_ && (own.count == 0 || IsClaimSlot(line.hour))) continue;
     if (settled_only_ && !damaged && !IsClaimSlot(line.hour) && line.count >= kLargeHour) {
       if (!thorough_ && IsExpiring(line, out->scene())) continue;
