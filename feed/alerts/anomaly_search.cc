@@ -10,6 +10,7 @@
 
 #include "base/ingest/event_level.h"
 #include "base/model/epoch_set.h"
+#include "base/model/settled.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
 #include "query/parser/sql.h"
@@ -343,7 +344,7 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
   if (const std::optional<std::uint64_t> complete_to = reader.complete_to()) {
     AnomalyWindow& window = report.window;
     const std::uint64_t end =
-        std::max(*complete_to + 1, now - std::min(now, kLongestWaitForWriters));
+        SettledTo(Epoch(*complete_to), now, kLongestWaitForWriters).value() + 1;
     window.to = std::clamp(end / window.step * window.step, window.from, window.to);
   }
   JudgeAll(days, &report);

@@ -7,6 +7,7 @@
 
 #include "base/ingest/body_unpacker.h"
 #include "base/model/partial_warning.h"
+#include "base/model/settled.h"
 #include "base/text/json_writer.h"
 #include "query/result/render.h"
 #include "server/http/accept_header.h"
@@ -48,24 +49,27 @@ std::string StringsJson(const std::vector<std::string>& strings) {
   return out + "]";
 }
 
-std::string AnswerJson(const QueryAnswer& answer, const std::vector<std::string>& warnings) {
+std::string AnswerJson(const QueryAnswer& answer, const std::vector<std::string>& warnings,
+                       std::uint64_t began) {
   std::string out = R"({"columns":)" + StringsJson(answer.result.names);
   out += R"(,"rows":)";
   out = std::move(out) + sql::RowsJson(answer.result);
   const QueryProgress& progress = answer.progress;
-  out +=
-      fmt::format(R"(,"complete_to":{},"partial":{},"warnings":{},"estimated_columns":[{}],)"
-                  R"("read":{{"chunks":{},"events":{},"value_bytes":{},)"
-                  R"("unreadable":{},"listed_events":{},"kept_events":{}}}}})",
-                  answer.complete_to ? fmt::format("{}", *answer.complete_to) : "null",
-                  answer.partial, StringsJson(warnings), fmt::join(answer.estimated_columns, ","),
-                  progress.read.chunks, progress.read.events, progress.read.bytes,
-                  progress.read.unreadable, progress.listed_events, progress.read.kept);
+  out += fmt::format(
+      R"(,"complete_to":{},"settled_to":{},"partial":{},"warnings":{},)"
+      R"("estimated_columns":[{}],"read":{{"chunks":{},"events":{},"value_bytes":{},)"
+      R"("unreadable":{},"listed_events":{},"kept_events":{}}}}})",
+      answer.complete_to ? fmt::format("{}", *answer.complete_to) : "null",
+      SettledTo(answer.complete_to, began), answer.partial, StringsJson(warnings),
+      fmt::join(answer.estimated_columns, ","), progress.read.chunks, progress.read.events,
+      progress.read.bytes, progress.read.unreadable, progress.listed_events, progress.read.kept);
   out += '\n';
   return out;
 }
 
-HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept, bool allows_partial) {
+// `began`: the second in which the query began.
+HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept, bool allows_partial,
+                        std::uint64_t began) {
   // For the body while it grows; the server charges the finished one to the budget for responses.
   Lease memory(answer.result.memory == nullptr ? nullptr : answer.result.memory->budget());
   if (const Status room = memory.Resize(sql::MaxRenderedBytes(answer.result) * 3 / 2); !room.ok()) {
@@ -81,7 +85,7 @@ HttpResponse ResponseOf(const QueryAnswer& answer, std::string_view accept, bool
   } else if (wants(kNdjsonType)) {
     response = TextResponse(kNdjsonType, sql::RowsNdjson(answer.result));
   } else {
-    return TextResponse(kJsonType, AnswerJson(answer, warnings));
+    return TextResponse(kJsonType, AnswerJson(answer, warnings, began));
   }
   if (answer.partial) response.headers.emplace_back("X-Carillon-Partial", "true");
   for (const std::string& warning : warnings) {
@@ -157,9 +161,9 @@ void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) 
       std::bind_front(&AccessGate::CheckQuery, context.core->gate(), std::move(request.visit));
   const CancelFlag cancelled = context.queries->Ask(
       *std::move(order), {},
-      [reply = std::move(reply), sql, allows_partial,
+      [reply = std::move(reply), sql, allows_partial, began = WallSeconds(context.clock->WallNow()),
        accept = std::move(request.accept)](const StatusOr<QueryAnswer>& answer) {
-        if (answer.ok()) return reply(ResponseOf(*answer, accept, allows_partial));
+        if (answer.ok()) return reply(ResponseOf(*answer, accept, allows_partial, began));
         const Status& status = answer.status();
         const auto position = PositionIn(sql, Message(status));
         reply(Problem(HttpStatusOf(status.code()), status,

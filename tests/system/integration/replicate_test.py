@@ -290,6 +290,24 @@ class ReaderOfReplicaTest(replication.ReplicationTest):
             self.assertEqual(seal("ams", now - 50, leaves=True), now - 10)
             self.assertEqual(seal("lhr", now - 10, leaves=True), now - 10)
 
+    def test_an_old_seal_does_not_hold_back_settled_to(self):
+        node = self.start()
+        with node.client() as client:
+            def check(sealed):
+                query = json.dumps({"sql": "SELECT type FROM events WHERE time >= '-1h' LIMIT 1"})
+                before = int(time.time())
+                answer = client.request("POST", "/v1/query", query).json()
+                self.assertEqual(answer["complete_to"], sealed)
+                self.assertIn(answer["settled_to"], [max(sealed or 0, now - 9) for now in
+                                                     range(before, int(time.time()) + 1)])
+
+            check(None)
+            for age in (600, 2):
+                epoch = int(time.time()) - age
+                body = json.dumps({"chunks": [], "seal": {"writer": 7, "epoch": epoch}})
+                self.assertLess(client.request("POST", f"/v1/seconds/{epoch}-1", body).status, 300)
+                check(epoch)
+
     def test_a_hook_with_a_delay_gets_no_second_before_it(self):
         node, delays = self.start(), []
 

@@ -68,7 +68,7 @@ function playFast() {
     if (from) return new Response(streamFrom(Number(from)));
     const completeTo = Math.floor(Date.now() / 1000) - 2;
     const body = path.startsWith('v1/query')
-      ? { columns: [], rows: [], complete_to: completeTo, partial: false, read: {} }
+      ? { columns: [], rows: [], complete_to: completeTo, settled_to: completeTo, partial: false, read: {} }
       : { buckets: [], members: [], partitions: [], voters: ['a'], frozen: '', refusal: '' };
     return new Response(JSON.stringify(body));
   };
