@@ -250,25 +250,33 @@ Status CheckShorterTtl(Session* session, const NamedBucket& bucket, std::uint64_
   return Confirm(what + ". Hide them?") ? OkStatus() : Unchanged();
 }
 
-// From the metrics, which the admin of any bucket may read. False if the node does not answer.
-bool IsBelowLevel5(Session* session) {
-  const StatusOr<ClusterAdmin*> admin = session->admin();
-  if (!admin.ok()) return false;
-  const StatusOr<std::string> metrics = (*admin)->MetricsText();
-  if (!metrics.ok()) return false;
+// From the metrics, which the admin of any bucket may read. The cluster's view has the level too,
+// but needs the permission to read all buckets.
+StatusOr<bool> IsBelowLevel5(Session* session) {
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  ASSIGN_OR_RETURN(const std::string metrics, admin->MetricsText());
   constexpr std::string_view kName = "\ncarillon_ring_level ";
   unsigned level = kLevel1;  // whose nodes lack the metric
-  if (const std::size_t at = metrics->find(kName); at != std::string::npos) {
-    std::from_chars(metrics->data() + at + kName.size(), metrics->data() + metrics->size(), level);
+  if (const std::size_t at = metrics.find(kName); at != std::string::npos) {
+    std::from_chars(metrics.data() + at + kName.size(), metrics.data() + metrics.size(), level);
   }
   return level < kLevel5;
 }
 
 // If the list fails, the bucket may have events.
-void WarnOfLongerTtl(Client* client, const NamedBucket& bucket) {
+void WarnOfLongerTtl(Session* session, Client* client, const NamedBucket& bucket) {
+  const StatusOr<bool> keeps_old_ttl = IsBelowLevel5(session);
+  if (keeps_old_ttl.ok() && !*keeps_old_ttl) return;
   const StatusOr<SecondsPage> page = client->ListSeconds({bucket.name, kEveryEpoch, {}, 1, true});
   if (page.ok() && !page->partial && !page->next_from && page->seconds.empty()) return;
-  PrintError(WarningOfLongerTtl(bucket.name, bucket.properties.ttl_seconds));
+  if (keeps_old_ttl.ok()) {
+    PrintError(WarningOfLongerTtl(bucket.name, bucket.properties.ttl_seconds));
+    return;
+  }
+  PrintError(
+      fmt::format("cannot check whether the upgrade is finished ({}). If it is not, the stored "
+                  "events of {} keep their original ttl",
+                  Message(keeps_old_ttl.status()), bucket.name));
 }
 
 // The change is made, so an error here is not worth reporting.
@@ -302,7 +310,7 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->SetBucket(options.name, change));
-  if (is_longer && IsBelowLevel5(session)) WarnOfLongerTtl(client, bucket);
+  if (is_longer) WarnOfLongerTtl(session, client, bucket);
   if (change.ttl_seconds) PrintWarningsOfViews(session, options.name);
   return PrintOne(session, bucket);
 }
