@@ -4,6 +4,7 @@
 
 #include "client/routing/ring_view.h"
 #include "client/transport/messages.h"
+#include "client/transport/repeated_creation.h"
 #include "client/transport/security.h"
 #include "client/transport/unary_calls.h"
 
@@ -21,7 +22,8 @@ class GrpcAdminCalls final : public AdminCalls {
                              google::protobuf::MessageLite* response) override {
     const auto bytes = [&request](const Target& /*target*/) { return Serialize(request); };
     ASSIGN_OR_RETURN(const UnaryCalls::Answer answer,
-                     once ? AskOnce(method, bytes) : calls_.Ask(method, {}, bytes));
+                     once ? AskOnce(method, bytes)
+                          : AskAndFindOwnCreation(&calls_, method, request, options_.timeout));
     if (!response->ParseFromString(answer.message.Flatten())) {
       return Internal("the node's answer is malformed");
     }

@@ -19,6 +19,7 @@
 #include "client/read/sql_call.h"
 #include "client/transport/conversion.h"
 #include "client/transport/messages.h"
+#include "client/transport/repeated_creation.h"
 #include "client/transport/security.h"
 #include "proto/wire.h"
 
@@ -429,9 +430,11 @@ StatusOr<NamedBucket> GrpcClient::CreateBucket(const std::string& name,
   v1::CreateBucketRequest request;
   request.mutable_bucket()->set_name(name);
   *request.mutable_bucket()->mutable_properties() = ToMessage(properties);
-  ASSIGN_OR_RETURN(const auto response,
-                   Invoke<v1::CreateBucketResponse>(
-                       &calls_, "/carillon.v1.ClusterService/CreateBucket", request));
+  ASSIGN_OR_RETURN(
+      const auto response,
+      ParseAnswer<v1::CreateBucketResponse>(
+          &view_, AskAndFindOwnCreation(&calls_, "/carillon.v1.ClusterService/CreateBucket",
+                                        request, options_.timeout)));
   WaitForVersion(StateVersion(response.state_version()));
   return FromMessage(response.bucket());
 }

@@ -86,6 +86,9 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
                 });
   }
 
+  // Only after the end of the call.
+  bool has_unknown_outcome() const { return has_unknown_outcome_; }
+
   // For the thread that waits for the call.
   void AbandonIfFrozen() {
     std::shared_ptr<GrpcAttempt> attempt;
@@ -148,6 +151,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
       return Attempt();
     }
     if (status.code() == StatusCode::kDeadlineExceeded) ++silences_;
+    if (IsAway(status) && !IsNoConnection(status)) has_unknown_outcome_ = true;
     failures_.Note(status, target_.endpoint);
     if (IsAway(status) && MayGoElsewhere()) {
       ++at_once_;
@@ -250,6 +254,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   int refreshes_ = 0;    // of the ring
   std::string instead_;  // who is asked next, whoever would be the best; empty: nobody
   bool has_second_word_ = false;
+  bool has_unknown_outcome_ = false;  // a failed attempt may have taken effect
   Target target_;
   Instant started_;
   std::mutex attempt_mutex_;
@@ -269,7 +274,8 @@ void UnaryCalls::Start(const char* method, Aim aim, MakeRequest request, Done do
   view_->WhenReady([call = std::move(call)] { call->Begin(); });
 }
 
-StatusOr<UnaryCalls::Answer> UnaryCalls::Ask(const char* method, Aim aim, MakeRequest request) {
+StatusOr<UnaryCalls::Answer> UnaryCalls::Ask(const char* method, Aim aim, MakeRequest request,
+                                             bool* has_unknown_outcome) {
   std::promise<StatusOr<Answer>> promise;
   std::future<StatusOr<Answer>> answer = promise.get_future();
   Enter();
@@ -281,6 +287,8 @@ StatusOr<UnaryCalls::Answer> UnaryCalls::Ask(const char* method, Aim aim, MakeRe
          answer.wait_for(RingView::kProbeAfter) != std::future_status::ready) {
     call->AbandonIfFrozen();
   }
+  answer.wait();
+  if (has_unknown_outcome != nullptr) *has_unknown_outcome = call->has_unknown_outcome();
   return answer.get();
 }
 

@@ -70,8 +70,10 @@ class UnaryCalls {
   void Start(const char* method, Aim aim, MakeRequest request, Done done, Past past);
 
   // Start, and waits for the answer. Meanwhile it gives up an attempt at a node that is frozen
-  // (RingView::IsFrozen), if another attempt may follow.
-  StatusOr<Answer> Ask(const char* method, Aim aim, MakeRequest request);
+  // (RingView::IsFrozen), if another attempt may follow. Sets `*has_unknown_outcome`, unless it is
+  // null, to whether a failed attempt may have taken effect.
+  StatusOr<Answer> Ask(const char* method, Aim aim, MakeRequest request,
+                       bool* has_unknown_outcome = nullptr);
 
   RingView* view() { return view_; }
 

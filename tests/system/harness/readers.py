@@ -15,6 +15,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+import unittest
 import warnings
 
 from harness import peers, programs, riak, waiting
@@ -48,13 +49,6 @@ class Reading:
 
     def cli(self, *arguments, node=None):
         return (node or self.node).cli("--timeout", self.patience, *arguments)
-
-    def create(self, kind, *arguments):
-        """On a slow machine the command repeats its request, and finds its own definition."""
-        done = self.cli(kind, "create", *arguments)
-        if b"(ALREADY_EXISTS)" in done.stderr:
-            done.returncode = 0
-        return done
 
 
 @dataclasses.dataclass
@@ -222,16 +216,17 @@ def replicate(reading):
 def hook(reading):
     program = Program()
     reading.test.addCleanup(program.stop)
-    done = reading.create("hook", "readers", program.url, "--events", "--since", reading.first)
+    done = reading.cli("hook", "create", "readers", program.url, "--events",
+                       "--since", reading.first)
     if done.returncode != 0:
         return of_command(done)
     return await_events(reading, lambda: [event["n"] for event in program.events])
 
 
 def create_view(reading, name):
-    return reading.create("view", name, "--since", reading.first // 3600 * 3600,
-                          "SELECT date_trunc('hour', time) AS t, n, count(*) AS events FROM events "
-                          "GROUP BY t, n")
+    return reading.cli("view", "create", name, "--since", reading.first // 3600 * 3600,
+                       "SELECT date_trunc('hour', time) AS t, n, count(*) AS events FROM events "
+                       "GROUP BY t, n")
 
 
 @way("view")
@@ -260,6 +255,9 @@ def graphite(reading):
 
 
 def of_postgres(reading, select, numbers=None, count=None):
+    if not any(os.path.exists(os.path.join(programs.BINARIES, "..", place, "private-server"))
+               for place in ("postgres", "share/carillon-postgresql")):
+        raise unittest.SkipTest("no PostgreSQL extension: build the target carillon_postgres")
     # As root, the server runs under another account, which cannot enter the test's directory.
     with tempfile.TemporaryDirectory(prefix="carillon-psql-", dir="/tmp",
                                      ignore_cleanup_errors=True) as folder:
