@@ -119,7 +119,7 @@ TEST(ChunkKeyTest, WantsExactlySixFields) {
 }
 
 TEST(ChunkKeyTest, RefusesMoreThan300BytesBeforeLookingAtThem) {
-  ExpectRefused(std::string(301, ':'), "key of 301 bytes");
+  ExpectRefused(std::string(301, ':'), "chunk key of 301 bytes");
   ExpectRefused(std::string(300, ':'), "key ':::");
 }
 

@@ -172,7 +172,7 @@ TEST_F(TenantChangeTest, AStateWithAKeyOfNobodyIsNotValid) {
   ASSERT_TRUE(Set("acme", "").ok());
   ClusterState bad = state_;
   bad.tenants.keys[HashOfKey(1)] = {.tenant = "globex"};
-  EXPECT_THAT(std::string(Message(Validate(bad))), HasSubstr("no tenant"));
+  EXPECT_THAT(std::string(Message(Validate(bad))), HasSubstr("'globex', which does not exist"));
   bad = state_;
   bad.tenants.tenants["acme"].changed = StateVersion(99);
   EXPECT_FALSE(Validate(bad).ok());
