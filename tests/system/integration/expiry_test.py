@@ -71,7 +71,7 @@ class ExpiryTest(support.NodeTest):
         self.assertEqual((self.stored("WEB"), size()), ([], 3))
         delete = ("delete", "--from", 0, "--to", self.first + 601)
         said = self.assert_done(self.node.cli(*delete, "--where", "n = 2", "--yes"))
-        self.assertIn(b"a condition does not reach 2 events", said.stderr)
+        self.assertIn(b"the condition does not reach 2 events", said.stderr)
         said = self.assert_done(self.node.cli(*delete), 1)
         self.assertRegex(said.stderr, b"also deletes 2 events .* the ttl of 10m hides")
         self.assertNotIn(b"nothing to delete", said.stdout)
@@ -89,7 +89,7 @@ class ExpiryTest(support.NodeTest):
         self.cli("bucket", "set", "events", "--ttl", "10m", "--yes")
         said = self.assert_done(self.node.cli("delete", "--from", 0, "--to", self.first + 603,
                                               "--where", f"n = {IS_DELETED}", "--yes"))
-        self.assertRegex(said.stderr, b"also deletes the matches among 4 events .* 10m hides")
+        self.assertRegex(said.stderr, b"also deletes the matches among 5 events .* 10m hides")
         self.assertIn(b"deleted 2 events", said.stdout)
         self.restart()
         self.cli("bucket", "set", "events", "--ttl", "8d")

@@ -159,7 +159,7 @@ class ReplicateTest(replication.ReplicationTest):
         self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
         last = self.serve([self.lhr], [fra], "ams", "--max-lag", "4s")
         said = self.ams.output("delete", "--where", "id = 1", *ALL)
-        self.assertIn(b"nothing to delete", said)
+        self.assertIn(b"deleted 1 event", said)  # it was hidden, not gone
         self.wait_until(lambda: b"apply 1 deletion" in fra.cli("ring", "status").stdout, last.log)
         self.assertEqual(last.stop(), 0, last.log())
         removed = self.assert_done(fra.cli("replicate", "remove", "events.ams"))

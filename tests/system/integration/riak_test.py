@@ -310,7 +310,7 @@ class RulesTest(RiakTest):
         key, second = chunk(self.now), f"{self.now}-1"
         self.client.put("data", key, numbered(1))
         for wrong in (f"{self.now}:4:cell0:EMK::chunk3", chunk(self.now + 1), chunk(self.now, 1)):
-            with self.refused(f"names {wrong}"):
+            with self.refused(f"(names|lists the key) {wrong}"):
                 self.client.put("metadata", second, f"{key}|{wrong}")
         self.assertIsNone(self.client.get("metadata", second))
 

@@ -196,7 +196,8 @@ class CommandLineTest(WithRing):
         self.assert_cli_fails(self.cli("tenant", "check", huge), USAGE, "bytes")
         many = self.write("many.toml", "[tenants.a]\n[tenants.b]\ntype = 'x'\n")
         self.assertEqual(self.json("tenant", "check", many), {"tenants": 2})
-        self.assert_cli_fails(self.cli("tenant", "set", "shop", "--file", many), USAGE, "alone")
+        self.assert_cli_fails(self.cli("tenant", "set", "shop", "--file", many), USAGE,
+                              "want one tenant")
         typed = self.cli("tenant", "set", "shop", "--file", "-", stdin=b"type = 'typed'\n")
         self.assert_done(typed)
         self.assertEqual(self.json("tenant", "show", "shop")["document"], "type = 'typed'\n")
