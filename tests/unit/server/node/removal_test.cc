@@ -145,7 +145,7 @@ TEST_F(RemovalTest, WhatTakesTheirPlaceIsInTheSameCommit) {
 // The bucket's ttl is kTtl, and the manifest is written for chunk 2, which may replace chunk 1.
 class EntryExpiryTest : public RemovalTest {
  protected:
-  static constexpr std::uint64_t kTtl = BucketProperties().ttl_seconds;
+  static inline const std::uint64_t kTtl = BucketProperties().ttl_seconds;
 
   EntryExpiryTest() { StartOn(kLevel5); }
 
