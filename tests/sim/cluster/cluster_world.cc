@@ -285,15 +285,43 @@ void ClusterWorld::CountRacks() {
   }
 }
 
-// I1 of what a node gives away: two others have it, whether or not it is acknowledged yet. The
-// others may remove an expired record at any time.
+namespace {
+
+// How many nodes keep the key of `chunk` for an expired chunk, which no stat shows. 0 if a manifest
+// lists the bytes of `chunk`: only bytes without a commit may lose to others.
+std::size_t ExpiredRivals(const std::vector<std::unique_ptr<ClusterNode>>& nodes,
+                          const ChunkRef& ref, const ChunkInfo& chunk) {
+  const ManifestScan scan{.bucket = ref.bucket,
+                          .range = EpochsFrom(ref.key.epoch.value(), ref.key.epoch.value() + 1)};
+  std::size_t rivals = 0;
+  for (const auto& node : nodes) {
+    if (!node->has_cluster() || !node->is_up()) continue;
+    const Store& store = *node->machine()->store;
+    const StatusOr<ManifestPage> page = store.ScanManifests(scan);
+    if (!page.ok()) return 0;
+    for (const Second& second : page->seconds) {
+      for (const ChunkInfo& line : second.chunks) {
+        if (line.key == ref.key && line.value_crc == chunk.value_crc) return 0;
+      }
+    }
+    rivals += SaysExpired(store.ReadChunk(ref).status()) ? 1 : 0;
+  }
+  return rivals;
+}
+
+}  // namespace
+
+// I1 of what a node gives away: two others have it, or other bytes under its key, whether or not it
+// is acknowledged yet. The others may remove an expired record at any time.
 void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
                                 const std::vector<SyncEntry>& dropped) {
   std::vector<ChunkRef> refs;
+  std::vector<ChunkInfo> chunks;
   const std::uint64_t now = WallSeconds(by.machine().clock.WallNow());
   for (const SyncEntry& entry : dropped) {
     if (entry.kind != SyncEntry::Kind::kChunk || IsExpired(entry.expire_at, now)) continue;
     refs.push_back({.partition = partition, .bucket = entry.bucket, .key = entry.info.key});
+    chunks.push_back(entry.info);
   }
   std::vector<std::size_t> copies(refs.size());
   for (const auto& node : nodes_) {
@@ -309,7 +337,9 @@ void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
   }
   for (std::size_t i = 0; i < refs.size(); ++i) {
     const bool one_is_enough = shared_.settings.rule_changes || shared_.has_lost_segments;
-    if (copies[i] >= (one_is_enough ? 1u : 2u)) continue;
+    const std::size_t wanted = one_is_enough ? 1 : 2;
+    if (copies[i] >= wanted) continue;
+    if (copies[i] + ExpiredRivals(nodes_, refs[i], chunks[i]) >= wanted) continue;
     return shared_.Complain(
         fmt::format("I1: node {} drops {} of partition {}, which {} others have", by.number(),
                     ToString(refs[i].key), partition, copies[i]));

@@ -189,6 +189,21 @@ TEST_P(LongerTtlTest, AnExpiredChunkCanBeWrittenAgain) {
   EXPECT_EQ(Counted(), 2U);
 }
 
+// A reader that has listed the chunk must learn that it expired, and not find other bytes.
+TEST_P(LongerTtlTest, AnExpiredChunkKeepsItsKeyUntilItsSegmentGoes) {
+  Open();
+  ASSERT_TRUE(Put(Brief(1)).status.ok());
+  Reopen();
+  clock_.Advance(3600);
+  const ChunkWrite other = TestChunk(1, "other bytes", Epoch(kTestNow), 86'400);
+  EXPECT_EQ(Put(other).status.code(), StatusCode::kAlreadyExists);
+  EXPECT_TRUE(SaysExpired(store_->ReadChunk(RefOf(other)).status()));
+  clock_.Advance(301);
+  ExpireAll();
+  ASSERT_TRUE(Put(other).status.ok());
+  EXPECT_EQ(Read(other), "other bytes");
+}
+
 TEST_P(LongerTtlTest, ARemovalLastsAsLongAsItsLine) {
   Open();
   ASSERT_TRUE(Commit(TestCommit({Brief(1)})).status.ok());
