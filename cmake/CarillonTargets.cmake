@@ -120,9 +120,9 @@ function(carillon_compile_quickly target)
 endfunction()
 
 # carillon_touches_events(TARGET): for code that runs for every event or byte. The quick build
-# optimizes only these targets.
+# optimizes only these targets, and none under a sanitizer, where optimizing takes too long.
 function(carillon_touches_events target)
-  if(CMAKE_BUILD_TYPE STREQUAL "Quick")
+  if(CMAKE_BUILD_TYPE STREQUAL "Quick" AND NOT CARILLON_SANITIZE)
     target_compile_options(${target} PRIVATE -O1)
     carillon_use_precompiled(${target} common_headers_o1)
   endif()
