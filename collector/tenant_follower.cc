@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/process/log.h"
+#include "base/text/units.h"
 
 namespace carillon {
 
@@ -98,8 +99,9 @@ bool TenantFollower::IsNews(const RingTenants& tenants, Instant now) {
 
 void TenantFollower::Take(RingTenants tenants) {
   options_.hear(tenants);
-  LogInfo("the cluster has {} tenants and {} keys, as of version {}",
-          tenants.section.tenants.size(), tenants.section.keys.size(), tenants.section.changed);
+  LogInfo("besides the configuration file, the cluster defines {} and {} (version {})",
+          Counted(tenants.section.tenants.size(), "tenant"),
+          Counted(tenants.section.keys.size(), "write key"), tenants.section.changed);
   kept_ = false;
   const std::lock_guard lock(mutex_);
   known_ = std::move(tenants);

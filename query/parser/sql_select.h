@@ -132,8 +132,8 @@ class SelectReader {
   std::optional<Expression> rows_in_list_;      // the column of such a function
   std::vector<Link> links_;                     // equalities first
   std::optional<Expression> value_of_nothing_;  // a correlated aggregate's value if no row matches
-  // The value of a subquery that is correlated by a range. In it, the slot of an Op::kAggregate is
-  // an AggregateKind.
+  // Set only for a subquery that is tied to the outer row by an inequality: the expression of its
+  // value. Each Op::kAggregate in it holds an AggregateKind in `slot`, instead of an index.
   std::optional<Expression> value_of_range_;
 };
 

@@ -83,12 +83,10 @@ Status CheckUserNeed(const User& user, const Caller& caller, Need need, const st
       return CheckNewBucket(user, caller, object);
     case Need::kReadSome:
       if (MaySome(user, Right::kRead)) return OkStatus();
-      return Denied(caller,
-                    "'read' on the bucket to be read, and has that permission on no bucket");
+      return Denied(caller, "'read' on the bucket, and may not read any bucket");
     case Need::kWriteSome:
       if (MaySome(user, Right::kWrite)) return OkStatus();
-      return Denied(caller,
-                    "'write' on the bucket to be written, and has that permission on no bucket");
+      return Denied(caller, "'write' on the bucket, and may not write to any bucket");
     case Need::kAdminSome:
       if (MaySome(user, Right::kAdmin)) return OkStatus();
       return Denied(caller, "'admin' on the bucket that the request affects");

@@ -57,7 +57,7 @@ class Exporter {
   // `source` and `destination` outlive it. `warn` prints a line for the user.
   Exporter(ExportSettings settings, ExportMember* source, Destination* destination, Warn warn);
 
-  // Call it first. Warns of a blank directory (IsBlankDirectory) to which the group has written.
+  // Call it first. Warns if the export has written files before, but the directory shows none.
   Status CheckStart();
   // Call it next if the files are a table. Creates the table or changes its columns, and reports
   // them.

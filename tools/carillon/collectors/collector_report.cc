@@ -82,7 +82,7 @@ void AppendTroubles(const AskedCollector& asked, std::string* out) {
     const std::string count = of.tenants_refused == 1
                                   ? "1 tenant or key"
                                   : fmt::format("{} tenants or keys", of.tenants_refused);
-    say(fmt::format("cannot use {} of the cluster: see its log", count));
+    say(fmt::format("cannot use {} of the cluster: see the collector's log", count));
   }
   std::string refused;
   for (const auto& [reason, count] : of.refused) {

@@ -179,7 +179,7 @@ void AddOne(Command* tenant, Session* session, const VerbText& text, FileOption 
   verb.Positional("NAME", &options->name, "the tenant",
                   text.name == "create" ? Names::kOther : Names::kTenants);
   if (file != FileOption::kNone) {
-    verb.Value("--file", &options->file, "TOML of the tenant; -: standard input");
+    verb.Value("--file", &options->file, "the tenant's TOML file, or - for standard input");
   }
   if (with_expected) {
     verb.Value(
