@@ -225,11 +225,14 @@ CommandNode CommandParser::Describe() const {
 }
 
 CommandParser::Parsed CommandParser::Parse(std::vector<std::string> arguments) {
-  if (!arguments.empty() && arguments.front() == kHelpVerb) {  // `help read` is `read --help`
-    std::rotate(arguments.begin(), arguments.begin() + 1, arguments.end());
+  const CommandNode root = Describe();
+  const auto verb =
+      arguments.begin() + static_cast<std::ptrdiff_t>(PlaceOfCommand(root, arguments));
+  if (verb != arguments.end() && *verb == kHelpVerb) {  // `help read` is `read --help`
+    std::rotate(verb, verb + 1, arguments.end());
     arguments.back() = "--help";
   }
-  arguments = WithOwnSpellings(Describe(), std::move(arguments));
+  arguments = WithOwnSpellings(root, std::move(arguments));
   shared_->selected = nullptr;
   arguments_ = arguments;
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());  // as CLI11 takes them

@@ -48,6 +48,10 @@ class WordsTest(support.NodeTest):
             self.assertIn(b"Read and query events", self.assert_done(support.run_cli(typed)).stdout)
         read = self.assert_done(support.run_cli("read", "--help")).stdout
         self.assertEqual(self.assert_done(support.run_cli("help", "read")).stdout, read)
+        for flags in (("--bucket", "help"), ("--bucket=shop", "--format", "json")):
+            said = self.assert_done(support.run_cli(*flags, "help", "read")).stdout
+            self.assertIn(read.splitlines()[0], said)
+            self.assertIn(b"--from", said)
         status = self.assert_done(support.run_cli("help", "ring", "status")).stdout
         self.assertIn(b"nodes, shares", status)
         for typed in ("version", "--version", "-V"):

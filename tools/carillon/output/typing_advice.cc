@@ -210,6 +210,18 @@ std::vector<std::string> WithOwnSpellings(const CommandNode& root,
   return arguments;
 }
 
+std::size_t PlaceOfCommand(const CommandNode& root, const std::vector<std::string>& arguments) {
+  const CommandWalk walk(root);
+  std::size_t place = 0;
+  while (place < arguments.size() && arguments[place].starts_with('-')) {
+    const std::string_view flag = FlagOf(arguments[place]);
+    const CommandNode::Option* option = walk.FindFlag(flag);
+    if (option == nullptr) return arguments.size();
+    place += option->takes_value && flag == arguments[place] ? 2 : 1;
+  }
+  return std::min(place, arguments.size());
+}
+
 std::optional<std::string> AdviseOnTyping(const CommandNode& root,
                                           const std::vector<std::string>& arguments) {
   CommandWalk walk(root);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,10 @@ namespace carillon {
 // "--since" by "--from", "status" by "ring status". It replaces only words that would be errors.
 std::vector<std::string> WithOwnSpellings(const CommandNode& root,
                                           std::vector<std::string> arguments);
+
+// The index of the first word after the global flags and their values. The size of `arguments` if
+// there is no such word, or if a flag before it is unknown.
+std::size_t PlaceOfCommand(const CommandNode& root, const std::vector<std::string>& arguments);
 
 // Explains the first word of `arguments` that `root` does not accept, or what is missing at the
 // end, and suggests what to type. It recognizes other programs' words ("ls" for "list"), prefixes,
