@@ -39,12 +39,9 @@ LogLevel LogLevelOf(Severity severity) {
 }
 
 // Too few replicas are normal while the change that adds them is staged or running.
-ClusterProblems WithPlannedAsInfo(const ClusterState& state, ClusterProblems problems) {
+bool IsPlanned(const ClusterState& state, const ClusterProblem& problem) {
   const bool is_changing = state.IsMoving() ? !state.paused : !state.staged.empty();
-  for (ClusterProblem& problem : problems) {
-    if (is_changing && problem.kind == "few_homes") problem.severity = Severity::kInfo;
-  }
-  return problems;
+  return is_changing && problem.kind == "few_homes";
 }
 
 // "disk_full on node2".
@@ -72,7 +69,12 @@ ClusterLog::Lines ClusterLog::Observe(const ClusterView& view, const ClusterProb
   }
   ObserveMembers(view, now, &lines);
   ObserveCommits(view, now, &lines);
-  ObserveProblems(WithPlannedAsInfo(*view.state, problems), now, &lines);
+  ClusterProblems logged = problems;
+  std::erase_if(logged, [&](const ClusterProblem& problem) {
+    // A problem that is in the log already stays open until it ends.
+    return IsPlanned(*view.state, problem) && !problems_.contains({problem.kind, problem.node});
+  });
+  ObserveProblems(logged, now, &lines);
   return lines;
 }
 

@@ -138,9 +138,11 @@ TEST_F(ClusterLogTest, LogsAFurtherProblemOfAKindAndAHigherSeverity) {
 TEST_F(ClusterLogTest, WarnsOfTooFewReplicasOnlyWhenNoChangeIsStaged) {
   problems_ = {{.kind = "few_homes", .text = "too few", .next = "plan"}};
   state_.staged.emplace_back();
-  EXPECT_THAT(Observe(), ElementsAre("I problem few_homes: too few; next: plan"));
+  EXPECT_THAT(Observe(), IsEmpty());
   state_.staged.clear();
   EXPECT_THAT(Observe(), ElementsAre("W problem few_homes: too few; next: plan"));
+  state_.staged.emplace_back();
+  for (int i = 0; i < 40; ++i) EXPECT_THAT(Observe(), IsEmpty()) << "it has not ended";
 }
 
 TEST_F(ClusterLogTest, ANodeThatHasLeftSaysSoOnceAndReportsNothingElse) {
