@@ -259,6 +259,11 @@ bool IsTerminal(int descriptor) {
   return ::isatty(descriptor) == 1;
 }
 
+bool MayDrawProgress() {
+  const pid_t foreground = ::tcgetpgrp(2);  // fails if the terminal does not control this process
+  return IsTerminal(2) && (foreground <= 0 || foreground == ::getpgrp());
+}
+
 std::size_t ScreenWidth(int descriptor) {
   winsize size{};
   return ::ioctl(descriptor, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;

@@ -102,6 +102,9 @@ std::string MemberName();
 // The second it is.
 Epoch Now();
 bool IsTerminal(int descriptor);
+// Whether a line of progress may be drawn: standard error is a terminal, and this process is
+// not a background job of it, which would draw over the output of other commands.
+bool MayDrawProgress();
 // How many characters a line of the terminal has; 0: it is none, or does not say.
 std::size_t ScreenWidth(int descriptor);
 // How many lines it has; 0: likewise.

@@ -17,12 +17,12 @@ DONE, FAILED, USAGE = 0, 1, 2
 MINUTE = 60
 
 
-def on_terminal(endpoint, *arguments, answer="", columns=80):
+def on_terminal(endpoint, *arguments, answer="", columns=80, shell=()):
     """Exit code and what is seen of `carillon` on a terminal where `answer` is typed."""
     pid, terminal = pty.fork()
     if pid == 0:
-        os.execve(support.CLI, [support.CLI, *arguments],
-                  dict(os.environ, CARILLON_ENDPOINT=endpoint))
+        command = [*shell, support.CLI, *arguments]
+        os.execve(command[0], command, dict(os.environ, CARILLON_ENDPOINT=endpoint))
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
     os.write(terminal, answer.encode())
     seen = b""
@@ -214,6 +214,12 @@ class TypingTest(support.NodeTest):
         self.assertEqual(code, DONE, seen)
         self.assertLessEqual(max(map(len, seen.splitlines())), 50, seen)
         self.assertIn(self.node.grpc, seen)
+
+    def test_a_background_job_draws_no_progress(self):
+        for script, draws in (('"$@"', True), ('"$@" & wait $!', False)):
+            code, seen = on_terminal(self.node.grpc, "host", "--for", "1",
+                                     shell=("/bin/bash", "-mc", script, "-"))
+            self.assertEqual((code, "\r" in seen), (DONE, draws), seen)
 
     def test_a_terminal_shows_the_lines_of_a_traceback_and_a_pipe_does_not(self):
         trace = 'Traceback (most recent call last):\n  File "a.py", line 7\nKeyError: 1'

@@ -45,7 +45,7 @@ void PrintDamage(const std::vector<backup::Damage>& damage) {
 ByteMeter::ByteMeter(std::string activity, std::uint64_t total)
     : activity_(std::move(activity)),
       total_(total),
-      draws_(IsTerminal(2)),
+      draws_(MayDrawProgress()),
       began_(SystemClock().Now()),
       printed_at_(began_) {}
 

@@ -70,7 +70,7 @@ std::string InText(const CheckReport& report) {
 
 Outcome RunCheck(Session* session, const std::string& directory) {
   const auto indexes = NewRocksdbFactory({});
-  const bool terminal = IsTerminal(2) && !session->json();
+  const bool terminal = MayDrawProgress() && !session->json();
   const auto progress = [&](std::uint64_t done, std::uint64_t total) {
     if (!terminal || total == 0) return;
     fmt::print(stderr, "\r{} of {} verified", FormatBytes(done), FormatBytes(total));

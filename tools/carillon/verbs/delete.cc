@@ -262,7 +262,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   }
   RemovedSoFar removed;
   if (starts) {
-    const bool draws = IsTerminal(2) && !session->json();
+    const bool draws = MayDrawProgress() && !session->json();
     const auto report = [&](const RemovedSoFar& so_far) {
       if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(so_far.events));
     };

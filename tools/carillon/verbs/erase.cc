@@ -121,7 +121,7 @@ ErasureTally RunOnTarget(const ErasureCondition& condition, const EraseOptions& 
   const bool erases = turn != nullptr;
   constexpr std::uint64_t kMaxThreads = 64;
   const std::uint64_t threads = options.parallel > 0 ? options.parallel : UsableCores();
-  const bool draws = IsTerminal(2);
+  const bool draws = MayDrawProgress();
   const std::size_t parts = target->parts.size();
   Instant printed_at = SystemClock().Now();
   const auto report = [&](std::size_t done) {

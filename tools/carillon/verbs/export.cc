@@ -206,7 +206,7 @@ struct ExportResult {
 ExportResult Export(Session* session, const ExportSettings& settings,
                     ExportService::Options options, ExportMember* source,
                     Destination* destination) {
-  const bool draws = IsTerminal(2);
+  const bool draws = MayDrawProgress();
   const auto erase = [draws] {
     if (draws) std::fputs("\r\033[K", stderr);
   };

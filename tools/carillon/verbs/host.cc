@@ -124,7 +124,7 @@ void PrintSummary(Session* session, const HostCounts& counts) {
 
 // Samples just after each second has begun, and files it under that second.
 Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
-  const bool terminal = IsTerminal(2);
+  const bool terminal = MayDrawProgress();
   const Clock& clock = SystemClock();
   StopSignal stop;
   while (true) {

@@ -408,12 +408,12 @@ class LoadRun {
   }
 
   void Draw(const LoadCounts& counts, std::uint64_t position) {
-    if (!terminal_ || !pacer_.IsDue(SystemClock().Now())) return;
+    if (!terminal_ || !pacer_.IsDue(SystemClock().Now()) || !MayDrawProgress()) return;
     const LoadProgress progress{counts, position_before_ + position, total_bytes_, Elapsed()};
     std::fprintf(stderr, "\r\033[K%s", FormatProgress(progress).c_str());
   }
   void EraseProgress() const {
-    if (terminal_) std::fputs("\r\033[K", stderr);
+    if (terminal_ && MayDrawProgress()) std::fputs("\r\033[K", stderr);
   }
 
   void PrintSummary(const Status& status, bool stopped) const {

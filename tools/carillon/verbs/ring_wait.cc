@@ -126,7 +126,7 @@ StatusOr<bool> PollRing(ClusterAdmin* admin, const RingWait& wait,
   } while (SystemClock().Now() < wait.deadline &&
            !wait.stop->WaitUntil(SystemClock().Now() + kPollInterval));
   if (wait.stop->IsRaised()) return false;
-  if (IsTerminal(2)) fmt::print(stderr, "\r\033[K");
+  if (MayDrawProgress()) fmt::print(stderr, "\r\033[K");
   PrintError("the time of --for has passed: " + reason);
   return false;
 }
@@ -146,7 +146,7 @@ StatusOr<std::optional<ClusterView>> FirstView(ClusterAdmin* admin, Instant dead
 }
 
 StatusOr<bool> FollowMoves(const Session& session, ClusterAdmin* admin, const RingWait& wait) {
-  const bool draws = IsTerminal(2) && !session.json();
+  const bool draws = MayDrawProgress() && !session.json();
   const Instant began = SystemClock().Now();
   MoveProgress progress(0);
   bool asks_for_bytes = true;  // an older node does not report them

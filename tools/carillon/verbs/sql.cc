@@ -256,7 +256,7 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   for (const std::string& text : options.parameters)
     question.parameters.push_back(ParameterOf(text));
   const StopSignal stop(StopSignal::Exit::kWhenDone);  // the prompt goes on
-  const bool shows_progress = IsTerminal(2);
+  const bool shows_progress = MayDrawProgress();
   DrawPacer pacer;
   bool has_drawn = false;
   const Instant began = SystemClock().Now();
