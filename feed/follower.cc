@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "base/model/expiry.h"
+
 namespace carillon {
 
 StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_bucket,
@@ -158,6 +160,9 @@ Status Follower::Record(const std::map<std::uint64_t, std::uint64_t>& notes,
   const bool sees_all = feed_->SeesAll(spec_.bucket);
   const Subscription::Inbox inbox = peek();
   if (hours.partial || !sees_all || inbox.has_gap || inbox.was_lost) return OkStatus();
+  const Epoch first_kept =
+      FirstKept(store_->FindBucket(spec_.bucket).value_or(BucketProperties()).ttl_seconds,
+                store_->NowSeconds());
   std::set<std::uint64_t> days;
   EpochSet recorded;
   for (const auto& [hour, note] : notes) {
@@ -165,7 +170,10 @@ Status Follower::Record(const std::map<std::uint64_t, std::uint64_t>& notes,
     recorded.Add(EpochsOfHour(hour));
     const auto token = hours.tokens.find(hour);
     if (token == hours.tokens.end()) continue;
-    state_->checkpoint.hours[hour] = {.token = token->second.low, .note = note};
+    // The token also covers hidden seconds, which the sink has not seen. Without it, the hour is
+    // compared again when a longer ttl shows them.
+    const bool is_whole = EpochsOfHour(hour).first >= first_kept;
+    state_->checkpoint.hours[hour] = {.token = is_whole ? token->second.low : 0, .note = note};
     days.insert(hour * kHourSeconds / kDaySeconds);
   }
   for (const std::uint64_t day : days) RETURN_IF_ERROR(StoreDay(day));

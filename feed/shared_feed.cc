@@ -4,12 +4,36 @@
 #include <memory>
 #include <utility>
 
+#include "base/model/expiry.h"
+
 namespace carillon {
 
 void SharedFeed::SetListener(const void* owner, Listener listener) {
   const std::lock_guard lock(mutex_);
   std::erase_if(listeners_, [owner](const auto& one) { return one.first == owner; });
   if (listener) listeners_.emplace_back(owner, std::move(listener));
+}
+
+void SharedFeed::NoteTtl(const std::string& bucket) {
+  const std::optional<BucketProperties> properties = store_->FindBucket(bucket);
+  if (!properties) return;
+  std::uint64_t& shortest = ttls_.try_emplace(bucket, properties->ttl_seconds).first->second;
+  if (IsLongerTtl(shortest, properties->ttl_seconds)) shortest = properties->ttl_seconds;
+}
+
+bool SharedFeed::TakeLongerTtls() {
+  bool has_longer = false;
+  for (auto at = ttls_.begin(); at != ttls_.end();) {
+    const std::optional<BucketProperties> properties = store_->FindBucket(at->first);
+    if (!properties) {
+      at = ttls_.erase(at);
+      continue;
+    }
+    has_longer = has_longer || IsLongerTtl(properties->ttl_seconds, at->second);
+    at->second = properties->ttl_seconds;
+    ++at;
+  }
+  return has_longer;
 }
 
 Status SharedFeed::Poll() {
@@ -22,6 +46,7 @@ Status SharedFeed::Poll() {
   lock.lock();
   polled_at_ = std::max(polled_at_, began);
   feed_.ExpirePages(store_->clock().Now());
+  if (TakeLongerTtls()) answer.has_gap = true;
   const Feed::News news = feed_.HandleChanges(std::move(answer), now);
   for (const auto& [owner, listener] : listeners_) listener(news, now);
   return OkStatus();
@@ -48,6 +73,7 @@ StatusOr<HoursAnswer> SharedFeed::Tokens(const std::string& bucket, const EpochR
   if (!properties) return NotFound("no bucket '{}'", bucket);
   RETURN_IF_ERROR(Poll());
   std::unique_lock lock(mutex_);
+  NoteTtl(bucket);
   Feed::Lookup lookup = feed_.FindTokens(bucket, range);
   const Feed::Version version = feed_.version();
   const bool saw_all = feed_.SeesAll(properties->AcksWanted());
@@ -73,6 +99,7 @@ StatusOr<Feed::Page> SharedFeed::List(const std::string& bucket, const EpochRang
   std::unique_lock lock(mutex_);
   if (Feed::Page page = feed_.FindPage(bucket, range)) return page;
   const Feed::Version version = feed_.version();
+  NoteTtl(bucket);
   lock.unlock();
   ASSIGN_OR_RETURN(SecondsAnswer answer,
                    store_->ListSeconds(bucket, range, {.takes_partial = true}));

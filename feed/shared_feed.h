@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -25,7 +27,9 @@ class SharedFeed {
   // Sets the listener of `owner`. Null removes it.
   void SetListener(const void* owner, Listener listener);
 
-  // Reads the members' change logs. Cost: one small request to each member.
+  // Reads the members' change logs. It reports a gap if a bucket whose tokens or lists were asked
+  // for has got a longer ttl, since that shows seconds again that no log mentions.
+  // Cost: one small request to each member.
   Status Poll();
   // For callers that only watch for rare changes: a Poll, unless one began within `max_age`. In a
   // larger cluster that time grows, up to kLongestIdlePause, so that these polls cost a node at
@@ -48,10 +52,15 @@ class SharedFeed {
   StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
 
  private:
+  // Both require `mutex_`.
+  void NoteTtl(const std::string& bucket);
+  bool TakeLongerTtls();
+
   BucketStore* const store_;
   std::mutex mutex_;  // guards what follows
   Feed feed_;
-  Instant polled_at_ = Instant::min();  // the start of the latest successful Poll
+  std::map<std::string, std::uint64_t> ttls_;  // by bucket: its shortest ttl since the last Poll
+  Instant polled_at_ = Instant::min();         // the start of the latest successful Poll
   std::vector<std::pair<const void*, Listener>> listeners_;
 };
 

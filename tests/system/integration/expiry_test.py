@@ -190,6 +190,28 @@ class ExpiryTest(support.NodeTest):
         self.wait_until(lambda: consume(4), "the deletion is told")
         self.assertEqual(lines[3:], [{"removed": keys[IS_DELETED]}])
 
+    def test_a_longer_ttl_shows_a_group_what_happened_to_hidden_events(self):
+        lines = []
+
+        def consume(count):
+            lines.extend(self.lines("consume", "all", "--with-key", "--for", 2))
+            return len(lines) >= count
+
+        self.cli("ring", "upgrade", "--finish")
+        self.live_at(self.first + 2 * HOUR)  # so that their hour enters the group's checkpoint
+        self.restart()
+        self.cli("group", "create", "all", "--from", self.first)
+        self.wait_until(lambda: consume(2), "the events that have not expired come")
+        keys = {one["event"]["n"]: one["key"] for one in lines}
+        self.load(4, self.first + 5)
+        self.cli("bucket", "set", "events", "--ttl", "10m", "--yes")
+        self.cli("delete", "--from", self.first + 600, "--to", self.first + 601, "--yes")
+        lines.extend(self.lines("consume", "all", "--with-key", "--for", 8))
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.wait_until(lambda: consume(4), "the late event and the deletion are told")
+        self.assertCountEqual([one.get("removed") or one["event"]["n"] for one in lines[2:]],
+                              [4, keys[IS_DELETED]])
+
     def test_a_group_gets_a_late_event_in_the_last_minute_of_its_ttl(self):
         def numbers():
             return [one["n"] for one in self.lines("consume", "all", "--for", 2)]
