@@ -16,7 +16,8 @@ namespace carillon {
 
 // Returns the addresses at which a node without a cluster asks to join; empty: it creates a
 // cluster. With `expected_nodes` and new `directories`, it listens on the node's port and probes
-// the other nodes until it knows which. CANCELLED: `is_stopped` has returned true.
+// the other nodes until it knows whether to join or to create. CANCELLED: `is_stopped` has returned
+// true.
 StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
                                              const std::vector<std::string>& directories,
                                              const TlsDoor& door,
@@ -27,8 +28,8 @@ StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
 StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
                                   const TlsDoor& door, const std::function<bool()>& is_stopped);
 
-// Commits the first plan, and keeps the node from being ready until the cluster is formed.
-// Threads: one caller at a time.
+// Commits the first ring plan of a new cluster once `expected_nodes` nodes run, and keeps the node
+// from being ready until the cluster is formed. Threads: one caller at a time.
 class FormationKeeper {
  public:
   // Requires: the node's APIs have not started. `core` and `scheduler` outlive the keeper.

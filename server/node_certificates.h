@@ -27,7 +27,8 @@ class NodeCertificates {
 
   const TlsDoor& door() const { return door_; }
 
-  // Adds the metric and the problems. This outlives `core`.
+  // Registers with `core` the metric of the certificates' expiry times, and the reporting of
+  // certificate problems. This object outlives `core`.
   void Register(ServerCore* core) const;
   // Reloads the certificate files if they have changed (CertificateWatch::Poll).
   void Poll();

@@ -8,17 +8,19 @@
 // Access checks for requests that name several chunks.
 namespace carillon {
 
-// The object whose permissions apply to the commit's first chunk (ObjectOf in caller.h).
-// AccessGate::CheckCommit and CheckChunks check the other chunks.
+// The name under which permissions are checked for the request's first chunk: its bucket, or
+// "dictionaries/BUCKET" for a dictionary (ObjectOf in caller.h). AccessGate::CheckCommit and
+// CheckChunks check the other chunks.
 std::string ObjectOfCommit(const v1::CommitSecondRequest& request);
 std::string ObjectOfGet(const v1::GetChunksRequest& request);
 
-// Whether the list is the one with which writers of 0.1.0 and 0.2.0 choose a dictionary. They know
-// no retired dictionaries, so the response leaves those out. They expect to read each dictionary
-// that they use, so the list needs the right to read: without it they use none.
+// Whether `request` is the list request with which writers of 0.1.0 and 0.2.0 choose a dictionary.
+// Those writers cannot recognize a retired dictionary, so the response omits retired ones. They
+// must read a dictionary to use it, so the request needs the read permission: a writer that is
+// refused uses no dictionary.
 bool IsDictionaryChoice(const v1::ListSecondsRequest& request);
 
-// Whether `visit` may put and commit the chunks of a batch.
+// Whether the caller of the admitted call `visit` may put and commit the chunks in `request`.
 Status CheckBatch(const AccessGate& gate, const Visit& visit, const v1::PutChunksRequest& request);
 
 }  // namespace carillon

@@ -23,16 +23,17 @@ enum class ViewRemoval : std::uint8_t { kNo, kYes };
 Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
                          const std::string& bucket, ViewRemoval view = ViewRemoval::kNo);
 
-// Forgets the finished exports of a closed bucket. Their files stay: an export of a later bucket
-// with this name must not take the missing events for a deletion.
+// Removes the definitions of the finished exports of a bucket that is being removed. The exported
+// files stay. A definition left behind would apply to a later bucket of this name, and would treat
+// the events that the later bucket lacks as deleted.
 Status RemoveFinishedExports(BucketStore* store, const std::string& bucket);
 
 // FAILED_PRECONDITION: the change would damage a system bucket. Waits only if the bucket's name is
 // reserved (IsSystemBucket).
 Status CheckBucketChange(BucketStore* store, const std::string& bucket, const BucketChange& change);
 
-// Warns if a tenant's document is no TOML, so that its buckets are unknown. Only collectors know
-// all its keys, and check them. Pure.
+// Returns a warning if a tenant's settings (`document`) are not valid TOML, because the node then
+// cannot tell which buckets the tenant uses. Only collectors check the individual settings. Pure.
 std::vector<std::string> WarningsOfTenantDocument(const std::string& document);
 
 }  // namespace carillon

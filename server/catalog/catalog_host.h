@@ -27,11 +27,13 @@ class CatalogHost {
   // The newest cluster state that the node knows. Does not wait.
   virtual std::shared_ptr<const ClusterState> state() const = 0;
 
-  // Errors: as of ring/changes/bucket_change.h.
+  // These change a bucket in the cluster state. Closing is the first step of a removal: a closed
+  // bucket refuses writes. ring/changes/bucket_change.h lists the errors.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
   virtual Status SetBucket(const std::string& name, const BucketChange& change) = 0;
   virtual Status CloseBucket(const std::string& name) = 0;
-  // Only a bucket's removal job may call it: see JobRun.
+  // Drops a closed bucket from the cluster state, which is the last step of its removal. Only the
+  // bucket's removal job (JobRun) may call it.
   virtual Status ForgetBucket(const std::string& name) = 0;
   // Removes a bucket with its chunks, even if it is in use. Errors: as RemoveBucketAndWait.
   virtual Status RemoveBucket(const std::string& name) = 0;
@@ -39,7 +41,7 @@ class CatalogHost {
   virtual CopyReports* copies() = 0;
   virtual BucketSizes CountSizes() = 0;
 
-  // Returns one status for each name, within a few seconds.
+  // Returns the status of each consumer group in `names`, within a few seconds.
   virtual std::vector<StatusOr<v1::GroupStatus>> GroupStatuses(
       const std::vector<std::string>& names) = 0;
 

@@ -27,8 +27,9 @@ class CopyReports;
 class NodeLoop;
 struct CatalogCall;
 
-// Runs the catalog's calls, which wait for the cluster, away from the threads that serve. It also
-// has the node's JobRunner. Threads: any, at once.
+// Runs the catalog's calls, such as those that manage definitions. They block on the cluster, so
+// they run outside the threads that serve requests. It also owns the node's JobRunner.
+// Threads: any, at once.
 class CatalogService {
  public:
   static constexpr std::size_t kMaxWaiting = 1024;
@@ -57,7 +58,8 @@ class CatalogService {
 
   const TakeBatches& take_batches() const { return parts_.take_batches; }
 
-  // The reports of replications and backups. Their calls need the store.
+  // The status reports that replications and backups have sent. The methods of the result use the
+  // node's BucketStore, so they must not be called after that store is destroyed.
   const std::shared_ptr<CopyReports>& copies() const { return copies_; }
 
   // Waits for the calls under way, and refuses the others. Requires: the node still runs.

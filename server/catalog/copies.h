@@ -23,7 +23,8 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
 // may delete such events (proto/replicated_dc.h).
 Status CheckNotReplicated(CatalogHost* host, const std::string& bucket, const std::string& dc,
                           const EpochRange& range);
-// A warning for a user who deletes events, for each backup of `bucket` that reports to the cluster.
+// Returns the warnings for a user who deletes events of `bucket`: one for each backup of the bucket
+// that reports its status to the cluster, because that backup keeps the events until it is pruned.
 StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const std::string& bucket);
 // FAILED_PRECONDITION: a replication writes to `bucket`, so the bucket must stay.
 Status CheckNoReplication(CatalogHost* host, const std::string& bucket);

@@ -15,9 +15,10 @@ namespace carillon {
 inline constexpr char kReplicationKind[] = "replication";
 inline constexpr char kBackupKind[] = "backup";
 
-// The reports of replications and backups in kCopyStatusBucket (docs/FORMATS.md). Each report is a
-// chunk of its own second, and the newest one of a name counts. Old ones expire, so they leave no
-// removals behind. Errors are those of the BucketStore. Threads: any, at once.
+// The status reports that replications and backups send, stored in kCopyStatusBucket
+// (docs/FORMATS.md). Each report is a chunk under the second in which it was stored, and the newest
+// report of a name counts. Old reports expire and are not deleted, so no removals accumulate.
+// Errors are those of the BucketStore. Threads: any, at once.
 class CopyReports {
  public:
   static constexpr std::size_t kMaxCopies = 256;
@@ -31,13 +32,15 @@ class CopyReports {
   StatusOr<std::vector<v1::Copy>> Read();
   // The reports that the last Read returned. Does not wait.
   std::vector<v1::Copy> Known() const;
-  // As Known, but only the copies for which this node is responsible. Does not wait.
+  // The reports from the last Read, but only of the replications and backups that the ring assigns
+  // to this node by their names. Does not wait.
   std::vector<v1::Copy> Owned() const;
 
   // Stores a report. One with a name and no kind removes that replication or backup. Requires:
   // kCopyStatusBucket exists, and Read was called before.
   Status Store(const v1::Copy& copy);
-  // Stores the owned reports again that are a day old, so that a silent service is not forgotten.
+  // Stores each report of Owned() again once it is a day old. Otherwise the last report of a
+  // replication or backup that has stopped reporting would expire, and its silence go unnoticed.
   Status Renew();
 
  private:

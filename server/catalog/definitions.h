@@ -24,8 +24,9 @@ struct DefinitionSummary {
   std::string bucket;       // whose events it reads; rights on that bucket decide
   std::string target = {};  // another bucket that it needs, if any
   std::string label = {};   // for messages: "hook alarm"
-  // Older versions can leave two definitions of a name. The highest rank counts, and the first key
-  // among equals. Without ranks the last key counts.
+  // Decides between two stored definitions of one name, which older versions can leave behind. The
+  // one with the highest rank is used, and among equal ranks the one with the first chunk key. If
+  // they have no ranks, the one with the last chunk key is used.
   std::optional<std::uint64_t> rank = {};
   std::vector<std::string> more_buckets = {};  // it reads these too, and rights on all decide
   std::string owner = {};  // the owning user, for kinds that users change without being admins
@@ -78,7 +79,8 @@ Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind, const s
 // As RequireAdmin, for all buckets of the definition `one`.
 Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
                       const DefinitionSummary& one);
-// FAILED_PRECONDITION: the cluster's upgrade to the kind's level is not finished.
+// Whether the cluster supports definitions of this kind. FAILED_PRECONDITION: they need an upgrade
+// of the cluster (to `kind.level`) that is not finished.
 Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind);
 // INVALID_ARGUMENT, naming `field`: no event can have this second.
 Status CheckSecond(std::string_view field, std::uint64_t second);
@@ -87,8 +89,9 @@ Status CheckBucketOpen(const CatalogCall& call, const std::string& bucket);
 // ALREADY_EXISTS: the name is taken. FAILED_PRECONDITION: the kind's limit is reached.
 Status CheckRoomFor(const DefinitionKind& kind, const Definitions& all, const std::string& name);
 
-// Returns the line to store; nullopt: nothing is to change. `serial` is a number below 2^53 that
-// no earlier definition of the name had.
+// A callback of StoreDefinition. Given the stored definitions, it returns the new definition as a
+// line of JSON, or nullopt to change nothing. `serial` is a number below 2^53 that no earlier
+// definition of the same name had.
 using DecideDefinition =
     std::function<StatusOr<std::optional<std::string>>(const Definitions&, std::uint64_t serial)>;
 // Stores the definition `name`, replacing any of that name, and creates the system bucket if
@@ -101,8 +104,9 @@ Status StoreDefinition(const CatalogCall& call, const DefinitionKind& kind, cons
 // many requests are pending.
 Status StoreRequest(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
                     const std::string& line);
-// Removes a definition with its requests. An admin of the system bucket also removes one that is
-// unreadable. `prepare` runs first, if the definition is readable.
+// Removes a definition and the requests queued for it, such as a hook's replays. An admin of the
+// kind's system bucket may also remove a definition that is unreadable. `prepare` runs before the
+// removal, if the definition is readable.
 Status RemoveDefinition(const CatalogCall& call, const DefinitionKind& kind,
                         const std::string& name, const std::function<Status()>& prepare = {});
 

@@ -13,8 +13,9 @@
 
 namespace carillon {
 
-// Runs this node's jobs: those whose keys it owns, and those that it could not store. Each job is a
-// task. One more task looks for jobs that other nodes have left.
+// Runs this node's jobs: the stored jobs whose chunk keys the ring assigns to this node, and the
+// jobs that were submitted here and could not be stored. Each job is a task of the Scheduler. One
+// more task finds unfinished jobs that this node must take over from other nodes.
 // Threads: any, at once.
 class JobRunner final : private JobHost {
  public:
@@ -24,9 +25,10 @@ class JobRunner final : private JobHost {
   // `host` outlives it.
   JobRunner(CatalogHost* host, const Runtime& runtime);
 
-  // Names the job, stores it, and starts it. It is not stored if the cluster's upgrade is not
-  // finished, the disks are full, or a user's bucket has the system bucket's name.
-  // RESOURCE_EXHAUSTED: too many jobs are running. After UNAVAILABLE the job may run.
+  // Names the job, stores it in a system bucket, and starts it. The job runs without being stored
+  // if the cluster's upgrade is not finished, the disks are full, or a user's bucket has the system
+  // bucket's name. RESOURCE_EXHAUSTED: too many jobs are running. After UNAVAILABLE the job may run
+  // all the same.
   StatusOr<Job> Submit(Job job);
 
   // The jobs that run on this node, and the finished ones that are not stored. Does not wait.

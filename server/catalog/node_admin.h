@@ -29,7 +29,8 @@ struct NodeAdmin {
   CallerRef caller;
   std::optional<Instant> deadline = {};  // a change that no voter has accepted by then is dropped
 
-  // Gives the core an input, and sets the input's `request`.
+  // Sends `input` to the node's event loop under a new request id, which it sets in
+  // `input.request`. `done` gets the answer.
   template <typename Request>
   void Ask(Request input, Done done) const {
     const RequestId id = node->NewRequest();
@@ -40,7 +41,8 @@ struct NodeAdmin {
   // The node's view of the cluster, with the newest `history` versions of the cluster state.
   ClusterView View(std::size_t history = 0) const;
 
-  // These answer with the version that they made. ABORTED: the state's version is not `expected`.
+  // Change applies a change to the cluster state, and Stage adds a staged ring change to it. Both
+  // pass the state's new version to `done`. ABORTED: the state's version is not `expected`.
   void Change(StateChange change, Done done, std::optional<StateVersion> expected = {}) const;
   void Stage(std::function<StatusOr<StagedChange>(const ClusterState&)> parse, Done done,
              std::optional<StateVersion> expected = {}) const;
@@ -49,7 +51,8 @@ struct NodeAdmin {
   // Removes the bucket with all its chunks. Errors: as AwaitClosedBucket and RemoveBucketAndWait.
   void RemoveClosedBucket(const std::string& name, Done done) const;
 
-  // Answers with a RingAnswer. The plan is saved under `id`, if there is one.
+  // Plans the staged ring changes, and passes a RingAnswer to `done`. If `id` is given, the plan is
+  // saved under it. `accept_loss`: the plan may give up data that cannot be copied.
   void Plan(std::optional<Uuid> id, bool accept_loss, Done done) const;
 
   // These answer with a BucketAnswer. SetBucket checks the change (CheckBucketChange), and warns of

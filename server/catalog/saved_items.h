@@ -3,8 +3,9 @@
 #include "carillon/v1/saved.pb.h"
 #include "server/catalog/definitions.h"
 
-// The calls of catalog.proto for saved queries, searches, charts, and boards. Nodes only store
-// them, so they keep no bucket from being removed. Threads: any that may wait for the cluster.
+// The calls of catalog.proto for saved queries, searches, charts, and boards. Nodes store these
+// items but never run them, so an item does not prevent the removal of a bucket that it reads.
+// Threads: any that may wait for the cluster.
 namespace carillon {
 
 inline constexpr std::size_t kMaxSavedItems = 500;        // of a cluster

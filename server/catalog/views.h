@@ -20,7 +20,8 @@ Status RemoveView(const CatalogCall& call, const v1::RemoveViewRequest& request,
 // The warnings of the views that read `bucket` or store their rows in it. None if they are
 // unreadable now.
 std::vector<std::string> ViewWarningsOf(const CatalogCall& call, const std::string& bucket);
-// Whether a bucket with this ttl gives its views a warning. Pure.
+// Whether this ttl is so short (under two hours) that a view over the bucket, or stored in it, may
+// lose rows, because a view stores only whole hours. Pure.
 bool IsTooShortForViews(std::uint64_t ttl_seconds);
 
 }  // namespace carillon

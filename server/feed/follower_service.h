@@ -30,11 +30,12 @@ class FollowerService {
   // Starts the followers. Calls of Take that came earlier wait until then. Requires: the node has
   // started.
   void Start();
-  // Waits for the requests to hooks that are under way, 30 s at most. Answers the calls that wait,
-  // and those that come later, with UNAVAILABLE.
+  // Stops the followers, and waits at most 30 s for the requests to hooks that are in progress.
+  // Consumers' requests (Take) that are waiting, or that come later, get UNAVAILABLE.
   void Stop();
 
-  // Serves a call for a group that this node runs. A call for another group gets UNAVAILABLE.
+  // Serves a consumer's request for batches. It gets UNAVAILABLE unless this node runs the consumer
+  // group.
   void Take(GroupCall call);
 
   // The statuses of the followers that this node runs.

@@ -6,8 +6,8 @@
 
 namespace carillon {
 
-// Serves the members of consumer groups. A request for a group that another node runs is forwarded
-// to that node. Threads: any, at once.
+// Serves consumers' requests for the batches of their consumer groups. A request for a group that
+// another node runs is forwarded to that node. Threads: any, at once.
 class GroupService {
  public:
   static constexpr std::size_t kMaxResultBytes = 1000;  // of a batch that is done
@@ -17,10 +17,12 @@ class GroupService {
       : parts_(parts), followers_(followers) {}
 
   using Done = std::function<void(StatusOr<v1::TakeBatchesResponse>)>;
-  // `done` is called once, from any thread. NOT_FOUND: no such group.
-  // INVALID_ARGUMENT: too long a result. UNAVAILABLE: ask again.
+  // Records the batches that a consumer has finished, and gives it new ones. `done` is called once,
+  // from any thread. NOT_FOUND: no such group. INVALID_ARGUMENT: the result of a finished batch
+  // exceeds kMaxResultBytes. UNAVAILABLE: the consumer should retry.
   void Take(v1::TakeBatchesRequest request, Done done);
-  // For a request that another node has forwarded. It is not forwarded again.
+  // Serves a serialized TakeBatchesRequest that another node has forwarded, and never forwards it
+  // again.
   void TakeHere(const SharedBytes& request, std::function<void(StatusOr<Rope>)> done);
 
  private:

@@ -16,18 +16,20 @@
 
 namespace carillon {
 
-// A member's request, and the callback for its response.
+// A consumer's request for batches, and the callback for its response.
 struct GroupCall {
   v1::TakeBatchesRequest request;
   std::function<void(StatusOr<v1::TakeBatchesResponse>)> done;  // once, from any thread
 };
 
-// Makes batches of one group's chunks, and shares them among its members. A batch is stored in
-// kGroupsBucket before its delivery, and its end is stored before the acknowledgement.
+// Divides the chunks of one consumer group into batches, and distributes those among the group's
+// consumers. A batch is recorded in kGroupsBucket before its delivery. When a consumer finishes a
+// batch, that is recorded too before the node acknowledges it.
 //
 // No batch is made from a partial list. The group then waits, and reports that as its error.
 //
-// Memory: the windows with open batches, and the newest ones. Design: docs/design/0019.
+// Memory: the state of the time windows that have unfinished batches, and of the newest windows.
+// Design: docs/design/0019.
 class GroupSink final : public Sink {
  public:
   // `store` and `feed` outlive it.
@@ -80,17 +82,19 @@ class GroupSink final : public Sink {
   std::size_t OpenBatches() const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);
-  // These return the delay after which they have more work to do.
+  // These make batches of the chunks that are in no batch yet. Each does a part of that work, and
+  // returns the delay after which it should be called again.
   StatusOr<Duration> MakeBatches(const Turn& turn);
   StatusOr<Duration> CompareNextPostponed();
   StatusOr<Duration> CompareNextSeconds(EpochSet* pending, std::uint64_t limit);
   StatusOr<Duration> CompareNextWindows(EpochSet* pending, std::uint64_t limit);
   StatusOr<Duration> CompareNextRange();
   StatusOr<bool> IsComplete(const EpochRange& range);
-  // Lists the chunks of the first time windows of `range`.
+  // Lists the chunks of `range`, grouped by the group's time windows. It may cover only the start
+  // of the range, up to the result's `end`, but completes at least one window.
   StatusOr<ListedWindows> ListWindows(const EpochRange& range);
-  // Makes batches of the new chunks in the first time windows of `range`. Returns the second that
-  // it reached.
+  // Lists the start of `range`, and makes batches of the chunks that are in no batch yet. Returns
+  // the first second that it has not handled.
   StatusOr<Epoch> Compare(const EpochRange& range);
   Status CompareWindow(Held* held, Epoch limit, const Listed& listed);
 

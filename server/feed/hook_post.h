@@ -22,13 +22,14 @@ struct HookAnswer {
   Bytes body;           // of kDone: the events to store, if the hook stores any
 };
 
-// Both post only to `allowed` hosts, use no proxy, and follow no redirect. No error contains the
-// URL's path or the receiver's credentials.
+// PostToHook and PostAlert post only to `allowed` hosts, use no proxy, and follow no redirect. No
+// error contains the URL's path or the receiver's credentials.
 
-// Waits for the program's answer, 30 s at most. `query` comes behind the hook's URL: "epoch=1".
+// Posts `body` to the hook's URL, and waits at most 30 s for the response. `query` is appended to
+// the URL as its query string, such as "epoch=1".
 HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
                       ByteSpan body);
-// Waits 10 s at most.
+// Posts an alert's notification `body` to the receiver at `url`. Waits 10 s at most.
 Status PostAlert(const AllowedHosts& allowed, const Alert& alert, const std::string& url,
                  const std::string& body);
 

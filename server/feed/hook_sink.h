@@ -29,7 +29,8 @@ class HookSink final : public Sink {
 
   static FollowerSpec SpecOf(const Hook& hook);
 
-  // Sets the replays, by the keys of their definitions. Any thread; takes effect in the next turn.
+  // Sets the time ranges that users have asked to deliver again, by the chunk keys of the stored
+  // requests. Any thread may call it. It takes effect in the next call of Follow.
   void SetReplays(std::map<ChunkKey, EpochRange> replays);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
@@ -56,7 +57,7 @@ class HookSink final : public Sink {
     std::vector<ChunkInfo> chunks;
     std::vector<ChunkInfo> removals;
   };
-  // The state that a node drops when it stops being the owner.
+  // The state that a node drops when it stops running this hook.
   struct State {
     std::map<std::uint64_t, Hour> hours;  // by their first second
     std::uint64_t end = 0;                // all before it is delivered or postponed
@@ -81,7 +82,8 @@ class HookSink final : public Sink {
   Status ChangeReplay();
   StatusOr<std::optional<Work>> NextWork(const EpochSet& pending, std::uint64_t limit);
   StatusOr<Duration> DeliverSome(const Turn& turn);
-  // Delivers the first seconds of `work`. Returns the position that it reached.
+  // Delivers the seconds of `work.range` in order. It stops after one page of the list, at a
+  // failure or a backoff, or at the time `until`. Returns the first second that it has not handled.
   StatusOr<Epoch> Deliver(const Work& work, Instant until);
   // Sends a second to the hook unless it was delivered already. False: it must be retried.
   StatusOr<bool> DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason);

@@ -12,8 +12,8 @@
 
 namespace carillon {
 
-// Computes the groups of a view's SELECT. Both return a sql::Partial's encoding, and may take long.
-// Threads: any, at once.
+// Computes the GROUP BY groups of a view's SELECT. Make and Merge return the aggregation state as
+// an encoded sql::Partial, and may take long. Threads: any, at once.
 class ViewComputer {
  public:
   struct Part {
@@ -28,20 +28,20 @@ class ViewComputer {
                                 const std::vector<ChunkInfo>& pieces) = 0;
 };
 
-// Stores the groups of one view: each hour that is over and has events, the newest first, and each
-// day of such hours. The stored pieces depend only on the lists of chunks, so a node may stop at
-// any point.
+// Keeps one view up to date. It stores a partial result (a *piece*) for each hour that has ended
+// and has events, newest first, and a merged piece for each day of such hours. Pieces depend only
+// on the lists of chunks, so a node may stop at any point.
 //
-// A piece that is outdated and cannot be replaced is removed. An hour of which events have expired
-// stays as it is. For each hour, the checkpoint records the digest that is in the key of its stored
-// piece.
-// Design: docs/design/0017-views.md.
+// A piece that is outdated and cannot be replaced is removed. An hour's piece stays unchanged once
+// some of its events have expired. For each hour, the view's checkpoint records the digest that is
+// in the chunk key of the stored piece. Design: docs/design/0017-views.md.
 class ViewSink final : public Sink {
  public:
   // `store` and `computer` outlive it.
   ViewSink(BucketStore* store, ViewComputer* computer, MaintainedView view);
 
-  // `cell`: differs from that of every earlier view of this name.
+  // Describes the view as a follower. `cell` goes into the chunk key of the view's checkpoint. It
+  // differs from the cell of every earlier view of this name, so their checkpoints stay apart.
   static FollowerSpec SpecOf(const MaintainedView& view, const std::string& cell);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
@@ -52,11 +52,13 @@ class ViewSink final : public Sink {
 
  private:
   struct State {
-    // By hour: the digest of its piece, if that is up to date.
+    // For each hour whose stored partial result is up to date: the digest in that result's key.
     std::map<std::uint64_t, std::uint64_t> notes;
-    // Pieces to check even if nothing changes, each with the second in which it is due.
+    // The stored results of hours or days that must be checked even if no event changes, each with
+    // the Unix time of its check.
     std::map<ViewPiece, std::uint64_t> due;
-    // Slow pieces are not computed again before this second.
+    // For each hour or day whose result was slow to compute: the Unix time before which it is not
+    // computed again.
     std::map<ViewPiece, std::uint64_t> rests_until;
     std::uint64_t audit_at = 0;
     std::uint64_t warmed = 0;  // WarmUp has asked for the seconds before it

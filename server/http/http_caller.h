@@ -12,7 +12,8 @@ namespace carillon {
 // The bucket that a request names, as an object for AccessGate (caller.h).
 std::string ObjectOf(const RouteMatch& match);
 
-// Admits an HTTP request, as AccessGate::Enter.
+// Identifies the caller of an HTTP request, and checks the caller's permission for the route
+// (AccessGate::Enter). An error says why the request is refused.
 StatusOr<Visit> EnterByHttp(AccessGate* gate, const RouteMatch& match, const RequestSource& source);
 
 // Wraps `reply`. The wrapper first writes the result of an audited request to the audit log. It

@@ -12,9 +12,9 @@
 namespace carillon {
 
 // Sets the strings, lists of strings, booleans, uint64 fields, and messages that `body` names; an
-// empty body names none.
-// `since`, `from`, and `to` also take a time such as "-1d", and "ttl": "30d" sets `ttl_seconds`.
-// INVALID_ARGUMENT names the member that is unknown, repeated, or of the wrong type.
+// empty body names none. `since`, `from`, and `to` also take a time such as "-1d", and "ttl": "30d"
+// sets `ttl_seconds`. INVALID_ARGUMENT names the JSON field that is unknown, repeated, or of the
+// wrong type.
 Status ReadMessageJson(ByteSpan body, Epoch now, google::protobuf::Message* message);
 
 }  // namespace carillon

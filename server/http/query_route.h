@@ -8,7 +8,7 @@ namespace carillon {
 inline constexpr std::size_t kMaxQueryBodyBytes = std::size_t{1} << 20;
 
 // The body of POST /v1/query: {"sql": "...", "parameters": [...], "all": false, "partial": false}.
-// INVALID_ARGUMENT names the member.
+// INVALID_ARGUMENT names the JSON field that is wrong.
 StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body);
 
 // The number of characters in `sql` before the position that an error names ("at character 8",

@@ -41,8 +41,8 @@ class RouteHost final : public ServerHost {
   std::mutex mutex_;            // serializes updates of the metric
 };
 
-// Passes the requests of one loop to the node's routes. A route may respond from any thread, even
-// after the client has disconnected or the server has stopped.
+// Passes the HTTP requests of one event loop (SocketLoop) to the node's routes. A route may respond
+// from any thread, even after the client has disconnected or the server has stopped.
 class RouteService final : public HttpService {
  public:
   RouteService(SocketLoop* loop, RouteHost* host);

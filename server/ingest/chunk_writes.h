@@ -19,9 +19,9 @@ namespace carillon {
 //    |  +--to compare      +--removed or expired, also at the put--> done
 //    +--other bytes--^
 //
-// An earlier attempt may have stored any of the chunks. A removed chunk counts as delivered, so a
-// repeat never undoes a deletion. If a node with another zstd stored the same lines, its bytes are
-// committed.
+// An earlier attempt of the request may have stored any of the chunks. A chunk that was deleted
+// since counts as delivered, so a retry never undoes a deletion. If a key holds the same events in
+// other bytes, as from a node with another zstd version, those stored bytes are committed.
 //
 // Pure. One caller at a time.
 class ChunkWrites {
@@ -39,12 +39,13 @@ class ChunkWrites {
   // Requires: `chunks` are ordered by key, and have one dc.
   ChunkWrites(std::string bucket, std::vector<PostedChunk> chunks);
 
-  // Empty: every chunk is committed or removed.
+  // Returns the next calls, which the caller runs concurrently. Empty: every chunk is committed or
+  // removed.
   std::vector<Call> NextRound();
 
   // Takes the results of the last round, in its order, and returns the pause before the next one.
-  // An error ends the request. With `may_wait`, two kinds of refusal are repeated instead: a busy
-  // node or a quota, once a chunk is stored; and an unavailable replica of a manifest.
+  // An error ends the request. With `may_wait`, a call is retried instead in two cases: a busy node
+  // or a quota refuses it after some chunk has been stored, or a commit fails with UNAVAILABLE.
   StatusOr<Duration> Handle(const std::vector<Result>& results, bool may_wait);
 
   // The events in chunks that an earlier attempt stored, and that a deletion has removed or

@@ -50,10 +50,11 @@ struct CutBody {
 
 // Cuts the events of a body into compressed chunks. An invalid event is counted and left out.
 //
-// The keys and lines of a second's chunks follow from the body, the target, the terms, and the key
-// alone. They depend neither on other seconds, which may expire, nor on the version of zstd.
+// The keys and lines of a second's chunks depend only on `body` and on the `target`, `terms`, and
+// `idempotency_key` of `rules`, so a retry yields the same chunks. They depend neither on other
+// seconds, which may expire, nor on the version of zstd.
 //
-// `memory` grows to cover the body and what is made of it.
+// The memory reservation `memory` grows to cover the body and the data derived from it.
 // INVALID_ARGUMENT: the body is empty or a malformed array. OUT_OF_RANGE: it is too large, or needs
 // more than kMaxPostedChunks. RESOURCE_EXHAUSTED: `memory` cannot grow. Pure.
 StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Lease* memory);

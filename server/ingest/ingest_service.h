@@ -46,13 +46,13 @@ class IngestService {
   // Calls `done` once, from any thread; it must not block. OK: all accepted events are committed.
   // After an error, those of some seconds may be.
   //
-  // ALREADY_EXISTS: another request has the key. OUT_OF_RANGE: the request is too large.
-  // Other errors: as of a put or a commit.
+  // ALREADY_EXISTS: a different request has used the same Idempotency-Key. OUT_OF_RANGE: the
+  // request is too large. Other errors: as of a put or a commit.
   using Done = std::function<void(StatusOr<PostCounts>)>;
   void Post(PostRequest request, Done done);
 
-  // Waits for the requests in progress, which stop repeating calls. Requires: the node still runs,
-  // and no Post comes later.
+  // Waits for the requests in progress, which stop retrying their puts and commits. Requires: the
+  // node still runs, and no Post comes later.
   void Stop();
 
  private:

@@ -16,7 +16,8 @@ namespace carillon {
 inline constexpr std::uint64_t kIdempotencySeconds = 86'400;
 inline constexpr char kIdempotencyBucket[] = "claims-86400s";
 
-// Where the events of a request go. All are valid names of a chunk key.
+// The bucket and the chunk key labels under which a request's events are stored. Each value is a
+// valid name.
 struct PostTarget {
   std::string bucket = {};
   std::string dc = "1";
@@ -25,8 +26,9 @@ struct PostTarget {
   std::string subtype = {};    // likewise
 };
 
-// The inputs, besides the request, that determine its chunks. The first attempt stores them as the
-// ClaimOwner in the claim of its Idempotency-Key, so that every retry uses the same values.
+// The inputs, besides the request, that determine its chunks. The first attempt stores them in the
+// record that reserves its Idempotency-Key (the claim, as its ClaimOwner), so that every retry uses
+// the same values.
 struct PostTerms {
   std::uint64_t arrival_ms = 0;             // since 1970; 46 bits
   std::uint32_t max_chunk_bytes = 0;        // 24 bits
@@ -35,12 +37,13 @@ struct PostTerms {
   friend bool operator==(const PostTerms&, const PostTerms&) = default;
 };
 
-// The key from which a request's claim and chunk numbers are derived. It differs from the key in an
-// earlier bucket of the same name, so that bucket's claims and removed chunks do not interfere.
-// `generation`: GenerationOfBucket.
+// Combines an Idempotency-Key with the bucket's `generation` (GenerationOfBucket), which changes
+// when the bucket is removed and created again. A request reserves the result and derives its chunk
+// numbers from it, so the reserved keys and removed chunks of an earlier bucket do not interfere.
 std::string KeyInGeneration(std::string_view idempotency_key, StateVersion generation);
 
-// Tells requests apart that have the same key. `body` is decompressed. Cost: a hash of the body.
+// Returns a hash that distinguishes different requests with the same Idempotency-Key. `body` is the
+// request's body after decompression. Cost: a hash of the body.
 std::uint64_t FingerprintOf(const PostTarget& target, std::string_view body);
 
 // The id under which replicas vote on which request owns an Idempotency-Key. `ballot` numbers the

@@ -14,8 +14,8 @@
 
 namespace carillon {
 
-// Finds the node that holds a chunk, and so does the work on it, from one node's snapshot of the
-// ring. Pure.
+// Chooses among a chunk's replicas the node that does the work on the chunk, such as computing a
+// query over it. It uses one node's snapshot of the ring. Pure.
 class ChunkOwners {
  public:
   ChunkOwners(const ClusterView& view, const NodeId& self);
@@ -33,7 +33,8 @@ class ChunkOwners {
   // such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
 
-  // The first of a chunk's replicas, also while it is down. It has the chunk's columns.
+  // The index of the chunk's primary, even while that node is down. The primary keeps the column
+  // files that are built from the chunk.
   std::size_t PrimaryOf(const std::string& bucket, const ChunkKey& key) const;
   // For each node's index: a hash of the partitions of which that node is the primary. Empty: there
   // is no such bucket. Cost: O(partitions).

@@ -7,7 +7,8 @@
 #include "server/local/chunk_owners.h"
 #include "server/node/protocol/input.h"
 
-// The calls of a BucketStore as inputs of a node, without a request id. Pure.
+// Converts the calls of a BucketStore (list, get, put) into the input messages that a Node handles.
+// The caller sets their request ids. Pure.
 namespace carillon {
 
 class Node;
@@ -17,7 +18,7 @@ ListSecondsInput ListInputOf(const std::string& bucket, const EpochRange& range,
 GetChunksInput GetInputOf(const std::string& bucket, const std::vector<ChunkInfo>& chunks);
 PutChunkInput PutInputOf(const std::string& bucket, const ChunkKey& key, Bytes value);
 
-// Cost: O(members).
+// Takes a snapshot of the ring and of the nodes that `node` believes to be up. Cost: O(nodes).
 ChunkOwners OwnersSeenBy(const Node& node, Instant now);
 
 }  // namespace carillon

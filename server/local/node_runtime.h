@@ -7,7 +7,8 @@
 
 namespace carillon {
 
-// Owns the parts of a node's Runtime. It outlives all services above the core.
+// Owns what a node's background services share (Runtime): the access to buckets, the change feed,
+// and the scheduler. It outlives all those services.
 struct NodeRuntime {
   // `node` and `clock` outlive it.
   NodeRuntime(NodeLoop* node, const Clock* clock) : store(node, clock) {}

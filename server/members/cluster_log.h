@@ -19,8 +19,8 @@ namespace carillon {
 // Pure. One owner at a time. Memory: one entry for each member and for each open problem.
 class ClusterLog {
  public:
-  // A member gets kHealthBurst lines at once, and then one line in each kHealthInterval, which has
-  // its current health and the number of changes.
+  // Limits the log lines about one node's health. After a burst of kHealthBurst lines, one line is
+  // logged in each kHealthInterval, with the node's current health and the number of changes.
   static constexpr int kHealthBurst = 6;
   static constexpr Duration kHealthInterval = std::chrono::minutes(1);
   // A problem has ended when it has been absent for so long.

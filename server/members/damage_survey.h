@@ -10,8 +10,9 @@
 
 namespace carillon {
 
-// Finds out which chunks and manifest entries the damage in a store has hit. The store's own count
-// does not tell: damaged bytes stay quarantined when their records have been written anew.
+// Finds out which chunks and manifest entries the damage in a store has hit. The store's count of
+// quarantined records cannot show that, because damaged bytes stay quarantined even after their
+// records have been repaired.
 //
 // Threads: any. The index is scanned on a thread of its own, and only while there is damage.
 class DamageSurvey {
@@ -27,7 +28,7 @@ class DamageSurvey {
   void Stop() { surveys_.Stop(); }
 
  private:
-  // Records quarantined, segments missing, records repaired.
+  // The store's counts of quarantined records, missing segments, and repaired records.
   using Counts = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;
   struct Survey {
     Counts counts;

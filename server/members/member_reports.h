@@ -36,7 +36,8 @@ class MemberReports {
   // CollectorReports::Encode: the reports that collectors have sent to this node.
   static constexpr std::string_view kCollectors = "collectors";
 
-  // `core` outlives it. `directories`: of the node's data. `security`: towards other nodes.
+  // `core` outlives it. `directories`: the node's data directories. `security`: the security
+  // settings for connections to other nodes.
   MemberReports(ServerCore* core, std::vector<std::string> directories,
                 FrameSecurity security = {});
   ~MemberReports() { Stop(); }
@@ -70,7 +71,8 @@ class MemberReports {
   // kReportsKept, and requests new ones.
   static constexpr Duration kReportsKept = std::chrono::minutes(3);
   ClusterProblems KnownProblems();
-  // Examines new damage, so that the result is there when somebody asks. Call it every few seconds.
+  // Starts a background scan if the store has new damage, so that the node's next report can name
+  // the affected data. Call it every few seconds.
   void Poll() { damage_->Poll(); }
 
   // Cancels the requests in progress.

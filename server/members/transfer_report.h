@@ -27,8 +27,8 @@ StatusOr<MemberTransfers> DecodeTransfers(std::string_view json);
 // Fills in the bytes that each node has yet to receive: for each partition that moves to the node,
 // how much less it holds than the other nodes. `members` is in the order of `state`.
 void AddBytesLeft(const ClusterState& state, std::vector<MemberTransfers>* members);
-// The sum of those bytes, and the time that they take at the current rates. There is no time while
-// moves are paused.
+// The total bytes that the nodes have yet to receive, and the time that this takes at the current
+// rates. The time is left unset while moves are paused.
 TransfersLeft LeftOf(const ClusterState& state, const std::vector<MemberTransfers>& members);
 
 }  // namespace carillon

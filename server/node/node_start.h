@@ -99,7 +99,8 @@ class NodeStart {
 
   // The first step. Call once.
   StartStep Begin() { return InspectDirectories{}; }
-  // Requires: one for each directory, in order, at least one.
+  // Takes the result of the step InspectDirectories, and returns the next step. Requires: one entry
+  // for each data directory, in order, and at least one.
   StartStep HandleLook(std::vector<DirectoryFacts> directories);
   StartStep HandleWritten(const Status& status);
   // Takes the reply to a join request: the cluster state with this node in it, or the error.

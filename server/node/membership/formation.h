@@ -47,12 +47,13 @@ struct FormationStep {
   Kind kind = Kind::kAwaitSeeds;
   std::vector<std::size_t> seeds = {};  // indexes into the answers
 };
-// Requires: `answers` has one entry for each address of `join`, in order, and all are to probes of
-// the process `self`.
+// Decides from the probes' results whether a node without a cluster joins one, creates one, or
+// waits. Requires: `answers` has one entry for each address of the setting `join`, in order, and
+// all answer probes that the process `self` sent.
 FormationStep NextFormationStep(const Uuid& self, const std::vector<SeedAnswer>& answers);
 
-// Whether the first plan has made its copies. A cluster that grows, shrinks to two nodes or more,
-// or loses nodes stays formed.
+// Whether a new cluster's first ring plan has copied every partition to its replicas. A cluster
+// that grows, shrinks to two nodes or more, or loses nodes stays formed.
 bool IsFormed(const ClusterState& state, std::size_t expected_nodes);
 
 // Returns the next cluster state of a forming cluster: the first call saves the initial ring plan,

@@ -14,18 +14,21 @@ namespace carillon {
 // How far this machine's clock is ahead of the cluster's time. `others`: how far each other clock
 // is ahead of this machine's. `before`: the previous result; nullopt: there is none.
 //
-// The cluster's time is the median of all clocks, including this machine's. With two medians the
-// node keeps its previous choice; at its start it takes the earlier one, by which less data has
-// expired. 0: this machine's clock is within MemberClocks::kTolerance.
+// The cluster's time is the median of all clocks, including this machine's. An even number of
+// clocks has two medians. The node then keeps its previous choice, or at its start takes the
+// earlier time, at which less data has expired. Returns 0 if this machine's clock is within
+// MemberClocks::kTolerance of the median.
 Duration AheadOfMiddle(std::vector<Duration> others, std::optional<Duration> before);
 
 // How far this machine's clock is ahead of the median of the clocks that differ from it by more
-// than MemberClocks::kSkewTolerance. 0: those are at most half of all clocks. `others`: as above.
+// than MemberClocks::kSkewTolerance. Returns 0 unless more than half of all clocks differ that
+// much. `others`: how far each other clock is ahead of this machine's.
 Duration SkewOf(std::vector<Duration> others);
 
 // The payload of an EchoRequest that asks for the time. Version 0.1 echoes it unchanged.
 inline constexpr std::string_view kTimeQuestion = "time?";
-// The reply to an echo from a machine whose clock shows `own`.
+// Returns the reply to an echo request: `payload`, followed by this machine's time `own` if the
+// payload asks for the time (kTimeQuestion).
 Bytes AnswerEcho(Bytes payload, WallTime own);
 // The time in a reply. nullopt: the node does not support the request.
 std::optional<WallTime> TimeOfEcho(const Bytes& payload);
@@ -43,7 +46,8 @@ std::optional<WallTime> TimeOfEcho(const Bytes& payload);
 class MemberClocks {
  public:
   static constexpr Duration kTolerance = std::chrono::minutes(5);
-  // A larger difference is reported. Answers are whole seconds, and take up to kAnswerWithin.
+  // A clock that differs from the other nodes' clocks by more than this is reported. It allows for
+  // replies that have only whole seconds and take up to kAnswerWithin.
   static constexpr Duration kSkewTolerance = std::chrono::seconds(5);
   static constexpr Duration kAskEvery = std::chrono::minutes(1);
   static constexpr Duration kAskAgain = std::chrono::seconds(5);  // while it is off, or not known
@@ -63,13 +67,13 @@ class MemberClocks {
   // When HandleTime must run next; nullopt: Start has not been called.
   std::optional<Instant> Deadline() const;
 
-  // False from the start until the first round ends. Until then the node cannot tell what has
-  // expired.
+  // False from Start until the first comparison with the other nodes' clocks ends. Until then the
+  // node cannot tell which data has expired.
   bool is_known() const { return state_ != State::kFirst; }
   // How far this machine's clock is ahead of the time that the node uses.
   Duration ahead() const { return ahead_; }
-  // Returns and resets the change of ahead() during the node's current step, which the time that
-  // the step was given does not include yet.
+  // Returns how much ahead() has changed since the last call. The node uses this to correct the
+  // time that it read before it began to handle its current input.
   Duration TakeChange() { return std::exchange(change_, Duration::zero()); }
   // Describes for users what is wrong with this machine's clock; empty: nothing.
   const std::string& trouble() const { return trouble_; }

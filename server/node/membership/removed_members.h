@@ -8,18 +8,20 @@
 
 namespace carillon {
 
-// The members that have left the ring without a handoff. Such a member may have been a fallback for
-// a replica, so a manifest line that it acknowledged has one copy fewer until the replicas compare
-// their lines. Pure. One owner at a time.
+// The nodes that have left the ring without a handoff. Such a node may have been a fallback for a
+// replica, so a manifest entry that it acknowledged has one copy fewer until the replicas compare
+// their manifests. Pure. One owner at a time.
 class RemovedMembers {
  public:
-  // A round of anti-entropy starts with the removal. This is time for that and for two more.
+  // How long a removed node is remembered. Its removal starts a round of anti-entropy, and this
+  // allows time for that round and two more.
   static constexpr Duration kRemembered = std::chrono::minutes(3);
 
-  // Handles a ring change. True: it gives up or drops a node that has not handed off its data.
+  // Handles a ring change. Returns true if the change declares a node permanently lost, or drops a
+  // node that has not handed off its data.
   bool HandleNewState(const ClusterState& before, const ClusterState& after, Instant now);
-  // One entry for each such node that was dropped from the ring within kRemembered: its rack, or ""
-  // if its commits are not known to be on w of the current racks (list_coverage.h).
+  // One entry for each node that left the ring without a handoff within the last kRemembered: its
+  // rack, or "" if its commits are not known to be on w of the current racks (list_coverage.h).
   std::vector<std::string> RacksAt(Instant now) const;
 
  private:

@@ -35,9 +35,10 @@ class ChangesCoordinator {
 
 // Answers a ListHoursInput from the digests of the members' stores.
 //
-// Where all replicas of a partition have the same digest of an hour, the token has that digest
-// once. So it does not depend on which members answer, or on where the partition lies. Where they
-// differ, the token has the digest of each member: then a write to any of them changes it.
+// It returns a *token* for each hour: a hash that changes when the hour's data changes. If all
+// replicas of a partition have the same digest of the hour, the token includes that digest once, so
+// it does not depend on which nodes answer or store the partition. If they differ, the token
+// includes each node's digest, so that a write to any of them changes it.
 class HoursCoordinator {
  public:
   // How long to wait for a node: kPatience if the other replies are enough, otherwise kLongestWait.

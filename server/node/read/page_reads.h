@@ -32,7 +32,9 @@ class PageReads {
   void HandleTime(Outbox* out);
 
   bool done() const { return done_; }
-  // As in ManifestReads. Valid once the page is done.
+  // These are valid once the page is done. `stale_ring`: a replica reported that the read used an
+  // outdated ring. `version`: of the cluster state that the read used. `partial`: too few replicas
+  // answered.
   bool stale_ring() const { return reads_.stale_ring(); }
   StateVersion version() const { return reads_.version(); }
   bool partial() const { return partial_; }

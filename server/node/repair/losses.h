@@ -33,11 +33,13 @@ struct LostHere {
 // Pure. Memory: a number for each partition and replica that was pulled from after a loss.
 class Losses {
  public:
-  // Records the store's losses up to `number`. True: one of them is new.
+  // The store numbers its data losses in ascending order. Records that those up to `number` have
+  // happened, and returns true if one of them was not known yet.
   bool Hear(std::uint64_t number);
   std::uint64_t newest() const { return newest_; }
 
-  // Records a successful pull of a whole partition from `source`. `known`: newest() when it began.
+  // Records a successful pull of a whole partition from `source`. `known`: the number of the newest
+  // data loss (newest()) when the pull began.
   void HandlePulled(PartitionId partition, const NodeId& source, std::uint64_t known);
   // Call it when the partitions are renumbered.
   void Forget() { pulled_.clear(); }

@@ -12,7 +12,8 @@ namespace carillon {
 
 // Removes from their replicas the chunks that a manifest marks as removed. A commit normally does
 // that itself. If a crash interrupts it, the chunks stay readable by key, and use disk space. The
-// store keeps the removals of its manifests until they are closed (Store::OpenRemovals).
+// store lists each removal in its manifests (Store::OpenRemovals) until this class *closes* it,
+// that is, reports it as carried out.
 //
 //   idle --kPause--> asking the store --> asking the homes --> removing what some still have -->
 //   closing these, and asking for more --> idle

@@ -19,16 +19,17 @@ namespace carillon {
 class ChangeLog {
  public:
   static constexpr std::size_t kMaxEntries = 32'768;
-  // For the newest writes the log also keeps the chunks that they added. A reader of one bucket
-  // gets a gap where those have been dropped.
+  // The log keeps the key hashes of this many chunks that the newest writes added. If a request for
+  // one bucket covers writes whose hashes were dropped, the reply reports a gap (`has_gap`).
   static constexpr std::size_t kMaxAdded = 65'536;
 
   void Begin(OperationId write, const CommitWrite& lines);
   // Ends a write, whether it succeeded or failed. Ignores other operations.
   void End(const WriteDone& write);
 
-  // The writes that ended since `request.since`, and those under way. `boot`: of this process.
-  // A position in the log of an earlier process gets all of this log, and a gap. Cost: O(those).
+  // Returns the seconds of the writes that ended since `request.since`, or are in progress. `boot`
+  // identifies this run of the process. If `request.since` is from an earlier run, the reply has
+  // the whole log and sets `has_gap`. Cost: O(writes in that part of the log).
   ChangesReply Read(const ReplicaChanges& request, std::uint64_t boot) const;
 
  private:

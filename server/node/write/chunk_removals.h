@@ -32,7 +32,7 @@ class ChunkRemovals {
 
   // Call it first, and again to restart. Requires: the bucket exists.
   void Start(const std::string& bucket, const std::vector<ChunkKey>& chunks, Outbox* out);
-  // A completion of an unknown operation changes nothing.
+  // Takes the result of a write to a replica. Ignores a write that this object did not start.
   void Handle(const WriteDone& done, Outbox* out);
   void HandleTime(Outbox* out);
   // Starts no further writes. Call it when the cluster state has changed.

@@ -18,11 +18,11 @@
 
 namespace carillon {
 
-// Updates the column files of an hour to match the hour's list of chunks. It removes files with
-// chunks that this node no longer computes, and writes the file that PlanColumnFile plans. It also
-// adds columns to the blocks that queries reported as lacking a field. One caller at a time; two
-// builders may work on different hours. Memory: the entries of kMaxMissing chunks, and one
-// ColumnMaker for each thread.
+// Updates the column files of an hour to match the hour's list of chunks. It removes files that
+// hold chunks which were removed or now have another primary, and writes the file that
+// PlanColumnFile plans. It also adds columns to the blocks that queries reported as lacking a
+// field. One caller at a time; two builders may work on different hours. Memory: the entries of
+// kMaxMissing chunks, and one ColumnMaker for each thread.
 class ColumnBuilder {
  public:
   struct Threads {
@@ -36,9 +36,10 @@ class ColumnBuilder {
   ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files, const Threads& threads)
       : buckets_(buckets), store_(store), files_(files), threads_(threads), opener_(buckets) {}
 
-  // Carries out `step`. `stored`: the digest of the node's data for the hour, taken before this
-  // call. `used`: the fields that new blocks must keep, besides the bucket's pinned fields. Errors:
-  // those of the list and of the disks.
+  // Lists the chunks of the hour that `step` names, and updates the hour's column files to match.
+  // `stored`: the digest of the node's data for the hour, taken before this call. `used`: the
+  // fields that new blocks must keep, besides the bucket's pinned fields. Errors: those of the list
+  // and of the disks.
   StatusOr<ColumnUpkeep::Look> LookAt(const ColumnUpkeep::Step& step, const Digest& stored,
                                       std::vector<sql::FieldPath> used);
 
@@ -67,7 +68,8 @@ class ColumnBuilder {
   ColumnFiles* const files_;
   const Threads threads_;
   ChunkOpener opener_;
-  // For each hour that still grows: the key hashes of the chunks that ColumnMaker has refused.
+  // For each hour that still grows: the key hashes of the chunks that could not be converted to
+  // columns (ColumnMaker::Add), so that they are not read again.
   std::map<HourName, absl::flat_hash_set<std::uint64_t>> refused_;
 };
 

@@ -37,19 +37,21 @@ class ColumnFiles {
   // Cost: O(files).
   void ForgetLost();
 
-  // Notes that a query had to list an hour because its stamp is outdated, or found late chunks
-  // that the hour's files lack.
+  // Records that a query found an hour's column files outdated: their record of the data that they
+  // cover (ColumnStamp) did not match, or they lack late chunks.
   void ReportOutdated(const HourName& hour);
   // Notes that a query had to read a block's events, because the block has no column for a field
   // that queries use.
   void ReportLacking(const HourName& hour, const OpenColumnFile::Block& block);
-  // The offsets of the reported blocks of a file.
+  // The offsets of the blocks in the hour's file `number` that lack a column which a query needed
+  // (ReportLacking).
   std::set<std::uint64_t> LackingBlocks(const HourName& hour, std::uint32_t number) const;
-  // Returns the hours that were reported as outdated or lacking, found damaged, or removed entirely
-  // since the last call.
+  // Returns the hours whose column files need an update: since the last call, a query found them
+  // outdated or without a needed column, or they were found damaged or were all removed.
   std::set<HourName> TakeOutdated();
 
-  // The fields in use. After a start, they are those that SaveUsedFields last wrote.
+  // The event fields that recent queries have read. After a start, they are those that
+  // SaveUsedFields last wrote.
   UsedFields* used_fields() { return &used_fields_; }
   // Writes used_fields() to a disk if it has changed. Best effort. One caller at a time.
   void SaveUsedFields();

@@ -13,9 +13,9 @@
 namespace carillon {
 
 // Makes column files from the chunks whose primary this node is. One task, with a higher priority
-// than queries, takes the urgent steps of ColumnUpkeep: it removes and purges files, and extends
-// the hours of buckets that are being queried. It passes the other steps, one at a time, to a
-// thread of the lowest priority.
+// than queries, takes the urgent steps of ColumnUpkeep: it removes files, clears them of deleted
+// events, and adds the new chunks of buckets that are being queried. It passes the other steps, one
+// at a time, to a thread of the lowest priority.
 class ColumnKeeper {
  public:
   struct Options {
@@ -70,7 +70,8 @@ class ColumnKeeper {
   std::uint64_t hours_valid_until_ = 0;  // at this second it reads them even if nothing has changed
   StateVersion version_;                 // of the cluster state at the last reading
   Digest listed_sum_;                    // of all digests then
-  // The store's counters then: bytes ever written, and removed chunks by bucket.
+  // The store's counters when ReadHours last read the stored hours: bytes ever written, and removed
+  // chunks by bucket.
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
   std::atomic<std::uint64_t> waiting_since_{0};  // 0: nothing waits

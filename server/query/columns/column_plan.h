@@ -9,10 +9,10 @@
 
 // What goes into the next column file of an hour. Pure. Design: docs/design/0016-queries.md.
 //
-// A file with too few events for a good block is *small*. Small files keep the newest events out of
-// the slow path, and are rebuilt from their chunks once they fill a block. Other blocks are made
-// once, and are copied into one file when the hour is over. A *busy* hour gets a file every few
-// seconds; these are never rebuilt, and are copied together when they are many.
+// A file with too few events for a good block is *small*. Small files spare queries from parsing
+// the JSON of the newest events, and are rebuilt from their chunks once they fill a block. Other
+// blocks are made once, and are copied into one file when the hour is over. A *busy* hour gets a
+// file every few seconds; these are never rebuilt, and are copied together when they are many.
 namespace carillon {
 
 struct ColumnAmount {
@@ -31,12 +31,12 @@ enum class ColumnGoal : std::uint8_t {
 struct ColumnPlan {
   static constexpr std::uint64_t kSmallEvents = 49'152;
   static constexpr std::size_t kMaxSmallFiles = 8;
-  // While an hour grows, fewer new events and chunks than this get no file; queries read the
-  // events.
+  // While an hour still receives events, its new chunks get a column file only once they reach one
+  // of these two counts. Until then queries read the chunks.
   static constexpr std::uint64_t kLeastNewEvents = 8192;
   static constexpr std::uint64_t kLeastNewChunks = 512;
-  // An hour gets a file if it has so many bytes on this node, or so many chunks on all nodes. A
-  // query pays for each chunk, and a file takes a block of the disk at least.
+  // An hour gets a column file only if it has kLeastBytes on this node, or kLeastChunks on all
+  // nodes. A file takes at least one disk block, but saves queries a fixed cost for each chunk.
   static constexpr std::uint64_t kLeastBytes = 16 << 10;
   static constexpr std::uint64_t kLeastChunks = 32;
   // In a busy hour, kMaxLightFiles files below kLightBytes are merged into one.
@@ -58,8 +58,8 @@ struct HourTraits {
   bool needs_one_file = false;
 };
 
-// `files`: the sizes of the hour's files. `lacking`: the hour's chunks that are in no file.
-// nullopt: no file is to be written.
+// Plans the next column file of an hour. `files`: the sizes of the hour's existing files.
+// `lacking`: the hour's chunks that are in no file. nullopt: no file is to be written.
 std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
                                          const ColumnAmount& lacking, ColumnGoal goal,
                                          const HourTraits& hour);

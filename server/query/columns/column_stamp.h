@@ -7,8 +7,9 @@
 #include "base/hash.h"
 #include "storage/digest.h"
 
-// The newest column file of an hour has a stamp, which describes all files of that hour
-// (ColumnFile::state). Pure. Format: docs/FORMATS.md, "Column file".
+// The newest column file of an hour has a stamp (ColumnFile::state). It records which data the
+// hour's files were built from, so that a query can tell whether they are current. Pure. Format:
+// docs/FORMATS.md, "Column file".
 namespace carillon {
 
 // An hour that a query asks a node to compute from column files, without listing its chunks.
@@ -46,9 +47,10 @@ enum class StampMatch : std::uint8_t {
   kOutdated,  // a query must list the hour until the stamp is renewed
   kExpiring,  // a chunk has expired or is about to, so the stamp cannot match
 };
-// Decides whether a query can use an hour's column files without listing it. `wanted`: the query's
-// hour token and partition share, and the chunks that the files hold now. `now`: seconds since
-// 1970.
+// Decides whether a query can use an hour's column files without listing it. `wanted` has what the
+// stamp must match: the hash of the hour's data when the query began (`token`), the hash of this
+// node's primary partitions (`share`), and the digest of the chunks that the files hold now. `now`:
+// seconds since 1970.
 StampMatch MatchStamp(const std::optional<ColumnStamp>& stamp, const ColumnStamp::Listed& wanted,
                       std::uint64_t now);
 

@@ -53,7 +53,8 @@ class ColumnUpkeep {
   static constexpr std::uint64_t kRest = 15;       // between two looks, at least
   static constexpr std::uint64_t kLongRest = 600;  // after a failure; the longest wait for quiet
   static constexpr std::uint64_t kFreshRest = 2;
-  // An update of a busy hour's newest seconds lists chunks from this long before the last update.
+  // An hour that receives events fast gets frequent updates of only its newest seconds. Each lists
+  // the chunks from this many seconds before the start of the previous update.
   static constexpr std::uint64_t kFreshDelay = 6;
   static constexpr std::uint64_t kChunksPerRestSecond = 2500;
 
@@ -122,7 +123,8 @@ class ColumnUpkeep {
     ColumnGoal reached = ColumnGoal::kCheck;
     std::uint64_t rests_until = 0;
     std::uint64_t looked_since = 0;  // when the last look began, if it reached its goal
-    // As `looked_since`, but including updates of the newest seconds.
+    // When the last update of the hour's files began, even one of only the newest seconds. 0: that
+    // update did not reach its goal, or there was none.
     std::uint64_t fresh_since = 0;
     std::uint64_t expires_at = 0;                 // as Look::expires_at
     std::optional<std::uint64_t> expiry_look_at;  // set while the hour is expiring

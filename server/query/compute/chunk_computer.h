@@ -48,21 +48,22 @@ struct Computed {
 // at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
 // that write and read. Threads: any, at once.
 //
-// It works by pieces (compute_pieces.h). The result of a piece is cached under the query and
-// exactly the chunks that were read, so a repeated query computes only new chunks. In a block of a
-// column file, it reads events only where the columns are not enough.
+// It cuts a task into *pieces*: blocks of column files, or short spans of time (compute_pieces.h).
+// The result of a piece is cached under the query and exactly the chunks that were read, so a
+// repeated query computes only new chunks. In a block of a column file, it reads events only where
+// the columns are not enough.
 class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;
 
-  // All outlive it; `columns` may be null. `threads` compute at once. `cache_bytes`: of the results
-  // of pieces.
+  // The pointers' targets outlive it; `columns` may be null. `threads`: how many threads compute at
+  // once. `cache_bytes`: the size of the cache of partial results.
   ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
                 std::size_t cache_bytes);
   ~ChunkComputer();  // Stop
 
-  // `done` is called once, on one of the threads, and must not block. UNAVAILABLE, ABORTED:
-  // stopped. Otherwise as sql::Partial.
+  // Starts computing `task`. `done` is called once, on a computing thread, and must not block.
+  // UNAVAILABLE, ABORTED: the work was stopped. Other errors are the query's (sql::Partial).
   void Start(ComputeTask task, Done done);
   // Ends running tasks soon, and refuses later ones.
   void Stop();

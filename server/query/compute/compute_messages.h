@@ -13,15 +13,17 @@
 #include "server/node/protocol/input.h"
 #include "server/query/columns/column_stamp.h"
 
-// The request for a member's share of a query, and its reply: bodies of a call by frames
-// (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
+// The request that asks a node to compute its part of a query, and the reply. They are the bodies
+// of a call between nodes (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
 namespace carillon {
 
 // Below kLevel4, this mark precedes the SQL of a query that version 0.3 may compute differently.
 // Version 0.3 refuses a request with the mark, and this version refuses such a query without it.
 // The coordinator then reads the chunks itself, so one version computes the whole result.
 inline constexpr std::string_view kVersion4Mark("\0\4", 2);
-// Likewise, at any level, for a query that sql::DiffersInVersion4. It replaces kVersion4Mark.
+// This mark precedes the SQL of a query that version 0.4 refuses or computes differently
+// (sql::DiffersInVersion4), so that an older node refuses the request. It is sent at every upgrade
+// level of the cluster, instead of kVersion4Mark.
 inline constexpr std::string_view kVersion5Mark("\0\5", 2);
 
 // Has the original SQL and the value of now(), from which both nodes derive the same plan.
@@ -31,7 +33,8 @@ struct ComputeRequest {
   std::vector<sql::Value> parameters;  // their strings are not owned
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // key, size, and CRC, as their manifest lists them
-  // From level 3, instead of chunks: hours to compute from column files whose stamp matches.
+  // Instead of `chunks`: whole hours that the node computes from its column files, if those are
+  // current (ColumnStamp). Sent only once the cluster is upgraded to level 3.
   std::vector<AskedHour> hours = {};
   std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
 };
@@ -42,7 +45,8 @@ struct ComputeCounts {
   std::uint64_t bytes = 0;       // of values
   std::uint64_t unreadable = 0;  // lines that are no JSON objects
   std::uint64_t kept = 0;        // events whose results were cached
-  // Fields that have no column in a block whose events were read instead. Sent from level 4.
+  // The fields for which the query had to read events, because a block of a column file had no
+  // column for them. Sent only once the cluster is upgraded to level 4.
   std::set<std::string> without_column = {};
 
   void Add(const ComputeCounts& other) {
@@ -73,7 +77,7 @@ struct ComputeReply {
 Bytes Encode(const ComputeRequest& request);
 // Strings in the result point into `bytes`. INVALID_ARGUMENT: malformed.
 StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes);
-// Names an encoded request in a call CallMethod::kCancelCompute.
+// Returns the id by which CallMethod::kCancelCompute cancels a request: a hash of its encoding.
 Bytes ComputeIdOf(ByteSpan request);
 Bytes Encode(const ComputeReply& reply);
 // DATA_LOSS: malformed.

@@ -9,9 +9,10 @@
 #include "query/plan/query.h"
 #include "server/query/columns/hour_columns.h"
 
-// How a member's share of a query is cut into pieces, which threads compute one at a time and whose
-// results are cached. A block of a column file is a piece. Other chunks form pieces by time:
-// minutes, and kEdgeSeconds where the range begins and where new seconds come. Pure.
+// How a node's part of a query is cut into pieces, which threads compute one at a time and whose
+// results are cached. A block of a column file is a piece. Other chunks form pieces by time: one
+// for each minute, but one for every kEdgeSeconds in the first minute of the query's range and in
+// the newest minutes, which change between runs of a query. Pure.
 namespace carillon {
 
 inline constexpr std::uint64_t kEdgeSeconds = 5;
@@ -36,14 +37,15 @@ std::vector<ComputePiece> CutChunks(const std::vector<ChunkInfo>& chunks,
                                     const sql::TimeRange& times, std::int64_t now_us,
                                     const FindColumns& find);
 
-// Whether `pieces`, the result of CutChunks for `chunks`, read the events of a chunk of the current
-// hour that is too old for the frequent column updates of the newest seconds (ColumnUpkeep). `now`:
-// in seconds.
+// Whether a query must read a late chunk of the current hour: one that is in no column file, and is
+// too old for the frequent updates of those files, which cover only the newest seconds
+// (ColumnUpkeep). `pieces`: the result of CutChunks for `chunks`. `now`: in seconds.
 bool HasLateEvents(const std::vector<ComputePiece>& pieces, const std::vector<ChunkInfo>& chunks,
                    std::uint64_t now);
 
-// Appends a piece for each block of an hour that overlaps `times`. Returns the number of events in
-// the seconds of `times`. Cost: O(blocks), plus the chunks of blocks that overlap only in part.
+// Appends a piece (a unit of cached work) for each block of an hour's column files that overlaps
+// `times`. Returns the number of events in the seconds of `times`. Cost: O(blocks), plus the chunks
+// of blocks that overlap only in part.
 std::uint64_t CutHour(const std::shared_ptr<const HourColumns>& columns,
                       const sql::TimeRange& times, std::vector<ComputePiece>* pieces);
 

@@ -25,7 +25,8 @@ class BlockReader {
 // the cost grows only with the number of groups in the result. Pure. One caller at a time.
 class BlockCounter final : public BlockReader {
  public:
-  // Whether blocks hold every column that a query over events reads.
+  // Whether the stored event counts can answer `source`: it only counts, and uses nothing but the
+  // second, dc, type, and subtype of events.
   static bool CanAnswer(const sql::Query& source);
 
   // Requires: CanAnswer. Both outlive it.
