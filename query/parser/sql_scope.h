@@ -7,11 +7,11 @@
 
 #include "query/stages/stages.h"
 
-// Which table a name in a SELECT belongs to. One caller at a time.
+// Resolves a column name in a SELECT to a table of its FROM clause. One caller at a time.
 //
 // A bucket has no list of fields. So a name belongs to a table that is known to have such a column,
-// or else to the only bucket. Between several buckets, and between a subquery and the query around
-// it, the buckets' newest events decide.
+// or else to the only bucket. If several buckets could have the field, in a join or in a subquery
+// and the query around it, the name belongs to the bucket whose newest events contain the field.
 namespace carillon::sql {
 
 struct NamedColumn {
@@ -28,7 +28,8 @@ inline constexpr NamedColumn kBuiltInColumns[] = {
 // A part of the error message for a name for which Scope::IsOuter is true.
 inline constexpr std::string_view kOuterColumn = "is a column of the outer query";
 
-// A table of FROM. Its expressions read the columns of the SELECT's query.
+// A table in the FROM clause of a SELECT. The expressions in `columns`, `synonyms`, and `order`
+// refer to the input columns (Query::columns) of that SELECT.
 struct Table {
   std::string name = {};
   bool is_bucket = false;                 // it has the built-in columns
@@ -40,14 +41,16 @@ struct Table {
   std::vector<SortKey> order = {};        // of its rows, where no ORDER BY gives one
 
   const Output* Find(std::string_view column) const;
-  // In a computed result, the column with whole events. Unknown names refer to their fields.
+  // If this table, such as a subquery, has a JSON column named `event`, returns it; otherwise null.
+  // A name that is not a column of the table refers to a field of that column.
   const Output* events() const;
   bool has_fields() const { return !bucket.empty() || events() != nullptr; }
 };
 
 class Scope {
  public:
-  // Both may be null, and outlive it. `outer`: of the query around a subquery.
+  // `outer` is the scope of the enclosing query if this SELECT is a subquery. Both arguments may be
+  // null, and must outlive this object.
   Scope(Stages* stages, const Scope* outer) : stages_(stages), outer_(outer) {}
 
   std::vector<Table>& tables() { return tables_; }
@@ -55,7 +58,8 @@ class Scope {
   std::vector<Output>& merged() { return merged_; }
 
   // Returns the index of the table that `name` belongs to, and removes a qualifier from `name`.
-  // nullopt: it is a merged column. INVALID_ARGUMENT: it is in no table, is ambiguous, or IsOuter.
+  // nullopt: it is a column that JOIN ... USING has merged from two tables. INVALID_ARGUMENT: it is
+  // in no table, is ambiguous, or belongs to an enclosing query (IsOuter).
   StatusOr<std::optional<std::uint32_t>> TableOf(FieldPath* name) const;
   // Whether `name` is a column of a query around this one.
   StatusOr<bool> IsOuter(const FieldPath& name) const;

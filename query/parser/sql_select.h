@@ -13,10 +13,11 @@
 // The part of ParseSql and AnswerInStages that reads a SELECT.
 namespace carillon::sql {
 
-// Reads one SELECT, and runs the stages that it needs. One caller at a time.
+// Translates the syntax tree of one SELECT into a query. While doing so, it runs the parts whose
+// results it needs first, such as subqueries (the stages of stages.h). One caller at a time.
 class SelectReader {
  public:
-  // What the rows are for.
+  // How the statement uses the SELECT's result: as rows, in IN, in EXISTS, or as a single value.
   enum class Use : std::uint8_t {
     kRows,
     kSet,     // IN: repeats do not matter
@@ -31,7 +32,8 @@ class SelectReader {
   // Reads the SELECT, and returns the relation that yields its rows. Call it once.
   StatusOr<Relation> Read(const Node& select, Use use = Use::kRows);
 
-  // ExpressionReader calls these three functions.
+  // ExpressionReader calls the next three functions when an expression contains a subquery or a
+  // function call that may return a set of rows.
   StatusOr<Expression> ReadSubquery(const Node& node);
   static bool ReturnsRows(std::string_view function);
   // Reads a set-returning function in the SELECT list, and joins its rows to FROM.
@@ -41,18 +43,19 @@ class SelectReader {
   using GroupingSets = std::vector<std::vector<std::uint32_t>>;  // numbers of keys
   static constexpr int kInnerSide = 1;                           // bits of SideOf
   static constexpr int kOuterSide = 2;
-  // A condition that correlates a subquery with the outer query: `inner sign outer`.
+  // A comparison that correlates a subquery with the outer query: `inner` is the subquery's
+  // operand, `sign` the operator, such as "=", and `outer` the outer query's operand.
   struct Link {
     Expression inner;
     std::string sign;
     Node outer;
   };
 
-  // The clauses (sql_select.cc).
+  // The functions of this section report errors and read the SELECT's clauses (sql_select.cc).
   Status Refuse(const Node& node, std::string_view why) const;
   Status ReferToPsql(const Node& node, std::string_view why) const;
-  // Returns an error that names the feature `what` if the statement may not have several stages, as
-  // in a view or a filter.
+  // Some SQL, such as a view or a filter, must run as a single query, without separately computed
+  // stages (stages.h). For such SQL, returns an error that names the feature `what`.
   Status NeedStages(const Node& node, std::string_view what) const;
   SelectContext Nested() const;
   Status CheckForm(const Node& select) const;
@@ -79,7 +82,8 @@ class SelectReader {
   StatusOr<Expression> MembersOf(const Node& call, std::vector<Expression> arguments);
   StatusOr<Expression> AsMemberOf(const Node& call, const Expression& members, Expression value);
   Status AddMembers(const Node& call, std::vector<Expression> arguments);
-  // EXISTS (SELECT FROM unnest(tags) tag WHERE ...) is a condition on one row, and needs no stage.
+  // Whether `subquery` has the form EXISTS (SELECT FROM unnest(tags) tag WHERE ...). That is a
+  // condition on one row, so it need not be run as a separate query.
   static bool IsExistsOverArray(const Node& subquery);
   StatusOr<Expression> ReadExistsOverArray(const Node& subquery);
   Status AddTable(const Node& item, JoinKind kind);
@@ -105,7 +109,7 @@ class SelectReader {
                                     const Relation& relation);
   StatusOr<Expression> LookUpInSet(const Node& node, const Relation& relation, bool is_negated);
 
-  // From the clauses to stages (sql_plan.cc).
+  // The functions of this section turn the parsed clauses into the queries to run (sql_plan.cc).
   StatusOr<Relation> Plan(const Node& select);
   std::vector<Expression*> ReadersOfGroups();
   Status Regroup(Expression* expression);
@@ -132,8 +136,9 @@ class SelectReader {
   std::optional<Expression> rows_in_list_;      // the column of such a function
   std::vector<Link> links_;                     // equalities first
   std::optional<Expression> value_of_nothing_;  // a correlated aggregate's value if no row matches
-  // Set only for a subquery that is tied to the outer row by an inequality: the expression of its
-  // value. Each Op::kAggregate in it holds an AggregateKind in `slot`, instead of an index.
+  // Set only for a subquery that is correlated with the outer row by an inequality: the expression
+  // that computes the subquery's value. In each Op::kAggregate node of it, Expression::slot holds
+  // an AggregateKind, instead of the index of an aggregate.
   std::optional<Expression> value_of_range_;
 };
 

@@ -9,7 +9,8 @@ namespace carillon::sql {
 // make the same partial result from any chunk that lies within both time ranges. Pure.
 Bytes FingerprintOf(const Query& source);
 
-// As FingerprintOf, but equal only if the queries also make the same final rows from equal groups.
+// A cache key for the rows that a query computes from its groups. It covers all that FingerprintOf
+// does, and also the output expressions and HAVING.
 Bytes FingerprintOfRows(const Query& source);
 
 }  // namespace carillon::sql

@@ -17,7 +17,7 @@
 // any may read it.
 namespace carillon::sql {
 
-// An input column of a query. Expressions read it as a slot.
+// An input column of a query. An expression refers to it by its index in Query::columns (a slot).
 struct Column {
   enum class Source : std::uint8_t {
     kTime,    // the event's own time if it lies within the chunk's second, else that second
@@ -77,7 +77,8 @@ struct Query {
   bool groups = false;                 // GROUP BY, DISTINCT, or an aggregate
   std::vector<Expression> keys;        // over columns
   std::vector<Aggregate> aggregates;   // over columns
-  // These three read the columns. If the query groups, they read the keys and then the aggregates.
+  // The expressions in `outputs`, `having`, and `order` refer by index to `columns`. If the query
+  // groups, they refer instead to a group's values: first its `keys`, then its `aggregates`.
   std::vector<Output> outputs;
   std::vector<Expression> having;
   std::vector<SortKey> order;
@@ -107,7 +108,7 @@ void FillFromKey(const std::vector<Column>& columns, const ChunkKey& key, std::v
 
 // Whether the query needs only each chunk's key and number of events.
 bool CountsOnly(const Query& query);
-// Whether events of this chunk may count, as far as its key tells.
+// Whether the chunk may hold events that match the query, judged by the chunk's key alone.
 bool MayCount(const Query& query, const ChunkKey& key);
 
 }  // namespace carillon::sql

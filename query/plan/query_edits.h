@@ -12,25 +12,26 @@ namespace carillon::sql {
 // Appends the parts of `a AND b AND c`.
 void AppendConjuncts(Expression condition, std::vector<Expression>* out);
 
-// The expressions that read the query's columns, and not its groups.
+// Returns the expressions of `query` that are evaluated on each input row, and not on each group.
 std::vector<Expression*> ReadersOfColumns(Query* query);
 
-// Replaces each largest part of `expression` for which `replace` returns true; `replace` changes
-// it.
+// Calls `replace` on `expression` and its subexpressions, from the top down. `replace` may rewrite
+// a subexpression in place and return true; the arguments of that one are then not visited.
 void ReplaceParts(Expression* expression, const std::function<bool(Expression*)>& replace);
 
 // Makes `expression` an output, unless an equal one is there, and returns the output's number.
 std::uint32_t AddOutput(const Expression& expression, std::vector<Output>* outputs);
 
-// Pushes the time conditions of `reader` down into `inner`. Returns a copy with a narrower time
-// range, or `inner` itself if nothing can be narrowed.
+// Pushes the time conditions of the outer query `reader` down into its subquery `inner`. Returns a
+// copy of `inner` with a narrower time range, or `inner` itself if nothing can be narrowed.
 std::shared_ptr<const Query> NarrowedInner(const Query& reader, std::shared_ptr<const Query> inner);
 
 // Drops the columns that nothing reads.
 void DropUnusedColumns(Query* query);
 
-// The last step for a query that the nodes compute: turns conditions on time into its range, drops
-// unused columns, and puts the conditions last that a chunk's key decides.
+// The last planning step for a query that the nodes compute. It turns conditions on time into
+// Query::times, drops unused columns, and moves the conditions that need only a chunk's key to the
+// end of Query::conditions.
 void Finalize(Query* query);
 
 }  // namespace carillon::sql

@@ -12,12 +12,12 @@
 // Pure; any thread. Bytes: docs/FORMATS.md, "ComputeChunks".
 namespace carillon::sql {
 
-// What a node needs to compute a partial result of `source`, which reads a bucket.
-// INVALID_ARGUMENT: it is too large for a request.
+// Serializes `source`, a query over one bucket, so that another node can compute a partial result
+// of it. INVALID_ARGUMENT: it is too large for a request.
 StatusOr<Bytes> EncodeSource(const Query& source);
 
-// The query of a request for a partial result: what EncodeSource wrote, or else as ParseSql.
-// INVALID_ARGUMENT: malformed.
+// Decodes the query in another node's request for a partial result. `shared` is either the output
+// of EncodeSource, or SQL text, which is parsed with ParseSql. INVALID_ARGUMENT: malformed.
 StatusOr<std::shared_ptr<const Query>> ReadSharedSource(ByteSpan shared, const SqlOptions& options);
 
 }  // namespace carillon::sql

@@ -8,7 +8,8 @@
 #include "query/plan/query.h"
 #include "query/plan/view.h"
 
-// How the SQL differs between versions, for stored definitions and mixed rings. Pure.
+// How SQL differs between Carillon's versions. This matters for definitions that an older version
+// stored, and for clusters whose nodes run different versions. Pure.
 namespace carillon::sql {
 
 // Whether version 0.3 refuses a call of this function.
@@ -20,37 +21,40 @@ std::string_view CorrectedInVersion4(const Query& source);
 // Whether version 0.3 computes the same partial result from any events. False if in doubt.
 bool IsSameInVersion3(const Query& source);
 
-// SQL that ends with a certain comment keeps two rules of version 0.3: a quoted name with a dot is
-// one key, and an object or array is cast to its stored text. As part of the SQL, the comment
-// reaches every node that computes a share.
+// Append and detect the final SQL comment "-- carillon 0.3", which selects two rules of that
+// version: a quoted name with a dot is one JSON key, and an object or array is cast to its stored
+// text. As part of the SQL, the comment reaches every node that computes a part of the query.
 std::string WithRulesOfVersion3(std::string_view sql);
 bool HasRulesOfVersion3(std::string_view sql);
 // The view's SELECT, with the rules of the version that stored it.
 std::string SqlToRun(const View& view);
 
-// The function that casts JSON to its stored text. A node before version 0.5 refuses an encoded
-// source that has it.
+// The name of the SQL function that casts JSON to text exactly as the stored event spells it. A
+// node before version 0.5 refuses a serialized query (EncodeSource) that calls it.
 inline constexpr std::string_view kCastToStoredText = "::stored text";
-// Whether a call searches its first argument for spaces or escapes that compact JSON lacks. Such a
-// call is meant for the stored text.
+// Whether a call of `function` searches its first argument for spaces or escapes that compact JSON
+// lacks. Such a call can match only the JSON text as it was stored.
 bool SearchesStoredText(std::string_view function, const std::vector<Expression>& arguments);
-// Rewrite each cast of an event or field to text, to return the stored JSON or compact JSON.
+// These rewrite the casts of an event or a field to text within `expression`. The first makes them
+// return the JSON as it was stored, and the second makes them return compact JSON.
 void CastToStoredText(const Query& query, Expression* expression);
 void CastToCompactText(Expression* expression);
 
 // Whether version 0.4 lacks this function.
 bool IsNewInVersion5(std::string_view function);
-// Whether version 0.4 refuses a share of `query`, or computes it differently.
+// Whether a node of version 0.4 would refuse its part of `query`, or compute it differently.
 bool DiffersInVersion4(const Query& query);
 
-// SQL with a certain comment on a line of its own keeps the rules of version 0.4: a cast to jsonb
-// leaves a string as it is, and a time has no name of a zone. The rules of 0.3 include them.
+// Whether `sql` has the comment "-- carillon 0.4", which selects the rules of that version: a cast
+// to jsonb leaves a string as it is, and a time cannot name a time zone. Also true for SQL with the
+// rules of 0.3, which include these.
 bool HasRulesOfVersion4(std::string_view sql);
 // Prepares a query or an expression to be stored or sent. If version 0.4 may read the SQL
 // differently, appends a mark that is a syntax error for that version. ParseSql ignores the mark.
 std::string WithVersion5Mark(std::string_view sql);
 std::string_view WithoutVersion5Mark(std::string_view sql);
-// The reverse of WithVersion5Mark. SQL that lacks a needed mark gets the rules of version 0.4.
+// Returns the SQL to run for stored SQL, without the mark that WithVersion5Mark appends. SQL that
+// needs that mark but lacks it was stored by an older version, and gets the rules of version 0.4.
 std::string SqlOfStored(std::string_view stored);
 
 }  // namespace carillon::sql

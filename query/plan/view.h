@@ -45,7 +45,8 @@ std::optional<std::int64_t> BinOfKey(const Query& query, const Expression& key);
 std::string EncodeView(const std::string& name, const View& view);
 StatusOr<std::pair<std::string, View>> DecodeView(std::string_view line);
 
-// The range of time of the events that can matter to `query`, which is over the rows of `inner`.
+// `query` selects from the subquery or view `inner`. Returns the time range of `inner`, narrowed by
+// the conditions that `query` puts on the time bins of `inner`.
 TimeRange TimesAskedOf(const Query& query, const Query& inner);
 // For a query over events: `query.times`, narrowed by the query's conditions on time bins.
 TimeRange TimesOf(const Query& query);
@@ -53,12 +54,13 @@ TimeRange TimesOf(const Query& query);
 // Whether no group of `source` has events of two days (UTC).
 bool GroupsWithinDays(const Query& source);
 
-// Whether `reader` groups its inner query's rows, and its time bounds include the whole day that
-// begins at `start_us`. The groups of such a day can be reused while the bounds move with the
-// clock.
+// `reader` is a query over a view or a subquery. Returns whether it groups those rows, and its time
+// conditions include the whole day that begins at `start_us`. Its groups for such a day can be
+// cached, and reused while bounds that depend on now() move.
 bool GroupsWholeDay(const Query& reader, std::int64_t start_us);
-// A cache key for the groups of such days. Two readers of one inner query have equal fingerprints
-// only if they make the same groups.
+// A cache key for the groups that the outer query `reader` computes from whole days of its inner
+// query (GroupsWholeDay); it ignores the time bounds. Two queries over the same inner query have
+// equal keys only if they make the same groups.
 Bytes FingerprintOfWholeDays(const Query& reader);
 
 }  // namespace carillon::sql

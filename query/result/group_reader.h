@@ -35,9 +35,10 @@ class GroupReader {
   // All groups, in the order of their keys' bytes.
   std::vector<std::uint32_t> SortedByKey() const;
 
-  // Skips groups from `group` on that sort after the last row of `top`, and returns the next group,
-  // or size(). In `top`, a row's Place::chunk is the PrefixOfKey of its group. Skips nothing if
-  // HAVING or a sort key could raise a warning.
+  // Speeds up ORDER BY with LIMIT. Skips groups from `group` on that sort after the last row of
+  // `top`, and returns the next group to examine, or size(). For ties, each row of `top` must have
+  // the PrefixOfKey of its group in Place::chunk. Skips nothing if HAVING or a sort key could raise
+  // a warning.
   std::size_t NextCandidate(std::size_t group, const TopRows& top);
 
   bool Passes(std::size_t group);

@@ -18,11 +18,11 @@ namespace carillon::sql {
 Status CheckGroupKey(std::size_t bytes);
 
 // The groups of a query, numbered from 0: their keys, and a column for each aggregate. A key is the
-// encoded values of the GROUP BY expressions. The table has no limit on its memory; the caller's
-// checkpoint enforces one. Pure; one caller at a time. Not moved.
+// encoded values of the GROUP BY expressions. The table has no limit on its memory; the caller
+// enforces one in the Checkpoint callback of Add and Merge. Pure; one caller at a time. Not moved.
 class GroupTable {
  public:
-  // As AggregateColumn::Skip, with the number of the aggregate.
+  // Receives each value that an aggregate skips for its type, with the index of that aggregate.
   using Skip = std::function<void(std::size_t, const Value&)>;
 
   // `aggregates` outlive it.
@@ -43,11 +43,12 @@ class GroupTable {
   const AggregateColumn& column(std::size_t aggregate) const { return *columns_[aggregate]; }
 
   std::size_t memory() const { return keys_.memory() + column_bytes_; }
-  // As AggregateColumn::Shrink. False: it was called before.
+  // Saves memory: from now on, the aggregates keep large sets of distinct values as approximate
+  // sketches. Returns false if Shrink was called before.
   bool Shrink();
 
  private:
-  // So many keys are looked up between two checkpoints.
+  // The number of keys that are looked up between two calls of the Checkpoint callback.
   static constexpr std::size_t kKeysAtOnce = 256;
 
   void FindGroups(std::span<const std::string_view> keys, std::uint32_t* groups);

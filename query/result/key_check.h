@@ -14,15 +14,19 @@ namespace carillon::sql {
 // Callers pass at most so many values, to bound the cost.
 inline constexpr std::size_t kMaxCheckedKeys = 2000;
 
-// Whether a field decides the type of the key's values. Other keys need no check.
+// Whether the values of this GROUP BY or ORDER BY key may be strings or JSON from an event's field.
+// Only such keys need CheckGroupKey or CheckSortKey.
 bool NeedsKeyCheck(const Expression& key);
 
-// `values`: of the key in each group.
+// Warns if values of a GROUP BY key look equal but form different groups, such as '1' and 1, or two
+// spellings of one time. `values` has the key's value in each group.
 void CheckGroupKey(const Expression& key, std::span<const Value> values, Warnings* warnings);
-// `values`: of the key in each row, in the order of the result.
+// Warns if an ORDER BY key may sort unexpectedly: it mixes types, has JSON values, or has times in
+// strings. `values` has the key's value in each row, in the order of the result.
 void CheckSortKey(const Expression& key, std::span<const Value> values, Warnings* warnings);
-// `rows` begin with the values of the keys of `order`, and are in that order. `is_cut`: further
-// rows were dropped, which may belong before these.
+// Warns if numbers in strings were sorted as text, and numeric order may differ. Each of `rows`
+// begins with its values of the sort keys `order`, and the rows are sorted by them. `is_cut`:
+// further rows were dropped, which in numeric order may belong before these.
 void CheckOrderOfNumbers(std::span<const SortKey> order,
                          std::span<const std::span<const Value>> rows, bool is_cut,
                          Warnings* warnings);

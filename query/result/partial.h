@@ -56,7 +56,8 @@ class Partial {
   explicit Partial(const Query* query, const Limits& limits = {});
   ~Partial();
 
-  // The rows that follow are of one chunk, until the next call.
+  // Call it before adding the rows of each chunk. It clears the group and the group keys that are
+  // cached for the previous chunk.
   void BeginChunk() {
     chunk_group_.reset();
     for (Bytes& key : chunk_keys_) key.clear();
@@ -71,8 +72,9 @@ class Partial {
   Status AddMany(std::span<const Value> row, std::uint64_t count);
   // Adds many rows at once, for a query that groups. Errors: those of Add.
   Status AddBatch(const RowBatch& batch);
-  // As AddRows (query/events/scan.h) of inner.Finish(wanted). Inner groups are not copied, and they
-  // are sorted only if their order can matter.
+  // Adds the final rows of the subquery's result `inner` as input rows, as AddRows
+  // (query/events/scan.h) does with inner.Finish(wanted) and `part`. It is cheaper: the inner
+  // groups are not copied, and they are sorted only if their order can matter.
   Status AddResultOf(const Partial& inner, const std::vector<bool>& wanted, std::uint64_t part);
 
   // Of a query that does not group: whether a row with these values of the sort keys would be kept.
@@ -80,7 +82,8 @@ class Partial {
     return rows_.Admits(keys, place);
   }
   const TopRows& top_rows() const { return rows_; }
-  // Counts a row whose texts took `bytes`, and calls Limits::poll when that is due.
+  // Counts the work for one row, for which `bytes` of strings were built. Calls Limits::poll, which
+  // may cancel the query, whenever enough work has accumulated.
   Status CountWork(std::size_t bytes) const {
     work_ += kWorkOfRow + bytes;
     return work_ < kWorkPerPoll ? OkStatus() : Poll();
@@ -92,12 +95,13 @@ class Partial {
   void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
 
   Status Merge(const Partial& other);
-  // As above, but copies only the smaller of the two if both have the same Query object. Afterwards
-  // `other` can only be destroyed.
+  // Merges `other` into this result. If both have the same Query object, it copies only the smaller
+  // of the two. Afterwards `other` can only be destroyed.
   Status Merge(Partial&& other);
   // DATA_LOSS: `encoded` is not an encoded partial result of this query.
   Status Merge(ByteSpan encoded);
-  // `wanted`: as in Finish. Aggregates that only other outputs need are written as empty.
+  // Serializes this partial result. `wanted` has a flag for each output of the query, or is empty
+  // for all. Aggregates that only unwanted outputs need are written as empty.
   Bytes Encode(const std::vector<bool>& wanted = {}) const {
     return Encode(Encoding::kFull, wanted);
   }

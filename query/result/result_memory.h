@@ -12,8 +12,9 @@
 // How results are charged to Limits::budget. Pure; one caller at a time.
 namespace carillon::sql {
 
-// Makes `lease` cover `bytes`, and what the allocator adds to them. It changes the lease in steps,
-// so that threads seldom touch the budget. Errors: the budget's refusal.
+// Grows or shrinks `lease`, a reservation in the memory budget, to cover `bytes` plus the
+// allocator's overhead. It changes the lease in large steps, so that threads seldom touch the
+// shared budget. Errors: the budget's refusal.
 Status CoverMemory(std::size_t bytes, Lease* lease);
 
 // INVALID_ARGUMENT: the strings of a result take more than `max_bytes`.
@@ -25,13 +26,13 @@ class ResultMemory {
  public:
   explicit ResultMemory(const Limits& limits) : max_text_(limits.memory), lease_(limits.budget) {}
 
-  // Counts a vector of so many values.
+  // Accounts for the memory of one row with `values` columns.
   Status AddRow(std::size_t values);
   // Appends `value` with a copy of its text.
   Status Append(Value value, std::vector<Value>* row);
   // Appends a row with copies of its strings: AddRow, and Append of each value.
   Status AppendRow(std::span<const Value> values, Result* result);
-  // The last call: `result` owns the texts and the lease.
+  // Hands the copied strings and their memory reservation over to `result`. Call it last.
   void MoveTo(Result* result);
 
  private:

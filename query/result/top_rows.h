@@ -24,7 +24,8 @@ struct Place {
 
 // Below 0 if `a` comes first by this key, above 0 if `b` does.
 int CompareBy(const SortKey& key, const Value& a, const Value& b);
-// Of events that are equal in all keys of `order`: whether the one at `a` comes first.
+// Breaks the tie between two events that are equal in all keys of `order`: returns whether the
+// event at `a` comes first. The earlier position wins, or the later if the first key descends.
 bool IsPlaceBefore(std::span<const SortKey> order, const Place& a, const Place& b);
 
 // Keeps copies of the `wanted` rows that sort first, in a heap. A row begins with the values of the

@@ -22,7 +22,8 @@ inline bool KeepsRightRows(JoinKind kind) {
   return kind == JoinKind::kRight || kind == JoinKind::kFull;
 }
 
-// Column::number of the columns that a table has besides those of its result.
+// Values of Column::number for the generated columns of a joined table: the row's number, and the
+// value and the key of each element of an expanded array or object.
 inline constexpr std::uint32_t kRowNumber = UINT32_MAX;  // from 1
 inline constexpr std::uint32_t kMemberValue = 0;         // of JoinStep::members
 inline constexpr std::uint32_t kMemberKey = 1;
@@ -31,16 +32,17 @@ inline constexpr std::uint32_t kMemberKey = 1;
 struct JoinStep {
   JoinKind kind = JoinKind::kInner;
   std::vector<Expression> on = {};  // all must be true
-  // Exactly one of these two is set. `members` computes an array or object from the earlier tables;
-  // each of its members is a row.
+  // Exactly one of these two is set. `rows` is a computed table. `members` is an expression over
+  // the earlier tables that yields a JSON array or object, each element of which becomes a row.
   std::shared_ptr<const Result> rows = {};
   std::optional<Expression> members = {};
   bool is_counted = false;  // the last column of `rows` counts how often the row occurs
 };
 
-// The answer to `query`, whose columns are those of `steps` (Column::table and Column::number).
-// Equalities in `on` make a hash join. Errors: as of Partial; INVALID_ARGUMENT: too many pairs of
-// rows. Requires: a table with is_counted only if the query groups.
+// Joins the tables in `steps`, and computes `query` over the joined rows. Column::table and
+// Column::number say where each of its columns comes from. Equalities in JoinStep::on make a hash
+// join. Errors: as of Partial; INVALID_ARGUMENT: too many pairs of rows. Requires: if a table has
+// JoinStep::is_counted, the query groups.
 StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const Limits& limits);
 
 }  // namespace carillon::sql

@@ -9,15 +9,16 @@
 #include "query/stages/stages.h"
 #include "query/values/lookup_table.h"
 
-// Divides a join between the nodes and the last stage. Pure, but for Stages.
+// Divides a join between the nodes that store the events and the coordinating node. Pure, except
+// that it runs queries through Stages.
 //
 // Each table gets the conditions that concern it alone. If all tables but one bucket have at most
 // one row for each key, they go to the nodes as lookup tables, and the bucket may have any size.
 // Otherwise the nodes return the bucket's distinct values with their counts, or its rows if the
-// query does not group, and the last stage joins them.
+// query does not group, and the coordinating node joins them.
 namespace carillon::sql {
 
-// A table of FROM: a bucket, a relation, or JoinStep::members.
+// A table of FROM: a bucket, the rows of another SELECT, or the elements of a JSON array or object.
 struct JoinInput {
   JoinStep step = {};  // without rows
   std::string bucket = {};
@@ -28,7 +29,8 @@ struct JoinInput {
 
 inline constexpr std::size_t kMaxJoinedTables = 16;
 
-// The rows of `query`, whose columns are those of `inputs` (Column::table).
+// Plans the join of `inputs`, and returns the relation that yields the rows of `query` over it. In
+// each column of `query`, Column::table is an index into `inputs`.
 StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* stages);
 
 // Builds a lookup table from `columns` of `rows`; the first `keys` of these columns are its key. It
@@ -36,7 +38,8 @@ StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* 
 std::shared_ptr<const LookupTable> LookupTableOf(const Result& rows,
                                                  std::span<const std::uint32_t> columns,
                                                  std::size_t keys);
-// The value in `column` of the row with these keys. It has the type of `like`.
+// Builds an expression that finds the row with `keys` in `table`, and yields its value in `column`.
+// The expression has the same type as `like`.
 Expression LookupOf(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys,
                     std::uint32_t column, const Expression& like);
 // Whether the table has a row with these keys. Requires: there is a key.

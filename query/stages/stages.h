@@ -26,8 +26,8 @@ struct Sources {
   std::function<std::optional<TypeTable>(const std::string& name)> find_types = {};
 };
 
-// Answers any statement. Errors: as of ParseSql, Partial, and Sources::read. The refusal of a stage
-// that is too large names `carillon psql`.
+// Runs any statement, including joins, subqueries, and windows. Errors: as of ParseSql, Partial,
+// and Sources::read. If an intermediate result is too large, the error suggests `carillon psql`.
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits);
 
@@ -49,18 +49,21 @@ class Stages {
   const Limits& limits() const { return *limits_; }
   std::optional<TypeTable> FindTypes(const std::string& name);
 
-  // Sets `relation->rows`, unless it has them. Under a plain EXPLAIN a source has no rows.
+  // Runs the relation's query and sets `relation->rows`, unless they are set. Under EXPLAIN without
+  // ANALYZE, a query over a bucket is only described, and yields no rows.
   Status Run(Relation* relation);
   // Moves the warnings of a stage's result to the final answer, and returns the result. Adds a hint
   // at `carillon psql` to the error of a stage that is too large.
   StatusOr<std::shared_ptr<Result>> Keep(StatusOr<Result> result);
   void Warn(std::string_view text) { warnings_.Add(text); }
-  // Warns if rows that become a part of an expression have estimates.
+  // Adds a warning to the final answer if `rows`, a subquery's result that an expression will use,
+  // contains approximate values.
   void NoteEstimates(const Result& rows);
   // Whether one of the newest events of `bucket` has the field.
   StatusOr<bool> HasField(const std::string& bucket, const FieldPath& path);
 
-  // The last call. With EXPLAIN, the answer describes the sources instead.
+  // Runs `relation`, the statement's outermost query, and returns its rows with the warnings of all
+  // stages. With EXPLAIN, returns the plans of the queries over buckets instead. Call it last.
   StatusOr<Result> Answer(Relation* relation);
 
  private:

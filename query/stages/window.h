@@ -53,9 +53,10 @@ struct Window {
 std::vector<Expression*> ExpressionsOf(Window* window);
 
 // Appends a column to `result` for each window; the rows keep their order. The windows' expressions
-// read the columns that were there, and in the slot behind them the row's position in its window.
-// Errors: as of Partial; INVALID_ARGUMENT: frames that take too long, or a RANGE of strings.
-// Requires: the expressions of `partition` and `order` are slots or constants.
+// read the original columns of `result`, and one temporary column after them, which holds the row's
+// position in the window's sort order. Errors: as of Partial; INVALID_ARGUMENT: frames that take
+// too long, or a RANGE of strings. Requires: the expressions of Window::partition and Window::order
+// are column references or constants.
 Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result);
 
 }  // namespace carillon::sql

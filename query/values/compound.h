@@ -43,7 +43,8 @@ class Members {
   Value value_;
 };
 
-// Both store the result's string in `scratch`, without calling Scratch::Admit.
+// ArrayOf builds a JSON array, and PackRow one string of encoded values. Both store the result's
+// string in `scratch`, without charging it to the size limit there (Scratch::Admit).
 Value ArrayOf(std::span<const Value> elements, Scratch* scratch);
 Value PackRow(std::span<const Value> values, Scratch* scratch);
 
@@ -53,8 +54,8 @@ std::string CanonicalJson(std::string_view json);
 // The operator || of jsonb. Merges two objects, and the members of `b` win. Otherwise returns an
 // array of the elements of both. Stores the string in `scratch`, without calling Scratch::Admit.
 Value MergeJson(const Value& a, const Value& b, Scratch* scratch);
-// Builds an object from alternating keys and values, stored likewise. The first of repeated keys
-// counts.
+// Builds a JSON object from alternating keys and values. The first of repeated keys counts. Stores
+// the string in `scratch`, without charging it to the size limit there (Scratch::Admit).
 Value ObjectOf(std::span<const Value> pairs, Scratch* scratch);
 // Appends the elements of an array, or the keys and values of an object by turns.
 void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out);
@@ -66,12 +67,14 @@ inline constexpr std::string_view kOrderOfJson =
 constexpr char SortFlag(bool descending, bool nulls_first) {
   return static_cast<char>('0' + (descending ? 1 : 0) + (nulls_first ? 2 : 0));
 }
-// Below 0, 0, or above 0.
+// Compares two values in the order that `flag`, a SortFlag, describes. Returns a number below 0 if
+// `a` comes first, 0 for a tie, and above 0 if `b` comes first.
 int CompareBy(char flag, const Value& a, const Value& b);
 
 // Compares packed rows by their sort keys, and then by their other values, so only equal rows tie.
 int ComparePacked(std::string_view a, std::string_view b);
-// The value number `part` behind the sort keys, from 0; null if there is none.
+// `row` is a string from PackRow: sort flags, sort keys, and then other values. Returns the value
+// with index `part` among those other values; null if there is none.
 Value PartOfPacked(std::string_view row, std::size_t part);
 
 }  // namespace carillon::sql

@@ -19,7 +19,7 @@ class DottedName {
 
   // Whether the name has `key` at byte `at`, followed by a dot or by its end.
   bool HasKeyAt(std::size_t at, std::string_view key) const;
-  // Whether the name stands for the value under these keys.
+  // Whether `keys`, a path of nested JSON keys, spell this whole name when joined by dots.
   bool Names(std::span<const std::string> keys) const;
   // Whether the name may refer to something inside an array under these keys.
   bool NamesElementOf(std::span<const std::string> keys) const;
@@ -31,7 +31,8 @@ class DottedName {
  private:
   static constexpr int kMaxDepth = 256;  // deeper values are found only by their exact paths
 
-  // The bytes that the keys take, with a dot behind each; 0: the name does not begin with them.
+  // The length of the prefix of this name that `keys` spell, counting a dot after each key. 0: the
+  // name does not begin with these keys.
   std::size_t SizeOf(std::span<const std::string> keys) const;
   // Finds the name from byte `at` on, in the value that `json` begins with.
   std::string_view Find(std::string_view json, std::size_t at, int depth) const;

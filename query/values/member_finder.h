@@ -93,10 +93,11 @@ class JsonBlocks {
   bool has_backslash_ = false;
 };
 
-// Picks the colons that can follow a name of a wanted size, block after block.
+// A fast filter for the search of JSON keys. In each 64-byte block, it picks the colons that may
+// follow a key with one of the wanted lengths.
 class ColonSieve {
  public:
-  // `sizes`: a bit for each size.
+  // Bit n of `sizes` is set if a key of n bytes is wanted.
   explicit ColonSieve(std::uint64_t sizes) : sizes_(sizes) {}
 
   std::uint64_t Next(const JsonBlocks::Masks& masks) {

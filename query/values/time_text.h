@@ -27,8 +27,9 @@ Value IntervalOf(double months, double micros);
 // Parses "2026-12-24 10:00", "20261224", "1766544000", or "epoch". nullopt: another form, a Unix
 // time before 1973 other than 0, or digits that look like a date with a time of day.
 std::optional<Value> ParseTime(std::string_view text);
-// The name of the zone in "2026-12-24 10:00 Europe/Berlin"; empty: it is no such time. A name has a
-// slash: PostgreSQL reads CET as a fixed offset, and the database of zones does not.
+// Returns the zone name in a time such as "2026-12-24 10:00 Europe/Berlin"; empty: there is none.
+// Only names with a slash count, because PostgreSQL reads an abbreviation such as CET as a fixed
+// offset, and the time zone database does not.
 std::string_view ZoneNameOf(std::string_view time);
 // "2026-12-24 10:00+02" without its zone, which a local time and a date ignore.
 std::string_view WithoutZone(std::string_view time);

@@ -101,15 +101,17 @@ class Scratch {
 
   // The number of texts since Clear.
   std::size_t size() const { return used_; }
-  // Charges the strings from number `first` on against room(). If they do not fit, drops them, adds
-  // a warning, and returns false.
+  // Charges the strings that New has made, from index `first` on, to the size limit for one row. If
+  // they exceed room(), drops them, adds a warning, and returns false.
   bool Admit(std::size_t first);
   std::size_t bytes() const { return bytes_; }  // that were admitted
-  // A function whose result can be many times as long as its arguments stops beyond this length.
+  // The bytes that remain for the strings of this row. A function whose result can be many times as
+  // long as its arguments stops when the result exceeds this length.
   std::size_t room() const { return max_bytes_ - bytes_; }
 
   Warnings* warnings() const { return warnings_; }  // null: warnings are not counted
-  // As Warnings::Add.
+  // Adds a warning to the query's result, if this object collects warnings. `values` is the number
+  // of values that it concerns; 0 for a warning about the query itself.
   void Warn(std::string_view text, std::uint64_t values = 0) const;
 
  private:

@@ -10,8 +10,8 @@
 
 namespace carillon::sql {
 
-// Appends the bytes of Encode to a buffer, without a call for integers, times, and strings. It is
-// for loops over many rows. Pure; one caller at a time.
+// Appends values to a buffer in the binary form of Encode (value.h), with inlined code for
+// integers, times, and strings. It is for loops over many rows. Pure; one caller at a time.
 class ValueWriter {
  public:
   [[gnu::always_inline]] void Append(const Value& value) {

@@ -13,7 +13,8 @@ namespace carillon {
 // Whether there are at least two replicas in `homes`, and no two of them share a rack.
 bool AreOnDistinctRacks(const ClusterState& state, const std::vector<std::uint16_t>& homes);
 
-// Whether a member of both states has another rack in `next`. False below kLevel4.
+// Whether a node that is in both states is assigned to a different rack in `next`. Always false
+// until the upgrade to version 0.4 is finished (kLevel4).
 bool HasNewRacks(const ClusterState& state, const ClusterState& next);
 
 // Switches that each inject one bug, to prove that the simulator detects it. Only tests set any.
@@ -29,7 +30,8 @@ struct RackMutations {
 void FollowRacks(const ClusterState& state, ClusterState* next, RackMutations mutations = {});
 
 // The next cluster state, which records that `node` has handed off all data that it took as a
-// fallback before `since`. FAILED_PRECONDITION: the state does not wait for that.
+// fallback before the rack change in version `since`. FAILED_PRECONDITION: `state.racks` does not
+// wait for this node, or is about another version.
 StatusOr<ClusterState> WithHandedOff(const ClusterState& state, const NodeId& node,
                                      StateVersion since);
 

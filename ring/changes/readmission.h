@@ -21,15 +21,16 @@ namespace carillon {
 // Whether an admin has readmitted the member, so that a new node may join under its name.
 bool IsVacant(const ClusterState& state, const Member& member);
 
-// Step 1 of a readmission: frees a dead member's place for a new node. Of `facts` it uses `alive`
-// and `accept_loss`.
-// NOT_FOUND: no such member. ALREADY_EXISTS: its place is vacant. FAILED_PRECONDITION: the level is
-// below kLevel3; the member is not normal, is alive, or is staged to go; partitions move; a
-// partition has too few other replicas to copy from.
+// Step 1 of the readmission of a node that has lost its disks: lets a new node join under the dead
+// node's name. Of `facts` it uses `alive` and `accept_loss`. NOT_FOUND: no such node.
+// ALREADY_EXISTS: this step is already done. FAILED_PRECONDITION: the ring's level is below
+// kLevel3; the node's role is not `normal`, it is alive, or it is staged to leave; partitions are
+// moving; a partition has too few other replicas to copy from.
 StatusOr<ClusterState> WithVacated(const ClusterState& state, const NodeId& node,
                                    const PlanFacts& facts);
 
-// The vacant member whose place a new node called `name` takes; nullptr: there is none.
+// Returns the dead node that a new node called `name` may replace, because an admin has readmitted
+// that name (WithVacated). nullptr: there is none.
 const Member* FindVacant(const ClusterState& state, const std::string& name);
 // Step 2 of a readmission: renames the old member, and stages its replacement by `successor`.
 // Requires: `successor` has just been staged to join.

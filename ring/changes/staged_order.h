@@ -29,7 +29,8 @@ std::set<NodeId> DeadMembersOf(const ClusterView& view);
 StatusOr<ClusterState> WithOrder(const ClusterState& state, const StagedChange& change,
                                  const std::set<NodeId>& dead);
 
-// Commits the plan of this id, or the saved one if `plan_id` is empty. ABORTED: it is not saved.
+// Commits the saved plan of ring changes. A `plan_id` that is not empty must be that plan's id.
+// ABORTED: no plan is saved, or the saved plan has another id.
 StatusOr<ClusterState> WithPlanNamed(const ClusterState& state, const std::string& plan_id);
 
 }  // namespace carillon

@@ -9,8 +9,9 @@
 
 #include "ring/placement/preference_list.h"
 
-// Decides whether a list has every acknowledged commit. Lists, hour tokens, and `ring status` share
-// this rule, and tests/data/coverage has its scenarios. Pure.
+// Decides whether a list of manifests has every acknowledged commit. Lists, the digests of an
+// hour's manifests (hour tokens), and `ring status` share this rule, and tests/data/coverage has
+// its scenarios. Pure.
 //
 // A commit is on w members of w failure domains (FailureDomainsOf): on homes of its partition, or
 // on any other members as fallbacks. So a list is complete if n - w + 1 homes of each partition
@@ -54,9 +55,9 @@ struct PartitionReplies {
 class ListCoverage {
  public:
   ListCoverage() = default;
-  // Every member is kHeard at first. `removed_racks` has one entry for each member that has lately
-  // left the ring without a handoff: its rack, or "" if its commits were not known to be on w
-  // racks.
+  // Until SetPresence is called, every node counts as having reported the commits that it holds as
+  // a fallback (kHeard). `removed_racks` has one entry for each node that has lately left the ring
+  // without a handoff: its rack, or "" if its commits were not known to be on w racks.
   ListCoverage(const ClusterState& state, const BucketRules& rules,
                std::span<const std::string> removed_racks);
 
@@ -64,7 +65,8 @@ class ListCoverage {
 
   // Returns how complete the list of one partition is. Cost: O(replicas), in a ring of any size.
   Coverage Of(const PartitionReplies& replies) const;
-  // As Of, for one of `replies.quorums`.
+  // Returns how complete the list of one partition is, judged by only one of the read quorums in
+  // `replies.quorums`.
   Coverage OfQuorum(const PartitionReplies& replies, const Quorum& quorum) const;
 
  private:

@@ -12,8 +12,9 @@ namespace carillon {
 // is small enough to be harmless.
 inline constexpr char kSmallClockErrorMark[] = "differ as much";
 
-// Whether a problem only advises on the setup: gossip has no key, or a clock is wrong by less than
-// the nodes correct. No restart or repair ends it, so a script must not wait for its end.
+// Whether a problem is only advice on the setup: gossip has no key, or a clock error is small
+// enough for the nodes to compensate. No restart or repair ends such a problem, so a script must
+// not wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
   return problem.kind == "gossip_key" ||
          (problem.kind == "clock" && problem.text.find(kSmallClockErrorMark) != std::string::npos);

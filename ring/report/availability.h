@@ -12,8 +12,9 @@ namespace carillon {
 // lack replicas. It uses the same rules as requests do (preference_list.h, list_coverage.h). Pure.
 ClusterProblems AvailabilityProblems(const ClusterView& view, const ClusterProblems& reported);
 
-// A line for users that names the buckets that survive the loss of a rack. Empty if replicas of a
-// partition share a rack, each rack has one node, or nodes of several racks are down.
+// A line for users that says whether buckets survive the loss of a rack, and names those that do
+// not. Empty if replicas of a partition share a rack, each rack has one node, or nodes of several
+// racks are down.
 std::string RackText(const ClusterView& view);
 
 }  // namespace carillon

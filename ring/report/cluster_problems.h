@@ -17,11 +17,12 @@ inline constexpr std::array<std::string_view, 9> kRingWarningKinds = {
 // duplicate, for example), or its clock is wrong.
 ClusterProblems ProblemsOfViewer(const ClusterView& view);
 
-// The problems of the ring, those that members have `reported` of themselves, and what follows from
-// both for the reads and writes of each bucket. The most severe come first, and equal ones appear
-// once. Empty: the cluster is healthy. A single node counts as healthy with its one copy.
+// The problems of the ring, those that nodes have `reported` about themselves, and what follows
+// from both for the reads and writes of each bucket. The most severe come first, and equal ones
+// appear once. Empty: the cluster is healthy. A single node counts as healthy with its one copy.
 //
-// Cost: O(partitions); while members are impaired, that for each replica rule that buckets have.
+// Cost: O(partitions). While nodes are down or refuse writes, that cost arises once for each
+// distinct replication setting of the buckets.
 ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& reported = {});
 
 // What `ring status` shows.

@@ -25,8 +25,9 @@ struct DiskFacts {
   bool has_failed = false;   // a disk refuses writes although it has space
   std::string trouble = {};  // why it has failed, or which file it cannot open
 };
-// A disk is nearly full if it is close to refusing data: within `min_free`, but at most 5 % of its
-// size.
+// Reports disks of `node` that have failed, are full, or are nearly full. A disk refuses data when
+// its free share is below `facts.min_free`. It is nearly full when that share is below twice
+// `min_free`, and also below `min_free` plus 5 % of the disk.
 ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts);
 
 // Whether `problem` means that its node refuses new data on at least one disk.

@@ -34,7 +34,7 @@ using ClusterProblems = std::vector<ClusterProblem>;
 
 // "TEXT (buckets a, b); next: COMMAND".
 std::string ToString(const ClusterProblem& problem);
-// A line for each: "SEVERITY: " and the above.
+// One line for each problem: "SEVERITY: TEXT (buckets a, b); next: COMMAND".
 std::string ProblemLines(const ClusterProblems& problems);
 
 // Returns the current problems of one part of the member called `node`. It is called for each

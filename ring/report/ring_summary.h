@@ -26,8 +26,8 @@ struct MoveCounts {
 };
 MoveCounts MovesOf(const ClusterState& state);
 
-// The indexes of the members in natural order of their names: node2 before node10. A member's
-// position in this list gives it its mark in the output.
+// The indexes of the nodes in natural order of their names: node2 before node10. A node's position
+// in this list decides the letter that stands for it in the picture of `ring status`.
 std::vector<std::size_t> ByName(const ClusterState& state);
 
 // Members that leave and are still in the ring.

@@ -38,7 +38,8 @@ inline constexpr RingLevel kLevel4 = 4;
 
 // Version 0.5 switches on:
 // - the changes of buckets' ttls in the cluster state, by which a longer ttl keeps stored events
-// - the total in SyncDigests; the shared rules for times in posts with an Idempotency-Key
+// - a sum of all digests in SyncDigests, which a repair compares before the single digests
+// - this version's rules for reading event times, also in posts with an Idempotency-Key
 inline constexpr RingLevel kLevel5 = 5;
 
 // The highest level that this program supports. It also works in a ring of any lower level.

@@ -78,10 +78,12 @@ Status CheckGrant(const std::string& bucket, Rights rights);
 // An upper bound for the size of EncodeUserSection's result.
 std::size_t SectionBytes(const UserSection& section);
 
-// `version`: of the cluster state that has the section. INVALID_ARGUMENT says what is wrong.
+// Checks the limits of the section and each user in it. `version` is that of the cluster state that
+// contains the section, which cannot have changed later. INVALID_ARGUMENT says what is wrong.
 Status Validate(const UserSection& section, StateVersion version);
 
-// Canonical (docs/FORMATS.md, "Users in the cluster state").
+// Serializes the users; equal sections give equal bytes (docs/FORMATS.md, "Users in the cluster
+// state").
 Bytes EncodeUserSection(const UserSection& section);
 // DATA_LOSS: malformed, or beyond a limit. It does not make the checks of Validate.
 StatusOr<UserSection> DecodeUserSection(ByteSpan bytes);

@@ -48,7 +48,8 @@ class AccessGate {
   // all that take a Visit write refusals to the audit log.
   StatusOr<Visit> Enter(const Shown& shown, std::string_view call, std::string object);
 
-  // Admits one of several requests on the stream of `visit`, with a trace of its own.
+  // For a streaming call that `visit` has admitted: returns a copy of `visit` for one more request
+  // on that stream, with a trace of its own. It checks no permission.
   Visit EnterAgain(const Visit& visit) const;
 
   // Authenticates the caller. A caller without credentials is anonymous, which is not an error:
@@ -71,8 +72,9 @@ class AccessGate {
   // Checks `need`, which is kRead or kWrite, for each chunk of `bucket` (ObjectOf).
   Status CheckChunks(const Visit& visit, Need need, const std::string& bucket,
                      std::span<const std::string_view> keys) const;
-  // A commit that removes chunks needs an admin of the bucket, and the call then becomes
-  // kRemoveChunks. A commit that seals all buckets needs the permission to write all of them.
+  // Checks the permission to write the commit's bucket. A commit that seals all buckets needs the
+  // permission to write all of them. A commit that removes chunks needs an admin of the bucket, and
+  // `visit->call` is then changed to kRemoveChunks, for the audit log.
   Status CheckCommit(Visit* visit, const Commit& commit) const;
 
   // Whether nodes that connect without TLS are accepted without authentication.

@@ -8,8 +8,8 @@
 // The permission that each call of a node needs: RPCs, HTTP routes, and frames. Plain data.
 namespace carillon {
 
-// "The bucket" is the one that the request names. "All" means a permission on every bucket. The
-// admin permission includes read and write.
+// The permission that a call requires. In the comments below, "the bucket" is the one that the
+// request names, and "all" means every bucket. The admin permission includes read and write.
 enum class Need : std::uint8_t {
   kNothing,   // no login
   kLogin,     // any user; the answer has only what the user may see
@@ -41,7 +41,8 @@ struct AccessRule {
   bool is_audited = false;
 };
 
-// The call name for a commit that removes chunks. Such a commit is checked as both calls.
+// The call name for a commit that removes chunks. Such a commit must pass both the access rule of
+// an ordinary commit and the rule with this name.
 inline constexpr char kRemoveChunks[] = "RemoveChunks";
 
 // One rule for each call. A test fails if a rule is missing.

@@ -52,7 +52,7 @@ struct Openness {
   // While there are no users, every caller may do everything. Set if the node listens only on this
   // machine, or is configured to be open.
   bool while_no_users = true;
-  // Likewise, any caller that connects without TLS may act as a node.
+  // Any caller that connects without TLS may act as a node of the cluster, even if there are users.
   bool any_node = false;
 };
 
@@ -67,7 +67,8 @@ inline constexpr std::string_view kDictionaries = "dictionaries";  // the bucket
 // (base/chunk/dictionary.h): "dictionaries/shop". Returns `bucket` if the key is empty or
 // malformed.
 std::string ObjectOf(std::string_view bucket, std::string_view key);
-// As ObjectOf, for a list whose filter names `subtypes`.
+// The name whose permissions apply to a list of `bucket` with the filter `subtypes`. It is
+// `bucket`, except for a list of the dictionaries of a single bucket: "dictionaries/shop".
 std::string ObjectOfList(std::string_view bucket, std::string_view subtypes);
 
 // Whether `caller` may do `call`, with `object`: the bucket or user that the request names.

@@ -42,7 +42,8 @@ class RequestLog {
     std::vector<RequestReport> requests;  // under way, the oldest first
     std::vector<RequestUse> uses;         // as RequestUses::Latest, including requests in progress
   };
-  // Returns at most `most` requests, and none that is open-ended. Cost: O(requests in progress).
+  // Returns the totals by caller, and at most `most` of the requests in progress. Requests without
+  // a fixed end, such as subscriptions, are not listed. Cost: O(requests in progress).
   Activity Look(std::size_t most) const;
 
  private:

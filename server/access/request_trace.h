@@ -44,8 +44,8 @@ std::string WaitsText(const RequestReport& report);
 // "PutChunk events KEY (8.2 KB) from ann at 10.0.0.5:4242 took 2.1 s: 2.0 s for node2". Pure.
 std::string ToText(const RequestReport& report);
 
-// The trace of one admitted request: its object, its bytes, and its waits. The request is in
-// progress as long as a copy of its Visit exists. Threads: any.
+// The trace of one admitted request: the bucket or user that it names, its bytes, and its waits.
+// The request is in progress as long as a copy of its Visit (caller.h) exists. Threads: any.
 class RequestTrace {
  public:
   // `log` outlives the trace, and is notified of its end.
@@ -54,7 +54,8 @@ class RequestTrace {
   RequestTrace(const RequestTrace&) = delete;
   RequestTrace& operator=(const RequestTrace&) = delete;
 
-  // Replaces the object that the Visit names, which is usually a bucket.
+  // Sets the name of what the request accesses, usually a bucket. It replaces the name with which
+  // the request was admitted (Visit::object).
   void SetObject(std::string_view object);
   // Sets the key, the SQL, or the range of seconds of the request. Of several keys, the first is
   // kept.
@@ -69,10 +70,11 @@ class RequestTrace {
   // counts as slow only if one of its waits is.
   void SetOpenEnded() { is_open_ended_ = true; }
 
-  // Records the RequestId under which the node works on the request. Consecutive ids form a range.
+  // Records a RequestId under which the node's protocol code works on this request, so that its
+  // waits can be looked up. Only the latest run of consecutive ids is kept.
   void AddWork(std::uint64_t id);
-  // Records a wait that the node does not track. Call it with `goes_on` when the wait begins, and
-  // again when it has ended.
+  // Records a wait that the node does not track by RequestId. Call it with `wait.goes_on` set when
+  // the wait begins, and again with the same `what` and `began` when it has ended.
   void AddWait(RequestWait wait);
 
  private:

@@ -8,8 +8,9 @@
 
 namespace carillon {
 
-// Each new gRPC connection gets the certificates that `files` has accepted last, as the other
-// protocols do. `files` outlives the server. One thread gives the server its connections.
+// Returns TLS credentials that give each new gRPC connection the latest valid certificates of
+// `files`, so a renewal needs no restart, as with the other protocols. `files` must outlive the
+// server. Only one thread may hand connections to the server.
 std::shared_ptr<grpc::ServerCredentials> GrpcCredentialsOf(const TlsFiles* files);
 
 }  // namespace carillon

@@ -19,7 +19,8 @@ namespace carillon {
 // While that budget is short, it ends the calls whose readers have stopped. Threads: any, at once.
 class ReaderWatch {
  public:
-  // The account of one call. Threads: one caller at a time.
+  // Tracks one gRPC call: the memory reserved for its response, and how long it has waited for its
+  // client to read. Threads: one caller at a time.
   class Reader {
    public:
     // `watch` outlives it. It must be destroyed when the call is done.
@@ -46,7 +47,8 @@ class ReaderWatch {
   // Waits for the readers that are left: gRPC's shutdown need not wait for a call's destructors.
   ~ReaderWatch();
 
-  // To be called a few times a second. Ends calls with UNAVAILABLE, so that clients resume them.
+  // Call it a few times a second. While the memory for responses is short, it ends the calls whose
+  // clients have stopped reading. They end with UNAVAILABLE, so that clients resume them.
   void EndStalled(Instant now);
 
   // Accounts for the large responses of all unary calls, and replaces those that do not fit with
